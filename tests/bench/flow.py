@@ -53,7 +53,7 @@ class Broker:
     def submit(self, jobs, *options):
         self.run_load("submit", jobs, self.payload, *options)
 
-    def start_worker(self, count=1):
+    def start_noop_workers(self, count=1):
         """Starts workers of muster bench, whose handler does nothing. Each has a slot for each
         core."""
         for _ in range(count):
@@ -82,7 +82,7 @@ class Broker:
     def count_commits(self):
         """Returns a count that each commit raises. It is read from the files, since a request would
         add commits. It is exact unless the log starts over between two calls."""
-        return self.lmdb_commits() + self.count_log_records()
+        return self.last_lmdb_transaction() + self.count_log_records()
 
     def count_log_records(self):
         """Counts the records written to the log so far, reading on from where the last call
@@ -100,7 +100,7 @@ class Broker:
                 self.records += 1
         return self.records
 
-    def lmdb_commits(self):
+    def last_lmdb_transaction(self):
         """LMDB's number of the last transaction, which is in one of the first two pages."""
         page = os.sysconf("SC_PAGESIZE")
         with open(self.folder / "data" / "data.mdb", "rb") as file:
@@ -126,11 +126,11 @@ def measure_throughput(broker, jobs, limit=(), key="", keys=0, option="", backlo
     if limit:
         broker.set_limit(*limit)
     if not backlog:
-        broker.start_worker()
+        broker.start_noop_workers()
     commits, begun = broker.muster("stats")["commits"], time.monotonic()
     broker.submit(jobs, *filter(None, [key and f"{key}={keys or jobs}", option]))
     if backlog:
-        broker.start_worker()
+        broker.start_noop_workers()
     broker.run_load("completed", jobs)
     took = time.monotonic() - begun
     commits = broker.muster("stats")["commits"] - commits
@@ -144,11 +144,11 @@ def measure_waiting_memory(broker, jobs, groups):
     else:
         broker.submit(1)
         broker.muster("pause", "default")
-    broker.start_worker()
+    broker.start_noop_workers()
     broker.submit(jobs, *([f"group_key={max(1, jobs // 10)}"] if groups else []))
     filled = broker.memory_mb()
     start_s = broker.restart()
-    broker.start_worker()
+    broker.start_noop_workers()
     time.sleep(1)  # lets the commits of the start finish
     commits = broker.count_commits()
     time.sleep(3)
@@ -156,7 +156,7 @@ def measure_waiting_memory(broker, jobs, groups):
                     f"{broker.count_commits() - commits} commits in 3 s")
 
 
-def measure_newcomer_wait(broker, jobs):
+def count_starts_until_newcomer(broker, jobs):
     """Returns how many slots must become free before a single job starts beside the backlog of
     another group."""
     broker.submit(max(jobs, 100), "group_key=1")
@@ -176,7 +176,7 @@ def measure_rate_limit_use(broker, jobs, per_s):
     jobs += burst
     broker.set_limit(f"--rate={per_s}/s", "--concurrency=0")
     broker.submit(jobs)
-    broker.start_worker(8)  # nothing is prefetched, so each start needs a free slot
+    broker.start_noop_workers(8)  # nothing is prefetched, so each start needs a free slot
     begun = time.monotonic()
     broker.set_limit(f"--concurrency={min(jobs, 1_000_000)}")
     broker.run_load("completed", jobs)
@@ -235,7 +235,7 @@ def measure_waiter_release(broker, jobs):
                          f"commits; {before:.0f} MB before, at most {most:.0f} MB meanwhile")
 
 
-def measure(bench, programs, run, folder, payload):
+def measure_on_new_broker(bench, programs, run, folder, payload):
     broker = Broker(bench, programs, folder, payload)
     with broker.stack:
         broker.restart()

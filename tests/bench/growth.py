@@ -63,7 +63,7 @@ def measure_intake_cpu_s(statement: str) -> float:
         return processor_s(server.process_ids()) - begun
 
 
-def fail_jobs(cluster: Cluster, count: int, outcome: int) -> None:
+def submit_and_fail_jobs(cluster: Cluster, count: int, outcome: int) -> None:
     """Submits jobs and ends their first attempts. A retry would follow in an hour."""
     client = cluster.client()
     worker = cluster.raw_worker(kinds=["fails"], slots=MESSAGE_JOBS)
@@ -104,7 +104,7 @@ def print_alert_delay(cluster: Cluster, trigger: str, outcome: int, **rule: int)
     alerts = Alerts(cluster, rule={"on": trigger, **rule})
     alerts.start()
     begun = time.time()
-    fail_jobs(cluster, 1, outcome)
+    submit_and_fail_jobs(cluster, 1, outcome)
     delay_s = alerts.wait_message("rule")["arrived"] - begun
     print(f"  {trigger}: the first failure is alerted after {delay_s:.1f} s")
 
@@ -112,7 +112,7 @@ def print_alert_delay(cluster: Cluster, trigger: str, outcome: int, **rule: int)
 def measure_beside_scheduled(jobs: int) -> None:
     print(f"beside {jobs:,} scheduled jobs:")
     with running_broker_and_web() as (cluster, url):
-        fail_jobs(cluster, 3, wire.FAILED)
+        submit_and_fail_jobs(cluster, 3, wire.FAILED)
         client = cluster.client()
         for _ in range(jobs // MESSAGE_JOBS):
             client.submit("waits", [b"\x80"] * MESSAGE_JOBS, delay_ms=HOUR_MS)
@@ -124,10 +124,10 @@ def measure_beside_scheduled(jobs: int) -> None:
 def measure_beside_parked(jobs: int) -> None:
     print(f"beside {jobs:,} parked jobs:")
     with running_broker_and_web() as (cluster, url):
-        fail_jobs(cluster, jobs, wire.PARKED)
+        submit_and_fail_jobs(cluster, jobs, wire.PARKED)
         after = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(milliseconds=1)
         since = after.strftime("%FT%T.%f")[:-3]
-        fail_jobs(cluster, 3, wire.PARKED)
+        submit_and_fail_jobs(cluster, 3, wire.PARKED)
         print_request_cpu_time(cluster, url, f"/v1/errors?since={since}Z")
         print_alert_delay(cluster, "job.parked", wire.PARKED)
 

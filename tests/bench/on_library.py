@@ -51,7 +51,7 @@ class Load:
     postgres: bool = False
 
 
-def make_order(size: int) -> dict[str, Any]:
+def make_shop_order(size: int) -> dict[str, Any]:
     """Returns realistic args: a shop's order of about `size` bytes, the same in each run."""
     seeded = random.Random(1)
 
@@ -170,7 +170,7 @@ def python_versions(_bench: Any) -> dict[str, str]:
     return {"Python": packages.run(PYTHON, "--version")[1].split()[-1], "Celery": celery.strip()}
 
 
-def ruby_path(sdk: pathlib.Path = SDK) -> str:
+def ruby_load_path(sdk: pathlib.Path = SDK) -> str:
     """Returns Ruby's load path: with Sidekiq 7 and Rails 7.2 if frameworks.sh has fetched them, and
     otherwise with the installed gems."""
     return ":".join(map(str, [sdk / "ruby/lib", *NEWER_GEMS.glob("*/lib")]))
@@ -178,11 +178,11 @@ def ruby_path(sdk: pathlib.Path = SDK) -> str:
 
 def read_ruby_constant(library: str, constant: str) -> str:
     code = f'require "logger"; require "{library}"; print {constant}'
-    return str(packages.run("ruby", "-I", ruby_path(), "-e", code)[1])
+    return str(packages.run("ruby", "-I", ruby_load_path(), "-e", code)[1])
 
 
 def prepare_ruby(stage: Stage) -> None:
-    stage.environment["RUBYLIB"] = ruby_path(stage.sdk)
+    stage.environment["RUBYLIB"] = ruby_load_path(stage.sdk)
     if stage.settings["system"] == "sidekiq" and \
             not read_ruby_constant("sidekiq", "Sidekiq::VERSION"):
         raise packages.Unavailable("apt-get install ruby-sidekiq has not been done")
@@ -204,7 +204,7 @@ LANGUAGES = {
 }
 
 
-def start_muster(stage: Stage, language: Language) -> None:
+def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
     programs, server = stage.programs, None
     if stage.settings["postgres"]:
         server = stage.enter_context(on_postgres.running_postgres(stage.folder))
@@ -228,7 +228,7 @@ def start_redis_and_worker(stage: Stage, language: Language) -> None:
     stage.start_worker(*language.command("work", stage))
 
 
-def run_caller(stage: Stage, language: Language) -> tuple[str, dict[str, int]]:
+def run_submitter_and_measure_cpu(stage: Stage, language: Language) -> tuple[str, dict[str, int]]:
     """Returns the caller's result, and the processor time of each process after the warm-up."""
     log = stage.folder / "caller.log"
     caller = stage.enter_context(subprocess.Popen(
@@ -260,7 +260,7 @@ def measure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
     settings = {"system": load.system, "jobs": jobs, "warmUp": max(1, jobs // 10),
                 "payload": payload, "callers": load.callers, "batch": load.batch,
                 "slots": load.slots, "sleepMs": load.sleep_ms, "rails": load.rails,
-                "order": make_order(load.order_bytes) if load.order_bytes else None,
+                "order": make_shop_order(load.order_bytes) if load.order_bytes else None,
                 "groups": load.groups, "postgres": load.postgres}
     if not shutil.which(language.script[0]):
         raise packages.Unavailable(f"{language.script[0]} is not installed")
@@ -268,8 +268,9 @@ def measure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
     try:
         with Stage(bench, folder, settings, programs, sdk) as stage:
             language.prepare(stage)
-            (start_muster if load.system == "muster" else start_redis_and_worker)(stage, language)
-            printed, spent = run_caller(stage, language)
+            (start_broker_web_and_worker if load.system == "muster"
+             else start_redis_and_worker)(stage, language)
+            printed, spent = run_submitter_and_measure_cpu(stage, language)
             megabytes = stage.worker_peak_mb()
         tally = json.loads((folder / "tally.json").read_text())
     except (AssertionError, OSError) as why:

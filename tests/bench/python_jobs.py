@@ -83,7 +83,7 @@ def print_and_await_reply(line: str) -> None:
     sys.stdin.readline()
 
 
-def measure_submits(system: Any) -> None:
+def time_jobs_to_completion(system: Any) -> None:
     submit_and_wait(system, range(WARM_UP))
     print_and_await_reply("warm")
     began = time.perf_counter()
@@ -100,5 +100,5 @@ def work_and_save_tally(system: Any) -> None:
 
 
 if __name__ == "__main__":
-    role = {"submit": measure_submits, "work": work_and_save_tally}[sys.argv[1]]
+    role = {"submit": time_jobs_to_completion, "work": work_and_save_tally}[sys.argv[1]]
     role({"muster": Muster, "celery": Celery}[SETTINGS["system"]]())

@@ -23,7 +23,7 @@ def processor_s(program):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def start_jobs(cluster, jobs, workers):
+def start_workers_with_jobs(cluster, jobs, workers):
     """Starts workers that each run their share of the jobs. Returns [(worker, {id: run})]."""
     part = jobs // workers
     client = cluster.client()
@@ -43,7 +43,7 @@ def drain_messages(crowd):
             pass
 
 
-def measure_progress(cluster, crowd, seconds):
+def measure_progress_cpu_share(cluster, crowd, seconds):
     """The broker's share of a core while each job reports its progress once a second."""
     used = processor_s(cluster.broker)
     begun = time.monotonic()
@@ -97,8 +97,8 @@ def main():
     cluster.data = pathlib.Path(tempfile.mkdtemp(prefix="reports-", dir=args.programs)) / "data"
     try:
         cluster.start_broker()
-        crowd = start_jobs(cluster, args.jobs, args.workers)
-        share = measure_progress(cluster, crowd, args.seconds)
+        crowd = start_workers_with_jobs(cluster, args.jobs, args.workers)
+        share = measure_progress_cpu_share(cluster, crowd, args.seconds)
         print(f"{args.jobs} jobs on {args.workers} workers, progress each second: "
               f"{share:.1%} of a core in the broker", flush=True)
         print(f"checkpoints: {measure_checkpoints(crowd, args.seconds):,.0f}/s stored")

@@ -179,7 +179,8 @@ FLOW_RUNS = (
              flow.measure_waiting_memory, unit="MB", groups=True),
     flow_run("waiting-paused", 10_000_000, "plain jobs in a paused queue",
              flow.measure_waiting_memory, unit="MB", groups=False),
-    flow_run("newcomer", 1_000_000, "one job beside a tenant's backlog", flow.measure_newcomer_wait,
+    flow_run("newcomer", 1_000_000, "one job beside a tenant's backlog",
+             flow.count_starts_until_newcomer,
              unit="slot"),
     flow_run("rate-10/s", 100, "a queue's rate", flow.measure_rate_limit_use, unit="%", per_s=10),
     flow_run("rate-1000/s", 10_000, "a queue's rate", flow.measure_rate_limit_use, unit="%",
@@ -270,9 +271,9 @@ class Bench:
             if run.on_library:
                 return on_library.measure(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.steps:
-                return steps.measure(self, run, folder, PAYLOAD)
+                return steps.get_or_measure_figure(self, run, folder, PAYLOAD)
             if run.flow:
-                return flow.measure(self, self.programs_of(run), run, folder, PAYLOAD)
+                return flow.measure_on_new_broker(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.on_postgres:
                 return on_postgres.measure(self, run, folder)
             if run.bench is not None:

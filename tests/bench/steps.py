@@ -60,7 +60,7 @@ class Web:
         self.await_count("completed", self.completed, job)
         return self.call(f"/v1/jobs/{job}")["result"]
 
-    def run_steps(self, count: int) -> dict[str, Any]:
+    def time_steps_job(self, count: int) -> dict[str, Any]:
         """The seconds of each of `count` steps, of their replay, and from the signal on."""
         job = self.submit("steps", count)
         self.await_count("scheduled", 1, job)
@@ -70,13 +70,13 @@ class Web:
         return {**result, "signal": result["woke_at"] - acknowledged}
 
 
-def time_library(web: Web, steps: int) -> Figures:
+def time_submits_and_steps(web: Web, steps: int) -> Figures:
     """Returns the median times of a library's submits and steps, in microseconds. A job's last step
     is its wait."""
     count, submits, jobs = max(1, min(steps, STEPS_MAX) - 1), [], []
     for _ in range(1 + REPEATS):
         submits.append(web.await_result(web.submit("submits", count)))
-        jobs.append(web.run_steps(count))
+        jobs.append(web.time_steps_job(count))
     del submits[0], jobs[0]  # the first round loads and compiles code
     edge = max(1, count // 20)
     seconds = {"submit": [one for times in submits for one in times],
@@ -84,7 +84,7 @@ def time_library(web: Web, steps: int) -> Figures:
                "first": [one for job in jobs for one in job["steps"][:edge]],
                "last": [one for job in jobs for one in job["steps"][-edge:]],
                "replay": [job["replay"] for job in jobs],
-               "signal": [web.run_steps(0)["signal"] for _ in range(max(1, count // 50))]}
+               "signal": [web.time_steps_job(0)["signal"] for _ in range(max(1, count // 50))]}
     return {name: statistics.median(times) * 1e6 for name, times in seconds.items()}
 
 
@@ -98,8 +98,8 @@ def measure_library(bench: Any, name: str, folder: pathlib.Path, steps: int,
     try:
         with on_library.Stage(bench, folder, settings, bench.programs, on_library.SDK) as stage:
             language.prepare(stage)
-            on_library.start_muster(stage, language)
-            return time_library(Web(stage.environment["MUSTER_URL"]), steps)
+            on_library.start_broker_web_and_worker(stage, language)
+            return time_submits_and_steps(Web(stage.environment["MUSTER_URL"]), steps)
     except (AssertionError, OSError) as why:
         raise servers.Failed(str(why))
 
@@ -114,7 +114,7 @@ def measure_beside_waiting(bench: Any, how: str, folder: pathlib.Path, jobs: int
                       str(payload)], flow.RUN_S, broker.env)
         filled = broker.memory_mb()
         broker.restart()
-        broker.start_worker()
+        broker.start_noop_workers()
         restarted, rates = broker.memory_mb(), []
         for number in range(1, REPEATS + 1):
             begun = time.monotonic()
@@ -124,7 +124,7 @@ def measure_beside_waiting(bench: Any, how: str, folder: pathlib.Path, jobs: int
     return {"memory": filled, "restarted": restarted, "speed": statistics.median(rates)}
 
 
-def measure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
+def get_or_measure_figure(bench: Any, run: Any, folder: pathlib.Path, payload: int) -> float:
     """Returns one figure of an experiment. The first run of a round that needs the experiment
     performs it, and later runs use its other figures."""
     figure = run.steps

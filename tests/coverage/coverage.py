@@ -60,7 +60,7 @@ def configure() -> bool:
                f"-DCMAKE_PROJECT_muster_INCLUDE={TOP}/tests/coverage/instrument.cmake")
 
 
-def targets_of(tests: str) -> set[str]:
+def targets_needed_by_tests(tests: str) -> set[str]:
     """The programs that these tests need; none if no test matches."""
     listed = subprocess.check_output(["ctest", "--test-dir", BUILD, "-N", "-R", tests], text=True,
                                      stderr=subprocess.DEVNULL)
@@ -133,7 +133,7 @@ def main() -> int:
         parser.error("gcovr is missing (Debian: gcovr)")
     if not configure():
         return 1
-    targets = targets_of(tests)
+    targets = targets_needed_by_tests(tests)
     if not targets:
         parser.error(f"no test matches {tests}; expected a name such as unit.proto.wire.wire")
     print("building", flush=True)

@@ -46,7 +46,7 @@ class Pods(unittest.TestCase):
         self.objects = self.render_manifests()
         self.data = {name: one["data"] for (kind, name), one in self.objects.items()
                      if kind == "ConfigMap"}
-        self.data["muster-keys"] = self.make_keys()
+        self.data["muster-keys"] = self.generate_secret_data()
         run("docker", "network", "create", "--internal", self.name)
         self.addCleanup(self.remove_docker_objects)
 
@@ -70,7 +70,7 @@ class Pods(unittest.TestCase):
         found = json.loads("[" + text.replace("}\n{", "},{") + "]")
         return {(one["kind"], one["metadata"]["name"]): one for one in found}
 
-    def make_keys(self) -> dict[str, str]:
+    def generate_secret_data(self) -> dict[str, str]:
         keys = self.folder / "keys"
         keys.mkdir()
         run("docker", "run", "--rm", "-i", f"--user={os.getuid()}", f"--volume={keys}:/keys",
@@ -171,7 +171,7 @@ class Pods(unittest.TestCase):
 class OneBroker(Pods):
     uncomment = "- scaling|daily:"
 
-    def scaling_figure(self) -> float:
+    def fetch_keda_metric(self) -> float:
         """Returns the figure that KEDA would scale by, fetched as KEDA does it."""
         [trigger] = self.objects["ScaledObject", "muster-worker"]["spec"]["triggers"]
         access = self.objects["TriggerAuthentication", trigger["authenticationRef"]["name"]]
@@ -192,21 +192,21 @@ class OneBroker(Pods):
         wait_for(lambda: self.muster("schedule", "list"), "the scheduler's schedule")
 
         job = self.muster("submit", "nap")["id"]
-        wait_for(lambda: self.scaling_figure() > 0, "a job that waits for a worker")
+        wait_for(lambda: self.fetch_keda_metric() > 0, "a job that waits for a worker")
         self.stop("muster-broker-0")
         self.start("muster-broker-0")  # The job is still on the broker's volume.
         self.start("muster-worker")
         self.wait_state(job, "running")
         self.stop("muster-worker")
         self.assertEqual(self.muster("show", job)["state"], "completed")
-        self.assertEqual(self.scaling_figure(), 0)
+        self.assertEqual(self.fetch_keda_metric(), 0)
         worker = self.pods["muster-worker"]
         [drain] = re.findall(r"--drain-timeout=(\d+)s", str(worker["containers"]))
         self.assertGreaterEqual(worker["terminationGracePeriodSeconds"], int(drain) + 15)
 
         self.muster("pause", "default")  # More workers would not help a paused queue.
         self.muster("submit", "nap")
-        self.assertEqual(self.scaling_figure(), 0)
+        self.assertEqual(self.fetch_keda_metric(), 0)
         for pod in ("muster-alerts", "muster-scheduler", "muster-web"):
             self.stop(pod)
 

@@ -69,7 +69,7 @@ class FirstJob(unittest.TestCase):
         self.cluster.environment.update(re.findall(r"(MUSTER_\w+)=(\S+)", printed),
                                         MUSTER_URL=f"http://127.0.0.1:{web}")
 
-    def check_greeting(self, handlers: str, submit: str) -> None:
+    def run_and_check_first_job(self, handlers: str, submit: str) -> None:
         self.start_container()
         self.cluster.start("handlers", handlers.split())
         client = self.cluster.start("submit", submit.split())
@@ -84,15 +84,15 @@ class FirstJob(unittest.TestCase):
     def test_typescript(self) -> None:
         self.shell("npm init -y")
         self.install_from_guide("typescript.md")
-        self.check_greeting("node_modules/.bin/muster dev jobs.ts", "npx tsx submit.mts")
+        self.run_and_check_first_job("node_modules/.bin/muster dev jobs.ts", "npx tsx submit.mts")
 
     def test_ruby(self) -> None:
         self.install_from_guide("ruby.md")
-        self.check_greeting("bundle exec muster dev jobs.rb", "bundle exec ruby submit.rb")
+        self.run_and_check_first_job("bundle exec muster dev jobs.rb", "bundle exec ruby submit.rb")
 
     def test_python(self) -> None:
         self.install_from_guide("python.md")
-        self.check_greeting(".venv/bin/muster dev jobs", ".venv/bin/python submit.py")
+        self.run_and_check_first_job(".venv/bin/muster dev jobs", ".venv/bin/python submit.py")
 
 
 if __name__ == "__main__":

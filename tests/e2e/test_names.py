@@ -51,7 +51,7 @@ class Addresses(NamesCase):
         return self.cluster.muster("--broker", f"tcp://{name}:{self.port('frontend')}",
                                    "--timeout", timeout, "queues").status
 
-    def probe_peers_by_name(self, name):
+    def which_peers_reach_broker(self, name):
         """Returns whether a client, a worker and a monitor reach the broker by this name."""
         for side in ("frontend", "backend"):
             self.cluster.endpoints[side] = f"tcp://{name}:{self.port(side)}"
@@ -73,7 +73,7 @@ class Addresses(NamesCase):
             for name, own in {"only4": "4", "only6": "6", "dual": "46"}.items():
                 with self.subTest(bound=host, name=name):
                     if set(families) & set(own):
-                        self.assertEqual(self.probe_peers_by_name(name), (True, True, True))
+                        self.assertEqual(self.which_peers_reach_broker(name), (True, True, True))
                     else:
                         self.assertEqual(self.queues_exit_status(name, "300ms"), 4)
             self.cluster.broker.stop()
@@ -97,7 +97,7 @@ class Servers(NamesCase):
         type(self).server = getattr(type(self), "server", None) or Server()
         self.server.addresses, self.server.delay = None, 0
 
-    def start_broker_and_worker(self):
+    def start_broker_worker_and_job(self):
         """Starts a broker, and a worker that knows it only by name and runs a job."""
         self.cluster.settings.update({"restart-grace": "60s", "lease": "60s"})
         self.start_broker_at(V4)
@@ -118,7 +118,7 @@ class Servers(NamesCase):
         wait_for(lambda: self.json("workers"), "the worker")
         self.assertLess(quiet_time() - begun, limit + SECOND)
 
-    def finish_in_one_attempt(self, job):
+    def finish_and_assert_one_attempt(self, job):
         self.cluster.open_gate()
         self.assertEqual(len(self.json("wait", job)[0]["attempts"]), 1)
 
@@ -159,7 +159,7 @@ class Servers(NamesCase):
         self.assertEqual(program.wait(), 0, program.log())
 
     def test_it_answers_late(self):
-        self.start_broker_and_worker()
+        self.start_broker_worker_and_job()
         self.wait_for_lookups(6)
         self.assertEqual(self.json("workers"), [])
         self.server.addresses = {"broker.example": V4}
@@ -169,7 +169,7 @@ class Servers(NamesCase):
         """A worker that has lost its broker and cannot resolve its name reconnects soon after the
         name is back."""
         self.server.addresses = {"broker.example": V4}
-        worker, job = self.start_broker_and_worker()
+        worker, job = self.start_broker_worker_and_job()
         self.wait_handled("start")
         self.server.addresses = {}
         self.cluster.restart_broker(insecure="true")
@@ -178,23 +178,23 @@ class Servers(NamesCase):
         self.assertEqual(self.json("workers"), [])
         self.server.addresses = {"broker.example": V4}
         self.assert_worker_joins_within(2)
-        self.finish_in_one_attempt(job)
+        self.finish_and_assert_one_attempt(job)
         self.assertEqual(worker.log().count("unknown host"), 1)
 
     def test_a_broker_is_looked_for_where_it_was(self):
         """While the name server does not answer, the broker's last known address is tried."""
         self.server.addresses = {"broker.example": V4}
-        _, job = self.start_broker_and_worker()
+        _, job = self.start_broker_worker_and_job()
         self.wait_handled("start")
         self.server.addresses = None
         self.cluster.restart_broker(insecure="true")
         self.assert_worker_joins_within(2)
-        self.finish_in_one_attempt(job)
+        self.finish_and_assert_one_attempt(job)
 
     def test_a_slow_one_tells_where_it_is_now(self):
         """A slow name server's answer is still used, so a broker that has moved is found."""
         self.server.addresses = {"broker.example": V4}
-        _, job = self.start_broker_and_worker()
+        _, job = self.start_broker_worker_and_job()
         self.wait_handled("start")
         self.server.addresses, self.server.delay = {"broker.example": MOVED}, 1.5
         self.cluster.broker.kill()
@@ -202,7 +202,7 @@ class Servers(NamesCase):
                                   for side, endpoint in self.cluster.endpoints.items()}
         self.cluster.start_broker(insecure="true")
         self.assert_worker_joins_within(4)
-        self.finish_in_one_attempt(job)
+        self.finish_and_assert_one_attempt(job)
 
 
 if __name__ == "__main__":

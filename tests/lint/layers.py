@@ -45,7 +45,7 @@ TABLES = ("client/cli/commands.c", "client/web/routes.c")
 FOLDER_SOURCES = 20
 
 
-def read_order():
+def lower_layers_by_layer():
     """Returns, for each layer, all layers to its left in ORDER."""
     left = collections.defaultdict(set)
     for line in ORDER.strip().splitlines():
@@ -54,10 +54,10 @@ def read_order():
             for layer in step.split(", "):
                 left[layer] |= below
             below = set(step.split(", "))
-    return {layer: reachable(left, layer) for layer in left}
+    return {layer: reachable_nodes(left, layer) for layer in left}
 
 
-def reachable(graph, start):
+def reachable_nodes(graph, start):
     seen, queue = set(), [start]
     while queue:
         found = set(graph.get(queue.pop(), ())) - seen
@@ -66,7 +66,7 @@ def reachable(graph, start):
     return seen
 
 
-LAYERS = read_order()
+LAYERS = lower_layers_by_layer()
 
 
 def layer_of(path):
@@ -80,7 +80,7 @@ def may_use(path, target):
     return layer_of(target) in LAYERS[layer] | {layer} | ALSO.get(folder, set())
 
 
-def objects(tree):
+def object_files_by_source(tree):
     """source -> its newest object. CMake puts it at FOLDER/CMakeFiles/TARGET.dir/SOURCE.o."""
     sources = {path for path in tree.named(".c")
                if layer_of(path) not in (None, "tests", "docs/examples")}
@@ -96,7 +96,7 @@ def objects(tree):
 @functools.lru_cache(maxsize=None)
 def call_graph(tree):
     """source -> source -> the symbols that the first takes from the second, without the hooks."""
-    source_of = {path: source for source, path in objects(tree).items()}
+    source_of = {path: source for source, path in object_files_by_source(tree).items()}
     if not source_of:
         raise SystemExit(f"lint: no objects are below {tree.build}: build first (./run lint does)")
     hooks = re.findall(r"^\w.*?(\w+)\(", tree.text(HOOKS), re.M) if HOOKS in tree.files else []
@@ -116,7 +116,7 @@ def call_graph(tree):
     return dict(graph)
 
 
-def calls(tree):
+def find_forbidden_calls(tree):
     for source, targets in call_graph(tree).items():
         for target, symbols in targets.items():
             if not may_use(source, target):
@@ -124,28 +124,28 @@ def calls(tree):
                                          f"({', '.join(symbols)}); see tests/lint/layers.py")
 
 
-def crossings(edges):
+def cycle_edges_across_folders(edges):
     """Returns the (caller, called) edges that leave their folder and are part of a circle."""
     graph = collections.defaultdict(list)
     for source, target in edges:
         graph[source].append(target)
-    reach = {source: reachable(graph, source) for source in graph}
+    reach = {source: reachable_nodes(graph, source) for source in graph}
     return {(source, target) for source, target in edges if source in reach.get(target, ())
             and os.path.dirname(source) != os.path.dirname(target)}
 
 
-def circles(tree):
+def find_cycles_across_folders(tree):
     """Files that call each other in a circle are one part, so they lie in one folder."""
     graph = call_graph(tree)
     edges = {(source, target) for source in graph for target in graph[source]
              if source not in TABLES
              or not os.path.dirname(target).startswith(os.path.dirname(source) + "/")}
-    for source, target in crossings(edges):
+    for source, target in cycle_edges_across_folders(edges):
         yield Finding(source, 1, f"calls {target} ({', '.join(graph[source][target])}), which "
                                  "leads back here: a circle must stay in one folder")
 
 
-def folder_sizes(tree):
+def find_oversized_folders(tree):
     for folder, count in collections.Counter(map(os.path.dirname, tree.named(".c"))).items():
         if count > FOLDER_SOURCES:
             yield Finding(folder, 1, f"has {count} .c files, {FOLDER_SOURCES} are the limit: "

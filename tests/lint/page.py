@@ -9,7 +9,7 @@ FOLDER = "tests/page"
 FAULT = re.compile(r"^(\S[^(\n]*)\((\d+),\d+\): error (.*)", re.M)
 
 
-def tool(tree, name, folder=FOLDER):
+def find_npm_tool_or_skip(tree, name, folder=FOLDER):
     if not shutil.which("node"):
         raise Skip("node is not installed")
     program = tree.root / folder / "node_modules/.bin" / name
@@ -18,14 +18,15 @@ def tool(tree, name, folder=FOLDER):
     return program
 
 
-def types(tree, folder=FOLDER):
-    status, text = output(tool(tree, "tsc", folder), "--pretty", "false", "-p", folder)
+def check_types(tree, folder=FOLDER):
+    status, text = output(find_npm_tool_or_skip(tree, "tsc", folder), "--pretty", "false", "-p",
+                          folder)
     found = [Finding(match[1], int(match[2]), match[3]) for match in FAULT.finditer(text)]
     yield from found or ([Finding(folder, 1, f"tsc: {text}")] if status else [])
 
 
-def eslint(tree):
-    program = tool(tree, "eslint")
+def run_eslint(tree):
+    program = find_npm_tool_or_skip(tree, "eslint")
     status, text = output(program, "-c", f"{FOLDER}/eslint.config.js", "--format", "json",
                           "client/web/page", f"{FOLDER}/*.js")
     if status not in (0, 1):

@@ -7,7 +7,7 @@ from tools import told
 FOLDER = "client/sdk/ruby"
 
 
-def need(*names):
+def find_program_or_skip(*names):
     """Returns the first of these programs that is installed, or skips the check. Debian has some of
     Ruby's programs only with the version in their name."""
     for name in filter(shutil.which, names):
@@ -15,19 +15,19 @@ def need(*names):
     raise Skip(f"{names[0]} is not installed")
 
 
-def rubocop(tree):
+def run_rubocop(tree):
     if not tree.named(".gemspec"):
         return
     files = [*tree.newer(".rb", ".gemspec"), f"{FOLDER}/exe/muster"]
-    _, text = output(need("rubocop"), f"--config={FOLDER}/.rubocop.yml", "--format=emacs",
-                     "--cache=false", *files)
+    _, text = output(find_program_or_skip("rubocop"), f"--config={FOLDER}/.rubocop.yml",
+                     "--format=emacs", "--cache=false", *files)
     yield from told(tree, "rubocop", text)
 
 
-def types(tree):
+def check_signatures(tree):
     if not tree.named(".gemspec"):
         return
-    rbs = need("rbs", "rbs3.1", "rbs3.3")
+    rbs = find_program_or_skip("rbs", "rbs3.1", "rbs3.3")
     status, text = output(rbs, "-r", "logger", "-r", "monitor", "-I", f"{FOLDER}/sig",
                           "validate", "--silent")
     if status:

@@ -11,12 +11,12 @@ UNFORMATTED = f"is not formatted: npm run format --prefix {FOLDER} -- \"$PWD/FIL
 FAULT = re.compile(r"^::\w+ title=(.*?),file=(.*?),line=(\d+).*?::(.*)", re.M)
 
 
-def types(tree):
-    return page.types(tree, FOLDER)
+def check_types(tree):
+    return page.check_types(tree, FOLDER)
 
 
-def biome(tree):
-    program = page.tool(tree, "biome", FOLDER)
+def run_biome(tree):
+    program = page.find_npm_tool_or_skip(tree, "biome", FOLDER)
     files = [tree.root / path for path in tree.named(".ts", ".tsx", ".js", ".mjs", ".cjs")
              if path.startswith(CHECKED)]
     status, text = output("env", "-C", FOLDER, program, "ci", "--reporter=github",

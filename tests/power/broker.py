@@ -48,7 +48,7 @@ class Host:
         self.peers: list[wire.Peer] = []
         self.environment = {"ASAN_OPTIONS": "exitcode=99:detect_leaks=0"}
 
-    def load_image(self, image: disk.Image) -> None:
+    def replace_disk_with_image(self, image: disk.Image) -> None:
         """Replaces all files of the disk."""
         if self.disk.exists():
             shutil.rmtree(self.disk)

@@ -110,7 +110,7 @@ class Node:
 Fate = Callable[[int], tuple[set[int], set[int]]]
 
 
-def random_fate(rng: random.Random) -> Fate:
+def make_random_loss_picker(rng: random.Random) -> Fate:
     def pick_kept_and_torn(count: int) -> tuple[set[int], set[int]]:
         every, one = range(count), rng.randrange(count)
         kept = set(rng.choice(((), (), every, every, every[:one], every[one:], (one,),
@@ -144,7 +144,7 @@ def rebuild_after_cut(node: Node, moment: int, fate: Fate, rng: random.Random) -
 def simulate_cut(root: Node, moment: int,
                  rng: random.Random | None) -> dict[str, tuple[Node, File | None]]:
     """What is left if the power fails just before `moment`. Without `rng`, nothing is lost."""
-    file_fate = random_fate(rng) if rng else keep_all_changes
+    file_fate = make_random_loss_picker(rng) if rng else keep_all_changes
     # Half of the cuts lose no name, since a lost directory hides what has happened to its files.
     directory_fate = file_fate if rng and rng.random() < 0.5 else keep_all_changes
     states: dict[Node, File | Entries] = {}  # all names of a file have the same contents

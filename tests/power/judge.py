@@ -42,14 +42,14 @@ class Judge(Host):
         super().__init__(folder)
         self.good_backups: set[tuple[int, bool]] = set()
 
-    def check(self, cut: Cut) -> None:
+    def check_promises_kept(self, cut: Cut) -> None:
         """Raises Broken unless the files that the cut has left keep all promises."""
-        self.load_image(cut.image())
+        self.replace_disk_with_image(cut.image())
         restore = cut.past.promises.restore
         if restore and restore.acknowledged >= cut.moment:
             self.check_unfinished_restore(cut)
         else:
-            self.check_data(cut)
+            self.start_and_check_data(cut)
         for path, promise in cut.past.promises.backups.items():
             files = hash(tuple((name, file and file.digest()) for name, file in cut.image().items()
                                if name.startswith(path)))
@@ -63,7 +63,7 @@ class Judge(Host):
         with self.serving(data=data):
             yield self.connect(wire.Client)
 
-    def check_data(self, cut: Cut) -> None:
+    def start_and_check_data(self, cut: Cut) -> None:
         """Once a broker has served, --verify must pass both before and after the next start."""
         promises = cut.past.promises
         epoch = promises.epoch_before(cut.moment)
@@ -72,10 +72,10 @@ class Judge(Host):
             self.run_musterd("--verify")
         with self.serving_client() as client:
             state = read_state(client, promises)
-            promises.check(state, cut.moment, cut.moment)
+            promises.check_state_allowed(state, cut.moment, cut.moment)
             if client.welcome.epoch <= epoch:
                 raise Broken(f"epoch {client.welcome.epoch} follows epoch {epoch}")
-            check_new_job(client, state)
+            check_new_id_is_higher(client, state)
         if not verify_first:
             self.run_musterd("--verify")
 
@@ -90,7 +90,7 @@ class Judge(Host):
                 raise
             return
         if state:
-            cut.past.promises.check(state, cut.moment, cut.moment)
+            cut.past.promises.check_state_allowed(state, cut.moment, cut.moment)
         self.run_musterd("--verify")
 
     def check_backup(self, cut: Cut, path: str, promise: Promise) -> None:
@@ -104,10 +104,11 @@ class Judge(Host):
             return
         with self.serving_client(f"{path}.restored") as client:
             state = read_state(client, cut.past.promises)
-        cut.past.promises.check(state, promise.asked, min(promise.acknowledged, cut.moment))
+        cut.past.promises.check_state_allowed(state, promise.asked,
+                                              min(promise.acknowledged, cut.moment))
 
 
-def check_new_job(client: wire.Client, state: State) -> None:
+def check_new_id_is_higher(client: wire.Client, state: State) -> None:
     """Checks that the store can still be written, and that no job ID is issued again."""
     ids = client.submit("new", timeout=PATIENCE)
     if not isinstance(ids, list):

@@ -52,7 +52,7 @@ def find_failing_cut(past: Past, seed: int, count: int, images: set[int]) -> tup
             if checked.get(digest, -1) >= cut.promise_count():
                 continue
             try:
-                judge.check(cut)
+                judge.check_promises_kept(cut)
             except FAILURES as error:
                 return cut, str(error)
             checked[digest] = cut.promise_count()
@@ -69,7 +69,7 @@ def save_cut(cut: Cut) -> pathlib.Path:
     return folder
 
 
-def run_round(scenario: str, seed: int, count: int, build: pathlib.Path) -> set[int]:
+def record_and_check_cuts(scenario: str, seed: int, count: int, build: pathlib.Path) -> set[int]:
     """Returns the digests of the images that were checked."""
     images: set[int] = set()
     try:
@@ -107,7 +107,8 @@ def run_cuts(options: argparse.Namespace) -> None:
                 if len(running) < options.jobs and (
                         len(images) + share * len(running) < options.cuts):
                     scenario, seed = next(todo)
-                    running[pool.submit(run_round, scenario, seed, share, options.build)] = scenario
+                    running[pool.submit(record_and_check_cuts, scenario, seed, share,
+                                        options.build)] = scenario
                     continue
                 done = next(concurrent.futures.as_completed(running))
                 counts[running.pop(done)] += len(done.result() - images)
@@ -141,7 +142,7 @@ def check_syncs_are_needed(options: argparse.Namespace) -> None:
 
 def replay_saved_cut(options: argparse.Namespace) -> None:
     with tempfile.TemporaryDirectory(prefix="muster-power-", dir=MEMORY) as folder:
-        Judge(pathlib.Path(folder)).check(pickle.loads(options.replay.read_bytes()))
+        Judge(pathlib.Path(folder)).check_promises_kept(pickle.loads(options.replay.read_bytes()))
     print("nothing acknowledged was lost")
 
 

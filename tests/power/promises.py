@@ -59,7 +59,7 @@ class Promises:
                     allowed.setdefault(key, [None]).append(value)
         return allowed
 
-    def check(self, state: State, earliest: float, latest: float) -> None:
+    def check_state_allowed(self, state: State, earliest: float, latest: float) -> None:
         allowed = self.allowed_values(earliest, latest)
         for key in {**allowed, **state}:
             values = allowed.get(key, [None])
@@ -67,7 +67,7 @@ class Promises:
                 raise Broken(f"{key[0]} {key[1]} is ({format_value(state.get(key))}), but must be "
                              + " or ".join(f"({format_value(value)})" for value in values))
 
-    def after_cut(self, moment: int) -> "Promises":
+    def still_valid_after_cut(self, moment: int) -> "Promises":
         """Returns the promises that still hold in a new recording that begins with the files of a
         cut at this moment."""
         return Promises(

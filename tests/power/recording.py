@@ -69,7 +69,7 @@ class Recording:
         node.path = os.path.join(directory.path, name)
         self.change_entries(moment, directory, {name: node})
 
-    def replay_log(self, log: bytes) -> None:
+    def load_records(self, log: bytes) -> None:
         for moment, kind, inode, a, b, data in parse_records(log):
             node = self.nodes.get(inode)
             if node is None:

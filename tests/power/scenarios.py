@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import FIRST, SECOND, THIRD, released
+from lib.released import FIRST, SECOND, THIRD, build_release
 from promises import Broken, Promise
 from session import Session
 from workload import TOP_LEVEL, Workload
@@ -17,12 +17,12 @@ BACKUP = "backups/first"
 RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND, 5: THIRD, 6: THIRD}
 
 
-def serve_workload(session: Session, steps: int) -> None:
+def run_broker_with_workload(session: Session, steps: int) -> None:
     with session.serving():
         Workload(session).do_random_actions(steps)
 
 
-def serve_after_crash(session: Session) -> None:
+def run_workload_after_crash(session: Session) -> None:
     with session.serving():
         workload = Workload(session)
         workload.promise_shown_state()
@@ -30,7 +30,7 @@ def serve_after_crash(session: Session) -> None:
 
 
 def drive_first_start(session: Session) -> None:
-    serve_workload(session, 1)
+    run_broker_with_workload(session, 1)
 
 
 def drive_steady_work(session: Session) -> None:
@@ -77,7 +77,7 @@ def drive_log_wraparound(session: Session) -> None:
 
 
 def build_released_broker(level: int) -> pathlib.Path:
-    return released(RELEASE_OF_FORMAT[level], ("musterd",)) / "build/bin/musterd"
+    return build_release(RELEASE_OF_FORMAT[level], ("musterd",)) / "build/bin/musterd"
 
 
 def drive_upgrade(level: int, session: Session) -> None:
@@ -86,15 +86,15 @@ def drive_upgrade(level: int, session: Session) -> None:
     with contextlib.suppress(Killed), session.serving(program=build_released_broker(level)):
         workload = Workload(session, min(level, TOP_LEVEL))
         workload.do_random_actions(14)
-        workload.raise_format()
+        workload.force_format_upgrade()
         if level == 6:
-            workload.submit_to_log()
+            workload.submit_job_only_in_wal()
             session.kill()
     session.restart_recording()
     with session.serving():
         workload = Workload(session)
         workload.submit_few()
-        workload.raise_format()
+        workload.force_format_upgrade()
         workload.do_random_actions(2)
 
 
@@ -104,7 +104,7 @@ def drive_backup(session: Session) -> None:
         workload.do_random_actions(8)
         session.allow_cuts_from_now()
         workload.back_up(BACKUP, meanwhile=workload.submit_few)
-        workload.submit_to_log()
+        workload.submit_job_only_in_wal()
 
 
 def drive_restore(session: Session) -> None:
@@ -117,34 +117,34 @@ def drive_restore(session: Session) -> None:
     promise = session.promises.restore = Promise(session.current_moment())
     session.run_musterd(f"--restore={session.disk / BACKUP}")
     promise.acknowledged = session.current_moment() - 1
-    serve_workload(session, 1)
+    run_broker_with_workload(session, 1)
 
 
 def drive_compaction(session: Session) -> None:
-    serve_workload(session, 14)
+    run_broker_with_workload(session, 14)
     session.allow_cuts_from_now()
     session.run_musterd("--compact")
-    serve_workload(session, 1)
+    run_broker_with_workload(session, 1)
 
 
 def drive_recovery_from_cut(session: Session) -> None:
     """The power fails again while the broker starts on what a first cut has left."""
-    serve_workload(session, session.rng.choice((1, 14)))
+    run_broker_with_workload(session, session.rng.choice((1, 14)))
     past = session.finish_recording()
     moment = session.rng.choice(past.cut_moments)
     left = disk.simulate_cut(past.recording.root, moment, session.rng)
     session.begin_recording({path: file for path, (_, file) in left.items()},
-                            past.promises.after_cut(moment))
-    serve_after_crash(session)
+                            past.promises.still_valid_after_cut(moment))
+    run_workload_after_crash(session)
 
 
 def drive_kill_in_sync(session: Session) -> None:
     """A broker is killed in a sync. The next one sees what was written, as if it were safe."""
     session.environment["RECORD_KILL_AT"] = str(session.rng.randint(1, 20))
     with contextlib.suppress(Killed):
-        serve_workload(session, 28)
+        run_broker_with_workload(session, 28)
     del session.environment["RECORD_KILL_AT"]
-    serve_after_crash(session)
+    run_workload_after_crash(session)
 
 
 def drive_compaction_after_kill(session: Session) -> None:
@@ -152,11 +152,11 @@ def drive_compaction_after_kill(session: Session) -> None:
     with contextlib.suppress(Killed), session.serving():
         workload = Workload(session)
         workload.do_random_actions(6)
-        workload.submit_to_log()
+        workload.submit_job_only_in_wal()
         session.allow_cuts_from_now()
         session.kill()
     session.run_musterd("--compact")
-    serve_workload(session, 1)
+    run_broker_with_workload(session, 1)
 
 
 SCENARIOS: dict[str, Callable[[Session], None]] = {

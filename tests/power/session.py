@@ -47,14 +47,14 @@ class Session(Host):
 
     def begin_recording(self, image: disk.Image, promises: Promises) -> None:
         """Begins a new recording with these files."""
-        self.load_image(image)
+        self.replace_disk_with_image(image)
         self.log.write_bytes(b"")
         self.recording, self.promises, self.begin = Recording(self.disk), promises, 0
 
     def restart_recording(self) -> None:
         """Begins a new recording with the files as they are."""
         self.begin_recording(disk.read_image(self.disk),
-                             self.promises.after_cut(self.current_moment()))
+                             self.promises.still_valid_after_cut(self.current_moment()))
 
     def current_moment(self) -> int:
         return self.log.stat().st_size
@@ -64,7 +64,7 @@ class Session(Host):
         self.begin = self.current_moment()
 
     def finish_recording(self) -> Past:
-        self.recording.replay_log(self.log.read_bytes())
+        self.recording.load_records(self.log.read_bytes())
         if paths := self.recording.differing_paths(self.disk):
             raise Broken(f"the recording does not explain {', '.join(paths)}: add the call that "
                          "has changed it to tests/power/record_files.c")
@@ -91,7 +91,8 @@ class Session(Host):
     def connect(self, role: type, **hello: Any) -> Any:
         promise = Promise(self.current_moment())
         peer = super().connect(role, **hello)
-        self.promises.epochs.append((self.moment_sent(promise, "WELCOME"), peer.welcome.epoch))
+        self.promises.epochs.append((self.find_answer_moment(promise, "WELCOME"),
+                                     peer.welcome.epoch))
         return peer
 
     def add_promise(self, values: State) -> Promise:
@@ -102,11 +103,11 @@ class Session(Host):
     def await_ack(self, promise: Promise, peer: wire.Peer, symbol: str) -> wire.Message:
         """Waits for the answer that makes the promise."""
         answer = peer.expect(symbol, timeout=PATIENCE)
-        promise.acknowledged = self.moment_sent(promise, symbol, request=answer.request,
-                                                **answer.fields)
+        promise.acknowledged = self.find_answer_moment(promise, symbol, request=answer.request,
+                                                       **answer.fields)
         return answer
 
-    def moment_sent(self, promise: Promise, symbol: str, **fields: Any) -> int:
+    def find_answer_moment(self, promise: Promise, symbol: str, **fields: Any) -> int:
         """The moment at which the broker sent the answer that has just been received."""
         for moment, kind, *_, frame in parse_records(self.log.read_bytes()):
             if kind == Kind.SENT and moment >= promise.asked:

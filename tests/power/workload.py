@@ -46,7 +46,7 @@ class Workload:
         for step in itertools.islice(itertools.cycle(steps), count):
             step()
 
-    def raise_format(self) -> None:
+    def force_format_upgrade(self) -> None:
         """Stores what needs the format `level`."""
         {2: self.put_schedule, 3: self.set_defaults, 4: self.send_checkpoint,
          5: self.submit_ordered_batch}[self.level]()
@@ -89,7 +89,7 @@ class Workload:
         for promise in sent:
             self.await_submit_ack(promise)
 
-    def submit_to_log(self) -> None:
+    def submit_job_only_in_wal(self) -> None:
         """Afterwards, an acknowledged job is only in data.wal. That takes a commit of its own,
         behind another one: the first after a backup goes to data.mdb, and timing decides how many
         of the messages that are under way share it."""
@@ -143,10 +143,11 @@ class Workload:
         retried, deleted, _ = runs
         self.send_results(runs, wire.FAILED, self.update_expected(list(runs), state="parked"))
         number = self.jobs[deleted][0]
-        self.send_order("PARKED", {("job", number): None, ("ID of job", number): None},
-                        action=DELETE, ids=[deleted])
-        self.send_order("PARKED", self.update_expected([retried], state="open"), action=RETRY,
-                        ids=[retried])
+        self.send_request_with_promise("PARKED",
+                                       {("job", number): None, ("ID of job", number): None},
+                                       action=DELETE, ids=[deleted])
+        self.send_request_with_promise("PARKED", self.update_expected([retried], state="open"),
+                                       action=RETRY, ids=[retried])
         self.running.update(self.worker.jobs(1, PATIENCE))
 
     def send_checkpoint(self) -> None:
@@ -161,35 +162,38 @@ class Workload:
 
     # ---- orders ----
 
-    def send_order(self, symbol: str, values: State, **fields: Any) -> None:
+    def send_request_with_promise(self, symbol: str, values: State, **fields: Any) -> None:
         promise = self.session.add_promise(values)
         ask(self.client, symbol, **fields)
-        promise.acknowledged = self.session.moment_sent(promise, "REPLY",
-                                                        request=self.client.request)
+        promise.acknowledged = self.session.find_answer_moment(promise, "REPLY",
+                                                               request=self.client.request)
 
     def submit_and_cancel(self) -> None:
         ids = self.submit([20, 20], queue="idle")[:1]
-        self.send_order("CANCEL", self.update_expected(ids, state="cancelled"), ids=ids)
+        self.send_request_with_promise("CANCEL", self.update_expected(ids, state="cancelled"),
+                                       ids=ids)
 
     def toggle_pause(self) -> None:
         self.submit([0], queue="idle")  # only a queue that exists can be paused
         self.paused = not self.paused
-        self.send_order("PAUSE", {("pause of", "idle"): self.paused or None}, queue="idle",
-                        paused=int(self.paused))
+        self.send_request_with_promise("PAUSE", {("pause of", "idle"): self.paused or None},
+                                       queue="idle", paused=int(self.paused))
 
     def put_schedule(self) -> None:
         name = random_name(self.rng)
         schedule = wire.nested("SCHEDULE", name=name, cron="0 0 1 1 *", queue="idle", kind="tick")
-        self.send_order("SCHEDULE_PUT", {("schedule", name): True}, source="test", count=1,
-                        lengths=[len(schedule)], schedules=schedule)
+        self.send_request_with_promise("SCHEDULE_PUT", {("schedule", name): True}, source="test",
+                                       count=1, lengths=[len(schedule)], schedules=schedule)
 
     def set_defaults(self) -> None:
         name = random_name(self.rng)
-        self.send_order("DEFAULTS_SET", {("defaults of", name): True}, kind=name, priority=1)
+        self.send_request_with_promise("DEFAULTS_SET", {("defaults of", name): True}, kind=name,
+                                       priority=1)
 
     def set_limit(self) -> None:
         limit = self.rng.randint(1, 1000)
-        self.send_order("LIMIT_SET", {("limit of", "idle"): limit}, queue="idle", concurrency=limit)
+        self.send_request_with_promise("LIMIT_SET", {("limit of", "idle"): limit}, queue="idle",
+                                       concurrency=limit)
 
     def back_up(self, path: str, meanwhile: Callable[[], None]) -> None:
         """Requests a backup through a second client, so that `meanwhile` can go on working with the

@@ -338,7 +338,7 @@ package_of() {
 
 held=
 # Only while it holds a job of the audit: the demo waits for those, not for the schedule's runs.
-kill_worker_2() {
+kill_worker_2_if_busy() {
     # Suspend it first, so that its jobs cannot change before the kill. Results that it has just
     # sent still count, so ask twice.
     kill -STOP "$worker_2"
@@ -371,7 +371,7 @@ while [ "$finished" -lt "$total" ]; do
     show_progress
     [ -n "$lifted" ] || [ "$finished" -lt $((total / 8)) ] || lift_limit
     [ -n "$held" ] || [ "$finished" -lt $((total / 2)) ] || [ "$finished" -ge "$total" ] ||
-        kill_worker_2
+        kill_worker_2_if_busy
     sleep 0.2
 done
 ended=$(date +%s%3N)

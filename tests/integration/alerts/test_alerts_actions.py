@@ -75,7 +75,7 @@ class Actions(UpCase):
         self.assertNotRegex(answer.out + answer.err, f"{TOKEN}|{SECRET[6:30]}")
         return answer.out + answer.err
 
-    def run_test_command(self, status: int = 0, **keys: Any) -> str:
+    def save_and_test_rule(self, status: int = 0, **keys: Any) -> str:
         self.save("a.yaml", json.dumps({"alerts": {"r": {"on": "job.parked", **keys}}}))
         return self.run_alerts("test", "a.yaml", "r", "--page=http://page/", status=status)
 
@@ -109,31 +109,32 @@ class Actions(UpCase):
 
     def test_webhook(self) -> None:
         self.save("url", f"\ufeff{self.webhook_url('204')}\r\n")
-        self.run_test_command(webhook={"file": "url"}, secret={"env": "SECRET"})
+        self.save_and_test_rule(webhook={"file": "url"}, secret={"env": "SECRET"})
         _, headers, body = self.got.pop()
         signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
         self.assertEqual(headers["webhook-signature"],
                          "v1," + base64.b64encode(hmac.digest(KEY, signed, "sha256")).decode())
         data = json.loads(body)["data"]
         self.assertEqual((data["id"], data["url"]), (headers["webhook-id"], "http://page/errors"))
-        self.run_test_command(webhook=self.webhook_url("endlessly"))
+        self.save_and_test_rule(webhook=self.webhook_url("endlessly"))
         self.assertNotIn("webhook-signature", self.got.pop()[1])
         for how, said in (("503", "answered 503"), ("302", "redirects are not followed")):
-            self.assertIn(said, self.run_test_command(1, webhook=self.webhook_url(how)))
+            self.assertIn(said, self.save_and_test_rule(1, webhook=self.webhook_url(how)))
         self.assertEqual(len(self.got), 2)
         self.assertIn("within 100ms",
-                      self.run_test_command(1, webhook=self.webhook_url("never"), timeout="100ms"))
+                      self.save_and_test_rule(1, webhook=self.webhook_url("never"),
+                                              timeout="100ms"))
         closed = f"http://127.0.0.1:{free_ports(1)[0]}/{TOKEN}"
-        self.assertIn("connect", self.run_test_command(1, webhook=closed))
+        self.assertIn("connect", self.save_and_test_rule(1, webhook=closed))
 
     def test_the_reason_in_an_answer_is_shown_unless_it_may_be_a_secret(self) -> None:
         for text, shown in (("channel_is_archived\n", " channel_is_archived"), ("", ""),
                             (f"Cannot POST /410/{TOKEN}", ""), ("letters", ""), ("é" * 9999, "")):
             self.server.answer = lambda *_, text=text: (None, {}, text)
-            said = self.run_test_command(1, slack=self.webhook_url("410") + "/letters")
+            said = self.save_and_test_rule(1, slack=self.webhook_url("410") + "/letters")
             self.assertTrue(said.endswith(f"answered 410{shown}\n"), said)
 
-    def prepare_alerts(self, **rules: dict[str, Any]) -> Alerts:
+    def start_broker_and_prime_alerts(self, **rules: dict[str, Any]) -> Alerts:
         """Starts a broker, and runs muster-alerts once with these rules on job.parked. Returns it
         stopped, for the test to start again."""
         self.cluster.start_broker()
@@ -148,7 +149,8 @@ class Actions(UpCase):
                  "past": (email.utils.formatdate(86400, usegmt=True), "1"), "minus": ("-5", "1")}
         self.server.answer = lambda path, _: (
             429, {"Retry-After": waits[path.split("/")[1]][0]}, "")
-        alerts = self.prepare_alerts(**{name: {"slack": self.webhook_url(name)} for name in waits})
+        alerts = self.start_broker_and_prime_alerts(**{name: {"slack": self.webhook_url(name)}
+                                                       for name in waits})
         park_new_jobs(self.cluster)
         program = alerts.start()
         for name, (_, seconds) in waits.items():
@@ -169,7 +171,7 @@ class Actions(UpCase):
             got[name].append(json.loads(body))
             return 200, {}, ""
         self.server.answer = accept_or_refuse
-        alerts = self.prepare_alerts(
+        alerts = self.start_broker_and_prime_alerts(
             **{name: {"slack" if name == "slack" else "webhook": self.webhook_url(name)}
                for name in refusals},
             command={"command": 'read -r line; [ ${#line} -lt 20000 ]'})
@@ -189,7 +191,7 @@ class Actions(UpCase):
 
     def test_a_job_is_shortened_to_the_brokers_limit(self) -> None:
         self.cluster.settings["max-payload"] = 2000
-        alerts = self.prepare_alerts(mail={"job": "mailer"})
+        alerts = self.start_broker_and_prime_alerts(mail={"job": "mailer"})
         for number in range(20):
             park_new_jobs(self.cluster, kind=f"report.{number}", error="it failed. " * 50)
         self.wait_printed(alerts.start(), "was delivered, count=20")
@@ -197,12 +199,12 @@ class Actions(UpCase):
         self.assertTrue(job["args"]["data"]["shortened"] and job["args"]["data"]["groups"])
 
     def test_command(self) -> None:
-        self.run_test_command(command='read -r line && echo "$line" >got')
+        self.save_and_test_rule(command='read -r line && echo "$line" >got')
         self.assertTrue(json.loads((self.folder / "got").read_text())["data"]["test"])
         self.assertIn("status 3: no pager",
-                      self.run_test_command(1, command="echo no pager >&2; exit 3"))
+                      self.save_and_test_rule(1, command="echo no pager >&2; exit 3"))
         self.assertIn("within 100ms",
-                      self.run_test_command(1, command="yes >&2 & sleep 99", timeout="100ms"))
+                      self.save_and_test_rule(1, command="yes >&2 & sleep 99", timeout="100ms"))
         wait_for(self.nothing_runs, "the end of the command's children")
 
     def test_a_job_without_a_broker(self) -> None:
@@ -225,7 +227,7 @@ class Actions(UpCase):
         self.assertIn("signed webhook", self.run_alerts("check", "alerts.yaml"))
 
         shown = json.loads(re.search(r"```json\n(.*?)```", page, re.S)[1])
-        self.run_test_command(webhook=self.webhook_url("200"))
+        self.save_and_test_rule(webhook=self.webhook_url("200"))
         sent = json.loads(self.got.pop()[2])
         for part in (lambda m: m, lambda m: m["data"], lambda m: m["data"]["groups"][0]):
             self.assertEqual(list(part(shown)), list(part(sent)))

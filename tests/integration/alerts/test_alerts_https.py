@@ -34,7 +34,7 @@ class Certificates(Case):
         self.etc = self.folder / "etc"
         self.etc.mkdir()
         if not shutil.which("openssl") or not shutil.which("unshare") or subprocess.run(
-                self.with_fake_etc("true"), capture_output=True, check=False).returncode:
+                self.command_with_fake_etc("true"), capture_output=True, check=False).returncode:
             self.skipTest("needs openssl, and a mount namespace")
         for name in ("receiver", "other"):
             self.openssl("req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", f"{name}.key",
@@ -54,7 +54,7 @@ class Certificates(Case):
     def openssl(self, *words: str) -> None:
         subprocess.run(["openssl", *words], cwd=self.folder, capture_output=True, check=True)
 
-    def with_fake_etc(self, *words: str | pathlib.Path) -> list[str | pathlib.Path]:
+    def command_with_fake_etc(self, *words: str | pathlib.Path) -> list[str | pathlib.Path]:
         return ["unshare", "-Urm", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', self.etc,
                 *words]
 
@@ -65,8 +65,8 @@ class Certificates(Case):
     def start_alerts(self, *words: str, chosen: str = "") -> Any:
         return self.cluster.start(
             f"alerts-{self.cluster.started}",
-            self.with_fake_etc(bin_folder() / "muster-alerts", *words,
-                               f"--broker=ipc://{self.folder}/no"),
+            self.command_with_fake_etc(bin_folder() / "muster-alerts", *words,
+                                       f"--broker=ipc://{self.folder}/no"),
             {"no_proxy": "*", "SSL_CERT_FILE": chosen})
 
     def run_alerts(self, task: str, status: int = 0, chosen: str = "") -> str:

@@ -111,7 +111,7 @@ class Stop(Case):
         wait_for(lambda: "stopping" in program.log(), program.log)
         return alerts
 
-    def kinds_after_restart(self, alerts: Alerts) -> list[str]:
+    def restart_and_list_alerted_kinds(self, alerts: Alerts) -> list[str]:
         self.assertEqual(alerts.program.wait(), 0)
         (self.cluster.folder / "open").touch()
         got = self.cluster.folder / "got"
@@ -123,11 +123,11 @@ class Stop(Case):
     def test_a_delivery_finishes(self) -> None:
         alerts = self.stop_during_a_delivery()
         (self.cluster.folder / "open").touch()
-        self.assertEqual(self.kinds_after_restart(alerts), ["first", "second"])
+        self.assertEqual(self.restart_and_list_alerted_kinds(alerts), ["first", "second"])
 
     def test_one_that_takes_too_long_is_repeated(self) -> None:
         alerts = self.stop_during_a_delivery()
-        self.assertEqual(self.kinds_after_restart(alerts), ["first", "first", "second"])
+        self.assertEqual(self.restart_and_list_alerted_kinds(alerts), ["first", "first", "second"])
 
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ class ShardAway(ShardsCase):
         return [args["data"]["id"] for shard in shards for args in self.job_args_in(shard)
                 if "data" in args]
 
-    def deliver_until_moved(self) -> int:
+    def alert_until_broker_changes(self) -> int:
         """Delivers alerts until one is sent to another broker, and returns how many that took."""
         count = 0
         while "goes to another broker" not in self.program.log():
@@ -36,7 +36,7 @@ class ShardAway(ShardsCase):
             self.park_and_await_alert()
         self.brokers[2].kill()
         before = len(self.alert_ids(0, 1))
-        count = self.deliver_until_moved()
+        count = self.alert_until_broker_changes()
         self.assertRegex(self.program.log(), r"goes to another broker; shard 2 at tcp")
         self.assertEqual(len(set(self.alert_ids(0, 1))), before + count)
         self.assertEqual(len(self.alert_ids(0, 1)), before + count)
@@ -44,7 +44,7 @@ class ShardAway(ShardsCase):
     def test_a_broker_that_never_answered(self) -> None:
         self.brokers[2].kill()
         self.start_alerts()
-        count = self.deliver_until_moved()
+        count = self.alert_until_broker_changes()
         self.assertIn(f"the broker at {self.endpoint_list(2)} is missing", self.program.log())
         self.start_shard(2)
         while not self.alert_ids(2):
@@ -58,7 +58,7 @@ class ShardAway(ShardsCase):
             self.park_and_await_alert()
         self.brokers[2].signal(signal.SIGSTOP)
         before = len(self.alert_ids(0, 1))
-        count = self.deliver_until_moved()
+        count = self.alert_until_broker_changes()
         self.assertEqual(len(self.alert_ids(0, 1)), before + count)
 
 

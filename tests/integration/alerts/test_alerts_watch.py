@@ -24,7 +24,7 @@ def group_fields(message: dict[str, Any], *keys: str) -> list[tuple[Any, ...]]:
 class Events(Case):
     settings = {"lease": "1s"}
 
-    def make_events(self) -> None:
+    def cause_each_event_type(self) -> None:
         """Causes one event of each type, and some that match no rule."""
         client = self.cluster.client()
         tick = wire.nested("SCHEDULE", name="often", every_s=1, queue="default", kind="tick")
@@ -69,7 +69,7 @@ class Events(Case):
         park_new_jobs(self.cluster, kind="old")
         alerts.start(name="late").kill()
         running = alerts.start()
-        self.make_events()
+        self.cause_each_event_type()
 
         def alerted_groups(rule: str, start: int) -> dict[tuple[str, str], int]:
             counts: dict[tuple[str, str], int] = {}

@@ -67,7 +67,7 @@ class BatchKills(Kills):
         return sum(queue[state] for queue in self.client.ask("QUEUES")[0]
                    for state in (*UNFINISHED, "completed", "cancelled"))
 
-    def kill_repeatedly(self) -> None:
+    def submit_while_killing_processes(self) -> None:
         """Kills a process in the middle of each file of jobs. A killed submitter starts again at
         line 1."""
         workers = [self.start_worker() for _ in range(2)]
@@ -95,7 +95,7 @@ class BatchKills(Kills):
                 pipe.write("".join(lines[cut:]).encode())
             self.assertEqual(submitter.wait(60), 0, submitter.tail())
 
-    def clear_parked_and_check_end(self) -> bool:
+    def resolve_parked_and_check_end(self) -> bool:
         """Returns whether all jobs have ended. Parked jobs that were meant to fail are deleted; the
         others were parked by their third loss, and are retried."""
         for job in self.client.all_jobs(state="parked"):
@@ -126,7 +126,7 @@ class BatchKills(Kills):
                     self.assertLess(log.end.get(other, math.inf), log.start[name],
                                     f"{name} went before the end of {other}")
 
-    def check_repeats(self, log: Log) -> None:
+    def check_no_needless_reruns(self, log: Log) -> None:
         """Checks that each name belongs to one job, which ran again only after a failure or a
         loss."""
         for name, ids in log.ids.items():
@@ -138,16 +138,16 @@ class BatchKills(Kills):
 
     def test_kills(self) -> None:
         self.unlucky: set[int] = set()
-        self.kill_repeatedly()
+        self.submit_while_killing_processes()
         self.verify_backup("blocked")
-        wait_for(self.clear_parked_and_check_end, lambda: f"all jobs ended: {self.json('queues')}",
-                 120 + ORDERS)
+        wait_for(self.resolve_parked_and_check_end,
+                 lambda: f"all jobs ended: {self.json('queues')}", 120 + ORDERS)
         log = Log(self.cluster.handled())
         print(f"{2 * ORDERS} batches, {len(log.ids)} jobs in {sum(map(len, log.ids.values()))}"
               f" runs, {len(self.unlucky)} orders with a job parked by losses")
         for order in range(ORDERS):
             self.check_order_callbacks(order, log)
-        self.check_repeats(log)
+        self.check_no_needless_reruns(log)
         failed = 2 * sum("doomed" in MEMBERS[order % len(MEMBERS)] for order in range(ORDERS))
         totals = self.client.ask("BATCHES", totals=1)[0]
         self.assertEqual((totals["completed"], totals["failed"]), (2 * ORDERS - failed, failed))

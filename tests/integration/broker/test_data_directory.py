@@ -50,7 +50,7 @@ class DataDirectory(Case):
 
 
 class Shard(DataDirectory):
-    def run_broker_once(self, shard):
+    def start_submit_and_stop(self, shard):
         """Starts a broker with this shard number, submits a job, and stops the broker."""
         self.cluster.endpoints = dict(ANYWHERE)
         self.cluster.start_broker(shard=shard)
@@ -58,10 +58,10 @@ class Shard(DataDirectory):
         self.assertEqual(self.cluster.broker.stop(), 0)
 
     def test_another_is_refused(self):
-        self.run_broker_once(5)
+        self.start_submit_and_stop(5)
         for shard in (0, 4, 6, None):
             self.assert_start_refused("--shard 5", "shard: 5", str(self.cluster.data), shard=shard)
-        self.run_broker_once(5)
+        self.start_submit_and_stop(5)
         self.assertIn(", shard 5\n", self.musterd("--verify", "--data", self.cluster.data)[1])
 
     def test_a_restore_keeps_it(self):
@@ -74,7 +74,7 @@ class Shard(DataDirectory):
         self.assertEqual(status, 0, err)
         self.assertIn("shard 7", out)
         self.assert_start_refused("--shard 7", shard=None)
-        self.run_broker_once(7)
+        self.start_submit_and_stop(7)
 
     def test_without_jobs_it_may_change(self):
         for shard in (9, 3, 200):
@@ -83,7 +83,7 @@ class Shard(DataDirectory):
             self.cluster.client().ask("QUEUES")
             self.muster("pause", "none", status=3)
             self.assertEqual(self.cluster.broker.stop(), 0)
-        self.run_broker_once(1)
+        self.start_submit_and_stop(1)
         self.assert_start_refused("--shard 1", shard=200)
 
 
@@ -326,7 +326,7 @@ class Crashed(DataDirectory):
         away.rename(file)
         self.start_and_expect_jobs()
 
-    def expect_refusal(self, problem):
+    def assert_refused_and_unchanged(self, problem):
         before = self.read_data_files()
         for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
             status, out, err = self.musterd("--data", self.cluster.data, *flags)
@@ -338,7 +338,7 @@ class Crashed(DataDirectory):
         file, away = self.cluster.data / "data.mdb", self.cluster.folder / "away"
         file.rename(away)
         file.touch()
-        self.expect_refusal("empty")
+        self.assert_refused_and_unchanged("empty")
         file.unlink()
         file.symlink_to(self.cluster.folder / "not mounted")
         self.assertEqual(self.musterd(*self.cluster.broker_command()[1:])[0], 3)
@@ -359,7 +359,7 @@ class Crashed(DataDirectory):
         log = self.cluster.data / "data.wal"
         content = log.read_bytes()
         log.write_bytes(content[:4096].ljust(len(content), b"\0"))
-        self.expect_refusal("data.wal has a damaged record")
+        self.assert_refused_and_unchanged("data.wal has a damaged record")
 
     def test_a_torn_write_is_reported(self):
         self.assertNotIn("data.wal", self.cluster.start_broker().log())

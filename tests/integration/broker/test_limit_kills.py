@@ -112,7 +112,7 @@ class LimitKills(Kills):
             self.muster("parked", "retry", "--all")
         return not any(queue[state] for queue in queues for state in UNFINISHED)
 
-    def kill_repeatedly(self):
+    def submit_while_killing_processes(self):
         workers = [self.start_worker() for _ in range(2)]
         for victim in itertools.islice(itertools.cycle([0, None, 1, None]), KILLS):
             self.refill_queues()
@@ -147,7 +147,7 @@ class LimitKills(Kills):
             rate = [f"--rate={load.rate}/s", f"--burst={BURST}"] if load.rate else []
             if load.scope:
                 self.muster("limit", "set", *load.scope, f"--concurrency={load.concurrency}", *rate)
-        self.kill_repeatedly()
+        self.submit_while_killing_processes()
         self.verify_backup("blocked")
         wait_for(self.retry_parked_and_check_end,
                  lambda: f"all jobs completed: {self.json('queues')}", 120)

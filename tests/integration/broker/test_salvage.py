@@ -8,8 +8,8 @@ from lib import busy_store, wire
 from lib.lmdb_file import PAGE, newer_meta
 from lib.main import main
 from lib.programs import bin_folder
-from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_store, flip_bit, find_intact_jobs,
-                         corrupt_args, zero_block)
+from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_store, corrupt_args,
+                         find_jobs_before_damage, flip_bit, zero_block)
 
 
 def setUpModule():
@@ -18,7 +18,7 @@ def setUpModule():
 
 class Rows(Salvaging):
     def test_a_damaged_job_is_named_and_costs_nothing_else(self):
-        victims = [find_intact_jobs(**fields)[40] for fields in (
+        victims = [find_jobs_before_damage(**fields)[40] for fields in (
             {"kind": "mail.send", "state": "ready"}, {"kind": "remind"}, {"kind": "crm.call"},
             {"kind": "mail.send", "state": "parked"}, {"kind": "sync.pull", "blocked": True})]
         self.salvage_and_check(mdb=corrupt_args(*victims))
@@ -31,7 +31,8 @@ class Rows(Salvaging):
                     self.assertEqual(job[key], BEFORE.jobs[id][key], job)
 
     def test_a_job_that_lost_its_attempts_is_still_listed_as_failing(self):
-        failing = {job["id"] for job in find_intact_jobs(kind="mail.send", state="scheduled")}
+        failing = {job["id"]
+                   for job in find_jobs_before_damage(kind="mail.send", state="scheduled")}
         key = struct.pack(">QQ", wire.id_number(min(failing)), 1)
         self.salvage_and_check(mdb=FILES["data.mdb"].replace(key, flip_bit(key, 8)))
         self.assertIn("earlier attempts of jobs", self.report.text)
@@ -39,7 +40,7 @@ class Rows(Salvaging):
         self.assertLessEqual(failing, {job["id"] for job in listed})
 
     def test_only_the_key_of_a_lost_job_is_free(self):
-        lost, kept = find_intact_jobs(kind="crm.call")[10:12]
+        lost, kept = find_jobs_before_damage(kind="crm.call")[10:12]
         self.salvage_and_check(mdb=corrupt_args(lost))
         for job, is_new in ((lost, True), (kept, False)):
             again = self.submit("crm.call", json.dumps(job["args"]),
@@ -47,7 +48,7 @@ class Rows(Salvaging):
             self.assertEqual(again != job["id"], is_new)
 
     def test_so_are_those_of_all_jobs_on_a_lost_page(self):
-        victim = find_intact_jobs(kind="crm.call")[100]
+        victim = find_jobs_before_damage(kind="crm.call")[100]
         data, args = FILES["data.mdb"], wire.msgpack.packb(victim["args"])
         while args in data:
             data = zero_block(data, data.index(args), PAGE)
@@ -58,9 +59,9 @@ class Rows(Salvaging):
         self.assertNotEqual(again, victim["id"])
 
     def test_a_batch_that_lost_a_member_fails_and_its_callback_waits_for_a_person(self):
-        self.salvage_and_check(mdb=corrupt_args(find_intact_jobs(batch="import-5")[7]))
+        self.salvage_and_check(mdb=corrupt_args(find_jobs_before_damage(batch="import-5")[7]))
         self.assertIn("batch import-5 lacks 1 of its 399 members", self.said)
-        callbacks = {name: find_intact_jobs(after=[name])[0]["id"]
+        callbacks = {name: find_jobs_before_damage(after=[name])[0]["id"]
                      for name in ("import-5", "import-6")}
         worker = self.cluster.raw_worker(queues=["import"], slots=200, credit=200)
         for number in range(1, 10000):
@@ -80,7 +81,7 @@ class Rows(Salvaging):
         self.salvage_and_check(mdb=FILES["data.mdb"].replace(lane, flip_bit(lane, 2)))
         self.assertFalse(self.lost)
         self.assertEqual({self.after.jobs[job["id"]]["queue"]
-                          for job in find_intact_jobs(kind="remind")},
+                          for job in find_jobs_before_damage(kind="remind")},
                          {"salvaged"})
         self.assertEqual([queue["queue"] for queue in self.json("queues") if queue["paused"]],
                          ["salvaged"])
@@ -128,8 +129,8 @@ class Log(Salvaging):
                          {name for name, batch in BEFORE.batches.items() if batch["pending"]})
 
     def test_records_after_a_damaged_one_count(self):
-        last = find_intact_jobs(kind="mail.send")[-1]
-        first = find_intact_jobs(kind="mail.send")[-200]
+        last = find_jobs_before_damage(kind="mail.send")[-1]
+        first = find_jobs_before_damage(kind="mail.send")[-200]
         at = FILES["data.wal"].index(wire.msgpack.packb(first["args"]))
         self.salvage_and_check(wal=flip_bit(FILES["data.wal"], at))
         self.assertIn(first["id"], self.lost)
@@ -140,13 +141,14 @@ class Log(Salvaging):
         for content in (None, b""):
             with self.subTest(content=content):
                 self.salvage_and_check(mdb=content)
-                self.assertIn(find_intact_jobs(kind="mail.send")[-1]["id"], self.after.jobs)
+                self.assertIn(find_jobs_before_damage(kind="mail.send")[-1]["id"], self.after.jobs)
             self.cluster.broker.kill()
 
 
 class Use(Salvaging):
     def test_every_refusal_names_it(self):
-        data, ready = FILES["data.mdb"], find_intact_jobs(kind="mail.send", state="running")[0]
+        data, ready = FILES["data.mdb"], find_jobs_before_damage(kind="mail.send",
+                                                                 state="running")[0]
         root = newer_meta(FILES["data.mdb"]).root * PAGE
         advice = "--salvage"
         for changed in ({"wal": None}, {"wal": flip_bit(FILES["data.wal"], BLOCK + 30)},
@@ -157,9 +159,9 @@ class Use(Salvaging):
                 self.assertIn(advice, self.musterd(*flags, status=3))
 
     def test_so_does_a_broker_that_meets_the_damage_later(self):
-        victim = find_intact_jobs(kind="remind")[500]
+        victim = find_jobs_before_damage(kind="remind")[500]
         self.write_store_files(
-            mdb=corrupt_args(find_intact_jobs(kind="mail.send", state="parked")[0], victim))
+            mdb=corrupt_args(find_jobs_before_damage(kind="mail.send", state="parked")[0], victim))
         broker = self.cluster.start("musterd", self.cluster.broker_command())
         self.assertEqual(broker.wait(), 1)
         self.paste(re.search(r"run: ([^\"]+)", broker.log())[1])
@@ -172,7 +174,7 @@ class Use(Salvaging):
         backup = self.cluster.data.parent / "backup"
         self.muster("backup", str(backup))
         self.cluster.broker.kill()
-        args = wire.msgpack.packb(find_intact_jobs(kind="remind")[0]["args"])
+        args = wire.msgpack.packb(find_jobs_before_damage(kind="remind")[0]["args"])
         content = (backup / "backup.mdb").read_bytes().replace(args, flip_bit(args, 3))
         (backup / "backup.mdb").write_bytes(content)
         self.write_store_files(mdb=None, wal=None)
@@ -186,7 +188,7 @@ class Use(Salvaging):
         self.assertIn("is in use", self.musterd("--salvage", status=3))
 
     def test_it_can_be_killed_at_any_step_and_run_again(self):
-        self.write_store_files(mdb=corrupt_args(find_intact_jobs(kind="remind")[0]))
+        self.write_store_files(mdb=corrupt_args(find_jobs_before_damage(kind="remind")[0]))
         data = self.cluster.data
         for sign in ("salvaging/remains.mdb", "salvaging/data.mdb", "damaged-1"):
             run = self.cluster.start("salvage", [bin_folder() / "musterd", "--salvage",
@@ -197,7 +199,7 @@ class Use(Salvaging):
             run.wait()
         self.assertRegex(self.musterd("--salvage"), "REPORT")
         self.musterd("--verify")
-        self.check_files_are(sorted(data.glob("damaged-*"))[-1])
+        self.assert_original_files_in(sorted(data.glob("damaged-*"))[-1])
         self.assertFalse((data / "salvaging").exists())
         self.cluster.start_broker()
         self.assertEqual(

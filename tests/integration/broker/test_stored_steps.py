@@ -54,14 +54,14 @@ class WithSteps(Case):
         found = self.cluster.client().jobs(list(self.jobs.values()))
         return {queue: found[job].get("steps") for queue, job in self.jobs.items()}
 
-    def replay_step_results(self, queue: str) -> dict[str, Any]:
+    def read_steps_in_next_run(self, queue: str) -> dict[str, Any]:
         """Returns the step results, by name, that the next run of this queue's job reads."""
         job = self.jobs[queue]
         run = self.cluster.raw_worker(queues=[queue], slots=1, credit=1).jobs(1)[job]
         return {step["name"]: step["result"]
                 for step in self.ask(self.cluster.client(), "STEPS", id=job, run=run)}
 
-    def assert_kept(self) -> None:
+    def assert_steps_and_signals_kept(self) -> None:
         """Asserts that the steps are unchanged, that signals are still recognized as duplicates,
         and that a signal wakes the sleeping job."""
         self.assertEqual(self.steps_by_queue(), self.before)
@@ -69,7 +69,7 @@ class WithSteps(Case):
         for job in self.jobs.values():
             self.assertTrue(self.ask(client, "SIGNAL", id=job, name="early")["duplicate"])
         self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
-        self.assertEqual(self.replay_step_results("asleep"),
+        self.assertEqual(self.read_steps_in_next_run("asleep"),
                          {"charge": "receipt of asleep", "large": LARGE,
                           "early": True, "approved": True})
 
@@ -95,7 +95,7 @@ class Kept(WithSteps):
         self.assertRegex(self.run_musterd("--verify"), r"step +15\n")
         self.run_musterd("--compact")
         self.cluster.start_broker()
-        self.assert_kept()
+        self.assert_steps_and_signals_kept()
 
     def test_a_restore_undoes_later_signals(self) -> None:
         backup = self.cluster.folder / "backup"
@@ -106,7 +106,7 @@ class Kept(WithSteps):
         self.cluster.data = self.cluster.folder / "restored"
         self.run_musterd(f"--restore={backup}")
         self.cluster.start_broker()
-        self.assert_kept()
+        self.assert_steps_and_signals_kept()
 
     def corrupt_and_salvage(self, text: bytes) -> str:
         self.assertEqual(self.cluster.broker.stop(), 0)
@@ -128,8 +128,9 @@ class Kept(WithSteps):
         self.assertEqual(after["asleep"].pop(0)["name"], "(lost step 1)")
         self.assertEqual(after, {**self.before, "asleep": self.before["asleep"][1:]})
         self.muster("retry", job)
-        self.assertEqual(self.replay_step_results("asleep"), {"(lost step 1)": None, "large": LARGE,
-                                                              "early": True, "approved": None})
+        self.assertEqual(self.read_steps_in_next_run("asleep"),
+                         {"(lost step 1)": None, "large": LARGE,
+                          "early": True, "approved": None})
 
     def test_salvage_without_the_log_lets_no_job_repeat_its_steps(self) -> None:
         self.cluster.broker.stop()

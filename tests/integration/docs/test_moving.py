@@ -14,7 +14,7 @@ TOP = pathlib.Path(__file__).resolve().parents[3]
 
 
 class Moving(unittest.TestCase):
-    def open_guide(self, page):
+    def load_guide_blocks(self, page):
         self.blocks = FENCED.findall((TOP / f"docs/moving/{page}.md").read_text())
         self.reader = Reader()
         self.addCleanup(lambda: self.assertFalse(self.reader.close()))
@@ -27,7 +27,7 @@ class Moving(unittest.TestCase):
         return json.loads(self.reader.run(f"muster --json show {job}"))
 
     def test_bullmq(self):
-        self.open_guide("bullmq")
+        self.load_guide_blocks("bullmq")
         self.reader.save_file("jobs.ts", self.code_block("ts", "job(") +
                               "const sendWelcome = async (user: number) => `welcome ${user}`;"
                               'export const dailyReport = job("report.daily");')
@@ -44,7 +44,7 @@ class Moving(unittest.TestCase):
 
     def test_celery(self):
         """The guide's part about Django is tested in sdk/test_django.py."""
-        self.open_guide("celery")
+        self.load_guide_blocks("celery")
         self.reader.save_file("jobs.py", self.code_block("python", "# jobs.py") +
                               "resize_image = lambda *args: args")
         self.reader.save_file("submit.py",
@@ -66,7 +66,7 @@ class Moving(unittest.TestCase):
         return self.wait_for_job(self.reader.run(f"muster schedule trigger {name}").strip())
 
     def test_cron(self):
-        self.open_guide("cron")
+        self.load_guide_blocks("cron")
         shop = self.reader.folder / "opt/shop"
         shop.mkdir(parents=True)
         self.reader.save_file("opt/shop/cleanup", '#!/bin/sh\necho "$@"\n')
@@ -100,7 +100,7 @@ class Moving(unittest.TestCase):
         self.addCleanup(server.server_close)
         self.addCleanup(thread.join)
         self.addCleanup(server.shutdown)
-        self.open_guide("vercel")
+        self.load_guide_blocks("vercel")
         self.reader.environment |= {"APP_URL": f"http://127.0.0.1:{server.server_port}",
                                     "CRON_SECRET": "s3cret"}
         self.reader.save_file("jobs.ts", self.code_block("ts", "job("))

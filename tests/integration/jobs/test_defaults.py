@@ -18,11 +18,11 @@ class Defaults(Case):
     def set_defaults(self, *words, **more):
         return self.json("defaults", "set", *words, **more)
 
-    def submit_raw(self, kind="k", **fields):
+    def submit_raw_and_show(self, kind="k", **fields):
         """Submits a job as a raw SUBMIT message, and returns what `muster show` says of it."""
         return self.show(wire.id_text(self.client.submit(kind, **fields)[0]))
 
-    def assert_has(self, job, set_by, **values):
+    def assert_options_and_set_by(self, job, set_by, **values):
         self.assertEqual({key: job[key] for key in values}, values)
         self.assertEqual(job["set_by"], set_by)
 
@@ -34,14 +34,16 @@ class Defaults(Case):
                                  "--priority=2")
         self.assertEqual(told, [{"queue": "q", "max_attempts": 7, "run_timeout": "5m",
                                  "priority": 2}])
-        self.assert_has(self.submit_raw("other"), {}, **NONE)
-        self.assert_has(self.submit_raw("other", queue="q"),
-                        {"max_attempts": "queue", "run_timeout": "queue", "priority": "queue"},
-                        max_attempts=7, run_timeout="5m", priority=2)
-        self.assert_has(self.submit_raw(queue="q", run_timeout_ms=1000),
-                        {"max_attempts": "kind", "backoff": "kind", "priority": "queue",
-                         "run_timeout": "submit"},
-                        max_attempts=5, backoff="fixed:2s", run_timeout="1s", priority=2)
+        self.assert_options_and_set_by(self.submit_raw_and_show("other"), {}, **NONE)
+        self.assert_options_and_set_by(self.submit_raw_and_show("other", queue="q"),
+                                       {"max_attempts": "queue", "run_timeout": "queue",
+                                        "priority": "queue"},
+                                       max_attempts=7, run_timeout="5m", priority=2)
+        self.assert_options_and_set_by(self.submit_raw_and_show(queue="q", run_timeout_ms=1000),
+                                       {"max_attempts": "kind", "backoff": "kind",
+                                        "priority": "queue", "run_timeout": "submit"},
+                                       max_attempts=5, backoff="fixed:2s", run_timeout="1s",
+                                       priority=2)
         text = self.muster("show", self.submit("k", "--priority=1")).out
         self.assertRegex(text, r"(?m)^set_by +submit: priority\n +kind: max_attempts, backoff$")
 
@@ -60,7 +62,7 @@ class Defaults(Case):
                 self.assertEqual(self.set_defaults("--file", path),
                                  [{"queue": "default", key: told[0][key]}])
                 for name, who in (f"k{key}", "kind"), ("other", "queue"):
-                    job = self.submit_raw(name)
+                    job = self.submit_raw_and_show(name)
                     self.assertEqual(job["set_by"], {key: who})
                     self.assertEqual(job.get(key, told[0][key]), told[0][key])
                 self.assertEqual(self.json("defaults", "unset", "--queue=default", f"--{flag}"),
@@ -72,28 +74,29 @@ class Defaults(Case):
         self.set_defaults("--kind=k", "--max-attempts=5", "--priority=2", "--backoff=fixed:2s",
                           "--delay=1h")
         bit = {name: 1 << key for name, (key, _) in wire.TABLE["SUBMIT"][1].items() if key < 64}
-        self.assertEqual(self.submit_raw(priority=5)["priority"], 2)
+        self.assertEqual(self.submit_raw_and_show(priority=5)["priority"], 2)
         all_four = {"priority": "kind", "max_attempts": "kind", "backoff": "kind", "delay": "kind"}
-        job = self.submit_raw(priority=5, no_default=bit["priority"] | bit["max_attempts"])
-        self.assert_has(job, {**all_four, "priority": "submit", "max_attempts": "submit"},
-                        priority=5, max_attempts=25)
-        job = self.submit_raw(no_default=bit["backoff_kind"] | bit["delay_ms"])
-        self.assert_has(job, {**all_four, "backoff": "submit", "delay": "submit"}, state="ready",
-                        backoff=NONE["backoff"])
+        job = self.submit_raw_and_show(priority=5, no_default=bit["priority"] | bit["max_attempts"])
+        self.assert_options_and_set_by(job,
+                                       {**all_four, "priority": "submit", "max_attempts": "submit"},
+                                       priority=5, max_attempts=25)
+        job = self.submit_raw_and_show(no_default=bit["backoff_kind"] | bit["delay_ms"])
+        self.assert_options_and_set_by(job, {**all_four, "backoff": "submit", "delay": "submit"},
+                                       state="ready", backoff=NONE["backoff"])
         # The other parts of the backoff keep their built-in values.
-        job = self.submit_raw(backoff_base_ms=3000, at_ms=1)
-        self.assert_has(job, {**all_four, "backoff": "submit", "delay": "submit"}, state="ready",
-                        backoff="exponential:3s:6h")
+        job = self.submit_raw_and_show(backoff_base_ms=3000, at_ms=1)
+        self.assert_options_and_set_by(job, {**all_four, "backoff": "submit", "delay": "submit"},
+                                       state="ready", backoff="exponential:3s:6h")
         # An explicit value counts even if it equals the built-in default.
-        job = self.submit_raw(max_attempts=25, delay_ms=0)
-        self.assert_has(job, {**all_four, "max_attempts": "submit"}, state="scheduled",
-                        max_attempts=25)
+        job = self.submit_raw_and_show(max_attempts=25, delay_ms=0)
+        self.assert_options_and_set_by(job, {**all_four, "max_attempts": "submit"},
+                                       state="scheduled", max_attempts=25)
 
     def test_jobs_keep_what_they_got(self):
         """A job keeps its options when defaults change or the broker restarts, and a resent submit
         is still a duplicate."""
         self.set_defaults("--kind=k", "--max-attempts=5")
-        job = self.submit_raw(keys=["once"])
+        job = self.submit_raw_and_show(keys=["once"])
         self.set_defaults("--kind=k", "--max-attempts=6", "--meta=x")
         self.cluster.restart_broker()
         self.assertEqual(self.show(job["id"]), job)
@@ -104,20 +107,22 @@ class Defaults(Case):
         for number in 1, None:
             again = self.client.submit("k", keys=["once"], number=number)
             self.assertEqual(again, [wire.id_number(job["id"])])
-        self.assert_has(self.submit_raw(), {"max_attempts": "kind", "meta": "kind"}, max_attempts=6,
-                        meta="x")
+        self.assert_options_and_set_by(self.submit_raw_and_show(),
+                                       {"max_attempts": "kind", "meta": "kind"}, max_attempts=6,
+                                       meta="x")
         self.assertEqual(self.json("defaults", "unset", "--kind=k", "--meta"),
                          [{"kind": "k", "max_attempts": 6}])
         self.assertEqual(self.json("defaults", "unset", "--kind=k"), [{"kind": "k"}])
         self.assertEqual(self.json("defaults", "list"), [])
-        self.assert_has(self.submit_raw(), {}, **NONE)
+        self.assert_options_and_set_by(self.submit_raw_and_show(), {}, **NONE)
 
     def test_schedules(self):
         self.json("schedule", "put", "s", "--every=1h", "--kind=k", "--run-timeout=1m")
         self.set_defaults("--kind=k", "--max-attempts=5", "--run-timeout=2m", "--priority=1")
         job = self.show(self.json("schedule", "trigger", "s")[0]["job"])
-        self.assert_has(job, {"max_attempts": "kind", "priority": "kind", "run_timeout": "submit"},
-                        max_attempts=5, run_timeout="1m", priority=1)
+        self.assert_options_and_set_by(job, {"max_attempts": "kind", "priority": "kind",
+                                             "run_timeout": "submit"},
+                                       max_attempts=5, run_timeout="1m", priority=1)
         self.json("schedule", "put", "s", "--every=1h", "--kind=k", "--priority=5")
         self.assertEqual(self.show(self.json("schedule", "trigger", "s")[0]["job"])["priority"], 5)
 
@@ -182,7 +187,7 @@ class Defaults(Case):
 class Brokers(Case):
     settings = {"shard": 1}
 
-    def start_second(self, **ends):
+    def start_second_shard(self, **ends):
         command = [self.cluster.broker_command()[0], f"--data={self.cluster.folder}/second",
                    "--shard=2", *(f"--{key}={value}" for key, value in (ends or ANYWHERE).items())]
         program = self.cluster.start("second", command)
@@ -190,7 +195,7 @@ class Brokers(Case):
         return program, dict(zip(("frontend", "backend", "feed"), ready.groups()))
 
     def test_one_is_away(self):
-        second, ends = self.start_second()
+        second, ends = self.start_second_shard()
         both = "--broker", f"{self.cluster.endpoints['frontend']},{ends['frontend']}"
         self.json(*both, "defaults", "set", "--kind=k", "--priority=1")
         second.stop()
@@ -199,7 +204,7 @@ class Brokers(Case):
         self.assertIn(f"no broker answers at {ends['frontend']}", answer.err)
         self.assertIn("repeat this command", answer.err)
         self.assertIn(f"done at {self.cluster.endpoints['frontend']}, but not", answer.err)
-        self.start_second(**ends)
+        self.start_second_shard(**ends)
         answer = self.muster(*both, "defaults", "list")
         self.assertIn("priority=2", answer.out)
         wait_for(lambda: "different defaults" in self.muster(*both, "defaults", "list").err,

@@ -16,7 +16,7 @@ class Delete(KeyCase):
         super().setUp()
         self.cluster.environment.update(self.keys.admin.environment())
 
-    def run_job_with_address(self, address, *options):
+    def run_job_that_echoes_email(self, address, *options):
         """Runs a job to its end. The address is then in its args, in the log of a failed attempt,
         and in its result."""
         job = self.submit("mail", json.dumps(address), "--backoff=fixed:1ms", *options)
@@ -36,8 +36,8 @@ class Delete(KeyCase):
     def test_by_search_and_by_id(self):
         worker = self.start_worker()
         kept = "--batch=b", "--keep-result"
-        keyed, other = self.run_job_with_address(ADA, "--idempotency-key=k",
-                                                 *kept), self.run_job_with_address(BOB, *kept)
+        keyed = self.run_job_that_echoes_email(ADA, "--idempotency-key=k", *kept)
+        other = self.run_job_that_echoes_email(BOB, *kept)
         expired = self.submit("idle", json.dumps(ADA), "--expires-in=1ms")
         waiting, parked = (self.submit(kind, json.dumps(ADA)) for kind in ("idle", "bad"))
         self.muster("wait", expired, parked, status=1)
@@ -69,9 +69,10 @@ class Delete(KeyCase):
     def test_rights_and_results_of_forgotten_jobs(self):
         self.cluster.restart_broker(retain_jobs=2)
         self.start_worker()
-        old = [self.run_job_with_address(ADA, f"--queue={queue}", "--batch=b", "--keep-result")
+        old = [self.run_job_that_echoes_email(ADA, f"--queue={queue}", "--batch=b", "--keep-result")
                for queue in ("default", "mine")]
-        new = [self.run_job_with_address(ADA, f"--queue={queue}") for queue in ("default", "mine")]
+        new = [self.run_job_that_echoes_email(ADA, f"--queue={queue}")
+               for queue in ("default", "mine")]
         self.assertEqual([job["id"] for job in self.json("list")], new)
         ids = [wire.id_number(job) for job in (*old, *new, new[1])]
         self.assertDenied(self.cluster.client(key=self.client), "DELETE", ids=ids)

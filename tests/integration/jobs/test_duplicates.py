@@ -9,7 +9,7 @@ KEY = ("--idempotency-key", "key")
 
 
 class Duplicates(Case):
-    def assert_duplicate(self, job, said, *words, **told):
+    def resubmit_and_assert_duplicate(self, job, said, *words, **told):
         """Repeats the submit, and checks both forms of the answer: the text, with only the ID on
         stdout, and the JSON, which also has the fields in `told`."""
         answer = self.muster("submit", "work", *KEY, *words)
@@ -21,15 +21,17 @@ class Duplicates(Case):
         first = self.muster("submit", "work", *KEY, "--delay", "1h")
         job = first.out.strip()
         self.assertEqual(first.err, "")
-        self.assert_duplicate(job, "scheduled", state="scheduled", stopping=False)
+        self.resubmit_and_assert_duplicate(job, "scheduled", state="scheduled", stopping=False)
         job = self.submit("work", *KEY, "--queue=a")
-        self.assert_duplicate(job, "ready", "--queue=a", state="ready", stopping=False)
+        self.resubmit_and_assert_duplicate(job, "ready", "--queue=a", state="ready", stopping=False)
         self.cluster.start_worker(kinds={"work": 'trap "" TERM; exec sh "$HANDLERS/gate.sh" gate'},
                                   queues=["a"])
         self.wait_handled("start", job)  # From here on, the handler ignores a cancel.
-        self.assert_duplicate(job, "running", "--queue=a", state="running", stopping=False)
+        self.resubmit_and_assert_duplicate(job, "running", "--queue=a", state="running",
+                                           stopping=False)
         self.json("cancel", job)  # The handler ignores the cancel, so the run goes on.
-        self.assert_duplicate(job, "stopping", "--queue=a", state="cancelled", stopping=True)
+        self.resubmit_and_assert_duplicate(job, "stopping", "--queue=a", state="cancelled",
+                                           stopping=True)
 
     def test_a_job_is_shown_by_its_key(self):
         self.cluster.start_worker(kinds={"work": "echo 7"})
@@ -61,7 +63,8 @@ class Duplicates(Case):
             if self.cluster.muster("show", job).status == 3:
                 break
             self.json("submit", "work", "--wait")
-        self.assert_duplicate(job, "finished, and no longer kept", state=None, stopping=False)
+        self.resubmit_and_assert_duplicate(job, "finished, and no longer kept", state=None,
+                                           stopping=False)
 
     def test_conflict(self):
         """The same key with other args is refused, and the error names the job that has the key."""

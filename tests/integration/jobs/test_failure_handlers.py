@@ -25,7 +25,7 @@ class Handlers(Case):
         return [one for one in self.json("list", "--kind=broken")
                 if json.loads(one["meta"])["id"] == job]
 
-    def assert_handled(self, job, state, code):
+    def assert_failure_handler_submitted(self, job, state, code):
         failed = self.wait_state(job, "parked", "cancelled")
         # No waiting is needed: the failure and its handler are one commit.
         [handler] = self.failure_handlers_of(job)
@@ -42,7 +42,7 @@ class Handlers(Case):
                 for state, flags in (("parked", ()), ("cancelled", ("--discard-failed",)))]
         for job, state, code in jobs:
             with self.subTest(code=code, state=state):
-                _, handler = self.assert_handled(job, state, code)
+                _, handler = self.assert_failure_handler_submitted(job, state, code)
                 self.assertEqual([handler[key] for key in ("args", "queue", "priority",
                                                            "traceparent", "max_attempts")],
                                  [ARGS, "video", 2, wire.TRACEPARENT, 25])
@@ -63,7 +63,8 @@ class Handlers(Case):
                 wait_for(lambda job=job, name=worker.name: self.show(job)["worker"] == name, "run")
                 worker.kill()
         for state, job in jobs.items():
-            self.assertEqual(self.assert_handled(job, state, "lost")[0]["losses"], 3)
+            self.assertEqual(self.assert_failure_handler_submitted(job, state, "lost")[0]["losses"],
+                             3)
 
     def test_only_failures_count(self):
         self.cluster.start_worker(kinds=KINDS)
@@ -72,7 +73,7 @@ class Handlers(Case):
         self.wait_state(self.submit("nobody", *HANDLED, "--expires-in=1ms"), "expired")
         self.assertEqual(self.json("list", "--kind=broken"), [])
         job = self.submit("park", *HANDLED)
-        self.assert_handled(job, "parked", "exit_65")
+        self.assert_failure_handler_submitted(job, "parked", "exit_65")
         self.muster("retry", job)
         self.wait_state(job, "parked")
         self.assertEqual(len(self.failure_handlers_of(job)), 2)
@@ -115,7 +116,7 @@ class Handlers(Case):
         self.cluster.restart_broker(**{"disk-reserve": str(total)})
         self.cluster.start_worker(kinds=KINDS)
         for job in jobs:
-            self.assert_handled(job, "parked", "exit_65")
+            self.assert_failure_handler_submitted(job, "parked", "exit_65")
 
     def test_wrong_names_are_refused(self):
         for command in ("submit", "k"), ("defaults", "set", "--kind=k"):

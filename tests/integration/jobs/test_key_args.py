@@ -75,7 +75,7 @@ OTHER_PACKED = [
 ]
 
 
-def cases(same, other):
+def keyed_arg_pairs_with_outcomes(same, other):
     """Yields a key, the first args, the second args, and the outcome of the second."""
     rows = [(*pair, DUPLICATE) for pair in same] + [(*pair, CONFLICT) for pair in other]
     for number, row in enumerate(rows):
@@ -124,7 +124,7 @@ class Ways(WebCase):
         ways = itertools.cycle(itertools.product(
             (self.submit_by_flag, self.submit_by_file, self.submit_by_post, self.submit_by_bulk),
             repeat=2))
-        for key, first, second, outcome in cases(SAME_JSON, OTHER_JSON):
+        for key, first, second, outcome in keyed_arg_pairs_with_outcomes(SAME_JSON, OTHER_JSON):
             one, other = \
                 (self.submit_by_flag, self.submit_by_flag) if "long" in first else next(ways)
             with self.subTest(first=first, second=second, ways=(one.__name__, other.__name__)):
@@ -132,7 +132,7 @@ class Ways(WebCase):
 
     def test_msgpack(self):
         client = self.cluster.client()
-        for key, first, second, outcome in cases(SAME_PACKED, OTHER_PACKED):
+        for key, first, second, outcome in keyed_arg_pairs_with_outcomes(SAME_PACKED, OTHER_PACKED):
             with self.subTest(first=first[:40], second=second[:40]):
                 self.assertEqual([submit_by_message(client, key, args)
                                   for args in (first, second, first)],

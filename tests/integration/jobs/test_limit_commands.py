@@ -32,7 +32,7 @@ class Commands(Case):
         [one] = self.json("limit", *words.split())
         return one
 
-    def wait_reason(self, job):
+    def reason_for_waiting(self, job):
         return (self.show(job)["waits"] or {}).get("reason")
 
     def test_a_limit_binds_explains_itself_and_goes(self):
@@ -50,7 +50,7 @@ class Commands(Case):
         self.assertEqual(limits_by_target([self.run_limit_command("set --queue mail --rate none")]),
                          {("mail", False): (1, None, None)})
         self.run_limit_command("unset --queue mail")
-        self.assertEqual(self.wait_reason(second), "hold")
+        self.assertEqual(self.reason_for_waiting(second), "hold")
         self.assertRegex(self.muster("limit", "list").out, r"HOLD\n- +k .* (59m|1h)\S+\n$")
         self.run_limit_command("set --kind k --hold 0s")
         self.wait_handled("start", second)
@@ -187,7 +187,7 @@ class File(UpCase):
         job = self.post_job()
         up.stop()
         self.save("muster.yaml", "limits:\n  kinds:\n    work: {rate: 5}\n")
-        up = self.launch("up", *ANY_PORT, *COMMAND)
+        up = self.start_without_waiting("up", *ANY_PORT, *COMMAND)
         self.assertEqual(up.wait(), 2)
         self.assertIn('muster.yaml:3:18: rate: "5" has no period', up.log())
 
@@ -207,7 +207,7 @@ class File(UpCase):
 
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
         self.save("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
-        dev = self.launch("dev", *ANY_PORT)
+        dev = self.start_without_waiting("dev", *ANY_PORT)
         self.wait_printed(dev, "muster.yaml:1:24: burst needs a rate")
         self.save("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
         self.wait_ready(dev)

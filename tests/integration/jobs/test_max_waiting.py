@@ -21,7 +21,7 @@ class MaxWaiting(Case):
     def health_warnings(self):
         return {one["code"]: one["text"] for one in self.json("health").get("warnings", [])}
 
-    def default_queue(self):
+    def default_queue_stats(self):
         return next(one for one in self.json("queues") if one["queue"] == "default")
 
     def test_refusals_and_answers(self):
@@ -69,7 +69,7 @@ class MaxWaiting(Case):
         self.assertEqual((busy.reason, busy.retry_ms), ("queue_full", None))
         self.assertIn("queue default is full", busy.text)
         self.assertEqual(client.submit("k", [1], keys=["a"]), ids[:1])
-        self.assertEqual(self.default_queue()["ready"], 4)
+        self.assertEqual(self.default_queue_stats()["ready"], 4)
 
     def test_an_import_continues(self):
         rows = self.cluster.folder / "rows.ndjson"

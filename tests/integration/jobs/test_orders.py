@@ -16,7 +16,7 @@ class Orders(Case):
         self.cluster.start_worker(kinds={"bad": "exit 3", "good": "true",
                                          "hold": 'exec sh "$HANDLERS/gate.sh" gate'})
 
-    def submit_failing_once(self, **more):
+    def submit_failing_with_long_backoff(self, **more):
         """Submits a job that fails, and then waits an hour for its next attempt."""
         return self.client.submit("bad", backoff_base_ms=3_600_000, **more)[0]
 
@@ -31,7 +31,7 @@ class Orders(Case):
             return [job["state"] for job in found] == list(states) and found
         return wait_for(jobs_if_in_states, lambda: f"{states}: {self.client.all_jobs()}")
 
-    def send_order(self, action, **more):
+    def send_parked_request(self, action, **more):
         body, reply = self.client.ask("PARKED", action=action, **more)
         self.assertIsNone(reply.code, reply)
         return body
@@ -39,14 +39,14 @@ class Orders(Case):
     def test_each_state_by_id(self):
         """An order by ID runs the failed jobs. Jobs in other states stay unchanged, and the answer
         says so."""
-        ids = [self.submit_to_be_parked(), self.submit_failing_once(),
+        ids = [self.submit_to_be_parked(), self.submit_failing_with_long_backoff(),
                self.client.submit("good")[0],
                self.client.submit("good", delay_ms=3_600_000)[0],
                self.client.submit("hold")[0]]
         self.wait_for_states("parked", "scheduled", "completed", "scheduled", "running")
-        self.assertEqual([job["changed"] for job in self.send_order(RETRY, ids=ids[1:])],
+        self.assertEqual([job["changed"] for job in self.send_parked_request(RETRY, ids=ids[1:])],
                          [False] * 4)
-        changed = [job["changed"] for job in self.send_order(RUN_NOW, ids=ids)]
+        changed = [job["changed"] for job in self.send_parked_request(RUN_NOW, ids=ids)]
         self.assertEqual(changed, [True, True, False, False, False])
         jobs = self.wait_for_states("parked", "scheduled", "completed", "scheduled", "running")
 
@@ -60,17 +60,17 @@ class Orders(Case):
     def test_all_by_filter(self):
         self.submit_to_be_parked()
         self.submit_to_be_parked(queue="other")
-        self.submit_failing_once()
-        self.submit_failing_once()
+        self.submit_failing_with_long_backoff()
+        self.submit_failing_with_long_backoff()
         self.client.submit("good", delay_ms=3_600_000)
         self.cluster.start_worker("--queue=other", name="other", kinds={"bad": "exit 3"})
         self.wait_for_states("parked", "parked", "scheduled", "scheduled", "scheduled")
-        retried = self.send_order(RETRY, all=1, queue="default")
+        retried = self.send_parked_request(RETRY, all=1, queue="default")
         self.assertEqual([job["changed"] for job in retried], [True])
-        changed = self.send_order(RUN_NOW, all=1, kind="bad", queue="default")
+        changed = self.send_parked_request(RUN_NOW, all=1, kind="bad", queue="default")
         self.assertEqual({job["changed"] for job in changed}, {True})
         self.assertGreaterEqual(len(changed), 2)
-        self.assertEqual(self.send_order(DELETE, all=1, kind="good"), [])
+        self.assertEqual(self.send_parked_request(DELETE, all=1, kind="good"), [])
         wait_for(lambda: sum(job["failures"] for job in self.client.all_jobs()[2:4]) == 4,
                  "they ran")
 
@@ -95,7 +95,7 @@ class Orders(Case):
         # On a busy machine the jobs may expire before they fail, so try longer deadlines.
         for limit in (300, 3000, 15000):
             for fail in (self.submit_to_be_parked, self.submit_to_be_parked,
-                         self.submit_failing_once):
+                         self.submit_failing_with_long_backoff):
                 fail(expires_in_ms=limit)
             wait_for(last_three_ended, last_three_jobs)
             if [len(job["attempts"]) for job in last_three_jobs()] == [1, 1, 1]:

@@ -42,14 +42,14 @@ class Orders(Case):
         self.assertEqual(wait_for(job_if_count_reached, f"{job} ran {count} times")["failures"],
                          failures)
 
-    def output_lines(self, *words, status=0):
+    def run_muster_for_lines(self, *words, status=0):
         """Runs `muster`, and returns the lines of stdout and the lines of stderr."""
         answer = self.muster(*words, status=status)
         return answer.out.splitlines(), answer.err.splitlines()
 
 
 class RunNow(Orders):
-    def wait_reason(self, job: str) -> str:
+    def reason_for_waiting(self, job: str) -> str:
         return self.show(job)["waits"]["reason"]
 
     def test_only_the_delay_ends(self) -> None:
@@ -74,7 +74,7 @@ class RunNow(Orders):
         for reason, job in held.items():
             self.muster("run-now", job)
             self.muster("run-now", job, status=5)
-            self.assertEqual(self.wait_reason(job), reason)
+            self.assertEqual(self.reason_for_waiting(job), reason)
         self.cluster.open_gate()
         for job in held.values():
             self.wait_state(job, "completed")
@@ -108,17 +108,17 @@ class Retry(Orders):
         """With --all, an order selects by text and time the same jobs that `muster list` does."""
         jobs = [self.make_parked_job(args) for args in ('"Ann"', '"Bob"', '"Bob"')]
         waits, late = self.make_failed_job('"Ann"'), self.submit("bad", '"Ann"', "--delay=1h")
-        self.assertEqual(self.output_lines("retry", "--all", "--text", "carl"), ([], [
+        self.assertEqual(self.run_muster_for_lines("retry", "--all", "--text", "carl"), ([], [
             "muster: no failed jobs match these options"]))
-        self.assertEqual(self.output_lines("parked", "retry", "--all", "--text", "ann"),
+        self.assertEqual(self.run_muster_for_lines("parked", "retry", "--all", "--text", "ann"),
                          ([f"{jobs[0]} ready"], []))
         self.wait_for_attempts(jobs[0], 2, failures=1)
-        self.assertEqual(self.output_lines("retry", "--all", "--text", "ann")[0],
+        self.assertEqual(self.run_muster_for_lines("retry", "--all", "--text", "ann")[0],
                          [f"{jobs[0]} ready", f"{waits} ready"])
         self.assertEqual(self.show(late)["state"], "scheduled")
         until = self.show(jobs[2])["created_at"]
-        self.assertEqual(self.output_lines("parked", "delete", "--all", "--text", "bob", "--until",
-                                           until),
+        self.assertEqual(self.run_muster_for_lines("parked", "delete", "--all", "--text", "bob",
+                                                   "--until", until),
                          ([f"{jobs[1]} deleted  exit_3: oh"], []))
         self.muster("parked", "delete", "--text", "bob", status=2)
         self.muster("parked", "delete", jobs[2], "--text", "bob", status=2)
@@ -129,11 +129,11 @@ class Retry(Orders):
         waits, parked = self.make_failed_job(), self.make_parked_job()
         running, late = self.submit("hold"), self.submit("bad", "--delay=1h")
         self.wait_state(running, "running")
-        self.assertEqual(self.output_lines("retry", waits, parked),
+        self.assertEqual(self.run_muster_for_lines("retry", waits, parked),
                          ([f"{waits} ready", f"{parked} ready"], []))
         self.wait_for_attempts(waits, 2, failures=2)
         self.wait_for_attempts(parked, 2, failures=1)
-        self.assertEqual(self.output_lines("retry", running, waits, late, status=5),
+        self.assertEqual(self.run_muster_for_lines("retry", running, waits, late, status=5),
                          ([f"{waits} ready"],
                           [f"muster: job {running} is running: it has not failed",
                            f"muster: job {late} is scheduled: it has not failed"]))
@@ -151,7 +151,7 @@ class Retry(Orders):
         self.json("cancel", cancelled)
         self.wait_state(expired, "expired")
         for order in (["retry"], ["parked", "retry"]):
-            self.assertEqual(self.output_lines(*order, expired, cancelled, status=5)[1], [
+            self.assertEqual(self.run_muster_for_lines(*order, expired, cancelled, status=5)[1], [
                 f"muster: job {expired} is expired: submit it again",
                 f"muster: job {cancelled} is cancelled: submit it again"])
 
@@ -159,9 +159,10 @@ class Retry(Orders):
         waits, parked = self.make_failed_job(), self.make_parked_job()
         other = self.make_parked_job("--queue=default")
         self.submit("hold"), self.submit("bad", "--delay=1h")
-        self.assertEqual(self.output_lines("retry", "--all", "--kind=hold", "--queue=default"),
+        self.assertEqual(self.run_muster_for_lines("retry", "--all", "--kind=hold",
+                                                   "--queue=default"),
                          ([], ["muster: no failed jobs of kind hold in queue default"]))
-        self.assertEqual(self.output_lines("retry", "--all", "--kind=bad"),
+        self.assertEqual(self.run_muster_for_lines("retry", "--all", "--kind=bad"),
                          ([f"{job} ready" for job in sorted((waits, parked, other))], []))
         self.assertEqual(self.json("retry", "--all", "--kind=hold"), [])
 
@@ -179,10 +180,10 @@ class Idle(Orders):
         self.wait_state(running, "running")
         for order, why in (("retry", "not parked (muster retry runs what waits after a failure)"),
                            ("delete", "nothing to delete (muster delete is for finished jobs)")):
-            self.assertEqual(self.output_lines("parked", order, waits, running, status=5),
+            self.assertEqual(self.run_muster_for_lines("parked", order, waits, running, status=5),
                              ([], [f"muster: job {waits} is scheduled: {why}",
                                    f"muster: job {running} is running: {why}"]))
-            self.assertEqual(self.output_lines("parked", order, "--all"),
+            self.assertEqual(self.run_muster_for_lines("parked", order, "--all"),
                              ([], ["muster: no parked jobs"]))
             answer = self.muster("--json", "parked", order, "--all")
             self.assertEqual((answer.json(), answer.err), ([], ""))
@@ -191,26 +192,28 @@ class Idle(Orders):
         """Each job is reported once, including those whose deadline has passed."""
         jobs = [self.make_job_that_failed_before_expiry("--max-attempts=1", "--expires-in", time)
                 for time in ("200ms", "1h", "200ms", "1h")]
-        out, err = self.output_lines("parked", "retry", "--all")
+        out, err = self.run_muster_for_lines("parked", "retry", "--all")
         self.assertEqual([line.split()[0] for line in out], jobs)
         self.assertEqual(err, [])
 
     def test_cancel(self):
         waits, running = self.make_failed_job(), self.submit("hold")
         self.wait_state(running, "running")
-        self.assertEqual(self.output_lines("cancel", waits), ([f"{waits} cancelled"], []))
-        self.assertEqual(self.output_lines("cancel", waits), ([f"{waits} cancelled already"], []))
+        self.assertEqual(self.run_muster_for_lines("cancel", waits), ([f"{waits} cancelled"], []))
+        self.assertEqual(self.run_muster_for_lines("cancel", waits),
+                         ([f"{waits} cancelled already"], []))
         parked = self.make_parked_job()
-        self.assertEqual(self.output_lines("cancel", parked, status=5),
+        self.assertEqual(self.run_muster_for_lines("cancel", parked, status=5),
                          ([], [f"muster: job {parked} is parked: nothing to cancel"]))
-        self.assertEqual(self.output_lines("cancel", "--kind=none"), (["cancelled 0 jobs"], []))
+        self.assertEqual(self.run_muster_for_lines("cancel", "--kind=none"),
+                         (["cancelled 0 jobs"], []))
 
     def test_schedules(self):
         self.muster("schedule", "put", "a", "--cron", "0 0 1 1 *", "--kind", "bad")
         for order, done, idle in (("pause", "a paused", "a paused already"),
                                   ("resume", "a resumed", "a was not paused")):
-            self.assertEqual(self.output_lines("schedule", order, "a"), ([done], []))
-            self.assertEqual(self.output_lines("schedule", order, "a"), ([idle], []))
+            self.assertEqual(self.run_muster_for_lines("schedule", order, "a"), ([done], []))
+            self.assertEqual(self.run_muster_for_lines("schedule", order, "a"), ([idle], []))
             self.assertIs(self.json("schedule", order, "a")[0]["changed"], False)
 
 

@@ -26,13 +26,15 @@ class AddedUp(ShardsCase):
                 self.submit("k", *self.broker_flag(shard))
         self.submit("k", "--queue=a", "--delay=1h", *self.broker_flag(2))
         self.muster(*self.broker_flag(1), "pause", "default")
+        rows = parse_table(self.run_until_all_shards_answer("queues").out)
         self.assertEqual(sorted((row["QUEUE"], row["PAUSED"], row["READY"], row["SCHEDULED"])
-                                for row in parse_table(self.ask_all_shards("queues").out)),
+                                for row in rows),
                          [("a", "no", "0", "1"), ("default", "partly", "6", "0")])
-        self.assertEqual([row["ready"] for row in self.ask_all_shards("--json", "queues").json()
+        self.assertEqual([row["ready"]
+                          for row in self.run_until_all_shards_answer("--json", "queues").json()
                           if row["queue"] == "default"], [1, 2, 3])
         self.muster(*self.broker_flag(), "pause", "default")
-        self.assertRegex(self.ask_all_shards("queues").out, r"default +yes +6 ")
+        self.assertRegex(self.run_until_all_shards_answer("queues").out, r"default +yes +6 ")
 
     def test_workers(self):
         """Two workers with the same name are shown as two."""
@@ -41,22 +43,23 @@ class AddedUp(ShardsCase):
             worker = self.cluster.worker_command(f"--broker={brokers}", name="w", slots=6,
                                                  kinds={"k": 'exec sh "$HANDLERS/gate.sh" gate'})
             self.cluster.start("worker", worker)
-        wait_for(lambda: len(self.ask_all_shards("--json", "workers").json()) == 6,
+        wait_for(lambda: len(self.run_until_all_shards_answer("--json", "workers").json()) == 6,
                  "a row for each broker")
         jobs = [self.submit("k", *self.broker_flag(shard)) for shard in range(3)]
         for job in jobs:
             wait_for(lambda: self.json(*self.broker_flag(), "show", job)["state"] == "running",
                      "it runs")
-        shown = self.ask_all_shards("workers").out
+        shown = self.run_until_all_shards_answer("workers").out
         self.assertEqual([(row["WORKER"], row["SLOTS"], row["KINDS"])
                           for row in parse_table(shown)],
                          [("w", "6", "k")] * 2)
         self.assertEqual(sum(int(row["BUSY"]) for row in parse_table(shown)), 3)
         self.assertEqual(sorted(re.findall("|".join(jobs), shown)), sorted(jobs))
         self.muster(*self.broker_flag(1), "workers", "drain", "w")
-        wait_for(lambda: [row["STATE"] for row in parse_table(self.ask_all_shards("workers").out)]
+        wait_for(lambda: [row["STATE"]
+                          for row in parse_table(self.run_until_all_shards_answer("workers").out)]
                  == ["draining"] * 2, "the worst state")
-        drained = self.ask_all_shards("workers", "drain", "w").out
+        drained = self.run_until_all_shards_answer("workers", "drain", "w").out
         self.assertEqual(len(drained.splitlines()), 2)
         self.assertEqual(sum(map(int, re.findall(r"draining: (\d)", drained))), 3)
 
@@ -65,16 +68,18 @@ class AddedUp(ShardsCase):
         self.assertNotIn("BROKERS", told.out)  # All brokers agree, so one row stands for them all.
         self.muster(*self.broker_flag(1), "limit", "set", "--kind=k", "--concurrency=7")
         self.assertEqual([(row["CONCURRENCY"], row["BROKERS"])
-                          for row in parse_table(self.ask_all_shards("limit", "list").out)],
+                          for row in parse_table(self.run_until_all_shards_answer("limit",
+                                                                                  "list").out)],
                          [("5", "2"), ("7", "1")])
-        self.assertEqual(len(self.ask_all_shards("--json", "limit", "list").json()), 3)
+        self.assertEqual(len(self.run_until_all_shards_answer("--json", "limit", "list").json()), 3)
         self.assertNotIn("BROKERS", self.muster("limit", "list").out)
 
     def test_a_hold_at_one_broker_shows(self):
         self.muster(*self.broker_flag(), "limit", "set", "--kind=k", "--concurrency=5")
         for shard in range(3):
             self.muster(*self.broker_flag(shard), "limit", "set", "--kind=k", "--hold=1h")
-            self.assertIn("HOLD", self.ask_all_shards("limit", "list").out, f"at shard {shard}")
+            self.assertIn("HOLD", self.run_until_all_shards_answer("limit", "list").out,
+                          f"at shard {shard}")
             self.muster(*self.broker_flag(shard), "limit", "set", "--kind=k", "--hold=0s")
 
     def test_a_kind_that_cannot_start_has_one_row(self):
@@ -85,9 +90,10 @@ class AddedUp(ShardsCase):
         for shard in range(3):
             self.submit("k", *self.broker_flag(shard))
         wait_for(lambda: sum(len(row["failing"])
-                             for row in self.ask_all_shards("--json", "workers").json())
+                             for row in self.run_until_all_shards_answer("--json",
+                                                                         "workers").json())
                  == 3, "each broker knows")
-        self.assertEqual(self.ask_all_shards("workers").out.count("not_executable"), 1)
+        self.assertEqual(self.run_until_all_shards_answer("workers").out.count("not_executable"), 1)
 
     def test_health_is_that_of_the_worst(self):
         self.assertEqual(self.muster(*self.broker_flag(), "health").out, "healthy\n")

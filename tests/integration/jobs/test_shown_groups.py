@@ -36,14 +36,14 @@ class Asking:
     def read_job(self, job, client=None):
         return (client or self.admin).jobs([job])[job]
 
-    def assertWaits(self, job, reason, text, behind=None, client=None):
+    def assertWaitsForReason(self, job, reason, text, behind=None, client=None):
         wait_for(lambda: (self.read_job(job, client)["waits"] or {}).get("reason") == reason,
                  lambda: f"{reason}: {self.read_job(job, client)['waits']}", timeout=10)
         waits = self.read_job(job, client)["waits"]
         self.assertRegex(waits["text"], text.replace("ID", wire.id_text(behind or 0)))
         self.assertEqual(waits["job"], behind and wire.id_text(behind))
 
-    def list_ids(self, **filters):
+    def list_job_ids(self, **filters):
         return [wire.id_number(job["id"]) for job in self.admin.all_jobs(**filters)]
 
 
@@ -55,54 +55,61 @@ class Shown(Asking, Case):
     def test_behind_an_ordered_job(self):
         first, second = self.submit_to_groups("q", "order:17", "order:17", ordered=1,
                                               max_attempts=3)
-        self.assertWaits(second, "group", "^job ID of group order:17 goes first, and is of kind k: "
-                         "no worker that serves this queue handles this kind$", first)
+        self.assertWaitsForReason(second, "group",
+                                  "^job ID of group order:17 goes first, and is of kind k: "
+                                  "no worker that serves this queue handles this kind$", first)
         worker = self.connect_worker("q", 1)
         run = worker.jobs(1)
-        self.assertWaits(second, "group", "ID of group order:17 is ready or running", first)
+        self.assertWaitsForReason(second, "group", "ID of group order:17 is ready or running",
+                                  first)
         worker.results(1, run, wire.FAILED)
         worker.expect("RESULTS_ACK")
-        self.assertWaits(second, "group", f"its next attempt is at {TIME}$", first)
+        self.assertWaitsForReason(second, "group", f"its next attempt is at {TIME}$", first)
         self.muster("retry", wire.id_text(first))
         worker.results(2, worker.jobs(1), wire.PARKED)
         worker.expect("RESULTS_ACK")
-        self.assertWaits(second, "group",
-                         "^job ID of group order:17 is parked: .*muster parked delete", first)
+        self.assertWaitsForReason(second, "group",
+                                  "^job ID of group order:17 is parked: .*muster parked delete",
+                                  first)
         self.muster("pause", "q")
-        self.assertWaits(second, "paused", "its queue is paused")
+        self.assertWaitsForReason(second, "paused", "its queue is paused")
 
     def test_in_line(self):
         _, second, _ = self.submit_to_groups("q", "a", "a", "a")
-        self.assertWaits(second, "no_worker", "no worker")
+        self.assertWaitsForReason(second, "no_worker", "no worker")
         self.connect_worker("q", 1).jobs(1)
         [*_, last] = self.submit_to_groups("q", "a", "a")
-        blocked = self.list_ids(queue="q", state="scheduled")
-        self.assertWaits(last, "turn", f"^group a has {5 - len(blocked)} jobs? ready or running, "
-                         f"and {len(blocked)} in line; a free slot goes to", blocked[0])
+        blocked = self.list_job_ids(queue="q", state="scheduled")
+        self.assertWaitsForReason(last, "turn",
+                                  f"^group a has {5 - len(blocked)} jobs? ready or running, "
+                                  f"and {len(blocked)} in line; a free slot goes to", blocked[0])
         self.set_limit(queue="q", concurrency=1)
-        self.assertWaits(last, "limit", "^queue q runs 1 of 1 job; .* muster limit set$")
+        self.assertWaitsForReason(last, "limit", "^queue q runs 1 of 1 job; .* muster limit set$")
         self.set_limit(queue="q", group_key="a", concurrency=1)
-        self.assertWaits(last, "limit", r"^group a has \d of 1 job ready or running")
+        self.assertWaitsForReason(last, "limit", r"^group a has \d of 1 job ready or running")
         self.set_limit(queue="q", group_key="a", hold_ms=HOUR)
-        self.assertWaits(last, "hold", f"^group a is held until {TIME}; .*--group GROUP --hold 0s")
+        self.assertWaitsForReason(last, "hold",
+                                  f"^group a is held until {TIME}; .*--group GROUP --hold 0s")
 
         # A job of a kind that no worker handles holds up only that kind.
         self.connect_worker("kinds", 4, kinds=["k"])
         _, [stuck], [behind] = (self.submit_to_groups("kinds", "a", kind=kind)
                                 for kind in ("k", "x", "x"))
-        self.assertWaits(behind, "group", "is of kind x: no worker", stuck)
+        self.assertWaitsForReason(behind, "group", "is of kind x: no worker", stuck)
         self.set_limit(kind="held", hold_ms=HOUR)
         self.connect_worker("kinds", 1, kinds=["held"])
         *_, held = self.submit_to_groups("kinds", "a", "a", "a", kind="held")
-        self.assertWaits(held, "hold", "^kind held is held until")
+        self.assertWaitsForReason(held, "hold", "^kind held is held until")
         _, [ordered] = self.submit_to_groups("kinds", "b"), self.submit_to_groups("kinds", "b",
                                                                                   ordered=1)
-        self.assertWaits(ordered, "group", "^group b has 1 job .* ordered, so it runs alone$")
+        self.assertWaitsForReason(ordered, "group",
+                                  "^group b has 1 job .* ordered, so it runs alone$")
 
         self.set_limit(queue="slow", each_group=1, rate_count=1, rate_period_ms=HOUR)
         _, second = self.submit_to_groups("slow", "a", "a")
         self.connect_worker("slow", 4).jobs(1)
-        self.assertWaits(second, "rate", f"^group a starts .* rate of 1/1h, the next at {TIME}")
+        self.assertWaitsForReason(second, "rate",
+                                  f"^group a starts .* rate of 1/1h, the next at {TIME}")
 
     def test_a_blocked_job_that_has_failed_is_due_already(self):
         [job] = self.submit_to_groups("q", "a")
@@ -114,20 +121,22 @@ class Shown(Asking, Case):
         for changed in True, False:
             [shown] = self.admin.ask("PARKED", action=RUN_NOW, ids=[job])[0]
             self.assertEqual((shown["changed"], shown["blocked"]), (changed, True))
-        self.assertWaits(job, "limit", "^group a has a concurrency limit of 0")
+        self.assertWaitsForReason(job, "limit", "^group a has a concurrency limit of 0")
 
     def test_limits_of_queues_and_kinds(self):
         self.set_limit(kind="k", concurrency=0)
         [job] = self.admin.submit("k", queue="q")
-        self.assertWaits(job, "no_worker", "no worker")
+        self.assertWaitsForReason(job, "no_worker", "no worker")
         worker = self.connect_worker("q", 4)
-        self.assertWaits(job, "limit", "^kind k has a concurrency limit of 0")
+        self.assertWaitsForReason(job, "limit", "^kind k has a concurrency limit of 0")
         self.set_limit(kind="k", rate_count=1, rate_period_ms=HOUR, unset=1 << 5)
         worker.jobs(1)
         [job] = self.admin.submit("k", queue="q")
-        self.assertWaits(job, "rate", f"^kind k starts jobs at a rate of 1/1h, the next at {TIME}")
+        self.assertWaitsForReason(job, "rate",
+                                  f"^kind k starts jobs at a rate of 1/1h, the next at {TIME}")
         self.set_limit(queue="q", hold_ms=HOUR)
-        self.assertWaits(job, "hold", f"^queue q is held until {TIME}; .* set --queue q --hold 0s")
+        self.assertWaitsForReason(job, "hold",
+                                  f"^queue q is held until {TIME}; .* set --queue q --hold 0s")
 
     def test_options_stay_with_a_job(self):
         [job] = self.admin.submit("k", **key_fields("unique", ["doc:ä"]), debounce_ms=HOUR)
@@ -154,16 +163,16 @@ class Shown(Asking, Case):
         [queue] = [one for one in self.admin.ask("QUEUES")[0] if one["queue"] == "q"]
         self.assertEqual((queue["blocked"], queue["scheduled"], self.admin.stats()["blocked"]),
                          (3, 0, 3))
-        self.assertEqual(self.list_ids(group_key="a"), [a, a2, a3, elsewhere])
-        self.assertEqual(self.list_ids(group_key="a", state="running"), [a])
-        self.assertEqual(self.list_ids(group_key="a", state="scheduled"), [a2, a3])
+        self.assertEqual(self.list_job_ids(group_key="a"), [a, a2, a3, elsewhere])
+        self.assertEqual(self.list_job_ids(group_key="a", state="running"), [a])
+        self.assertEqual(self.list_job_ids(group_key="a", state="scheduled"), [a2, a3])
         self.assertEqual(self.admin.ask("CANCEL", all=1, group_key="ab", state="running")[0],
                          {"cancelled": 1, "running": 1})
         self.assertEqual(self.admin.ask("CANCEL", all=1, group_key="a", queue="q")[0],
                          {"cancelled": 3, "running": 1})
-        self.assertEqual(self.list_ids(group_key="a", state="cancelled"), [a, a2, a3])
-        self.assertEqual(self.list_ids(state="cancelled"), [a, b, a2, a3])
-        self.assertEqual(self.list_ids(state="scheduled") + self.list_ids(state="ready"),
+        self.assertEqual(self.list_job_ids(group_key="a", state="cancelled"), [a, a2, a3])
+        self.assertEqual(self.list_job_ids(state="cancelled"), [a, b, a2, a3])
+        self.assertEqual(self.list_job_ids(state="scheduled") + self.list_job_ids(state="ready"),
                          [b2, elsewhere, plain])
 
     def test_pages_of_groups(self):
@@ -232,7 +241,7 @@ class Keys(Asking, KeyCase):
         self.assertEqual(len(client.ask("GROUPS", queue="mine")[0]), 1)
         self.assertEqual([job["queue"] for job in client.all_jobs(group_key="a")], ["mine"] * 2)
         client.ask("CANCEL", all=1, group_key="a")
-        self.assertEqual(self.list_ids(state="cancelled"), mine)
+        self.assertEqual(self.list_job_ids(state="cancelled"), mine)
         self.assertEqual(self.keys.audit()[-1], "order one cancel all queue= kind= group=a")
 
         # The client must not learn the ID of a job in another queue that has put a hold on the
@@ -244,8 +253,9 @@ class Keys(Asking, KeyCase):
         worker.expect("RESULTS_ACK")
         self.connect_worker("mine", 1, key=self.anywhere)
         [job] = client.submit("k", queue="mine")
-        self.assertWaits(job, "hold", f"^kind k is held until {TIME} by job ID;", others[0])
-        self.assertWaits(job, "hold", f"^kind k is held until {TIME};", client=client)
+        self.assertWaitsForReason(job, "hold", f"^kind k is held until {TIME} by job ID;",
+                                  others[0])
+        self.assertWaitsForReason(job, "hold", f"^kind k is held until {TIME};", client=client)
 
 
 if __name__ == "__main__":

@@ -39,7 +39,7 @@ class TemporaryKeys(WebCase):
                 found.setdefault(query, set()).update(job["duplicate"] for job in jobs)
         return found
 
-    def pass_minutes(self, minutes):
+    def advance_clock_minutes(self, minutes):
         self.clock.set(self.clock.now() + 60 * minutes)
 
     def restart_from_backup(self):
@@ -55,12 +55,12 @@ class TemporaryKeys(WebCase):
         waiting = self.submit_single("waiting", TEMPORARY, kind="unserved")[0]["id"]
         self.assertEqual(self.submit_and_find_duplicates(),
                          {TEMPORARY: {False}, "?temporary_key=false": {False}, "": {False}})
-        self.pass_minutes(8)
+        self.advance_clock_minutes(8)
         self.assertEqual(self.submit_and_find_duplicates(),
                          {TEMPORARY: {True}, "?temporary_key=false": {True}, "": {True}})
         shown = self.json("show", "--idempotency-key", f"single{TEMPORARY}")
         self.assertEqual(shown["state"], "completed")
-        self.pass_minutes(3)
+        self.advance_clock_minutes(3)
         self.assertEqual(self.submit_and_find_duplicates(),
                          {TEMPORARY: {False}, "?temporary_key=false": {True}, "": {True}})
         self.assertEqual(self.json("show", "--idempotency-key=waiting")["id"], waiting)
@@ -74,7 +74,7 @@ class TemporaryKeys(WebCase):
         first = client.submit("good", [{}, {}], keys=keys)
         self.assertEqual(client.submit("good", [{}, {}], keys=keys), first)
         self.assertEqual(client.stats()["jobs_submitted"], 0)
-        self.pass_minutes(11)
+        self.advance_clock_minutes(11)
         later = client.submit("good", [{}, {}], keys=keys)
         self.assertEqual([one == other for one, other in zip(first, later)], [False, True])
 

@@ -19,7 +19,7 @@ def run(*command: object) -> str:
                           check=True).stdout
 
 
-def generated_commit(source: pathlib.Path) -> str:
+def read_generated_commit(source: pathlib.Path) -> str:
     return source.read_text().split('"')[1]
 
 
@@ -27,7 +27,7 @@ class Shown(Case):
     def setUp(self) -> None:
         super().setUp()
         self.version = self.json("stats")["version"]
-        self.commit = generated_commit(bin_folder().parent / "proto/base/build_commit.c")
+        self.commit = read_generated_commit(bin_folder().parent / "proto/base/build_commit.c")
 
     def test_version_flag(self) -> None:
         self.assertRegex(self.version, r"^\d+\.\d+\.\d+$")
@@ -55,12 +55,12 @@ class Found(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.repository = self.folder / "repository"
         self.output = self.folder / "build_commit.c"
-        self.copy_source(self.repository)
+        self.copy_commit_script(self.repository)
         self.git("init")
         self.git("add", ".")
         self.head = self.commit()
 
-    def copy_source(self, tree: pathlib.Path) -> None:
+    def copy_commit_script(self, tree: pathlib.Path) -> None:
         (tree / SCRIPT).parent.mkdir(parents=True)
         for name in SCRIPT, ".gitattributes":
             shutil.copy(SOURCE / name, tree / name)
@@ -76,7 +76,7 @@ class Found(unittest.TestCase):
     def run_commit_script(self, tree: pathlib.Path, given: str = "") -> str:
         run("cmake", f"-DSOURCE_DIR={tree}", f"-DOUTPUT={self.output}", f"-DMUSTER_COMMIT={given}",
             "-P", tree / SCRIPT)
-        return generated_commit(self.output)
+        return read_generated_commit(self.output)
 
     def test_only_a_new_commit_changes_the_file(self) -> None:
         self.assertEqual(self.run_commit_script(self.repository), self.head)
@@ -92,7 +92,7 @@ class Found(unittest.TestCase):
         self.assertEqual(self.run_commit_script(self.folder / "worktree"), self.head)
 
     def test_copy_inside_another_repository(self) -> None:
-        self.copy_source(self.repository / "vendor")
+        self.copy_commit_script(self.repository / "vendor")
         self.assertEqual(self.run_commit_script(self.repository / "vendor"), "unknown")
 
     def test_archive(self) -> None:

@@ -32,7 +32,7 @@ class Terminal:
             cwd=cluster.folder, preexec_fn=die_with_us, text=True)
         os.close(slave)
 
-    def read(self):
+    def read_output_so_far(self):
         try:
             self.text += os.read(self.master, 65536).decode()
         except (BlockingIOError, OSError):
@@ -40,13 +40,13 @@ class Terminal:
         return self.text
 
     def wait_for(self, pattern):
-        return wait_for(lambda: re.search(pattern, self.read(), re.M),
+        return wait_for(lambda: re.search(pattern, self.read_output_so_far(), re.M),
                         lambda: f"{pattern!r} in {self.text!r}")
 
     def wait_exit(self):
         """Waits for the command to end, and returns its exit status and stdout."""
         out, _ = self.process.communicate(timeout=30)
-        self.read()
+        self.read_output_so_far()
         os.close(self.master)
         return self.process.returncode, out
 

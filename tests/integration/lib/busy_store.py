@@ -56,7 +56,7 @@ class Builder:
         return self.muster("submit", kind, "--file", "-", "--ids", *flags,
                            stdin="".join(lines)).split()
 
-    def run_jobs(self, queue: str, kind: str, count: int, outcome: int | None) -> None:
+    def fetch_jobs_and_report(self, queue: str, kind: str, count: int, outcome: int | None) -> None:
         """Has a raw worker fetch `count` jobs and report `outcome`. With None, the jobs keep
         running."""
         worker = self.cluster.raw_worker(queues=[queue], kinds=[kind], slots=count, credit=count)
@@ -66,7 +66,7 @@ class Builder:
             worker.results(number, dict(runs[start:start + 200]), outcome)
             worker.expect("RESULTS_ACK", timeout=60)
 
-    def add_settings(self) -> None:
+    def add_limits_defaults_schedules(self) -> None:
         self.muster("limit", "set", "--queue", "sync", "--each-group", "--concurrency", "2")
         self.muster("limit", "set", "--kind", "crm.call", "--concurrency", "3")
         self.muster("defaults", "set", "--kind", "crm.call", "--max-attempts", "7")
@@ -77,9 +77,9 @@ class Builder:
     def add_plain_jobs(self) -> None:
         unit = self.unit
         self.submit(45 * unit, "mail.send", "--queue", "mail", "--backoff", "fixed:10h")
-        self.run_jobs("mail", "mail.send", 15 * unit, wire.COMPLETED)
-        self.run_jobs("mail", "mail.send", 4 * unit, wire.PARKED)
-        self.run_jobs("mail", "mail.send", 4 * unit, wire.FAILED)
+        self.fetch_jobs_and_report("mail", "mail.send", 15 * unit, wire.COMPLETED)
+        self.fetch_jobs_and_report("mail", "mail.send", 4 * unit, wire.PARKED)
+        self.fetch_jobs_and_report("mail", "mail.send", 4 * unit, wire.FAILED)
         self.submit(10 * unit, "remind", "--delay", "30d")
         self.submit(5 * unit, "crm.call", options=lambda n: {"idempotency_key": f"call-{n}"})
         self.submit(2 * unit, "index", options=lambda n: {"unique_key": f"page-{n}"})
@@ -91,7 +91,7 @@ class Builder:
                     options=lambda n: {"group_key": f"tenant-{n % 40}"})
         self.submit(5 * self.unit, "ledger.post", "--queue", "sync", "--ordered",
                     options=lambda n: {"group_key": f"account-{n % 20}"})
-        self.run_jobs("sync", "ledger.post", 5, wire.PARKED)
+        self.fetch_jobs_and_report("sync", "ledger.post", 5, wire.PARKED)
 
     def add_batches(self) -> None:
         for number in range(8):
@@ -99,9 +99,9 @@ class Builder:
             self.submit(2 * self.unit - 1, "row", "--queue", "import", "--batch", name,
                         "--keep-result")
             self.submit(1, "summary", "--after", name)
-        self.run_jobs("import", "row", 3 * self.unit, wire.COMPLETED)
+        self.fetch_jobs_and_report("import", "row", 3 * self.unit, wire.COMPLETED)
 
-    def add_log_only_jobs(self) -> None:
+    def add_wal_only_jobs(self) -> None:
         """Adds jobs that are only in the write-ahead log. The first job is too large for the log,
         which empties the log; each of the next ten submits then becomes one record."""
         client = self.cluster.client()
@@ -109,9 +109,9 @@ class Builder:
         for record in range(10):
             client.submit("mail.send", [{"record": record, "job": job} for job in range(20)],
                           queue="mail")
-        self.run_jobs("import", "row", 5, wire.COMPLETED)
-        self.run_jobs("sync", "sync.pull", 10, None)
-        self.run_jobs("mail", "mail.send", 10, None)
+        self.fetch_jobs_and_report("import", "row", 5, wire.COMPLETED)
+        self.fetch_jobs_and_report("sync", "sync.pull", 10, None)
+        self.fetch_jobs_and_report("mail", "mail.send", 10, None)
 
 
 def build_data_directory(size: int, folder: pathlib.Path) -> Contents:
@@ -120,8 +120,8 @@ def build_data_directory(size: int, folder: pathlib.Path) -> Contents:
     try:
         cluster.start_broker(lease="10m", retain_args="16KiB", disk_reserve="1MiB")
         builder = Builder(cluster, size)
-        for step in (builder.add_settings, builder.add_plain_jobs, builder.add_groups,
-                     builder.add_batches, builder.add_log_only_jobs):
+        for step in (builder.add_limits_defaults_schedules, builder.add_plain_jobs,
+                     builder.add_groups, builder.add_batches, builder.add_wal_only_jobs):
             step()
         contents = read_contents(cluster)
         cluster.broker.kill()

@@ -105,7 +105,7 @@ class Reader:
         self.run(OTHERS)
         self.programs = []
 
-    def localize(self, command):
+    def substitute_test_locations(self, command):
         """Returns the command with the page's endpoints and folders replaced by the test's."""
         for text, mine in self.instead.items():
             command = command.replace(text, mine)
@@ -121,7 +121,7 @@ class Reader:
 
     def run(self, command):
         """Runs a command to its end, and returns its output."""
-        self.shell.stdin.write(f"{self.localize(command)}\necho $'\\036'$?\n")
+        self.shell.stdin.write(f"{self.substitute_test_locations(command)}\necho $'\\036'$?\n")
         self.shell.stdin.flush()
         output = ""
         while (line := self.shell.stdout.readline())[:1] != "\036":
@@ -134,7 +134,7 @@ class Reader:
         """Starts a command, and returns its output once the expected lines are there. If the page
         shows no output, any will do."""
         program = Program(f"terminal-{len(self.programs)}",
-                          ["bash", "-c", f"exec {self.localize(command)}"],
+                          ["bash", "-c", f"exec {self.substitute_test_locations(command)}"],
                           self.cluster.folder, {**self.environment, **variables}, cwd=self.folder)
         self.programs.append(program)
         self.cluster.programs.append(program)
@@ -155,7 +155,8 @@ class Reader:
             elif service[1] == "reload":
                 self.find_program(STAYS.match(call)[0]).signal(signal.SIGHUP)
             else:
-                self.start(call, "", STATE_DIRECTORY=self.localize(f"/var/lib/{folder}"))
+                self.start(call, "",
+                           STATE_DIRECTORY=self.substitute_test_locations(f"/var/lib/{folder}"))
         elif STAYS.match(command):
             self.start(command, "")
         else:

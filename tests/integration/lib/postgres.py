@@ -48,7 +48,7 @@ def make_socket_folder(prefix):
     return tempfile.mkdtemp(prefix=prefix, dir="/tmp")
 
 
-def accessible_folder(folder):
+def accessible_folder_or_tmp(folder):
     """Returns `folder` if the server's user may enter it, and otherwise /var/tmp, which is on a
     disk too."""
     closed = subprocess.run(["test", "-x", folder], check=False, cwd="/",
@@ -83,7 +83,8 @@ class Postgres:
 
     def __init__(self, parent=None, primary=None, **settings):
         self.folder = make_socket_folder("muster-pg-")
-        self.home = tempfile.mkdtemp(dir=accessible_folder(parent)) if parent else self.folder
+        self.home = (tempfile.mkdtemp(dir=accessible_folder_or_tmp(parent)) if parent
+                     else self.folder)
         self.data = f"{self.home}/data"
         self.settings = {**SETTINGS, **settings}
         self.address = self.address_of("postgres")

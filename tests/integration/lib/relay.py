@@ -81,11 +81,11 @@ class Valve:
     def relay_one_client(self, budget):
         with self.listener, self.listener.accept()[0] as client, \
                 socket.create_connection(self.target) as server:
-            threading.Thread(target=self.forward_with_budget, args=(server, client),
+            threading.Thread(target=self.forward_pausing_after_budget, args=(server, client),
                              daemon=True).start()
-            self.forward_with_budget(client, server, budget)
+            self.forward_pausing_after_budget(client, server, budget)
 
-    def forward_with_budget(self, source, sink, budget=float("inf")):
+    def forward_pausing_after_budget(self, source, sink, budget=float("inf")):
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
                 budget -= len(data)

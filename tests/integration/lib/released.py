@@ -24,7 +24,7 @@ def run_checked(*command, **more):
     return done.stdout
 
 
-def unpack(commit, folder):
+def unpack_commit_or_skip(commit, folder):
     archive = subprocess.run(["git", "-C", SOURCE, "archive", commit], capture_output=True,
                              check=False)
     if archive.returncode:
@@ -43,7 +43,7 @@ def build_release(commit=FIRST, targets=("programs", "muster")):
     with open(folder / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests may need this build at once.
         if not build.exists():  # An interrupted unpacking is repeated too.
-            unpack(commit, folder)
+            unpack_commit_or_skip(commit, folder)
         if not (build / "build.ninja").exists():
             # Without optimization, the release builds in a third of the time.
             run_checked("cmake", "-S", folder, "-B", build, "-G", "Ninja",

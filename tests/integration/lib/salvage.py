@@ -50,7 +50,7 @@ def zero_block(data, at, size):
     return data[:start] + bytes(size) + data[start + size:]
 
 
-def find_intact_jobs(**fields):
+def find_jobs_before_damage(**fields):
     return [job for job in BEFORE.jobs.values() if fields.items() <= job.items()]
 
 
@@ -82,7 +82,7 @@ class Report:
         self.ranges = re.findall(
             rf"^may be lost: (?:ready jobs of kind (\S+) .*|jobs) with {bounds}$", text, re.M)
 
-    def covers(self, job):
+    def admits_possible_loss(self, job):
         """Returns whether the report covers this job, by its ID or by a range of IDs."""
         return (job["id"] in self.named or job["id"] in self.doubted or
                 (self.sure_id and job["id"] > self.sure_id) or
@@ -112,7 +112,7 @@ class Salvaging(Case):
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
-    def check_files_are(self, folder):
+    def assert_original_files_in(self, folder):
         for name, content in self.files.items():
             path = folder / name
             self.assertTrue((path.read_bytes() if path.exists() else None) == content, path)
@@ -122,7 +122,7 @@ class Salvaging(Case):
         self.write_store_files(**changed)
         self.said = self.musterd("--salvage")
         aside = self.cluster.data / "damaged-1"
-        self.check_files_are(aside if aside.exists() else self.cluster.data)
+        self.assert_original_files_in(aside if aside.exists() else self.cluster.data)
         self.assertEqual(aside.exists(), "may run again" in self.said)
         torn = "may be lost: the last commits" if "is incomplete" in self.said else ""
         self.report = Report((aside / "REPORT").read_text() if aside.exists() else torn)
@@ -132,11 +132,12 @@ class Salvaging(Case):
         self.cluster.start_broker(restart_grace="1h")
         self.after = busy_store.read_contents(self.cluster)
         self.lost = BEFORE.live_job_ids() - set(self.after.jobs)
-        for check in (self.check_jobs, self.check_losses, self.check_batches,
+        for check in (self.check_surviving_jobs, self.check_lost_jobs_reported,
+                      self.check_batch_losses_reported,
                       self.check_settings_and_history):
             check()
 
-    def check_jobs(self):
+    def check_surviving_jobs(self):
         for id, job in self.after.jobs.items():
             was = BEFORE.jobs[id]
             if job["args"] != was["args"]:
@@ -152,18 +153,19 @@ class Salvaging(Case):
             if was["state"] not in busy_store.LIVE and job["state"] in ("ready", "scheduled"):
                 self.assertTrue(self.report.commits_lost or id in self.report.kept, job)
 
-    def check_losses(self):
+    def check_lost_jobs_reported(self):
         report = self.report
         self.assertFalse(report.named & self.after.live_job_ids())
         for id in self.lost:
-            self.assertTrue(report.covers(BEFORE.jobs[id]), (BEFORE.jobs[id], report.text[:3000]))
+            self.assertTrue(report.admits_possible_loss(BEFORE.jobs[id]),
+                            (BEFORE.jobs[id], report.text[:3000]))
         if not report.uncounted and not report.commits_lost:
             self.assertLessEqual(report.named, self.lost)
             missing = collections.Counter(BEFORE.jobs[id]["queue"] for id in self.lost)
             for queue, count in missing.items():
                 self.assertGreaterEqual(report.counts.get(queue, 0), count, report.text[:3000])
 
-    def check_batches(self):
+    def check_batch_losses_reported(self):
         for name in {BEFORE.jobs[id]["batch"] for id in self.lost} - {None}:
             if name in self.after.batches:
                 self.assertGreater(self.after.batches[name]["lost"], 0, name)

@@ -51,7 +51,7 @@ class ShardsCase(WebCase):
         """Returns the flag that makes `muster` connect to these shards, or to all."""
         return "--broker", self.endpoint_list(*shards)
 
-    def ask_all_shards(self, *words, **more):
+    def run_until_all_shards_answer(self, *words, **more):
         """Runs `muster` on all shards, and repeats it while its result lacks a broker that did not
         answer in the first second."""
         def answer_if_complete():

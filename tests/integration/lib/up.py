@@ -57,7 +57,7 @@ class UpCase(Case):
         path.with_name(".saving").write_text(text)
         os.rename(path.with_name(".saving"), path)
 
-    def launch(self, *words, before=(), **more):
+    def start_without_waiting(self, *words, before=(), **more):
         return self.cluster.start(f"{words[0]}-{self.cluster.started}",
                                   [*before, bin_folder() / "muster", *words], **more)
 
@@ -66,7 +66,7 @@ class UpCase(Case):
         return program
 
     def start(self, *words, **more):
-        return self.wait_ready(self.launch(*words, **more))
+        return self.wait_ready(self.start_without_waiting(*words, **more))
 
     def call_api(self, path, body=None, **headers):
         data = None if body is None else json.dumps(body).encode()

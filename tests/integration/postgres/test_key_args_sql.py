@@ -1,6 +1,6 @@
 """The same idempotency key and JSON from a client and from SQL, where jsonb sorts the keys of
 objects and rewrites numbers."""
-from jobs.test_key_args import CONFLICT, OTHER_JSON, SAME_JSON, cases
+from jobs.test_key_args import CONFLICT, OTHER_JSON, SAME_JSON, keyed_arg_pairs_with_outcomes
 from test_sql_jobs import FromSql
 
 from lib.main import main
@@ -10,7 +10,7 @@ class Jsonb(FromSql):
     def test_only_other_values_are_refused(self):
         self.cluster.start_broker()
         statements, conflicts = [], []
-        for key, first, second, outcome in cases(SAME_JSON, OTHER_JSON):
+        for key, first, second, outcome in keyed_arg_pairs_with_outcomes(SAME_JSON, OTHER_JSON):
             self.submit("--idempotency-key", key, "--", "k", first)
             statements += [f"SELECT muster.submit('k', '{args}', idempotency_key => '{key}');"
                            for args in (first, second)]

@@ -33,7 +33,7 @@ class Told(WebCase):
                            self.get("/metrics").body, re.M)
         return {f"{name} {label}".strip(): float(value) for name, label, value in lines}
 
-    def wait_warning(self, code):
+    def wait_warning_shown_everywhere(self, code):
         """Waits for a warning, and checks that it is shown everywhere while the broker stays
         healthy."""
         wait_for(lambda: f"warning {code}" in self.metrics(), self.metrics)
@@ -63,7 +63,7 @@ class Standby(Told, PairCase):
                       self.muster("brokers", "handover", status=3).err)
         self.assertIn("no standby took over", self.first.log())
 
-        self.wait_warning("standby_lags")
+        self.wait_warning_shown_everywhere("standby_lags")
         self.assertEqual(self.metrics()["standbys"], 0)
         self.assertGreater(self.metrics()["standby_lag_seconds"], 3)
         self.assertIn("the standby lags behind", self.first.log())
@@ -73,7 +73,7 @@ class Standby(Told, PairCase):
         self.assertEqual(self.run_musterd_probe(self.second_data)[0], 1)
 
         self.second.kill()
-        self.wait_warning("no_standby")
+        self.wait_warning_shown_everywhere("no_standby")
         self.assertIn("there is no standby", self.first.log())
         self.assertNotIn("standby_lag_seconds", self.metrics())
         self.assertEqual(self.metrics()["took_over"], 0)
@@ -85,7 +85,7 @@ class Standby(Told, PairCase):
 
     def test_it_takes_over(self):
         self.kill_first_await_second()
-        self.wait_warning("took_over")
+        self.wait_warning_shown_everywhere("took_over")
         self.assertEqual(self.metrics()["took_over"], 1)
         self.assertIn("took over from another broker", self.second.log())
 
@@ -140,7 +140,7 @@ class FromSql(Told, OwnRole):
 
         for amount in (10, 20):
             self.sql(f"SELECT muster.submit('invoice', '{amount}', idempotency_key => 'a')")
-        self.wait_warning("sql_jobs_refused")
+        self.wait_warning_shown_everywhere("sql_jobs_refused")
         self.assertEqual(self.metrics()["sql_jobs refused"], 1)
 
 

@@ -283,17 +283,17 @@ class Kills(Shared):
             broker.kill()
         elif what == "stopped broker" and broker:
             broker.signal(signal.SIGSTOP)
-            self.supervise_for(self.chance.uniform(1, 5))
+            self.keep_brokers_alive_for(self.chance.uniform(1, 5))
             broker.signal(signal.SIGCONT)
         elif what == "server":
             self.postgres.stop(self.chance.choice([signal.SIGQUIT, signal.SIGKILL]))
-            self.supervise_for(self.chance.choice([0, 3]))
+            self.keep_brokers_alive_for(self.chance.choice([0, 3]))
             self.postgres.start()
         elif what == "connection":
             self.postgres.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE"
                               " application_name LIKE 'musterd serving%' ORDER BY random() LIMIT 1")
 
-    def supervise_for(self, seconds):
+    def keep_brokers_alive_for(self, seconds):
         until = time.monotonic() + seconds
         while time.monotonic() < until:
             self.restart_dead_brokers()
@@ -324,14 +324,14 @@ class Kills(Shared):
             submitter.start()
         try:
             for _ in range(KILLS):
-                self.supervise_for(chance.uniform(0.5, 2.5))
+                self.keep_brokers_alive_for(chance.uniform(0.5, 2.5))
                 self.inject_fault(chance.choice(["broker", "stopped broker", "server",
                                                  "connection"]))
         finally:
             for submitter in submitters:
                 submitter.stop.set()
         while any(submitter.is_alive() for submitter in submitters):
-            self.supervise_for(0.1)
+            self.keep_brokers_alive_for(0.1)
         for submitter in submitters:
             oracle.acknowledged.update(map(wire.id_text, submitter.acknowledged))
         jobs = wait_for(self.jobs_if_all_ended, "all jobs ended", 60)

@@ -172,7 +172,7 @@ class BackInTime(Moved):
         self.late = [self.submit("late", f'{{"n": {n}}}') for n in range(2)]
         return self.cluster.broker
 
-    def find_copy_set_aside(self, broker, data):
+    def assert_copy_set_aside(self, broker, data):
         [aside] = data.glob("aside-*")
         self.assertIn(f"The copy is kept in {aside} (it holds 3 ready, 0 scheduled", broker.log())
         self.assertEqual(self.job_ids(), [self.early])
@@ -182,7 +182,7 @@ class BackInTime(Moved):
         self.submit_around_snapshot().kill()
         self.restore_snapshot()
         broker = self.cluster.start_broker()
-        aside = self.find_copy_set_aside(broker, self.cluster.data)
+        aside = self.assert_copy_set_aside(broker, self.cluster.data)
         broker.stop()
         self.restore(self.store, f"--data={self.cluster.folder}/meanwhile")
         self.restore_into_database(aside)
@@ -194,7 +194,7 @@ class BackInTime(Moved):
         self.restore_snapshot()
         (self.cluster.data / "postgresql/boot").write_text("another\n")
         broker = self.cluster.start_broker()
-        aside = self.find_copy_set_aside(broker, self.cluster.data)
+        aside = self.assert_copy_set_aside(broker, self.cluster.data)
         broker.stop()
         self.cluster.start_broker(store=None, data=aside)
         self.assertEqual([self.show(job)["args"] for job in self.late], [{"n": 0}, {"n": 1}])
@@ -208,7 +208,7 @@ class BackInTime(Moved):
         broker = self.submit_around_snapshot(restart=True)
         self.restore_snapshot()
         self.assert_stops_for_lost_commits(broker)
-        self.find_copy_set_aside(self.cluster.start_broker(), self.cluster.data)
+        self.assert_copy_set_aside(self.cluster.start_broker(), self.cluster.data)
 
     def test_under_a_broker_of_the_same_epoch(self):
         """The broker must stop, because its next commit would leave a gap that makes the log
@@ -222,7 +222,7 @@ class BackInTime(Moved):
         submit.kill()
         standby.signal(signal.SIGCONT)
         standby.wait_ready(READY)
-        self.find_copy_set_aside(standby, self.cluster.folder / "standby")
+        self.assert_copy_set_aside(standby, self.cluster.folder / "standby")
 
 
 if __name__ == "__main__":

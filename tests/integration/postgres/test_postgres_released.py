@@ -14,14 +14,14 @@ class Upgrade(Stored, FromSql):
     def setUp(self) -> None:
         super().setUp()
         self.drop_schemas()
-        self.run_musterd_version(OLD, "--migrate")
+        self.run_musterd_of_version(OLD, "--migrate")
         self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "5")
         self.start_and_fill_broker(OLD)
 
     def drop_schemas(self) -> None:
         self.sql("DROP SCHEMA muster, muster_views CASCADE")
 
-    def lose_everything(self) -> None:
+    def kill_broker_and_drop_data(self) -> None:
         self.cluster.broker.kill()
         self.drop_schemas()
         self.cluster.data = self.cluster.folder / "another host"
@@ -29,13 +29,13 @@ class Upgrade(Stored, FromSql):
     def test_after_a_kill(self) -> None:
         """The current broker starts with the local copy that the killed release has left."""
         self.cluster.broker.kill()
-        self.run_musterd_version(NEW, "--migrate")
-        self.assert_opens(NEW)
+        self.run_musterd_of_version(NEW, "--migrate")
+        self.start_and_assert_data_intact(NEW)
 
     def test_a_row_that_waits(self) -> None:
         self.cluster.broker.kill()
         key = self.sql("SELECT muster.submit('k', '[1]', group_key => 'other', delay => '1 h')")
-        self.run_musterd_version(NEW, "--migrate")
+        self.run_musterd_of_version(NEW, "--migrate")
         self.cluster.start_broker()
         self.wait_inbox_empty()
         job = self.job_by_key(key)
@@ -51,7 +51,7 @@ class Upgrade(Stored, FromSql):
 
     def test_the_schema_changes_while_a_broker_serves(self) -> None:
         self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
-        self.run_musterd_version(NEW, "--migrate")
+        self.run_musterd_of_version(NEW, "--migrate")
         keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
         self.wait_inbox_empty()
         self.assertEqual([self.job_by_key(key)["kind"] for key in keys], ["viewed", "plain"])
@@ -61,19 +61,19 @@ class Upgrade(Stored, FromSql):
 
     def test_dump(self) -> None:
         dump = subprocess.check_output([f"{BINARIES}/pg_dump", "-n", "muster*", self.address])
-        self.lose_everything()
+        self.kill_broker_and_drop_data()
         subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1", self.address],
                        input=dump, check=True, stdout=subprocess.DEVNULL)
-        self.run_musterd_version(NEW, "--migrate")
-        self.assert_opens(NEW)
+        self.run_musterd_of_version(NEW, "--migrate")
+        self.start_and_assert_data_intact(NEW)
 
     def test_backup(self) -> None:
         backup = self.cluster.folder / "backup"
         self.muster("backup", backup)
-        self.lose_everything()
-        self.run_musterd_version(NEW, "--migrate")
-        self.run_musterd_version(NEW, f"--restore={backup}")
-        self.assert_opens(NEW)
+        self.kill_broker_and_drop_data()
+        self.run_musterd_of_version(NEW, "--migrate")
+        self.run_musterd_of_version(NEW, f"--restore={backup}")
+        self.start_and_assert_data_intact(NEW)
 
 
 if __name__ == "__main__":

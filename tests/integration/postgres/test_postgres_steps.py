@@ -21,7 +21,7 @@ class Kept(WithSteps, Shared):
         self.assertEqual(self.steps_by_queue(), self.before)
         standby.kill()
         self.cluster.start_broker(data=self.cluster.folder / "new host")
-        self.assert_kept()
+        self.assert_steps_and_signals_kept()
 
     def test_after_a_move_there_and_back(self) -> None:
         self.cluster.start_broker(store=None)
@@ -34,7 +34,7 @@ class Kept(WithSteps, Shared):
         self.cluster.broker.kill()
         self.run_musterd(f"--restore={self.cluster.settings['store']}", store=None)
         self.cluster.start_broker(store=None)
-        self.assert_kept()
+        self.assert_steps_and_signals_kept()
 
     def test_the_third_release_refuses_them(self) -> None:
         """Only the third release is tried. The database keeps its schema, which already stops the
@@ -56,7 +56,7 @@ class Kept(WithSteps, Shared):
         self.run_musterd(data=cluster.folder / "new host", status=3)
         cluster.old = frozenset()
         cluster.start_broker()
-        self.assert_kept()
+        self.assert_steps_and_signals_kept()
 
     def test_a_table_of_a_later_version_is_refused_with_the_reason(self) -> None:
         self.cluster.start_broker().stop()

@@ -10,7 +10,7 @@ GOOD = {"kind": "'bad'", "args": "'1'", "key": "gen_random_uuid()", "options": "
 
 
 class Rows(FromSql):
-    def insert_bad_rows(self, cases):
+    def insert_bad_and_good_rows(self, cases):
         """Inserts each bad row between two good jobs. A case is (column, value as SQL, reason for
         refusal)."""
         statements = ["SELECT muster.submit('good')"]
@@ -54,7 +54,7 @@ class Wrong(Rows):
             ("args", "repeat('[', 5000)", "args"),
             ("args", "repeat('1', 9000)", "9000 bytes of JSON"),
             ("args", "'[' || repeat('{},', 2000) || '1]'", "more than 1024 values")]
-        self.insert_bad_rows(cases)
+        self.insert_bad_and_good_rows(cases)
         self.sql("INSERT INTO muster.inbox (since, kind, args, key, options) SELECT t, 'k', '1', t,"
                  " '{\"delay\": 1}' FROM unnest('{infinity, -infinity}'::timestamptz[]) t;"
                  # These are the largest args allowed.
@@ -65,7 +65,7 @@ class Wrong(Rows):
     def test_args_within_max_payload_do_not_exhaust_the_memory(self):
         cases = [("args", "'[' || repeat('{}, ', 3000000) || '1]'", "values.*max-memory"),
                  ("args", "repeat(repeat(' ', 1000), 40000) || '1'", "bytes.*max-memory")]
-        self.insert_bad_rows(cases)
+        self.insert_bad_and_good_rows(cases)
         self.cluster.start_broker(max_payload="64MiB", max_memory="512MiB")
         self.assert_only_bad_refused(cases)
 
@@ -81,7 +81,7 @@ class Ascii(Rows):
             ("options", f"jsonb_build_object('meta', {self.bad})"))]
         euro = r"convert_from('\xe282ac', 'UTF8')"
         cases += [("options", f"jsonb_build_object('x' || repeat({euro}, 200), 1)", "no option")]
-        self.insert_bad_rows(cases)
+        self.insert_bad_and_good_rows(cases)
         self.sql(f"SELECT muster.submit('k', to_jsonb({euro}), idempotency_key => 'euro')")
         self.cluster.start_broker()
         self.assert_only_bad_refused(cases)
@@ -109,10 +109,10 @@ class Locked(FromSql):
         locker.sql("BEGIN; SELECT FROM muster.inbox FOR UPDATE")
         self.cluster.start_broker()
         self.start_standby()
-        self.wait_for_intake()
+        self.submit_and_await_intake()
         self.muster("cancel", self.job_by_key(key)["id"])  # Cancelling frees the key.
         self.cluster.broker.kill()
-        self.wait_for_intake()
+        self.submit_and_await_intake()
         self.assertEqual(self.json("list", "--kind=locked", "--state=ready"), [])
         # Without a shard number, the row is open to any broker.
         locker.sql("UPDATE muster.inbox SET shard = NULL; COMMIT")
@@ -122,7 +122,7 @@ class Locked(FromSql):
         self.assertEqual(self.sql("SELECT kind FROM muster.inbox"), "wrong")
         self.assertEqual(self.sql("SELECT count(*) FROM muster.inbox_stored"), "0")
 
-    def wait_for_intake(self):
+    def submit_and_await_intake(self):
         """Submits a job, and waits until the broker has taken it, and so has seen all earlier
         rows."""
         self.sql("SELECT muster.submit('k')")

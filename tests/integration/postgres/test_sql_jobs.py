@@ -95,7 +95,7 @@ class Transactions(FromSql):
         self.assertLess(sorted(took)[len(took) // 2], 50)
 
 
-def edge_cases():
+def option_edge_cases():
     """Yields (call, key, options), which describe one job both as a call and as a row of the
     inbox."""
     years, days = 315360000000, 4294967294
@@ -232,7 +232,7 @@ class Arguments(FromSql):
         self.sql("CREATE FUNCTION passes(call text) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN"
                  " EXECUTE call; RETURN true;"
                  " EXCEPTION WHEN invalid_parameter_value THEN RETURN false; END $$")
-        session, cases = self.open_session(), list(edge_cases())
+        session, cases = self.open_session(), list(option_edge_cases())
         passed = []
         for n, (call, key, options) in enumerate(cases):
             passed += session.sql(

@@ -54,7 +54,7 @@ class Empty(FromSql):
             return False
         return True
 
-    def assert_takes_jobs(self):
+    def assert_sql_submit_works(self):
         key = self.sql(SUBMIT)
         self.cluster.start_broker()
         self.wait_inbox_empty()
@@ -128,7 +128,7 @@ class Migrate(Empty):
         self.run_advised_statements(advice)
         advice = self.migrate()
         self.assertIn("CREATE SCHEMA muster_views AUTHORIZATION broker;", advice)
-        self.assert_takes_jobs()
+        self.assert_sql_submit_works()
         # The schema exists, but the role has no rights on it.
         self.sql("CREATE SCHEMA muster_views")
         self.run_advised_statements(self.migrate())
@@ -155,7 +155,7 @@ class Migrate(Empty):
                 self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
                 self.sql(SUBMIT)
         self.restore_schema_only_dump()
-        self.assert_takes_jobs()  # The restored structure works even without --migrate.
+        self.assert_sql_submit_works()  # The restored structure works even without --migrate.
 
     def test_jobs_rows_and_grants_of_the_second_release(self):
         """The migration keeps jobs, rows and grants when an administrator owns the schema and has
@@ -188,7 +188,7 @@ class Migrate(Empty):
         self.assertFalse(self.is_allowed("analyst",
                                          "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
                                          " '{}')"))
-        self.assert_takes_jobs()
+        self.assert_sql_submit_works()
         self.assertEqual([self.job_by_key(key)["state"] for key in (stored, pending, viewed)],
                          ["ready", "scheduled", "ready"])
 
@@ -217,7 +217,7 @@ class Migrate(Empty):
         self.assert_migrate_refused("standby shard 7")
         standby.kill()
         self.assertIn("before 3", self.migrate())
-        self.assert_takes_jobs()
+        self.assert_sql_submit_works()
         self.assertIn("is ready", self.migrate())
 
     def test_an_older_broker_that_was_cut_off_does_not_return(self):

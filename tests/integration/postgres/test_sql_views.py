@@ -19,14 +19,14 @@ ODD = {"nul": "a\0b", "slash": "\\u0000 \\", "euro": "€", "deep": [[[{"x": Non
        "big": 2**64 - 1}
 
 
-def normalize(value):
+def normalize_times_and_nuls(value):
     """Normalizes a value for comparison: times become datetimes, and NUL becomes "?", as it does in
     PostgreSQL."""
     if isinstance(value, dict):
         return {key: datetime.datetime.fromisoformat(item) if item and key.endswith("_at") else
-                normalize(item) for key, item in value.items()}
+                normalize_times_and_nuls(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [normalize(item) for item in value]
+        return [normalize_times_and_nuls(item) for item in value]
     return value.replace("\0", "?") if isinstance(value, str) else value
 
 
@@ -53,7 +53,7 @@ class Views(Shared):
                  "runs": [{name: run[name] for name in RUN_COLUMNS} for run in job["attempts"]]}
                 for job in self.json("list", "--limit=100000")]
 
-    def check_views(self):
+    def check_views_match_list(self):
         self.wait_views_current()
         shown = self.query_rows(f"SELECT {', '.join(COLUMNS)} FROM muster.jobs ORDER BY id")
         runs = self.query_rows(f"SELECT job, {', '.join(RUN_COLUMNS)} FROM muster.runs"
@@ -61,7 +61,8 @@ class Views(Shared):
         for job in shown:
             job["runs"] = [{name: run[name] for name in RUN_COLUMNS} for run in runs
                            if run["job"] == job["id"]]
-        self.assertEqual(normalize(shown), normalize(self.expected_rows()))
+        self.assertEqual(normalize_times_and_nuls(shown),
+                         normalize_times_and_nuls(self.expected_rows()))
         return {job["id"]: job for job in shown}
 
 
@@ -70,9 +71,9 @@ class Jobs(Views):
         self.cluster.start_broker()
         jobs = [self.submit("k"), self.submit("k")]
         self.muster("cancel", *jobs)
-        self.assertEqual(list(self.check_views()), jobs)
+        self.assertEqual(list(self.check_views_match_list()), jobs)
         self.muster("delete", jobs[0])
-        self.assertEqual(list(self.check_views()), jobs[1:])
+        self.assertEqual(list(self.check_views_match_list()), jobs[1:])
 
     def test_they_are_as_muster_has_them(self):
         self.cluster.start_broker()
@@ -86,14 +87,14 @@ class Jobs(Views):
         self.wait_state(bad, "parked")
         self.wait_state(long, "running")
         self.wait_state(soon, "ready")
-        self.assertEqual({job: row["state"] for job, row in self.check_views().items()},
+        self.assertEqual({job: row["state"] for job, row in self.check_views_match_list().items()},
                          {good: "completed", bad: "parked", long: "running", later: "scheduled",
                           soon: "ready"})
         self.muster("pause", "default")
         self.muster("retry", bad)
-        self.assertEqual(self.check_views()[bad]["state"], "ready")
+        self.assertEqual(self.check_views_match_list()[bad]["state"], "ready")
         self.muster("cancel", bad)
-        self.assertEqual(self.check_views()[bad]["state"], "cancelled")
+        self.assertEqual(self.check_views_match_list()[bad]["state"], "cancelled")
         self.cluster.open_gate()
 
     def test_deleted_ones_are_gone(self):
@@ -101,9 +102,9 @@ class Jobs(Views):
         self.cluster.start_worker(kinds={"bad": "exit 65"})
         job = self.submit("bad")
         self.wait_state(job, "parked")
-        self.assertEqual(self.check_views()[job]["error"]["code"], "exit_65")
+        self.assertEqual(self.check_views_match_list()[job]["error"]["code"], "exit_65")
         self.muster("parked", "delete", job)
-        self.assertEqual(self.check_views(), {})
+        self.assertEqual(self.check_views_match_list(), {})
 
     def test_checkpoints(self):
         self.cluster.start_broker()
@@ -112,7 +113,7 @@ class Jobs(Views):
                     ' exec sh "$HANDLERS/gate.sh" gate'})
         job = self.submit("long")
         self.wait_state(job, "running")
-        self.check_views()
+        self.check_views_match_list()
         self.cluster.open_gate("one")
         wait_for(lambda: self.show(job)["checkpoint"] == 7, "the checkpoint")
         self.wait_views_current()
@@ -133,16 +134,16 @@ class Jobs(Views):
         """The views keep the newest jobs, even when too many change to be tracked one by one."""
         self.cluster.start_broker()
         self.submit_many(75000)
-        self.check_newest()
+        self.check_view_keeps_newest_jobs()
         self.submit_many(2500)  # These are few enough to be tracked one by one.
-        self.check_newest()
+        self.check_view_keeps_newest_jobs()
 
     def submit_many(self, count):
         client = self.cluster.client()
         for _ in range(count // 500):
             self.assertEqual(len(client.submit("k", [b"\xc0"] * 500)), 500)
 
-    def check_newest(self):
+    def check_view_keeps_newest_jobs(self):
         self.wait_views_current()
         ids = [row["id"] for row in self.query_rows("SELECT id FROM muster.jobs ORDER BY id DESC")]
         newest = [job["id"] for job in self.json("list", "--newest", f"--limit={KEPT}")]
@@ -193,20 +194,20 @@ class Trouble(Views):
         of the database."""
         first = self.cluster.start_broker()
         self.submit("one")
-        self.check_views()
+        self.check_views_match_list()
         second = self.start_standby()
         first.kill()
         second.wait_ready(READY)
         self.submit("two")
-        self.assertEqual(len(self.check_views()), 2)
+        self.assertEqual(len(self.check_views_match_list()), 2)
         self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                  " WHERE application_name LIKE 'musterd views%'")
         self.submit("three")
-        self.assertEqual(len(self.check_views()), 3)
+        self.assertEqual(len(self.check_views_match_list()), 3)
         self.postgres.stop()
         self.postgres.start()
         self.submit("four", "--timeout=60s")  # The broker has to reconnect first.
-        self.assertEqual(len(self.check_views()), 4)
+        self.assertEqual(len(self.check_views_match_list()), 4)
 
     def lock_views_and_submit(self):
         """Submits a job while another session locks the views' table, so that the broker's write
@@ -222,7 +223,7 @@ class Trouble(Views):
     def test_an_old_connection_changes_nothing(self):
         """A killed broker's pending write must not arrive after its successor's changes."""
         first = self.cluster.start_broker()
-        self.check_views()
+        self.check_views_match_list()
         job, other, old = self.lock_views_and_submit()
         os.kill(old, signal.SIGSTOP)
         self.addCleanup(self.postgres.signal_all, signal.SIGCONT)
@@ -231,14 +232,14 @@ class Trouble(Views):
         first.kill()
         second.wait_ready(READY)
         self.muster("cancel", job)
-        self.check_views()
+        self.check_views_match_list()
         os.kill(old, signal.SIGCONT)
         wait_for(lambda: not os.path.exists(f"/proc/{old}"), "its end")
-        self.assertEqual(self.check_views()[job]["state"], "cancelled")
+        self.assertEqual(self.check_views_match_list()[job]["state"], "cancelled")
 
     def test_a_locked_table_holds_up_no_handover(self):
         self.cluster.start_broker()
-        self.check_views()
+        self.check_views_match_list()
         second = self.start_standby()
         self.lock_views_and_submit()
         wait_for(lambda: self.json("brokers")[0]["standbys"], "a standby")
@@ -257,7 +258,7 @@ class Trouble(Views):
             self.wait_state(self.submit("work"), "completed")
         self.assertEqual(self.json("health")["healthy"], True)
         other.sql("COMMIT")
-        self.assertEqual(len(self.check_views()), 5)
+        self.assertEqual(len(self.check_views_match_list()), 5)
 
 
 if __name__ == "__main__":

@@ -29,7 +29,7 @@ export const word = job("word", { run: () => "old" });
 """
 
 
-def saved_files(page):
+def files_shown_in_guide(page):
     """Returns {name: text} of the files that a guide tells its reader to save."""
     text = (TOP / page).read_text(encoding="utf-8")
     return {part["file"]: part["text"] for part in PART.finditer(text) if part["file"]}
@@ -48,7 +48,7 @@ class Installed(UpCase):
         self.cluster.environment["MUSTER_URL"] = self.url
         return program
 
-    def assertPlatforms(self, folder, *expected):
+    def assertInstalledPlatforms(self, folder, *expected):
         found = [path.read_text().strip() for path in folder.rglob("platform")
                  if (path.parent / "bin/musterd").exists()]
         self.assertEqual(found, list(expected))
@@ -93,7 +93,7 @@ class Npm(Installed):
 
     def test_the_job_of_the_readme_a_timeout_and_a_reload(self):
         self.install_readme_example()
-        self.assertPlatforms(self.folder, f"{ARCH} static")
+        self.assertInstalledPlatforms(self.folder, f"{ARCH} static")
         self.start_server("node_modules/.bin/muster", "dev", "jobs.ts")
         self.assertEqual(self.sh("node --import tsx submit.mts"), "Hello, Ada\n")
         endless = self.post_job("slow", run_timeout="200ms", max_attempts=1)
@@ -120,7 +120,7 @@ class Npm(Installed):
                                   ("--os=linux --cpu=s390x", []), ("--os=darwin --cpu=arm64", [])]:
             with self.subTest(options):
                 self.sh(f"rm -rf node_modules package-lock.json; npm install {options} muster-jobs")
-                self.assertPlatforms(self.folder, *programs)
+                self.assertInstalledPlatforms(self.folder, *programs)
                 self.sh("node -e 'require(\"muster-jobs\").job.name'")
 
     def test_publishing_again_skips_everything(self):
@@ -137,8 +137,8 @@ class Gems(Installed):
 
     def test_the_first_job(self):
         self.sh("bundle add muster-jobs")
-        self.assertPlatforms(self.folder / "installed", f"{ARCH} static")
-        for name, text in saved_files("docs/ruby.md").items():
+        self.assertInstalledPlatforms(self.folder / "installed", f"{ARCH} static")
+        for name, text in files_shown_in_guide("docs/ruby.md").items():
             self.save(name, text)
         self.start_server("bundle", "exec", "muster", "dev", "jobs.rb")
         self.assertEqual(self.sh("bundle exec ruby submit.rb"), "Hello, Ada\n")
@@ -149,7 +149,7 @@ class Gems(Installed):
             with self.subTest(system):
                 self.sh(f"rm -rf gems; gem install muster-jobs --platform {system} --no-document "
                         "--install-dir gems --clear-sources --source file://$PWD/index")
-                self.assertPlatforms(self.folder / "gems", *programs)
+                self.assertInstalledPlatforms(self.folder / "gems", *programs)
 
 
 class Wheels(Installed):
@@ -160,8 +160,8 @@ class Wheels(Installed):
 
     def test_the_first_job(self):
         self.sh("venv/bin/pip install muster-jobs")
-        self.assertPlatforms(self.folder / "venv/lib", f"{ARCH} static")
-        for name, text in saved_files("docs/python.md").items():
+        self.assertInstalledPlatforms(self.folder / "venv/lib", f"{ARCH} static")
+        for name, text in files_shown_in_guide("docs/python.md").items():
             self.save(name, text)
         self.start_server("venv/bin/muster", "dev", "jobs")
         self.assertEqual(self.sh("venv/bin/python submit.py"), "Hello, Ada\n")
@@ -173,7 +173,7 @@ class Wheels(Installed):
             with self.subTest(system):
                 self.sh(f"venv/bin/pip install --platform {system} --only-binary :all: "
                         f"--target {system} muster-jobs")
-                self.assertPlatforms(self.folder / system, *programs)
+                self.assertInstalledPlatforms(self.folder / system, *programs)
 
 
 class Archive(Installed):

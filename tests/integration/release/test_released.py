@@ -49,7 +49,7 @@ class Parts(Case):
         monitor = cluster.start_muster("monitor", "--json", "monitor", "job", "schedule")
         wait_for(monitor.out, "the monitor's snapshot")
         self.exercise_jobs(monitor)
-        self.exercise_orders()
+        self.exercise_operator_commands()
         self.exercise_schedules()
         wait_for(lambda: all(f'"topic":"{topic}' in monitor.out() for topic in (
             "job.completed.default", "job.parked.default", "job.cancelled.default",
@@ -65,19 +65,19 @@ class Parts(Case):
         told = self.json("submit", "--file=-", "--idempotency-key=file", stdin=lines)
         self.assertEqual(told["duplicates"], 600)
         nap = self.submit("nap")
-        self.restart_broker_under_job(nap)
-        self.wait_for_monitor(monitor)
+        self.assert_job_survives_restart(nap)
+        self.submit_until_monitor_reconnects(monitor)
         self.json("cancel", nap)
         self.wait_state(nap, "cancelled")
         self.assertTrue(worker.alive())
 
-    def restart_broker_under_job(self, running):
+    def assert_job_survives_restart(self, running):
         """The worker keeps its job over a restart of the broker."""
         self.wait_state(running, "running")
         self.cluster.restart_broker()
         self.wait_state(running, "running")
 
-    def wait_for_monitor(self, monitor):
+    def submit_until_monitor_reconnects(self, monitor):
         """Waits until the monitor has reconnected to the broker, because it misses earlier
         events."""
         jobs = []
@@ -87,7 +87,7 @@ class Parts(Case):
             return any(job in monitor.out() for job in jobs)
         wait_for(submit_and_check_monitor, "the monitor is back")
 
-    def exercise_orders(self):
+    def exercise_operator_commands(self):
         failed = self.json("submit", "fail", "--max-attempts=1", "--wait", status=1)["id"]
         self.assertEqual([job["id"] for job in self.json("parked", "list")], [failed])
         self.json("parked", "retry", failed)

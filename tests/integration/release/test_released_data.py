@@ -70,7 +70,7 @@ class Stored(Case):
             limit["held_until"] = bool(limit["held_until"])
         return {"paused": paused, **state}
 
-    def run_musterd_version(self, version: frozenset[str], *flags: str) -> str:
+    def run_musterd_of_version(self, version: frozenset[str], *flags: str) -> str:
         """Runs a command such as --verify on the cluster's data, and returns its output."""
         self.cluster.old = version
         program = self.cluster.start("musterd", [*self.cluster.broker_command(), *flags])
@@ -91,7 +91,7 @@ class Stored(Case):
         self.assertEqual(self.wait_state(self.resuming, "completed")["result"], 7)
         self.muster("wait", self.behind, self.waiter)
 
-    def assert_opens(self, version: frozenset[str]) -> None:
+    def start_and_assert_data_intact(self, version: frozenset[str]) -> None:
         self.cluster.old = version
         self.cluster.start_broker()
         self.assert_data_intact(version)
@@ -104,8 +104,8 @@ class Upgrade(Stored):
         self.start_and_fill_broker(self.writer)
         self.assertEqual(self.cluster.broker.stop(), 0)
         self.assertFalse((self.cluster.data / "data.wal").exists())
-        self.assertIn("no problems", self.run_musterd_version(self.reader, "--verify"))
-        self.assert_opens(self.reader)
+        self.assertIn("no problems", self.run_musterd_of_version(self.reader, "--verify"))
+        self.start_and_assert_data_intact(self.reader)
 
     def fill_and_kill_broker(self) -> None:
         self.start_and_fill_broker(self.writer)
@@ -116,13 +116,13 @@ class Upgrade(Stored):
 
     def test_after_a_kill(self) -> None:
         self.fill_and_kill_broker()
-        self.assert_opens(self.reader)
+        self.start_and_assert_data_intact(self.reader)
 
     def test_compaction_after_a_kill(self) -> None:
         self.fill_and_kill_broker()
-        self.assertIn("no problems", self.run_musterd_version(self.reader, "--verify"))
-        self.run_musterd_version(self.reader, "--compact")
-        self.assert_opens(self.reader)
+        self.assertIn("no problems", self.run_musterd_of_version(self.reader, "--verify"))
+        self.run_musterd_of_version(self.reader, "--compact")
+        self.start_and_assert_data_intact(self.reader)
 
     def test_salvage_without_the_root_of_all_trees(self) -> None:
         self.start_and_fill_broker(self.writer)
@@ -131,8 +131,8 @@ class Upgrade(Stored):
         with open(path, "r+b") as file:
             file.seek(lmdb_file.newer_meta(file.read(2 * lmdb_file.PAGE)).root * lmdb_file.PAGE)
             file.write(bytes(lmdb_file.PAGE))
-        self.assertIn("saved: ", self.run_musterd_version(NEW, "--salvage"))
-        self.assert_opens(self.reader)
+        self.assertIn("saved: ", self.run_musterd_of_version(NEW, "--salvage"))
+        self.start_and_assert_data_intact(self.reader)
 
     def test_backup(self) -> None:
         backup = self.cluster.folder / "backup"
@@ -140,8 +140,8 @@ class Upgrade(Stored):
         self.muster("backup", backup)
         self.cluster.broker.kill()
         self.cluster.data = self.cluster.folder / "restored"
-        self.run_musterd_version(self.reader, f"--restore={backup}")
-        self.assert_opens(self.reader)
+        self.run_musterd_of_version(self.reader, f"--restore={backup}")
+        self.start_and_assert_data_intact(self.reader)
 
     def test_state_of_alerts(self) -> None:
         """The version that reads the state sends the alerts that the writing version could not

@@ -39,7 +39,7 @@ class Refused(WithSteps):
                     r"newer version.*format 9")
         cluster.old = frozenset()
         cluster.start_broker()
-        self.assert_kept()
+        self.assert_steps_and_signals_kept()
         cluster.broker.kill()  # The last commits are now only in the write-ahead log.
         cluster.old = OLD
         self.assertIn("newer version", self.run_musterd(status=3))

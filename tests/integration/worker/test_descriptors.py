@@ -29,7 +29,7 @@ class FewDescriptors(Served):
         wait_for(lambda: worker.log().count("child is here") == slots, "all have started")
         return worker
 
-    def check_that_jobs_wait(self, worker):
+    def check_jobs_released_then_complete(self, worker):
         ids = [wire.id_text(job) for job in self.cluster.client().submit("gate", [None] * 30)]
         wait_for(lambda: any(attempt["outcome"] == "released" and not attempt["code"]
                              for job in ids for attempt in self.json("show", job)["attempts"]),
@@ -71,12 +71,12 @@ class FewDescriptors(Served):
     def test_too_few_from_the_start(self):
         """Idle children do not use up the descriptors that the worker needs to connect and to run
         jobs."""
-        self.check_that_jobs_wait(self.start_with_fd_limit(50, commands=1, slots=16))
+        self.check_jobs_released_then_complete(self.start_with_fd_limit(50, commands=1, slots=16))
 
     def test_too_few_for_the_jobs(self):
         worker = self.start_and_await_handlers(6)
         self.limit_descriptors(worker, 3)
-        self.check_that_jobs_wait(worker)
+        self.check_jobs_released_then_complete(worker)
 
     def test_too_few_to_restart_the_children(self):
         worker = self.start_and_await_handlers(8)
@@ -85,13 +85,13 @@ class FewDescriptors(Served):
             os.kill(child, signal.SIGKILL)
         wait_for(lambda: len(self.started_pids()) > 8 and re.search(EMFILE, worker.log()),
                  "only some start again")
-        self.check_that_jobs_wait(worker)
+        self.check_jobs_released_then_complete(worker)
 
     def test_too_few_for_commands_of_exec(self):
         worker = self.cluster.start_worker(kinds={"gate": 'exec sh "$HANDLERS/gate.sh" gate'},
                                            slots=8)
         self.limit_descriptors(worker, 24)
-        self.check_that_jobs_wait(worker)
+        self.check_jobs_released_then_complete(worker)
 
 
 if __name__ == "__main__":

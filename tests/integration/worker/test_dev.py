@@ -142,7 +142,7 @@ class Dev(UpCase):
 
     def test_muster_yaml(self):
         self.save("muster.yaml", "worker: [")
-        dev = self.launch("dev", *ANY_PORT)
+        dev = self.start_without_waiting("dev", *ANY_PORT)
         self.wait_printed(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
         self.save("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
         self.wait_printed(dev, "dev does not use the `store`")

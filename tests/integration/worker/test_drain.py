@@ -23,7 +23,7 @@ class Drain(Case):
         return sorted((one["name"], one["state"], one["drained"], one["running"])
                       for one in self.json("workers", *words))
 
-    def workers_that_get_new_jobs(self, count=4):
+    def submit_and_list_workers_used(self, count=4):
         """Submits some jobs, and returns the names of the workers that ran them."""
         jobs = [self.submit("work") for _ in range(count)]
         return {job["worker"] for job in self.json("wait", *jobs)}
@@ -39,7 +39,7 @@ class Drain(Case):
         self.cluster.start_worker(kinds=GATE, name="second")
         self.assertRegex(self.muster("workers", "drain", "first").out,
                          r"^first \(session [0-9a-f]{16}\) draining: 1 job still runs\n$")
-        self.assertEqual(self.workers_that_get_new_jobs(), {"second"})
+        self.assertEqual(self.submit_and_list_workers_used(), {"second"})
         shown = self.find_worker()
         self.assertEqual((shown["state"], shown["drained"], shown["running"], shown["jobs"]),
                          ("draining", True, 1, [job]))
@@ -90,7 +90,7 @@ class Drain(Case):
                          [("first", "alive", False, 1)])
         self.assertEqual(self.json("wait", waiting)[0]["worker"], "first")
         self.cluster.restart_broker()
-        self.assertEqual(self.workers_that_get_new_jobs(1), {"first"})
+        self.assertEqual(self.submit_and_list_workers_used(1), {"first"})
 
     def test_which(self):
         """A name selects all workers that have it, digits select one session, and an unknown name
@@ -100,7 +100,7 @@ class Drain(Case):
         self.cluster.start_worker(kinds=GATE, name="other")
         self.assertEqual(self.run_workers_command("drain", "twin"),
                          [("twin", "draining", True, 0)] * 2)
-        self.assertEqual(self.workers_that_get_new_jobs(), {"other"})
+        self.assertEqual(self.submit_and_list_workers_used(), {"other"})
         session = self.find_worker("twin")["session"]
         for digits in (session, session[:8]):
             self.assertEqual(self.run_workers_command("resume", digits),

@@ -52,7 +52,7 @@ class Kills(Case):
             self.workers.append(self.cluster.start_worker(kinds=KINDS, name=f"w{self.started}",
                                                           slots=3))
 
-    def pids_of_part(self, part):
+    def pids_at_process_level(self, part):
         family, found = children_by_parent(), [worker.pid for worker in self.workers]
         for _ in range(["worker", "supervisor", "reaper", "command"].index(part)):
             found = [child for pid in found for child in family[pid]]
@@ -61,7 +61,7 @@ class Kills(Case):
     def logged_starts(self):
         return [words[1:] for words in self.cluster.handled() if words[0] == "start"]
 
-    def refill_and_check_new_start(self, before):
+    def replace_workers_and_check_start(self, before):
         """Replaces dead workers, and returns whether a new job has started. A worker may exit some
         time after the kill, when it misses its supervisor."""
         self.replace_dead_workers()
@@ -76,18 +76,18 @@ class Kills(Case):
         with self.subTest(seed=seed):
             for part in parts:
                 client.submit("once", [{}] * (JOBS_A_BLOW - 1), **PATIENT)
-                victim = chance.choice(self.pids_of_part(part) or [0])
+                victim = chance.choice(self.pids_at_process_level(part) or [0])
                 if victim:
                     send_signal_if_alive(victim, chance.choice((signal.SIGKILL, signal.SIGSTOP)))
                 before = len(self.logged_starts())
                 client.submit("once", [{}], **PATIENT)
-                wait_for(lambda before=before: self.refill_and_check_new_start(before),
+                wait_for(lambda before=before: self.replace_workers_and_check_start(before),
                          "another job begins")
                 if victim:
                     send_signal_if_alive(victim, signal.SIGCONT)
-            self.expect_all_done(JOBS_A_BLOW * len(parts))
+            self.assert_all_completed_once(JOBS_A_BLOW * len(parts))
 
-    def expect_all_done(self, count):
+    def assert_all_completed_once(self, count):
         wait_for(lambda: self.json("queues")[0]["completed"] == count,
                  lambda: f"{count} jobs completed: {self.json('queues')}")
         self.assertEqual([words for words in self.cluster.handled() if words[0] == "beside"], [])

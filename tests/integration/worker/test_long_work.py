@@ -125,7 +125,7 @@ class LongWork(Case):
         until = time.monotonic() + self.random.uniform(0, most)
         wait_for(lambda: time.monotonic() > until, "time")
 
-    def check_shown_checkpoints(self):
+    def check_checkpoints_never_regress(self):
         """Checks that the checkpoints that `muster show` prints never go backwards."""
         for job in self.jobs:
             stored = self.show(job)["checkpoint"] or 0
@@ -140,8 +140,8 @@ class LongWork(Case):
         counted = collections.Counter()
         while left:
             runs = self.wait_all_advance(time.time())
-            self.check_handler_kills(runs)
-            self.check_shown_checkpoints()
+            self.check_rework_after_handler_kills(runs)
+            self.check_checkpoints_never_regress()
             self.pause_randomly(2)
             blow = self.random.sample(PARTS, min(left, self.random.choice((1, 1, 2))))
             for part in blow:
@@ -149,14 +149,14 @@ class LongWork(Case):
                 self.pause_randomly(0.2)
             counted.update(blow)
             left -= len(blow)
-        self.check_handler_kills(self.wait_all_advance(time.time()))
+        self.check_rework_after_handler_kills(self.wait_all_advance(time.time()))
         self.cluster.open_gate()
         ends = {job: self.wait_state(job, "completed")["result"] for job in self.jobs}
-        self.check_all_runs(ends, counted)
+        self.check_steps_done_and_rework(ends, counted)
 
     # ---- checks ----
 
-    def check_handler_kills(self, runs):
+    def check_rework_after_handler_kills(self, runs):
         """Checks that killing only a handler repeats at most the step that it was doing."""
         for job in self.jobs:
             for run, following in zip(runs[job], runs[job][1:]):
@@ -179,7 +179,7 @@ class LongWork(Case):
             begin = next((when for when in back if when > outage), None)
         return found + [(begin, float("inf"))] if begin is not None else found
 
-    def check_all_runs(self, ends, counted):
+    def check_steps_done_and_rework(self, ends, counted):
         worst, steps = (0, 0), 0
         for job, runs in self.read_runs().items():
             done = [number for run in runs for number, *_ in run.steps]

@@ -122,11 +122,11 @@ class Checkpoints(Reports):
         self.send_checkpoint(job, run, 2, {"page": 2})
         self.assertEqual(self.show_job(job)["checkpoint"], {"page": 2})
         self.worker.results(1, {job: run}, outcome=wire.FAILED)
-        [value] = self.checkpoints_of_next_run(job, run + 1)
+        [value] = self.receive_next_run_checkpoints(job, run + 1)
         self.assertEqual(value, {"page": 2})
         self.assertEqual(self.show_job(job)["failures"], 1)
 
-    def checkpoints_of_next_run(self, job, run):
+    def receive_next_run_checkpoints(self, job, run):
         message = self.worker.expect("JOBS")
         self.assertEqual((message.job_ids(), message.runs), ([job], [run]))
         values = msgpack.Unpacker()

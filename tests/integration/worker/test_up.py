@@ -121,11 +121,12 @@ class Up(UpCase):
         self.assertNotEqual(job["args"]["password"], "secret")
         self.assertEqual(self.call_api("schedules/daily-report")["source"], "muster.yaml")
 
-        second = self.launch("up", *ANY_PORT)
+        second = self.start_without_waiting("up", *ANY_PORT)
         self.assertEqual(second.wait(), 1)
         self.assertRegex(second.log(), rf"/\.local/state/muster is in use by muster up, process "
                                        rf"{up.pid}: stop that process, or .* --data DIR")
-        taken = self.launch("up", "--data", "other", "--listen", self.url.split("/")[2])
+        taken = self.start_without_waiting("up", "--data", "other", "--listen",
+                                           self.url.split("/")[2])
         self.assertEqual(taken.wait(), 1)
         self.assertIn("choose another port with --listen", taken.log())
 
@@ -157,7 +158,7 @@ class Up(UpCase):
         for text, told in cases.items():
             with self.subTest(text):
                 self.save("muster.yaml", text)
-                up = self.launch("up", *ANY_PORT)
+                up = self.start_without_waiting("up", *ANY_PORT)
                 self.assertEqual((up.wait(), up.out()), (2, ""))
                 self.assertIn(f"muster.yaml:{told}", up.log())
                 self.assertNothingRuns()
@@ -167,11 +168,11 @@ class Up(UpCase):
                                  ("muster.yaml", "broker: {data: ~/jobs}", "instead of ~"),
                                  ("muster.yaml", "broker: {key: a, keys: b}", "need keys too")):
             self.save(name, text)
-            up = self.launch("up", *ANY_PORT)
+            up = self.start_without_waiting("up", *ANY_PORT)
             self.assertEqual(up.wait(), 2)
             self.assertIn(told, up.log())
         self.save("jobs.ts", "")
-        dev = self.launch("dev", "jobs.ts")
+        dev = self.start_without_waiting("dev", "jobs.ts")
         self.assertEqual(dev.wait(), 2)
         self.assertIn("running a file of jobs comes with the libraries", dev.log())
         self.save("muster.yaml", "worker: {command: ./work}")
@@ -180,7 +181,7 @@ class Up(UpCase):
 
     def test_the_broker_is_closed_to_other_hosts(self):
         self.save("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")
-        up = self.launch("up", *ANY_PORT, "--config", "open.yaml")
+        up = self.start_without_waiting("up", *ANY_PORT, "--config", "open.yaml")
         self.assertEqual(up.wait(), 2)
         self.assertIn("from other machines", up.log())
 
@@ -248,7 +249,7 @@ defaults: {{}}
         submit = self.cluster.start("submit", [bin_folder() / "muster", "submit", "a"])
         self.assertEqual(submit.wait(), 0)
         self.wait_job_state(submit.out().strip(), "ready")
-        second = self.launch("up")
+        second = self.start_without_waiting("up")
         self.assertEqual(second.wait(), 1)
         way_out = re.search(r"port 7680 is in use.* with (--listen \S+)$", second.log())[1]
         self.start("up", *way_out.split())

@@ -10,7 +10,7 @@ export async function startSync(_: unknown, form: FormData) {
   return { url, id, watchToken };
 }
 
-export async function startTiers() {
+export async function startTierUpdate() {
   const { id, watchToken } = await updateTiers.submit();
   return { url, id, watchToken };
 }

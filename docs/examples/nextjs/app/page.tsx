@@ -1,4 +1,4 @@
-import { startSync, startTiers } from "@/app/actions";
+import { startSync, startTierUpdate } from "@/app/actions";
 import { Export } from "@/app/export";
 import { Import } from "@/app/import";
 import { JobForm } from "@/app/job-form";
@@ -25,7 +25,7 @@ export default function Page() {
       <section>
         <h2>Loyalty tiers</h2>
         <p>Walks over all customers, and resumes if the worker is killed.</p>
-        <JobForm action={startTiers}>
+        <JobForm action={startTierUpdate}>
           <button type="submit">Update tiers</button>
         </JobForm>
       </section>

@@ -4,7 +4,7 @@ import { beforeEach, test } from "node:test";
 import { sendSignal } from "muster-jobs";
 import { fakeJobs } from "muster-jobs/testing";
 import { dailyReport, fulfilOrder, sendMail, syncCustomers, updateTiers } from "@/jobs/handlers";
-import { customerPages, db, latestReports, writeAll } from "@/lib/db";
+import { customerPages, db, latestReports, runForEachRow } from "@/lib/db";
 import { parseCustomersCsv, submitImport } from "@/lib/upload";
 
 process.env.DATABASE = ":memory:";
@@ -55,7 +55,7 @@ test("a wrong address is refused at the submit", async () => {
 
 test("customers get their tiers", async () => {
   using jobs = fakeJobs();
-  writeAll(insert, [ada, grace]);
+  runForEachRow(insert, [ada, grace]);
   await updateTiers.submit();
   await jobs.run();
   const tiers = [...customerPages()].flat().map(({ tier }) => tier);
@@ -65,7 +65,7 @@ test("customers get their tiers", async () => {
 test("the report has the day in Tokyo", async (t) => {
   using jobs = fakeJobs();
   t.mock.timers.enable({ apis: ["Date"], now: new Date("2030-01-01T20:00:00Z") });
-  writeAll(insert, [ada, grace]);
+  runForEachRow(insert, [ada, grace]);
   await dailyReport.submit();
   await jobs.run();
   assert.deepEqual(latestReports(), [{ day: "2030-01-02", customers: 2, spent: 720 }]);
@@ -73,7 +73,7 @@ test("the report has the day in Tokyo", async (t) => {
 
 test("an import skips duplicates, and is reported once however often it is uploaded", async () => {
   using jobs = fakeJobs();
-  writeAll(insert, [ada]);
+  runForEachRow(insert, [ada]);
   const rows = parseCustomersCsv('id,name,spent\n1,Ada,0\n2,"Hopper, Grace",20\n2,Grace,20\n');
   await submitImport(rows, notify);
   await submitImport(rows, notify);

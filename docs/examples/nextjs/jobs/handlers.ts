@@ -7,7 +7,14 @@ import { Hold, Park } from "muster-jobs";
 import { createTransport } from "nodemailer";
 import { z } from "zod";
 import * as jobs from "@/jobs";
-import { addSlice, customerPages, customerTotals, db, importTotals, writeAll } from "@/lib/db";
+import {
+  addNewCustomers,
+  customerPages,
+  customerTotals,
+  db,
+  runForEachRow,
+  totalsOfImport,
+} from "@/lib/db";
 
 const CRM_URL = process.env.CRM_URL ?? "http://localhost:3000/demo-crm";
 const SMTP_URL = process.env.SMTP_URL;
@@ -26,7 +33,7 @@ export const syncCustomers = jobs.syncCustomers.handle(async ({ notify }, { id, 
   if (answer.status === 401) throw new Park("the CRM refused our credentials");
   if (!answer.ok) throw new Error(`the CRM answered ${answer.status}`);
   const customers = z.array(jobs.newCustomer).parse(await answer.json());
-  writeAll(
+  runForEachRow(
     `INSERT INTO customers (id, name, spent) VALUES (:id, :name, :spent)
      ON CONFLICT DO UPDATE SET name = :name, spent = :spent`,
     customers,
@@ -58,7 +65,7 @@ export const updateTiers = jobs.updateTiers.handle(async (_, run) => {
   let done = resumed.done;
   for (const rows of customerPages(resumed.after)) {
     const tiers = rows.map(({ id, spent }) => ({ id, tier: spent >= 500 ? "gold" : "basic" }));
-    writeAll("UPDATE customers SET tier = :tier WHERE id = :id", tiers);
+    runForEachRow("UPDATE customers SET tier = :tier WHERE id = :id", tiers);
     done += rows.length;
     // The checkpoint comes after the work, so a page may be repeated, but is never skipped.
     run.saveCheckpoint({ after: rows[rows.length - 1].id, done });
@@ -85,13 +92,13 @@ export const exportCustomers = jobs.exportCustomers.handle(async (_, { progress,
 });
 
 export const importSlice = jobs.importSlice.handle(async ({ rows }, { id, batch = "", signal }) => {
-  addSlice(id, batch, rows);
+  addNewCustomers(id, batch, rows);
   await sleep(200, null, { signal }); // slow enough to watch
 });
 
 // The report runs once all slices have completed. A parked slice holds it back until it is retried.
 export const reportImport = jobs.reportImport.handle(async ({ notify }, { id, after }) => {
-  const { added, skipped } = importTotals(after[0]);
+  const { added, skipped } = totalsOfImport(after[0]);
   const text = `Customers added: ${added}. Duplicates skipped: ${skipped}.`;
   await jobs.sendMail.submit(
     { to: notify, subject: "Import finished", text },

@@ -42,7 +42,7 @@ export function* customerPages(after = 0): Generator<Customer[]> {
 }
 
 /** Runs a statement once for each row, in one transaction. */
-export function writeAll(sql: string, rows: object[]): void {
+export function runForEachRow(sql: string, rows: object[]): void {
   const statement = db().prepare(sql);
   db().transaction(() => {
     for (const row of rows) statement.run(row);
@@ -50,7 +50,7 @@ export function writeAll(sql: string, rows: object[]): void {
 }
 
 /** Adds the customers whose IDs are new. A job that runs twice keeps its first count. */
-export function addSlice(job: string, batch: string, rows: Omit<Customer, "tier">[]): void {
+export function addNewCustomers(job: string, batch: string, rows: Omit<Customer, "tier">[]): void {
   const insert = db().prepare(
     "INSERT OR IGNORE INTO customers (id, name, spent) VALUES (:id, :name, :spent)",
   );
@@ -61,7 +61,7 @@ export function addSlice(job: string, batch: string, rows: Omit<Customer, "tier"
   })();
 }
 
-export function importTotals(batch: string): { added: number; skipped: number } {
+export function totalsOfImport(batch: string): { added: number; skipped: number } {
   const sql = "SELECT sum(added) AS added, sum(skipped) AS skipped FROM slices WHERE batch = ?";
   return db().prepare(sql).get(batch) as { added: number; skipped: number };
 }
