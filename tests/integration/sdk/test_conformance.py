@@ -64,7 +64,7 @@ class Checks:
             with self.subTest(kind, **options):
                 self.assertFits(client.ask("wait", id=job), wanted)
 
-    def check_results(self, client, batch):
+    def check_unstored_results(self, client, batch):
         """Checks that a client that reads a result which was not stored learns why."""
         refused = {"thrown": {"code": "invalid_result", "message": cases.Has("result.at ")}}
         options = {"batch": batch, "keep_result": True}
@@ -73,7 +73,7 @@ class Checks:
         self.assertFits(client.ask("result", kind="unstorable", args={}, options=options), refused)
         self.assertFits(client.ask("batch", name=batch), refused)
 
-    def check_calls(self, client, key):
+    def check_keys_get_and_cancel(self, client, key):
         """Checks idempotency keys, and the calls get and cancel."""
         def submit(args):
             return client.ask("submit", kind="echo", args=args,
@@ -100,7 +100,7 @@ class Checks:
                 self.assertFits(client.ask("get", id=first["id"]), {"args": kept})
                 client.ask("cancel", id=first["id"])
 
-    def check_order(self, client, group):
+    def check_ordered_group(self, client, group):
         """Checks that in an ordered group each job ends before the next, whether it was retried or
         parked."""
         options = {"group_key": group, "ordered": True, "skip_parked": True, **cases.SOON}
@@ -169,9 +169,9 @@ class Scripted(Case, Checks):
 
     def test_web(self):
         self.keys = set()
-        self.check_each_case(cases.WEB, self.check_web)
+        self.check_each_case(cases.WEB, self.check_submit_case)
 
-    def check_web(self, subject, case):
+    def check_submit_case(self, subject, case):
         web, dead = peers.Web(case["replies"]), peers.Web([])
         self.cluster.peers += [web, dead]
         client = peers.Client(self.cluster, [subject, "client", case.get("timeout", "30s")],
@@ -202,10 +202,10 @@ class Scripted(Case, Checks):
             with self.subTest(language):
                 client = peers.Client(self.cluster, [subject, "fake"])
                 self.check_outcomes(client)
-                self.check_results(client, "results")
-                self.check_calls(client, "key")
+                self.check_unstored_results(client, "results")
+                self.check_keys_get_and_cancel(client, "key")
                 self.check_merges(client, "key")
-                self.check_order(client, "group")
+                self.check_ordered_group(client, "group")
                 self.check_batches(client, "batch")
 
 
@@ -253,19 +253,19 @@ class Real(WebCase, Checks):
         for _, own in self.each_language(slots=500):
             for subject in SUBJECTS.values():
                 self.check_outcomes(self.start_client(subject))
-            self.check_results(own, f"results-{own.program.pid}")
-            self.check_calls(own, f"key-{own.program.pid}")
+            self.check_unstored_results(own, f"results-{own.program.pid}")
+            self.check_keys_get_and_cancel(own, f"key-{own.program.pid}")
             self.check_merges(own, f"key-{own.program.pid}")
-            self.check_order(own, f"group-{own.program.pid}")
+            self.check_ordered_group(own, f"group-{own.program.pid}")
             self.check_batches(own, f"batch-{own.program.pid}")
-            self.check_options(own)
+            self.check_options_match_http(own)
             self.check_full_queue(own, f"full-{own.program.pid}")
             self.check_concurrent_jobs(own, 500)
             job = self.start_gated_job(own, "hold")
             own.ask("cancel", id=job)
             self.assertFits(own.ask("wait", id=job), {"state": "cancelled", "failures": 0})
 
-    def check_options(self, client):
+    def check_options_match_http(self, client):
         """Checks that each option has the same effect through the library as over HTTP."""
         def fetch_comparable(job):
             job = self.get(f"/v1/jobs/{job}")

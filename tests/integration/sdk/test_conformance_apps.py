@@ -47,7 +47,7 @@ class AppChecks(Checks):
             self.assertIs(client.ask("delete_schedule", name="digest/acme"), existed)
         self.assertEqual(stored(), {})
 
-    def check_failures(self, client, table):
+    def check_failure_handlers(self, client, table):
         """Checks that a failure handler's job exists as soon as the failure does."""
         def await_new_handlers():
             jobs = client.ask("list_jobs", options={"kind": "guarded:failed"})
@@ -102,7 +102,7 @@ class Scripted(Case, AppChecks):
     def check_fake(self, subject):
         client = peers.Client(self.cluster, [subject, "fake"])
         self.check_schedules(client, lambda: client.ask("schedules"))
-        self.check_failures(client, cases.FAILURES)
+        self.check_failure_handlers(client, cases.FAILURES)
         self.check_lists(client)
         client.ask("put_schedule", name="nightly", entry=cases.NIGHTLY)
         client.submit("echo", 1, idempotency_key="key")
@@ -244,9 +244,9 @@ class Real(WebCase, AppChecks):
             with self.subTest(language):
                 self.check_schedules(client, self.stored_schedules)
                 self.check_refused_schedules(client)
-                self.check_failures(client, cases.FAILURES + cases.SUPERVISED_FAILURES)
+                self.check_failure_handlers(client, cases.FAILURES + cases.SUPERVISED_FAILURES)
                 self.check_lists(client)
-                self.check_slots(client, self.cluster.folder / f"gate-{language}")
+                self.check_full_own_slots(client, self.cluster.folder / f"gate-{language}")
                 self.check_api(client)
             self.post(f"/v1/workers/{language}/drain")
             worker.signal(signal.SIGTERM)
@@ -271,7 +271,7 @@ class Real(WebCase, AppChecks):
         self.assertEqual(self.stored_schedules(), before)
         client.ask("sync_schedules", name="other", entries={}, options={"allow_empty": True})
 
-    def check_slots(self, client, gate):
+    def check_full_own_slots(self, client, gate):
         """Checks that a queue whose own slots are full takes no shared slot."""
         videos = [client.submit("hold", {"file": str(gate)}, queue="video") for _ in range(2)]
         self.wait_state(videos[0], "running")

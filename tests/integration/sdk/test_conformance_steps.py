@@ -11,8 +11,9 @@ from typing import Any
 from conformance import peers, scripts
 from conformance.cases import SOON, Has
 from conformance.proxy import Proxy
-from conformance.scripts import (PARK, THROW, Action, call, call_many, completed, first, hold, nap,
-                                 outcomes, misuse_outcome, run, together, value, wait)
+from conformance.scripts import (PARK, THROW, Action, attempt_outcomes, await_file, call, call_many,
+                                 completed, first_times, misuse_outcome, nap, run, together, value,
+                                 wait)
 from lib.cluster import Case
 from lib.kills import KILLS, Kills
 from lib.main import main
@@ -32,7 +33,7 @@ class StepChecks(Checks):
         self.files: dict[str, pathlib.Path] = {}
         self.started = 0
 
-    def start(self, client: peers.Client, *script: Action, **options: Any) -> str:
+    def submit_script(self, client: peers.Client, *script: Action, **options: Any) -> str:
         self.started += 1
         file = self.cluster.folder / f"notes{self.started}"
         file.touch()
@@ -49,7 +50,7 @@ class StepChecks(Checks):
         return [line[6:] for line in self.read_notes(job) if line.startswith("begin ")]
 
     def check_cases(self, client: peers.Client, table: dict[str, scripts.Case]) -> None:
-        jobs = [self.start(client, *case.script, **case.options) for case in table.values()]
+        jobs = [self.submit_script(client, *case.script, **case.options) for case in table.values()]
         for job, case in zip(jobs, table.values()):
             if case.signal:
                 self.wait_asleep(job)
@@ -67,7 +68,7 @@ class StepChecks(Checks):
         def send(name: str, **more: Any) -> Any:
             answer = client.ask("signal", id=job, name=name, **more)
             return answer.get("thrown", {}).get("code") or answer
-        job = self.start(client, run("work"), wait("late", timeout="1ms"), PARK)
+        job = self.submit_script(client, run("work"), wait("late", timeout="1ms"), PARK)
         self.assertFits(self.wait_ended(client, job), {"state": "parked"})
         self.assertEqual(
             [send("late"), send("work"), send("early", value=[1]), send("early", value=[1]),
@@ -75,7 +76,7 @@ class StepChecks(Checks):
             ["too_late", "key_conflict", {"duplicate": False}, {"duplicate": True},
              "key_conflict", "invalid"])
 
-        job = self.start(client, wait("go"), nap("skipped", "7d"))
+        job = self.submit_script(client, wait("go"), nap("skipped", "7d"))
         send("skipped")
         send("go", value=1)
         self.assertFits(self.wait_ended(client, job), completed(1, None))
@@ -100,9 +101,9 @@ class Fake(StepChecks, Case):
                 client = peers.Client(self.cluster, [subject, "fake"])
                 self.check_cases(client, scripts.CASES)
                 self.check_signals(client)
-                job = self.start(client, nap("week", "7d"), wait("approved", timeout="7d"))
+                job = self.submit_script(client, nap("week", "7d"), wait("approved", timeout="7d"))
                 self.assertFits(self.wait_ended(client, job), completed(None, None))
-                job = self.start(client, wait("never"))
+                job = self.submit_script(client, wait("never"))
                 self.assertIn("thrown", self.wait_ended(client, job))
 
 
@@ -128,7 +129,7 @@ class RealCase(StepChecks, WebCase):
                                                 environment={"MUSTER_URL": url or self.url})
         return self.worker
 
-    def connect(self, subject: pathlib.Path) -> peers.Client:
+    def start_client(self, subject: pathlib.Path) -> peers.Client:
         return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
 
     def each_language(self) -> Iterator[tuple[pathlib.Path, peers.Client]]:
@@ -136,7 +137,7 @@ class RealCase(StepChecks, WebCase):
         for language, subject in SUBJECTS.items():
             print(language, end=" ", flush=True)
             self.start_worker(subject)
-            yield subject, self.connect(subject)
+            yield subject, self.start_client(subject)
             self.assertEqual(self.worker.stop(), 0)
 
     def kill_handlers(self) -> None:
@@ -145,12 +146,12 @@ class RealCase(StepChecks, WebCase):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
 
-    def job(self, job: str) -> Job:
+    def fetch_job(self, job: str) -> Job:
         return self.get(f"/v1/jobs/{job}")
 
     def wait_until(self, job: str, condition: Any) -> None:
-        wait_for(lambda: condition(self.job(job)),
-                 lambda: f"{self.job(job)} {self.read_notes(job)}")
+        wait_for(lambda: condition(self.fetch_job(job)),
+                 lambda: f"{self.fetch_job(job)} {self.read_notes(job)}")
 
     def wait_asleep(self, job: str, reason: str = "signal") -> None:
         self.wait_until(job, lambda found: (found["waits"] or {}).get("reason") == reason)
@@ -185,8 +186,9 @@ class Real(RealCase):
     def test_edges(self) -> None:
         for subject, client in self.each_language():
             for check in (self.check_parallel_steps, self.check_wait_beside_step,
-                          self.check_woken_for_nothing, self.check_cancel, self.check_hidden,
-                          self.check_parked_child, self.check_from_start,
+                          self.check_spurious_wakeups, self.check_cancel,
+                          self.check_hide_spares_handlers,
+                          self.check_parked_child, self.check_retry_from_start,
                           self.check_outdated_collector, self.check_drain):
                 self.gate.unlink(missing_ok=True)
                 with self.subTest(check.__name__):
@@ -197,27 +199,28 @@ class Real(RealCase):
 
     def check_parallel_steps(self, client: peers.Client) -> None:
         """Checks that when one parallel step fails, the other still finishes and is stored."""
-        job = self.start(client, together(run("slow", hold(self.gate)),
-                                          run("flaky", first(1, THROW, value(2)))))
+        job = self.submit_script(client, together(run("slow", await_file(self.gate)),
+                                                  run("flaky", first_times(1, THROW, value(2)))))
         self.wait_until(job, lambda found: found.get("steps") and "slow" in self.begun_steps(job))
         self.gate.touch()
         self.assertFits(self.wait_ended(client, job),
-                        completed([None, 2], attempts=outcomes("failed", "completed")))
+                        completed([None, 2], attempts=attempt_outcomes("failed", "completed")))
         self.assertCountEqual(self.begun_steps(job), ["slow", "flaky", "flaky"])
 
     def check_wait_beside_step(self, client: peers.Client) -> None:
-        job = self.start(client, together(run("step-a", hold(self.gate)), first(1, wait("step-b"))))
+        job = self.submit_script(client, together(run("step-a", await_file(self.gate)),
+                                                  first_times(1, wait("step-b"))))
         self.wait_until(job, lambda _: "first" in self.read_notes(job))
         self.gate.touch()
         self.assertFits(self.wait_ended(client, job), misuse_outcome("step-"))
 
-    def check_woken_for_nothing(self, client: peers.Client) -> None:
+    def check_spurious_wakeups(self, client: peers.Client) -> None:
         """A run that finds its step still open waits again, and a signal still wakes the job."""
-        job = self.start(client, nap("week", "7d"), wait("go"),
-                         call("child", "echo", 1, delay="1h"))
+        job = self.submit_script(client, nap("week", "7d"), wait("go"),
+                                 call("child", "echo", 1, delay="1h"))
         for reason, name in ("sleep", "week"), ("signal", "go"), ("call", None):
             self.wait_asleep(job, reason)
-            before = self.job(job)["attempts"]
+            before = self.fetch_job(job)["attempts"]
             self.muster("run-now", job)
             self.wait_until(job, lambda found, before=before: found["attempts"] != before)
             self.wait_asleep(job, reason)
@@ -230,8 +233,8 @@ class Real(RealCase):
         self.assertFits(self.wait_ended(client, job), completed(None, True, 1, failures=0))
 
     def check_cancel(self, client: peers.Client) -> None:
-        asleep = self.start(client, first(1, wait("go")), run("never"))
-        busy = self.start(client, run("slow", hold(self.gate)), run("never"))
+        asleep = self.submit_script(client, first_times(1, wait("go")), run("never"))
+        busy = self.submit_script(client, run("slow", await_file(self.gate)), run("never"))
         self.wait_asleep(asleep)
         self.wait_until(busy, lambda found: found["progress"])
         for job, notes in (asleep, ["first"]), (busy, ["begin slow"]):
@@ -239,11 +242,11 @@ class Real(RealCase):
             self.assertFits(self.wait_ended(client, job), {"state": "cancelled", "failures": 0})
             self.assertEqual(self.read_notes(job), notes)
 
-    def check_hidden(self, client: peers.Client) -> None:
+    def check_hide_spares_handlers(self, client: peers.Client) -> None:
         """Checks that --hide does not change the values that a handler gets. `muster show` hides
         nothing, so it shows them."""
         secret = {"secret": 4711}
-        job = self.start(client, run("read", value(secret)), wait("go"))
+        job = self.submit_script(client, run("read", value(secret)), wait("go"))
         self.wait_asleep(job)
         self.assertFits(client.ask("signal", id=job, name="go", value="x" * 300_000),
                         {"thrown": {"code": "too_big", "message": Has("go")}})
@@ -254,11 +257,11 @@ class Real(RealCase):
     def check_parked_child(self, client: peers.Client) -> None:
         """Checks that the caller of a parked child keeps waiting, and gets the result after a
         retry."""
-        args = {"script": [first(1, PARK, value(7))], "file": str(self.gate)}
-        job = self.start(client, call("child", "steps", args))
+        args = {"script": [first_times(1, PARK, value(7))], "file": str(self.gate)}
+        job = self.submit_script(client, call("child", "steps", args))
         collector, = wait_for(lambda: self.collectors(job), "a collector")
-        wait_for(lambda: self.job(collector["id"])["attempts"], "the collector has looked")
-        self.assertFits(self.job(collector["id"]), {"attempts": outcomes("snoozed")})
+        wait_for(lambda: self.fetch_job(collector["id"])["attempts"], "the collector has looked")
+        self.assertFits(self.fetch_job(collector["id"]), {"attempts": attempt_outcomes("snoozed")})
         self.wait_asleep(job, "call")
         child, = self.child_jobs(job)
         self.muster("retry", child["id"])
@@ -266,21 +269,23 @@ class Real(RealCase):
         self.muster("run-now", collector["id"])
         self.assertFits(self.wait_ended(client, job), completed([7]))
 
-    def check_from_start(self, client: peers.Client) -> None:
+    def check_retry_from_start(self, client: peers.Client) -> None:
         """A retry keeps the steps, unless it is from the start."""
-        job = self.start(client, run("work"), call("child", "echo", 1), first(2, PARK))
+        job = self.submit_script(client, run("work"), call("child", "echo", 1),
+                                 first_times(2, PARK))
         for flags, count in ((), 1), (("--from-start",), 2):
             self.assertFits(self.wait_ended(client, job), {"state": "parked"})
             self.muster("retry", *flags, job)
             self.wait_ended(client, job)
             self.assertEqual((len(self.begun_steps(job)), len(self.child_jobs(job))),
                              (count, count))
-        self.assertFits(self.job(job), completed("work", 1, None))
+        self.assertFits(self.fetch_job(job), completed("work", 1, None))
 
     def check_outdated_collector(self, client: peers.Client) -> None:
         """The children of a call from before a retry from the start do not close the new call."""
         slow = call("child", "echo", 1, delay="1h")
-        job = self.start(client, first(1, slow, first(3, PARK, slow)))  # the second run parks
+        # The second run parks.
+        job = self.submit_script(client, first_times(1, slow, first_times(3, PARK, slow)))
         self.wait_asleep(job, "call")
         self.muster("run-now", job)
         self.assertFits(self.wait_ended(client, job), {"state": "parked"})
@@ -290,31 +295,34 @@ class Real(RealCase):
         wait_for(lambda: len(self.collectors(job)) == 2, "the new call")
         self.muster("run-now", old["id"])
         self.assertFits(self.wait_ended(client, outdated["id"]), {"state": "completed"})
-        self.assertFits(self.job(job), {"steps": [{"name": "child", "state": "open"}]})
+        self.assertFits(self.fetch_job(job), {"steps": [{"name": "child", "state": "open"}]})
 
     def check_drain(self, client: peers.Client) -> None:
         """The running step is finished and stored, and the next one is left to another worker."""
-        job = self.drained = self.start(client, run("slow", hold(self.gate)), run("next"))
+        job = self.drained = self.submit_script(client, run("slow", await_file(self.gate)),
+                                                run("next"))
         self.wait_until(job, lambda found: found["progress"])
         self.worker.signal(signal.SIGTERM)
         wait_for(lambda: "waiting up to" in self.worker.log(), "the drain")
         self.gate.touch()
         self.assertEqual(self.worker.wait(), 0)
-        self.assertFits(self.job(job), {"state": "ready", "attempts": outcomes("released"),
-                                        "steps": [{"name": "slow", "state": "done"}]})
+        self.assertFits(self.fetch_job(job), {"state": "ready",
+                                              "attempts": attempt_outcomes("released"),
+                                              "steps": [{"name": "slow", "state": "done"}]})
 
     def test_each_language_goes_on_for_another(self) -> None:
         """The next language runs the children, collects their results, and replays the caller."""
         subjects = list(SUBJECTS.values())
-        client, previous = self.connect(subjects[0]), None
+        client, previous = self.start_client(subjects[0]), None
         for turn, subject in enumerate([*subjects, subjects[0]]):
             self.start_worker(subject, "--queue=default", f"--queue=turn{turn}")
             if previous:
                 self.assertFits(self.wait_ended(client, previous),
                                 completed("work", scripts.VALUES))
                 self.assertEqual(self.begun_steps(previous), ["work"])
-            previous = self.start(client, run("work"),
-                                  call_many("all", "echo", scripts.VALUES, queue=f"turn{turn + 1}"))
+            previous = self.submit_script(client, run("work"),
+                                          call_many("all", "echo", scripts.VALUES,
+                                                    queue=f"turn{turn + 1}"))
             self.wait_asleep(previous, "call")
             self.assertEqual(self.worker.stop(), 0)
 
@@ -322,7 +330,7 @@ class Real(RealCase):
         self.muster("defaults", "set", "--queue=default", "--expires-in=1h", "--total-timeout=1h",
                     "--max-attempts=1")
         for _, client in self.each_language():
-            job = self.start(client, call("child", "echo", 1, queue="unserved"))
+            job = self.submit_script(client, call("child", "echo", 1, queue="unserved"))
             self.wait_asleep(job, "call")
             collector, = self.collectors(job)
             self.assertGreater(collector["expires_at"][:4], collector["created_at"][:4])
@@ -330,14 +338,15 @@ class Real(RealCase):
 
     # ---- trouble at each write ----
 
-    def check_cut_writes(self, subject: pathlib.Path, trouble: Any, begun: list[str]) -> Job:
+    def check_interrupted_writes(self, subject: pathlib.Path, trouble: Any,
+                                 begun: list[str]) -> Job:
         """Interrupts each write twice: once before muster has it, and once after."""
         proxy = Proxy(self.host, self.port, trouble)
         self.cluster.peers.append(proxy)
         self.start_worker(subject, url=proxy.url)
-        client = self.connect(subject)
-        job = self.start(client, run("a"), nap("nap"), wait("go"), call_many("all", "echo", [1, 2]),
-                         run("b"), max_attempts=100)
+        client = self.start_client(subject)
+        job = self.submit_script(client, run("a"), nap("nap"), wait("go"),
+                                 call_many("all", "echo", [1, 2]), run("b"), max_attempts=100)
         self.wait_asleep(job)
         client.ask("signal", id=job, name="go")
         ended = self.wait_ended(client, job)
@@ -351,7 +360,7 @@ class Real(RealCase):
         # The proxy enlarges the value, because args cannot carry one that is too large.
         proxy.replaced[b"small value"] = b"x" * 300_000
         proxy.trouble = None
-        large = self.start(client, run("large", value("small value")))
+        large = self.submit_script(client, run("large", value("small value")))
         self.assertFits(self.wait_ended(client, large), misuse_outcome("large"))
         self.assertEqual(self.worker.stop(), 0)
         return ended
@@ -359,7 +368,7 @@ class Real(RealCase):
     def test_a_write_is_retried(self) -> None:
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
-                job = self.check_cut_writes(subject, lambda: None, ["a", "b"])
+                job = self.check_interrupted_writes(subject, lambda: None, ["a", "b"])
                 self.assertNotIn("failed", [attempt["outcome"] for attempt in job["attempts"]])
 
     def test_a_crash_before_and_after_each_write(self) -> None:
@@ -367,7 +376,7 @@ class Real(RealCase):
         self.muster("defaults", "set", "--queue=default", "--backoff=fixed:1ms")
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
-                self.check_cut_writes(subject, self.kill_handlers, ["a", "a", "b", "b"])
+                self.check_interrupted_writes(subject, self.kill_handlers, ["a", "a", "b", "b"])
 
 
 class StepKills(Kills):
@@ -387,12 +396,13 @@ class StepKills(Kills):
         else:
             self.kill_and_replace_broker()
 
-    def start_order(self, client: peers.Client) -> tuple[str, list[Any]]:
+    def submit_random_script(self, client: peers.Client) -> tuple[str, list[Any]]:
         """Returns a new job, and the result that it must have."""
         before, after = ([f"{word}{n}" for n in range(self.chance.randrange(1, 40))]
                          for word in ("before", "after"))
-        job = self.start(client, *map(run, before), call_many("all", "echo", [1, 2]), nap("nap"),
-                         wait("go"), *map(run, after), call("one", "echo", 3), max_attempts=1000)
+        job = self.submit_script(client, *map(run, before), call_many("all", "echo", [1, 2]),
+                                 nap("nap"), wait("go"), *map(run, after), call("one", "echo", 3),
+                                 max_attempts=1000)
         return job, [*before, [1, 2], None, job, *after, 3]
 
     def test_kills(self) -> None:
@@ -402,7 +412,7 @@ class StepKills(Kills):
             victims = (["handler", "worker", "web", "broker"] * KILLS)[:KILLS]
             self.chance.shuffle(victims)
             for victim in victims:
-                new = dict(self.start_order(client) for _ in range(2))
+                new = dict(self.submit_random_script(client) for _ in range(2))
                 results |= new
                 wait_for(lambda new=new: any(map(self.read_notes, new)), "a new job has begun")
                 unsignalled += new

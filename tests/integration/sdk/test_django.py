@@ -53,11 +53,11 @@ class Django(unittest.TestCase):
         shutil.copytree(PROJECT, self.reader.folder, dirs_exist_ok=True)
         self.reader.save_file("settings.py", (PROJECT / "settings.py").read_text() + settings)
 
-    def json(self, *words):
+    def run_muster_json(self, *words):
         return json.loads(self.reader.run(shlex.join(["muster", "--json", *words])))
 
     def run_job(self, kind):
-        job = self.json("submit", kind, "--max-attempts=1", "--wait", "--timeout=60s")
+        job = self.run_muster_json("submit", kind, "--max-attempts=1", "--wait", "--timeout=60s")
         self.assertEqual(job.get("state"), "completed", job["error"])
         return job["result"]
 
@@ -70,9 +70,9 @@ class Django(unittest.TestCase):
         self.start_muster("python manage.py muster_work --up --slots 3")
         self.reader.run_or_start("python manage.py test --keepdb shop.test_offline </dev/null")
         self.reader.run_or_start("python -m pytest --ds=settings --reuse-db shop/test_offline.py")
-        self.assertEqual(self.json("list"), [])
+        self.assertEqual(self.run_muster_json("list"), [])
         self.reader.run_or_start("python manage.py test --keepdb shop.tests </dev/null")
-        [worker] = self.json("workers")
+        [worker] = self.run_muster_json("workers")
         self.assertEqual(worker["slots"], 3)
         self.assertFalse((self.reader.folder / "imported").exists())
         self.assertIn("cannot import shop.broken", self.reader.programs[-1].log())
@@ -106,8 +106,8 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
         for kind in "look", "alook", "look", "alook":
             self.assertIsNone(self.run_job(kind)["tenant"])
         self.assertEqual(self.run_job("shop.process.fork"), [0, 3, 1, -15, -15])
-        [job] = self.json("list", "--kind=shop.process.fork")
-        self.assertNotIn("child", self.json("show", job["id"])["attempts"][0]["log"])
+        [job] = self.run_muster_json("list", "--kind=shop.process.fork")
+        self.assertNotIn("child", self.run_muster_json("show", job["id"])["attempts"][0]["log"])
         log = self.reader.programs[-1].log()
         self.assertEqual([log.count(f"'{alias}' has ") for alias in ("small", "usual", "enough")],
                          [1, 1, 0])
@@ -117,10 +117,10 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
         self.reader.save_file("manage.py", "from gevent import monkey\nmonkey.patch_all()\n" +
                               (PROJECT / "manage.py").read_text())
         self.start_muster("python manage.py muster_work --up")
-        waiting = self.json("submit", "ajob", '{"outcome": "cancel"}')["id"]
-        wait_for(lambda: self.json("show", waiting)["progress"], "an async job runs")
+        waiting = self.run_muster_json("submit", "ajob", '{"outcome": "cancel"}')["id"]
+        wait_for(lambda: self.run_muster_json("show", waiting)["progress"], "an async job runs")
         self.assertEqual(self.run_job("look")["sql"], 7)
-        self.json("cancel", waiting)
+        self.run_muster_json("cancel", waiting)
 
     def test_gevent_patched_after_the_library_is_loaded(self):
         self.reader.save_file("green.py", """from gevent import monkey
@@ -151,15 +151,16 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
             for outcome in ("fail", "park", "timeout", "snooze", "hold", "sleep", "discard",
                             "cancel"):
                 args = {"kwargs": {"outcome": outcome}} if "." in kind else {"outcome": outcome}
-                id = self.json("submit", kind, json.dumps(args), "--max-attempts=1",
-                               *["--run-timeout=300ms"] * (outcome == "timeout"))["id"]
+                id = self.run_muster_json("submit", kind, json.dumps(args), "--max-attempts=1",
+                                          *["--run-timeout=300ms"] * (outcome == "timeout"))["id"]
                 failed += [id] * (outcome in ("fail", "park", "timeout"))
                 if outcome == "cancel":
-                    wait_for(lambda: self.json("show", id)["progress"], "the job runs")
-                    self.json("cancel", id)
-        wait_for(lambda: {job["state"] for job in self.json("list")}
+                    wait_for(lambda: self.run_muster_json("show", id)["progress"], "the job runs")
+                    self.run_muster_json("cancel", id)
+        wait_for(lambda: {job["state"] for job in self.run_muster_json("list")}
                  == {"parked", "completed", "cancelled"}, "all jobs have ended")
-        self.assertCountEqual([job["id"] for job in self.json("list", "--state=parked")], failed)
+        self.assertCountEqual([job["id"] for job in self.run_muster_json("list", "--state=parked")],
+                              failed)
         self.reader.programs[-1].stop()
         self.assertCountEqual([event["logentry"]["params"][0] for event in sentry.events], failed)
         self.assertTrue(all(event["exception"]["values"] for event in sentry.events))

@@ -58,12 +58,12 @@ class Shop(unittest.TestCase):
         self.assertEqual(found, ["libsql"])
 
     def test_in_the_browser(self):
-        self.start()
+        self.start_shop_and_muster()
         page.run_browser_script("nextjs.js", self.url, self.muster,
-                                steps={"kill the worker": self.kill_worker,
+                                steps={"kill the worker": self.kill_worker_after_checkpoint,
                                        "wait for the report": self.wait_for_report})
 
-        self.check_syncs()
+        self.check_crm_syncs()
         wait_for(lambda: len(self.mails) > 2, "the report of the import")
         *synced, imported = self.mails
         self.assertIn("Customers added: 500. Duplicates skipped: 100.", imported)
@@ -71,16 +71,18 @@ class Shop(unittest.TestCase):
         for mail in synced:
             self.assertRegex(mail, r"(?s)To: grace@example\.org.*2000 customers are up to date")
 
-        self.assertEqual([attempt["outcome"] for attempt in self.attempts("customers.tiers")],
+        self.assertEqual([attempt["outcome"]
+                          for attempt in self.newest_job_attempts("customers.tiers")],
                          ["lost", "completed"])
         # A table walk that started over would have updated the first customer twice.
-        self.assertEqual(self.sql("SELECT count(DISTINCT id), sum(id = 1) FROM updates"), (2000, 1))
+        self.assertEqual(self.query_one_row("SELECT count(DISTINCT id), sum(id = 1) FROM updates"),
+                         (2000, 1))
 
         self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
-        self.check_order()
+        self.check_approved_order()
         self.check_mounted_page()
 
-    def check_order(self):
+    def check_approved_order(self):
         """Checks the order that the browser has approved, and that the approval route may be called
         again."""
         order = self.newest_job("order.fulfil")
@@ -104,7 +106,7 @@ class Shop(unittest.TestCase):
         orders = [order["what"] for order in self.get("orders") if order.get("user") == "Zoë"]
         self.assertEqual(orders, ["pause", "retry"])
 
-    def check_syncs(self):
+    def check_crm_syncs(self):
         """Checks that the second sync got neither of the CRM's failures, and then waited for the
         rate limit."""
         syncs = sorted(job["id"] for job in self.get("jobs?kind=customers.sync")["jobs"])
@@ -117,7 +119,7 @@ class Shop(unittest.TestCase):
         self.assertEqual([(limit["kind"], limit["rate"]) for limit in self.get("limits")],
                          [("customers.sync", "5/1s")])
 
-    def start(self):
+    def start_shop_and_muster(self):
         self.cluster = Cluster()
         self.addCleanup(self.cluster.remove)
         self.addCleanup(lambda: self.assertFalse(self.cluster.close()))
@@ -157,7 +159,7 @@ class Shop(unittest.TestCase):
         self.addCleanup(server.accepts.set)
         return server.server_address[1]
 
-    def sql(self, query):
+    def query_one_row(self, query):
         with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
             return db.execute(query).fetchone()
 
@@ -169,10 +171,10 @@ class Shop(unittest.TestCase):
         jobs = self.get(f"jobs?kind={kind}&limit=1")["jobs"]
         return self.get(f"jobs/{jobs[0]['id']}") if jobs else {}
 
-    def attempts(self, kind):
+    def newest_job_attempts(self, kind):
         return self.newest_job(kind)["attempts"]
 
-    def kill_worker(self):
+    def kill_worker_after_checkpoint(self):
         """kill -9 of muster-worker and its handlers, once the broker has a checkpoint."""
         wait_for(lambda: len(self.get("jobs?kind=mail.send&state=completed")["jobs"]) == 2, "mails")
         wait_for(lambda: self.newest_job("customers.tiers").get("checkpoint"), "a checkpoint")

@@ -195,14 +195,14 @@ class Installed(Case):
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
         return dev
 
-    def wait_for_result(self, word):
+    def wait_until_job_returns(self, word):
         wait_for(lambda: self.run_python("-Bc", "import ours; print(ours.word.submit().result())")
                  == f"{word}\n", f"the {word} code runs")
 
     def check_reload(self):
-        self.wait_for_result("old")
+        self.wait_until_job_returns("old")
         (self.project / "ours.py").write_text(OURS["ours.py"].replace("old", "new"))
-        self.wait_for_result("new")
+        self.wait_until_job_returns("new")
 
     def test_first_example_with_the_programs_of_the_wheel(self):
         version = sdk.run(bin_folder() / "muster", "--version").split()[1]
@@ -233,9 +233,9 @@ class Installed(Case):
         wait_for(lambda: "SyntaxError" in dev.log(), "the import has failed")
         (package / "shared.py").write_text("WORD = 'old'")
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
-        self.wait_for_result("old")
+        self.wait_until_job_returns("old")
         (package / "lazy.py").write_text("END = 'er'")
-        self.wait_for_result("older")
+        self.wait_until_job_returns("older")
         dev.stop()
 
     def test_sigterm_lets_a_job_on_the_main_thread_finish(self):
@@ -307,13 +307,13 @@ class Installed(Case):
         wait_for(lambda: "Listening at" in server.log(), "gunicorn listens")
         answers = []
 
-        def ask(_):
+        def fetch_pid_and_job(_):
             with urllib.request.urlopen(f"http://127.0.0.1:{port}", timeout=40) as answer:
                 return answer.read().split()
 
         def all_have_submitted():
             with concurrent.futures.ThreadPoolExecutor(6) as pool:
-                answers.extend(pool.map(ask, range(12)))
+                answers.extend(pool.map(fetch_pid_and_job, range(12)))
             return len({pid for pid, _ in answers}) == 3
         wait_for(all_have_submitted, "three processes have submitted")
         self.assertEqual(len({job for _, job in answers}), len(answers))

@@ -76,7 +76,7 @@ class Upgrade(WebCase):
         done.check_returncode()
         return place / "subject"
 
-    def check_subject(self, language: str) -> None:
+    def check_jobs_survive_switch(self, language: str) -> None:
         def start_working(subject: pathlib.Path) -> Program:
             return self.start_app_worker([bin_folder() / "muster-worker",
                                           f"--app=exec {shlex.quote(str(subject))} work 4"])
@@ -101,13 +101,13 @@ class Upgrade(WebCase):
         self.assertEqual(self.wait_state(drained, "completed")["result"], 1)
 
     def test_python(self) -> None:
-        self.check_subject("python")
+        self.check_jobs_survive_switch("python")
 
     def test_ruby(self) -> None:
-        self.check_subject("ruby")
+        self.check_jobs_survive_switch("ruby")
 
     def test_typescript(self) -> None:
-        self.check_subject("typescript")
+        self.check_jobs_survive_switch("typescript")
 
     # ---- frameworks ----
 

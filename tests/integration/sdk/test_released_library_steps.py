@@ -19,7 +19,7 @@ class WithOld(RealCase):
 
     def check_no_step_runs(self) -> None:
         for _, client in self.each_language():
-            job = self.start(client, run("charge"), max_attempts=1)
+            job = self.submit_script(client, run("charge"), max_attempts=1)
             self.assertFits(self.wait_ended(client, job),
                             {"state": "parked", "error": {"message": Has("pgrade")}})
             self.assertEqual(self.read_notes(job), [])
@@ -30,7 +30,8 @@ class OldWorker(WithOld):
 
     def test_steps_work(self) -> None:
         for _, client in self.each_language():
-            job = self.start(client, run("charge"), nap("nap"), wait("go"), call("ship", "echo", 1))
+            job = self.submit_script(client, run("charge"), nap("nap"), wait("go"),
+                                     call("ship", "echo", 1))
             self.wait_asleep(job)
             client.ask("signal", id=job, name="go")
             self.assertFits(self.wait_ended(client, job), completed("charge", None, True, 1))

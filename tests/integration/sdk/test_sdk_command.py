@@ -117,7 +117,7 @@ class Command(Case):
         self.assertEqual(worker.stop(), 0)
         return result, worker.log()
 
-    def listen_for_handlers(self):
+    def start_listening_worker(self):
         """Starts a worker as in a container, and returns the variables for its handlers."""
         self.cluster.start_broker()
         worker = self.cluster.start_worker("--app-listen", "127.0.0.1:0", wait=False,
@@ -229,7 +229,7 @@ class Command(Case):
         self.assertNotIn("4711x", worker.log())
 
     def test_handlers_on_a_laptop(self):
-        channel = self.listen_for_handlers()["MUSTER_CHANNEL"]
+        channel = self.start_listening_worker()["MUSTER_CHANNEL"]
         self.write({"jobs.mjs": 'import { job } from "muster-jobs";\n'
                                 'import { word } from "./lib/word.mjs";\n'
                                 'export default job("say", { run: () => word });',
@@ -310,7 +310,7 @@ class Command(Case):
         self.assertEqual(values, with_next)
         self.assertNotIn("single quotes", log)
 
-    def check_debugger(self, *options, **environment):
+    def check_reload_keeps_debugger(self, *options, **environment):
         """Returns the address of the handlers' debugger, and checks that a reload keeps it."""
         def save_version(version):
             self.write({"jobs.mjs": ask_job_source(f"url() && [{version}, new URL(url()).host]",
@@ -327,13 +327,15 @@ class Command(Case):
     def test_debugger(self):
         port, = free_ports(1)
         address = f"127.0.0.1:{port}"
-        self.assertEqual(self.check_debugger(f"--inspect={port}"), address)
-        self.assertEqual(self.check_debugger(NODE_OPTIONS=f"--inspect={address}"), address)
+        self.assertEqual(self.check_reload_keeps_debugger(f"--inspect={port}"), address)
+        self.assertEqual(self.check_reload_keeps_debugger(NODE_OPTIONS=f"--inspect={address}"),
+                         address)
         # The port is taken, as it is by npm, which is a Node.js process too.
         with socket.create_server(("127.0.0.1", port)):
-            self.assertNotEqual(self.check_debugger(NODE_OPTIONS=f"--inspect={port}"), address)
+            self.assertNotEqual(self.check_reload_keeps_debugger(NODE_OPTIONS=f"--inspect={port}"),
+                                address)
 
-    def enter_workspace(self):
+    def create_workspace(self):
         self.write(WORKSPACE)
         self.link_packages()
         for name in "prices", "unbuilt":
@@ -366,14 +368,14 @@ class Command(Case):
 
     def test_dev_reloads_for_every_imported_file(self):
         self.link_packages("tsx")
-        self.enter_workspace()
+        self.create_workspace()
         dev = self.start("dev", "jobs.mjs", "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
         self.check_reloads(dev, lambda: self.run_job(url, "sum"))
 
     def test_laptop_reloads_for_every_imported_file(self):
-        self.enter_workspace()
-        variables = self.listen_for_handlers()
+        self.create_workspace()
+        variables = self.start_listening_worker()
         self.check_reloads(self.start("dev", "jobs.mjs", **variables),
                            lambda: int(self.muster("submit", "sum", "--wait").out))
 

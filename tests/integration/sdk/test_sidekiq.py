@@ -62,7 +62,7 @@ class Leaving(WebCase):
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.out() + program.log()
 
-    def fail_in_sidekiq(self) -> None:
+    def fill_retry_and_dead_sets(self) -> None:
         self.run_to_end("ruby", JOBS, "failing")
         sidekiq = self.start(*SIDEKIQ, "-r", JOBS)
         wait_for(lambda: all(self.query_redis("exists", key)
@@ -71,9 +71,9 @@ class Leaving(WebCase):
         self.assertIn("Sidekiq is running", self.run_to_end(*SCRIPT, status=1))
         self.assertEqual(sidekiq.stop(), 0)
 
-    def migrate_from_sidekiq(self, kills: int, newer: bool) -> None:
+    def check_migration_with_kills(self, kills: int, newer: bool) -> None:
         self.start_redis("sidekiq", newer=newer)
-        self.fail_in_sidekiq()
+        self.fill_retry_and_dead_sets()
         count = PAGE * (kills + 1)
         self.run_to_end("ruby", JOBS, "others", str(count))
         self.web.stop()
@@ -119,12 +119,12 @@ class Leaving(WebCase):
         self.assertEqual(self.show(dead["id"])["args"], ["dead ✝"])
 
     def test_debians_sidekiq_with_kills(self) -> None:
-        self.migrate_from_sidekiq(KILLS, newer=False)
+        self.check_migration_with_kills(KILLS, newer=False)
 
     def test_sidekiq_7(self) -> None:
-        self.migrate_from_sidekiq(0, newer=True)
+        self.check_migration_with_kills(0, newer=True)
 
-    def save(self, name: str, text: str) -> None:
+    def write_file(self, name: str, text: str) -> None:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text + "\n")
 
@@ -140,22 +140,22 @@ class Leaving(WebCase):
             return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
         self.folder = rails.copy_application(self.folder / "app")
         for name, text in APPLICATION.items():
-            self.save(name, text)
+            self.write_file(name, text)
         self.environment["GEM_HOME"] = str(self.cluster.folder / "gems")
         self.run_to_end("bundle", "install", "--local")
         settings = (self.folder / "config/environment.rb").read_text().replace(
             'require "muster-jobs"', 'require "sidekiq"\nrequire "muster-jobs"')
         adapter = find_block("queue_adapter").strip()
-        self.save("config/environment.rb", settings.replace(":muster", ":sidekiq"))
-        self.save("app/jobs/welcome_job.rb", find_block("include Sidekiq::Job"))
+        self.write_file("config/environment.rb", settings.replace(":muster", ":sidekiq"))
+        self.write_file("app/jobs/welcome_job.rb", find_block("include Sidekiq::Job"))
         self.run_ruby('UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n' +
                       find_block("perform_async(42)"))
 
         self.assertIn(adapter, settings)
-        self.save("config/environment.rb", settings)
-        self.save("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
-        self.save("app/jobs/sync_job.rb", find_block("class SyncJob"))
-        self.save("config/schedule.yml", find_block("class: ReportJob"))
+        self.write_file("config/environment.rb", settings)
+        self.write_file("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
+        self.write_file("app/jobs/sync_job.rb", find_block("class SyncJob"))
+        self.write_file("config/schedule.yml", find_block("class: ReportJob"))
         dev = self.start(*shlex.split(find_block("muster dev")), "--listen=127.0.0.1:0")
         url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
         self.assertIn("3 moved, 0 dead",

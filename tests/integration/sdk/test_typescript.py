@@ -192,8 +192,9 @@ class Library(WebCase):
             with self.subTest(name):
                 server.events = []
                 (self.project / f"{name}.js").write_text(f"{setup}\n{FOR_TEST}")
-                self.fail_in_every_way(SETUP=f"./{name}.js",
-                                       SENTRY_DSN=f"http://key@127.0.0.1:{server.server_port}/1")
+                self.end_jobs_in_every_way(
+                    SETUP=f"./{name}.js",
+                    SENTRY_DSN=f"http://key@127.0.0.1:{server.server_port}/1")
                 events = {event["exception"]["values"][-1]["value"]: event
                           for event in server.events}
                 self.assertCountEqual(events, ["tagged", "throw", "forget", "rethrow", "parked",
@@ -201,13 +202,13 @@ class Library(WebCase):
                 self.assertEqual(len(server.events), len(events))
                 cause, error = events["throw"]["exception"]["values"]
                 self.assertEqual((cause["type"], error["type"]), ("RangeError", "TypeError"))
-                self.assertEqual(error["stacktrace"]["frames"][-1]["function"], "errorOf")
+                self.assertEqual(error["stacktrace"]["frames"][-1]["function"], "errorWithSecret")
                 self.assertNotIn(SECRET, json.dumps(events["tagged"]))
                 self.assertEqual(events["tagged"]["tags"]["own"], "set")
                 if name != "console":
                     self.assertNotIn("own", events["throw"].get("tags", {}))
 
-    def fail_in_every_way(self, **environment):
+    def end_jobs_in_every_way(self, **environment):
         worker = self.start_worker(**environment)
         self.wait_for_end(self.submit_job("throw", {"message": "tagged", "tag": "own"}))
         jobs = [self.submit_job(kind, {"message": kind}) for kind in ("throw", "forget", "rethrow")]

@@ -12,7 +12,7 @@ from ._errors import (
 from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo, StepInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
-from ._process import report_sources
+from ._process import report_sources_to_dev
 from ._rows import Signalled, asend_signal, send_signal
 from ._run import Run, current
 from ._schedules import (
@@ -36,4 +36,4 @@ __all__ = [
     "wait_for", "work",
 ]
 
-report_sources()  # as early as possible, since loading the application may fail
+report_sources_to_dev()  # as early as possible, since loading the application may fail

@@ -131,9 +131,9 @@ def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submi
             fake._run_attempt(job)
         return sent
     with enter_submit_hooks(submissions) as jobs:
-        entries, settled = get_outbox().queue_jobs(jobs, block=True)
+        entries, settled = get_outbox().queue_and_send(jobs, block=True)
         settled.result()
-        return _results_or_raise(submissions, entries, alone)
+        return _to_submitted_or_raise(submissions, entries, alone)
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
@@ -143,9 +143,9 @@ async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> lis
             await fake._arun_attempt(job)
         return sent
     with enter_submit_hooks(submissions) as jobs:
-        entries, settled = get_outbox().queue_jobs(jobs, block=False)
+        entries, settled = get_outbox().queue_and_send(jobs, block=False)
         await asyncio.wrap_future(settled)
-        return _results_or_raise(submissions, entries, alone)
+        return _to_submitted_or_raise(submissions, entries, alone)
 
 
 def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
@@ -153,11 +153,11 @@ def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
     """Stores the jobs in the fake. Also returns the jobs that must now run inline."""
     due = fake._yield_inline_jobs(set(fake._jobs)) if fake.inline else ()
     with enter_submit_hooks(submissions) as jobs:
-        return _results_or_raise(submissions, fake._store_jobs(jobs), alone), due
+        return _to_submitted_or_raise(submissions, fake._store_jobs(jobs), alone), due
 
 
-def _results_or_raise(submissions: list[Submission[R]], entries: list[Entry],
-                      alone: bool) -> list[Submitted[R]]:
+def _to_submitted_or_raise(submissions: list[Submission[R]], entries: list[Entry],
+                           alone: bool) -> list[Submitted[R]]:
     """Turns outcomes into results, or raises SubmitError (if `alone`) or SubmitManyError."""
     results: list[Submitted[R] | SubmitError] = []
     for submission, entry in zip(submissions, entries):
@@ -234,7 +234,7 @@ def cancel(id: str) -> JobInfo:
     return request("POST", f"{_job_path(id)}/cancel", parse_job)
 
 
-def _countdown(id: str, timeout: Duration) -> Iterator[float]:
+def _yield_seconds_left(id: str, timeout: Duration) -> Iterator[float]:
     """Yields the seconds left until the timeout, then 0 once, and then raises."""
     left = math.inf if timeout is None else to_milliseconds(timeout, "timeout") / 1000
     end = time.monotonic() + left
@@ -279,7 +279,7 @@ def wait_for(id: str, timeout: Duration = None) -> JobInfo:
     """
     if config.fake:
         return config.fake._run_to_end(id)
-    countdown, warning = _countdown(id, timeout), _SlotWarning()
+    countdown, warning = _yield_seconds_left(id, timeout), _SlotWarning()
     wait = _SLOT_WARNING_AFTER / 5 if running.get(None) else _LONG_POLL
     while True:
         left = next(countdown)
@@ -292,7 +292,7 @@ async def await_for(id: str, timeout: Duration = None) -> JobInfo:
     """As wait_for(), but polls, so that waiting tasks do not need a thread each."""
     if config.fake:
         return await config.fake._arun_to_end(id)
-    countdown, warning, pause = _countdown(id, timeout), _SlotWarning(), 0.005
+    countdown, warning, pause = _yield_seconds_left(id, timeout), _SlotWarning(), 0.005
     while True:
         left = next(countdown)
         if (job := await _run_in_thread(_poll_job, id, 0, left)).ended:

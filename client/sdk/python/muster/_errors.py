@@ -114,12 +114,12 @@ class EndOfRun(BaseException):
     """A step has ended the run, to wait or because it has failed. Catching this changes nothing."""
 
 
-def unwrap_error_group(error: BaseException) -> BaseException:
+def unwrap_control_error(error: BaseException) -> BaseException:
     """Returns the Park, Hold, Snooze or Discard in an exception group, in this order of precedence.
 
     Without one, it returns the error itself.
     """
     members = getattr(error, "exceptions", None)  # Python 3.10 has groups only from a package
-    inner = [*map(unwrap_error_group, members)] if isinstance(members, tuple) else []
+    inner = [*map(unwrap_control_error, members)] if isinstance(members, tuple) else []
     return next((one for cls in (Park, Hold, Snooze, Discard) for one in inner
                  if isinstance(one, cls)), error)

@@ -187,7 +187,7 @@ class Call:
         Call._failovers = self._first + self._failures
         return self._failures % len(self._urls) > 0
 
-    def prepare_retry(self) -> bool:
+    def fail_over_and_pause(self) -> bool:
         """Switches to the next URL, and pauses after each round. Returns whether time is left."""
         if not self.fail_over():
             rounds = self._failures // len(self._urls)
@@ -218,7 +218,7 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
             if once and failure.in_doubt:
                 raise MusterError(f"{method} {path} may have been carried out: {failure}",
                                   failure.code) from failure.__cause__
-            if not failure.temporary or not call.prepare_retry():
+            if not failure.temporary or not call.fail_over_and_pause():
                 raise MusterError(str(failure), failure.code) from failure.__cause__
         # A retry does not wait again, or the call would time out although muster is back.
         query = ""

@@ -122,7 +122,7 @@ def parse_batch(answer: dict[str, Any]) -> BatchInfo:
     return BatchInfo(**_known_fields(BatchInfo, answer))
 
 
-def parse_failure(meta: str | None) -> JobFailure:
+def parse_failure_meta(meta: str | None) -> JobFailure:
     try:
         return JobFailure(**_known_fields(JobFailure, json.loads(meta or "{}")))
     except (TypeError, ValueError):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, ov
 
 from ._client import Submission, Submitted, resolve_options
 from ._errors import ArgsError, InvalidError, Park
-from ._info import parse_failure
+from ._info import parse_failure_meta
 from ._options import (
     ExceptionClasses, JobOptions, Options, check_name, normalize_options, normalize_retry_only,
     options_from_celery,
@@ -110,7 +110,8 @@ class Job(Generic[P, R]):
                 bound.apply_defaults()
             return bound.arguments if bound else named
         options = resolve_options(self.kind, self.options, arguments) if self.options else {}
-        return Submission(self.kind, data, self._add_on_failure(options), self._hints["return"])
+        return Submission(self.kind, data, self._add_on_failure_option(options),
+                          self._hints["return"])
 
     def on_failure(self, handler: F) -> F:
         """Runs `handler(failure, *arguments)` as a job when one of these has failed for good."""
@@ -119,12 +120,12 @@ class Job(Generic[P, R]):
         other: Job[..., Any] = copy.copy(self)
         other.kind, other.is_async = kind, inspect.iscoroutinefunction(handler)
         other.function = functools.wraps(self.function)(  # for the annotations of the arguments
-            lambda *args, **kwargs: handler(parse_failure(current().meta), *args, **kwargs))
+            lambda *args, **kwargs: handler(parse_failure_meta(current().meta), *args, **kwargs))
         other._retry_only, other._failure_jobs = (BaseException,), []
         self._failure_jobs[:] = [other]
         return handler
 
-    def _add_on_failure(self, options: dict[str, Any]) -> dict[str, Any]:
+    def _add_on_failure_option(self, options: dict[str, Any]) -> dict[str, Any]:
         return {"on_failure": job.kind for job in self._failure_jobs} | options
 
     def _dump_arguments(self, arguments: Mapping[str, Any]) -> Any:
@@ -156,7 +157,7 @@ class Job(Generic[P, R]):
                 _UNNAMED in data or not self._takes_raw_args and self._required - data.keys()):
             arguments = self._load_arguments(data)  # the decorator supplies the others
             return self.function(*arguments.pop(_UNNAMED, ()), **arguments)
-        arguments = self._load_arguments(self._match_parameters(data))
+        arguments = self._load_arguments(self._match_args_to_parameters(data))
         names = self._signature.parameters
         # This shortcut avoids binding, which costs more than an empty job.
         if self._has_plain_parameters and len(arguments) == len(names):
@@ -174,7 +175,7 @@ class Job(Generic[P, R]):
         except InvalidError as error:
             raise ArgsError(str(error), "invalid_args") from None
 
-    def _match_parameters(self, data: Any) -> dict[str, Any]:
+    def _match_args_to_parameters(self, data: Any) -> dict[str, Any]:
         names = self._signature.parameters
         if self._takes_raw_args:
             return dict.fromkeys(names, data)
@@ -261,9 +262,10 @@ def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None, **op
                   retry_only)
         old = registry.get(new.kind)
         # The same function may be registered again, when its module is reloaded.
-        if old and _full_name(old.function) != _full_name(function):
-            raise InvalidError(f"{new.kind} is already the kind of {_full_name(old.function)}; "
-                               f'give {_full_name(function)} another with @muster.job("KIND")')
+        if old and _name_with_wrapped(old.function) != _name_with_wrapped(function):
+            raise InvalidError(
+                f"{new.kind} is already the kind of {_name_with_wrapped(old.function)}; "
+                f'give {_name_with_wrapped(function)} another with @muster.job("KIND")')
         registry[new.kind] = new
         return new
     return register
@@ -278,7 +280,7 @@ def _module_name(function: Callable[..., Any]) -> str:
     return module
 
 
-def _full_name(function: Callable[..., Any]) -> str:
+def _name_with_wrapped(function: Callable[..., Any]) -> str:
     """The function's qualified name, with those of the functions that it wraps.
 
     Without functools.wraps, a decorator gives all functions the same name.

@@ -28,7 +28,7 @@ class Journal:
         self._running: dict[str, str] = {}  # the type, by name
         self._lock = threading.Lock()
 
-    def set_ending(self, ending: Exception) -> None:
+    def set_ending_exception(self, ending: Exception) -> None:
         """Sets the exception that ends the run.
 
         The first one stays, except that an error replaces a snooze, which must not hide the failure

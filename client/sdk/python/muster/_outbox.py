@@ -128,7 +128,7 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], wait_for_shar
             return
         if again and isinstance(failure := again[0].outcome, Failure):
             # New keys need no pause.
-            may_retry = call.has_time_left() if movable else call.prepare_retry()
+            may_retry = call.has_time_left() if movable else call.fail_over_and_pause()
             if not may_retry:
                 raise failure
             if failure.code == "no_broker":
@@ -143,7 +143,7 @@ def _other_brokers_are_up(part: list[Entry], failure: MusterError) -> bool:
         failure.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
 
 
-def _deliver_posts(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) -> list[Post]:
+def _send_submits(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) -> list[Post]:
     """Sends the entries of all posts. Returns the posts that still wait for a shard."""
     entries = [entry for own, _ in posts for entry in own if entry.is_pending()]
     hold_groups = False  # later jobs of groups must not overtake one that waits or is in doubt
@@ -180,7 +180,7 @@ class Outbox:
         # Steps wait for submits, so they must not fill the threads that send those.
         self.step_threads = ThreadPoolExecutor(32, "muster-steps")
 
-    def queue_jobs(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
+    def queue_and_send(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
         """Queues the jobs. The returned future is done when their entries have outcomes.
 
         The caller that finds the outbox empty sends all that gathers there: in its own thread with
@@ -208,7 +208,7 @@ class Outbox:
             finally:
                 with self._lock:
                     posts, self._waiting = self._waiting, []
-            if left := _deliver_posts(posts, self._keys, wait_for_shards=False):
+            if left := _send_submits(posts, self._keys, wait_for_shards=False):
                 # Jobs for an unreachable shard are retried in a thread, so other callers go on.
                 threading.Thread(target=self._retry_for_shards, args=(left,), daemon=True).start()
                 waiting = left
@@ -222,7 +222,7 @@ class Outbox:
 
     def _retry_for_shards(self, posts: list[Post]) -> None:
         try:
-            _deliver_posts(posts, self._keys, wait_for_shards=True)
+            _send_submits(posts, self._keys, wait_for_shards=True)
         finally:
             for _, future in posts:
                 future.set_result(None)

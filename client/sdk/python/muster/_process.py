@@ -61,7 +61,7 @@ def install_sigterm_handler(handler: Callable[[], None]) -> None:
     os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=unblock)
 
 
-def report_sources() -> None:
+def report_sources_to_dev() -> None:
     """Reports the application's source files to `muster dev`, which watches them.
 
     It reports those that are loaded now, and each one that is loaded later.
@@ -70,7 +70,7 @@ def report_sources() -> None:
         return
     library_folders = {Path(os.__file__).parent, Path(__file__).parent}
 
-    def report_file(name: object) -> None:
+    def append_to_source_list(name: object) -> None:
         if not isinstance(name, str) or not name.endswith(".py"):
             return
         path = Path(os.path.abspath(name))
@@ -80,9 +80,9 @@ def report_sources() -> None:
 
     def on_audit_event(event: str, args: tuple[Any, ...]) -> None:
         if event == "compile":  # a file with a syntax error never reaches "exec"
-            report_file(args[1])
+            append_to_source_list(args[1])
         elif event == "exec":
-            report_file(getattr(args[0], "co_filename", None))
+            append_to_source_list(getattr(args[0], "co_filename", None))
     for module in [*sys.modules.values()]:
-        report_file(getattr(module, "__dict__", {}).get("__file__"))
+        append_to_source_list(getattr(module, "__dict__", {}).get("__file__"))
     sys.addaudithook(on_audit_event)

@@ -35,20 +35,20 @@ def check_step_name(name: object) -> str:
                        "without control characters")
 
 
-def read_rows(run: Run) -> list[Row]:
+def read_step_rows(run: Run) -> list[Row]:
     rows: list[Row] = (config.fake._steps.read_rows(run.id) if config.fake
-                       else _post_for_run(run, "replay", {})["steps"])
+                       else _post_with_run_token(run, "replay", {})["steps"])
     return rows
 
 
-def write_row(run: Run, change: Row) -> Row:
+def write_step_row(run: Run, change: Row) -> Row:
     """Returns the stored row, which is the old one if the step was closed before."""
     if config.fake:
         return config.fake._steps.write_row(run.id, change)
-    return _post_for_run(run, "steps", change)
+    return _post_with_run_token(run, "steps", change)
 
 
-def _post_for_run(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
+def _post_with_run_token(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
     """Posts to a route of the running job, and retries until muster answers or the run stops."""
     call, data = Call(), to_json({"token": run.token, **body}).encode(errors="replace")
     while True:
@@ -64,7 +64,7 @@ def _post_for_run(run: Run, route: str, body: dict[str, Any]) -> dict[str, Any]:
                                   failure.code) from None
             if not failure.temporary or failure.status == 500:
                 raise MusterError(str(failure), failure.code) from None
-        if not call.prepare_retry():
+        if not call.fail_over_and_pause():
             call = Call()
 
 

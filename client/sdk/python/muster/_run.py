@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from ._config import config
 from ._errors import (
-    ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap_error_group,
+    ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap_control_error,
 )
 from ._journal import Journal
 from ._options import to_milliseconds
@@ -120,18 +120,18 @@ class Run:
     def steps(self) -> Steps:
         """The job's durable steps."""
         from ._steps import Steps  # _steps imports this module
-        return Steps(self, self._open_journal())
+        return Steps(self, self._get_or_create_journal())
 
     @property
     def asteps(self) -> AsyncSteps:
         """The job's durable steps, for coroutines."""
         from ._steps import AsyncSteps
-        return AsyncSteps(self, self._open_journal())
+        return AsyncSteps(self, self._get_or_create_journal())
 
-    def _open_journal(self) -> Journal:
+    def _get_or_create_journal(self) -> Journal:
         return self._journal or vars(self).setdefault("_journal", Journal())  # threads may race
 
-    def _close_journal(self, journal: Journal) -> None:
+    def _join_steps_and_raise_ending(self, journal: Journal) -> None:
         """Waits until the running steps are stored. If one has ended the run, raises its reason."""
         journal.is_closed = True
         # On an event loop, _await_handler() has waited.
@@ -165,7 +165,7 @@ class Run:
 
     def _perform(self) -> Line:
         """Runs the job in this thread, and returns the answer."""
-        with self._attempt_scope():
+        with self._enter_hooks_and_set_answer():
             self._result = self._run_if_coroutine(self._call_handler())
         return self._answer
 
@@ -180,7 +180,7 @@ class Run:
 
     async def _aperform(self) -> Line:
         """Runs the job in this task, which a stop cancels."""
-        with self._attempt_scope():
+        with self._enter_hooks_and_set_answer():
             self._result = await self._await_handler(self._call_handler())
         return self._answer
 
@@ -203,7 +203,7 @@ class Run:
                         await asyncio.wrap_future(self._journal.idle)
 
     @contextmanager
-    def _attempt_scope(self) -> Iterator[None]:
+    def _enter_hooks_and_set_answer(self) -> Iterator[None]:
         """Enters the run hooks, and turns the handler's result or exception into the answer."""
         before = running.set(self)
         try:
@@ -219,7 +219,7 @@ class Run:
                     self._exit_if_forked(None)
                 finally:
                     if self._journal:
-                        self._close_journal(self._journal)
+                        self._join_steps_and_raise_ending(self._journal)
                 # A handler that has seen `stopping` may have left its work half done, and a result
                 # does not undo a timeout.
                 if self._has_seen_stop or self._stop_reason == "timeout":
@@ -250,7 +250,7 @@ class Run:
             os._exit(status)
 
     def _is_failure(self, error: BaseException) -> bool:
-        error = unwrap_error_group(error)
+        error = unwrap_control_error(error)
         return isinstance(error, Park) or (not isinstance(error, (Snooze, Discard))
                                            and self._stop_reason in (None, "timeout"))
 
@@ -267,7 +267,7 @@ class Run:
         return f"[not stored: {reason}]"
 
     def _answer_for_error(self, raised: BaseException) -> Line:
-        error = unwrap_error_group(raised)
+        error = unwrap_control_error(raised)
         if error is not raised:  # the exception group may also hold real errors
             self._log_traceback(raised)
         if isinstance(error, Discard):
@@ -284,7 +284,7 @@ class Run:
         self._failure = raised if self._is_failure(error) else None
         is_retried = self._stop_reason or isinstance(error, (ArgsError, self._retry_only))
         outcome = "error" if is_retried and not isinstance(error, Park) else "park"
-        return {outcome: describe_error(error)}
+        return {outcome: error_code_and_message(error)}
 
     def _log_traceback(self, error: BaseException) -> None:
         trace = traceback.TracebackException.from_exception(error)
@@ -293,7 +293,7 @@ class Run:
         self.log("".join(trace.format()).rstrip())
 
 
-def describe_error(error: BaseException) -> Line:
+def error_code_and_message(error: BaseException) -> Line:
     code = str(error.code) if isinstance(error, (Park, ArgsError)) else type(error).__name__
     return {"code": code[:256], "message": _error_message(error, code)[:_TEXT_MAX]}
 

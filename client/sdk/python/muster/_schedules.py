@@ -85,7 +85,7 @@ def put_schedule(name: str, schedule: Schedule) -> None:
     """Creates or replaces one schedule. If it was paused, it stays so."""
     entry = _schedule_to_json(name, schedule)
     if config.fake:
-        config.fake._put_schedules("app", {name: entry})
+        config.fake._put_and_delete_schedules("app", {name: entry})
     else:
         request("PUT", _schedule_path(name), lambda answer: str(answer["name"]), body=entry)
 
@@ -94,7 +94,7 @@ def delete_schedule(name: str) -> bool:
     """Deletes a schedule of put_schedule(). Returns whether it existed."""
     if config.fake:
         existed = name in config.fake.schedules
-        config.fake._put_schedules("app", {}, deleted=[name] if existed else [])
+        config.fake._put_and_delete_schedules("app", {}, deleted=[name] if existed else [])
         return existed
     try:
         return request("DELETE", _schedule_path(name), lambda _: True)

@@ -22,14 +22,14 @@ from ._client import Submission
 from ._config import config
 from ._errors import (
     Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, StepError,
-    unwrap_error_group,
+    unwrap_control_error,
 )
 from ._job import Job
 from ._journal import Journal, Row
 from ._options import Duration, to_milliseconds
 from ._outbox import get_outbox
-from ._rows import check_step_name, read_rows, write_row
-from ._run import Run, _check_size, describe_error
+from ._rows import check_step_name, read_step_rows, write_step_row
+from ._run import Run, _check_size, error_code_and_message
 from ._values import dump_lossless, hints_of, load
 
 P = ParamSpec("P")
@@ -51,7 +51,7 @@ def list_atomic_blocks() -> list[Any]:
             for block in connection.atomic_blocks if not block._from_testcase]
 
 
-def _result_type(work: Any) -> Any:
+def _return_annotation(work: Any) -> Any:
     function = work.func if isinstance(work, partial) else work
     if "return" not in getattr(function, "__annotations__", ()):
         return Any
@@ -92,16 +92,16 @@ class _StepsBase:
                 "before a wait, and before the handler returns",
                 self._run.id, self._run.kind, name)
             raise EndOfRun(name)
-        # The step counts as running until set_ending() has been called.
+        # The step counts as running until set_ending_exception() has been called.
         with ExitStack() as running, suppress(EndOfRun):
             try:
                 if journal.ending is None:
-                    self._check_placement(name)
+                    self._check_name_and_nesting(name)
                     running.enter_context(journal.track_step(name, type))
                     row = await self._replay_or_perform(name, type, begin)
                     value = convert(row["result"]) if row["state"] == "done" else None
             except Exception as error:
-                journal.set_ending(_misuse_to_park(name, error))
+                journal.set_ending_exception(_misuse_to_park(name, error))
         if journal.ending is not None:
             if _current_step.get()[0] is not journal:  # a nested step would await its outer one
                 await self._await_parallel_steps()
@@ -110,7 +110,7 @@ class _StepsBase:
             raise StepError(name, row["error"]["code"], row["error"]["message"])
         return value
 
-    def _check_placement(self, name: str) -> None:
+    def _check_name_and_nesting(self, name: str) -> None:
         check_step_name(name)
         journal, outer = _current_step.get()
         if journal is self._journal:
@@ -122,7 +122,7 @@ class _StepsBase:
     def _load_rows(self) -> dict[str, Row | None]:
         with self._journal.loading:
             if self._journal.rows is None:
-                self._journal.rows = {row["name"]: row for row in read_rows(self._run)}
+                self._journal.rows = {row["name"]: row for row in read_step_rows(self._run)}
             return self._journal.rows
 
     async def _replay_or_perform(self, name: str, type: str, begin: Begin) -> Row:
@@ -146,13 +146,13 @@ class _StepsBase:
 
     async def _write_row(self, name: str, type: str, state: str, **more: object) -> Row:
         change: Row = {"name": name, "type": type, "state": state, **more}
-        row = await self._call_blocking(write_row, self._run, change)
+        row = await self._call_blocking(write_step_row, self._run, change)
         news = "waiting" if row["state"] == "open" else row["state"]
         self._run.log(f"step {name}: {'failed' if 'error' in more else news}")
         return row
 
     async def _run_step(self, name: str, work: Callable[[str], Any], attempts: int | None) -> Any:
-        hint = _result_type(work)
+        hint = _return_annotation(work)
 
         async def begin(row: Row | None) -> Row:
             if not callable(work):
@@ -166,8 +166,8 @@ class _StepsBase:
             took_ms = round(1000 * (time.monotonic() - began))
             if error is not None:
                 tries = 1 + (row["tries"] if row else 0)
-                is_last = attempts is not None and (tries >= attempts
-                                                    or isinstance(unwrap_error_group(error), Park))
+                is_last = attempts is not None and (
+                    tries >= attempts or isinstance(unwrap_control_error(error), Park))
                 return await self._store_failure(name, error, is_last, took_ms)
             result = _check_size(dump_lossless(value, hint, "the value"), "the value")
             self._journal.has_worked = True
@@ -196,17 +196,17 @@ class _StepsBase:
 
     async def _store_failure(self, name: str, error: Exception, is_last: bool, took_ms: int) -> Row:
         """Stores the error, and ends the run with it unless the step is now closed."""
-        if not isinstance(unwrap_error_group(error),
+        if not isinstance(unwrap_control_error(error),
                           (Snooze, Discard)) and not self._run._stop_reason:
             row = await self._write_row(name, "run", "failed" if is_last else "open",
-                                        error=describe_error(unwrap_error_group(error)),
+                                        error=error_code_and_message(unwrap_control_error(error)),
                                         took_ms=took_ms)
             if row["state"] != "open":
                 return row
-        self._journal.set_ending(error)
+        self._journal.set_ending_exception(error)
         raise EndOfRun(name)
 
-    async def _wait_step(self, name: str, type: str, duration: Duration) -> Any:
+    async def _sleep_or_wait_step(self, name: str, type: str, duration: Duration) -> Any:
         async def begin(row: Row | None) -> Row:
             if duration is None and type == "wait":
                 return await self._write_row(name, type, "open")
@@ -221,7 +221,7 @@ class _StepsBase:
             children = [*map(check_child, jobs)]
         except (InvalidError, TypeError) as error:
             children = []
-            self._journal.set_ending(_misuse_to_park(name, InvalidError(str(error))))
+            self._journal.set_ending_exception(_misuse_to_park(name, InvalidError(str(error))))
 
         async def begin(row: Row | None) -> Row:
             if not row and not children:
@@ -232,14 +232,14 @@ class _StepsBase:
                                           children)
             return row
 
-        def convert(results: Any) -> list[Any]:
+        def load_results(results: Any) -> list[Any]:
             if not isinstance(results, list):
                 raise InvalidError("a signal has closed it with a value that is not a list")
             if len(results) != len(children):  # an earlier run had other jobs, whose types are lost
                 return results
             return [load(result, child.result_type, f"the result of {child.kind}")
                     for result, child in zip(results, children)]
-        results: list[Any] = await self._perform_step(name, "call", begin, convert)
+        results: list[Any] = await self._perform_step(name, "call", begin, load_results)
         return results
 
 
@@ -276,11 +276,11 @@ class Steps(_StepsBase):
 
     def sleep(self, name: str, duration: Duration) -> None:
         """Ends this run. The job continues here after `duration`."""
-        _run_sync(self._wait_step(name, "sleep", duration))
+        _run_sync(self._sleep_or_wait_step(name, "sleep", duration))
 
     def wait(self, name: str, *, timeout: Duration = None) -> Any:
         """Returns the value of the signal `name` as JSON, or None after the timeout."""
-        return _run_sync(self._wait_step(name, "wait", timeout))
+        return _run_sync(self._sleep_or_wait_step(name, "wait", timeout))
 
     @overload
     def call(self, name: str, job: Job[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
@@ -313,10 +313,10 @@ class AsyncSteps(_StepsBase):
         return await self._run_step(name, work, attempts)
 
     async def sleep(self, name: str, duration: Duration) -> None:
-        await self._wait_step(name, "sleep", duration)
+        await self._sleep_or_wait_step(name, "sleep", duration)
 
     async def wait(self, name: str, *, timeout: Duration = None) -> Any:
-        return await self._wait_step(name, "wait", timeout)
+        return await self._sleep_or_wait_step(name, "wait", timeout)
 
     @overload
     async def call(self, name: str, job: Job[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...

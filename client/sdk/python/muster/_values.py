@@ -201,29 +201,29 @@ def dump_lossless(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
     except _NeedsDump:
         pass
     data = dump(value, where, depth)
-    _check_unchanged(value, load(data, hint, where), where)
+    _check_round_trip(value, load(data, hint, where), where)
     return data
 
 
-def _check_unchanged(sent: Any, arrived: Any, where: str) -> None:
+def _check_round_trip(sent: Any, arrived: Any, where: str) -> None:
     if sent is arrived or type(sent) in (str, int, float):
         return
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
-            _check_unchanged(item, other, f"{where}[{i}]")
+            _check_round_trip(item, other, f"{where}[{i}]")
     elif (fields := _fields_of(sent)) is None:
         # Dates are compared by type only: in the hour that repeats when summer time ends, a
         # datetime equals none of another zone.
         if sent != arrived and not (isinstance(sent, date) and type(sent) is type(arrived)):
-            raise _changed_error(sent, arrived, where)
+            raise _round_trip_error(sent, arrived, where)
     elif isinstance(sent, dict) or type(sent) is type(arrived):
         others = _fields_of(arrived) or {}
         for key, item in fields.items():
-            _check_unchanged(item, others.get(key), f"{where}.{key}")
+            _check_round_trip(item, others.get(key), f"{where}.{key}")
     else:
-        raise _changed_error(sent, arrived, where)
+        raise _round_trip_error(sent, arrived, where)
 
 
-def _changed_error(sent: object, arrived: object, where: str) -> InvalidError:
+def _round_trip_error(sent: object, arrived: object, where: str) -> InvalidError:
     return InvalidError(f"{where} is of type {type(sent).__name__}, and would arrive changed, as "
                         f"{type(arrived).__name__}; annotate it with its type, or convert it")

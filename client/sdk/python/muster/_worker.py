@@ -73,7 +73,7 @@ class _Worker:
             self._loop.run_forever()
         return self._for_main.get()
 
-    def drain(self) -> None:
+    def request_drain(self) -> None:
         """Asks for no more jobs. It writes nothing itself, since a signal may interrupt a write."""
         config.is_draining = True
         self._channel.buffer_drain_notice()
@@ -196,15 +196,15 @@ def total_slots(shared: int = SLOTS, own: Iterable[int] = ()) -> int:
     return int(os.environ.get("MUSTER_SLOTS") or shared) + sum(own)
 
 
-def _call_hook(hook: Hook, name: str, loop: asyncio.AbstractEventLoop) -> None:
+def _call_start_or_stop(hook: Hook, name: str, loop: asyncio.AbstractEventLoop) -> None:
     """Calls start() or stop(). It looks in the class, since a hook may have a field `start`."""
     if inspect.isawaitable(outcome := getattr(type(hook), name, lambda _: None)(hook)):
         loop.run_until_complete(outcome)
 
 
-def _stop_hook(hook: Hook, loop: asyncio.AbstractEventLoop) -> None:
+def _call_stop_hook(hook: Hook, loop: asyncio.AbstractEventLoop) -> None:
     try:
-        _call_hook(hook, "stop", loop)
+        _call_start_or_stop(hook, "stop", loop)
     except Exception:  # the other hooks must still flush what they have
         logging.getLogger("muster").exception("%s.stop() failed", type(hook).__name__)
 
@@ -234,11 +234,11 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     logging.root.addHandler(handler)
     with open_event_loop() as loop, ExitStack() as started:
         for hook in config.hooks:
-            _call_hook(hook, "start", loop)
-            started.callback(_stop_hook, hook, loop)
+            _call_start_or_stop(hook, "start", loop)
+            started.callback(_call_stop_hook, hook, loop)
         worker = _Worker(kinds | {collector.kind: collector}, channel,
                          total_slots(slots, own.values()), loop)
         if channel.is_local:
-            install_sigterm_handler(worker.drain)
+            install_sigterm_handler(worker.request_drain)
         channel.send_hello(hello | {"queue_slots": own} if own else hello)
         worker.run()

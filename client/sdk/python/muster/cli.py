@@ -31,7 +31,7 @@ def main() -> NoReturn:
     if command in ("dev", "up", "work") and modules:
         # With -B, no bytecode is cached: it can be stale if a file is saved twice in a second.
         python = [sys.executable, "-uB" if command == "dev" else "-u"]
-        launch(command, words[len(modules):], [*python, "-m", "muster", *modules])
+        exec_muster_with_app(command, words[len(modules):], [*python, "-m", "muster", *modules])
     if (command, words) in (("help", []), ("--help", [])) or (
             command in ("dev", "up", "work") and "--help" in words):
         print(_USAGE, flush=True)
@@ -42,7 +42,7 @@ def main() -> NoReturn:
     _exec_program("muster", sys.argv[1:])
 
 
-def launch(command: str, options: Sequence[str], app: Sequence[str]) -> NoReturn:
+def exec_muster_with_app(command: str, options: Sequence[str], app: Sequence[str]) -> NoReturn:
     """Replaces this process with `muster work`, `dev` or `up`.
 
     `app` is the command that calls muster.work().
@@ -56,7 +56,7 @@ def launch(command: str, options: Sequence[str], app: Sequence[str]) -> NoReturn
     _exec_program("muster", [command, *options, "--", *app])
 
 
-def _is_compiled(path: Path) -> bool:
+def _is_elf_executable(path: Path) -> bool:
     """Whether the file is an ELF executable. This script is on PATH too, under the same name."""
     with suppress(OSError), path.open("rb") as file:
         return file.read(4) == b"\x7fELF" and os.access(path, os.X_OK)
@@ -66,7 +66,7 @@ def _is_compiled(path: Path) -> bool:
 def _exec_program(name: str, arguments: Sequence[str]) -> NoReturn:
     chosen = os.environ.get("MUSTER_BIN")
     folders = [chosen] if chosen else [str(_BUNDLE / "bin"), *os.get_exec_path()]
-    path = next(filter(_is_compiled, (Path(folder, name) for folder in folders)), None)
+    path = next(filter(_is_elf_executable, (Path(folder, name) for folder in folders)), None)
     if not path and chosen:
         sys.exit(f"muster: MUSTER_BIN is {chosen}, which has no compiled program {name}")
     if not path:

@@ -37,7 +37,7 @@ class FakeJob(JobInfo):
 
     options: dict[str, Any] = field(default_factory=dict)
 
-    def _apply_line(self, line: Line) -> None:
+    def _apply_report_or_answer(self, line: Line) -> None:
         """Applies a report or the answer of the current attempt."""
         attempt = self.attempts[-1]
         self.checkpoint = line.get("checkpoint", self.checkpoint)
@@ -60,18 +60,18 @@ class FakeJob(JobInfo):
             self.finished_at = datetime.now(timezone.utc) if self.ended else None
 
     @property
-    def _is_own_group(self) -> bool:
+    def _is_grouped_by_unique_key(self) -> bool:
         """A unique key without a group is also the group, with `ordered` and `skip_parked`."""
         return self.unique_key is not None and "group_key" not in self.options
 
     @property
     def _is_ordered(self) -> bool:
-        return self.options.get("ordered") or self._is_own_group
+        return self.options.get("ordered") or self._is_grouped_by_unique_key
 
     @property
     def _holds_up_its_group(self) -> bool:
         if self.state == "parked":
-            return not (self.options.get("skip_parked") or self._is_own_group)
+            return not (self.options.get("skip_parked") or self._is_grouped_by_unique_key)
         return not self.ended
 
 
@@ -161,12 +161,12 @@ class Fake:
         return [*{job.id: await self._arun_attempt(job) for job in self._runnable_jobs()}.values()]
 
     def _run_to_end(self, id: str) -> JobInfo:
-        for job in self._jobs_to_finish(self._find_job(id)):
+        for job in self._jobs_to_run_until_ended(self._find_job(id)):
             self._run_attempt(job)
         return self._copy_job(id)
 
     async def _arun_to_end(self, id: str) -> JobInfo:
-        for job in self._jobs_to_finish(self._find_job(id)):
+        for job in self._jobs_to_run_until_ended(self._find_job(id)):
             await self._arun_attempt(job)
         return self._copy_job(id)
 
@@ -186,8 +186,9 @@ class Fake:
         skipped = set(skipped)
         ran = skipped.copy()
         limit = len(self._jobs) + _RUNS_MAX
-        while due := [job for job in self.all if job.id not in skipped and (
-                job.id not in ran or job.state == "ready") and self._next_runnable(job) is job]:
+        while due := [job for job in self.all
+                      if job.id not in skipped and (job.id not in ran or job.state == "ready")
+                      and self._runnable_job_or_blocker(job) is job]:
             for job in due:
                 if len(ran) == limit:
                     raise RuntimeError("the jobs submit more jobs without end")
@@ -195,24 +196,25 @@ class Fake:
                 if not job.ended:
                     yield job
 
-    def _jobs_to_finish(self, goal: FakeJob) -> Iterator[FakeJob]:
+    def _jobs_to_run_until_ended(self, goal: FakeJob) -> Iterator[FakeJob]:
         """Yields the jobs to run until `goal` has ended: those ahead of it, and the job itself."""
         for _ in range(len(self._jobs) + _RUNS_MAX):
             if goal.ended:
                 return
-            if job := self._next_runnable(goal):
+            if job := self._runnable_job_or_blocker(goal):
                 yield job
                 continue
             if self._steps.awaited:  # any job may send a signal
                 handlers = self._handlers_by_kind()
                 unhandled = (job.id for job in self.all if job.kind not in handlers)
                 yield from self._runnable_jobs(skipped=unhandled)
-            if not (goal.ended or self._next_runnable(goal) or self._steps.time_out_first_wait()):
+            if not (goal.ended or self._runnable_job_or_blocker(goal)
+                    or self._steps.time_out_first_wait()):
                 raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running "
                                    "job, or for a signal")
         raise RuntimeError(f"job {goal.id} ({goal.kind}) has not ended after {_RUNS_MAX} runs")
 
-    def _next_runnable(self, job: FakeJob, seen: tuple[str, ...] = ()) -> FakeJob | None:
+    def _runnable_job_or_blocker(self, job: FakeJob, seen: tuple[str, ...] = ()) -> FakeJob | None:
         """Returns this job if it can run now, or else a runnable job that it waits for, or None."""
         if job.ended or job.id in self._runs or job.id in seen:
             return None
@@ -226,7 +228,7 @@ class Fake:
             if ahead[0] is job:
                 return job
         for each in ahead:
-            if runnable := self._next_runnable(each, (*seen, job.id)):
+            if runnable := self._runnable_job_or_blocker(each, (*seen, job.id)):
                 return runnable
         return None
 
@@ -241,7 +243,7 @@ class Fake:
         line = {"max_attempts": _MAX_ATTEMPTS, **job.options, **vars(job), "attempts": None,
                 "steps": None, "attempt": job.failures + 1,
                 "token": f"{job.id}.{len(job.attempts)}"}
-        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply_line)
+        run = self._runs[job.id] = Run(copy.deepcopy(line), handler, job._apply_report_or_answer)
         run._outer_blocks = list_atomic_blocks()
         return run
 
@@ -257,7 +259,8 @@ class Fake:
     def _end_attempt(self, job: FakeJob, answer: Line) -> FakeJob:
         run = self._runs.pop(job.id)
         self._raised[job.id] = run._failure
-        job._apply_line({"discard": True} if run._stop_reason and "ok" not in answer else answer)
+        job._apply_report_or_answer(
+            {"discard": True} if run._stop_reason and "ok" not in answer else answer)
         if job.ended or "snooze" not in answer:
             self._steps.awaited.pop(job.id, None)
         self._steps.wake_if_step_closed(job.id)
@@ -379,8 +382,8 @@ class Fake:
                        for name, value in filter.items())
         return [self._copy_job(job.id) for job in reversed(self.all) if matches(job)]
 
-    def _put_schedules(self, source: str, entries: dict[str, Any],
-                       deleted: Iterable[str] = ()) -> None:
+    def _put_and_delete_schedules(self, source: str, entries: dict[str, Any],
+                                  deleted: Iterable[str] = ()) -> None:
         for name in {*entries, *deleted}:
             if (owner := self._sources.get(name, source)) != source:
                 raise MusterError(f"schedule {name} belongs to the source {owner}", "owned")
@@ -393,7 +396,7 @@ class Fake:
         rest = [name for name, of in self._sources.items() if of == source and name not in entries]
         if rest and not entries and not allow_empty:
             raise MusterError(f"this would delete all schedules of {source}; use allow_empty=True")
-        self._put_schedules(source, entries, rest)
+        self._put_and_delete_schedules(source, entries, rest)
         return rest
 
     def _get_batch(self, name: str) -> BatchInfo:

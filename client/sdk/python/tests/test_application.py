@@ -22,14 +22,14 @@ def fake():
 
 
 @muster.job("bill", queue="money", retry_only=OSError, max_attempts=2)
-def bill(day: date, error: str = "KeyError"):
+def failing_bill(day: date, error: str = "KeyError"):
     raise {"KeyError": KeyError, "OSError": ConnectionError, "Snooze": muster.Snooze}[error]()
 
 
-urgent_bill = bill.using(priority=0)  # made before the handler
+urgent_bill = failing_bill.using(priority=0)  # made before the handler
 
 
-@bill.on_failure
+@failing_bill.on_failure
 async def bill_failed(failure, day, error):
     if error == "OSError" and muster.current().attempt == 1:
         raise KeyError("retry_only is not for the handler")
@@ -65,7 +65,7 @@ def test_a_handler_gets_the_arguments_as_the_job_does(fake, arguments, result):
 
 
 def test_a_discarded_job_without_a_handler_names_its_error(fake):
-    sent = bill.using(on_failure="none", discard_failed=True).submit(date.today())
+    sent = failing_bill.using(on_failure="none", discard_failed=True).submit(date.today())
     with pytest.raises(muster.JobFailedError, match="is cancelled: KeyError"):
         sent.result()
     assert len(fake.all) == 1
@@ -105,7 +105,7 @@ def test_inline_runs_new_jobs_and_their_handlers(fake):
     fake.inline = True
     assert asyncio.run(submit()) == 4
     with pytest.raises(KeyError):
-        bill.submit(date.today())
+        failing_bill.submit(date.today())
     assert [job.state for job in fake.all[1:]] == ["completed", "parked", "completed"]
     assert earlier.get().state == "ready"
 
@@ -113,7 +113,7 @@ def test_inline_runs_new_jobs_and_their_handlers(fake):
 def test_inline_runs_a_job_within_a_job_once():
     def outer():
         with pytest.raises(ConnectionError):
-            bill.submit(date.today(), "OSError")
+            failing_bill.submit(date.today(), "OSError")
     with Fake([job := muster.Job(outer, "outer")], inline=True) as fake:
         job.submit()
     assert [len(each.attempts) for each in fake.all] == [1, 1]

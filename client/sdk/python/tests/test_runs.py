@@ -124,7 +124,7 @@ def test_a_kind_has_one_function():
         muster.job("taken")(run_job_once)
 
 
-def wrap_plainly(function):
+def wrap_without_wraps(function):
     def wrapper(*args):
         wrapper.has_run = True
         return function(*args)
@@ -142,7 +142,8 @@ class Users:
 
 
 @pytest.mark.parametrize("first, second", [(Invoices.sync, Users.sync), (throw, run_job_once)])
-@pytest.mark.parametrize("decorate", [wrap_plainly, lambda f: wrap_plainly(wrap_plainly(f))])
+@pytest.mark.parametrize("decorate", [wrap_without_wraps,
+                                      lambda f: wrap_without_wraps(wrap_without_wraps(f))])
 def test_a_decorator_without_wraps_cannot_mix_up_jobs(first, second, decorate, monkeypatch):
     monkeypatch.setattr("muster._job.registry", {})
     for _ in "loaded", "loaded again":

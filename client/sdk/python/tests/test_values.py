@@ -97,12 +97,12 @@ def test_is_refused_by_name(hint, value, told):
         make_echo_job(hint).prepare(value)
 
 
-def every_sort(a, /, b: date, *more: Color, c: Fraction = 3, **rest: UUID):
+def repr_all_parameter_kinds(a, /, b: date, *more: Color, c: Fraction = 3, **rest: UUID):
     return repr((a, b, more, c, rest))
 
 
 def test_every_sort_of_parameter():
-    job = muster.Job(every_sort, "every")
+    job = muster.Job(repr_all_parameter_kinds, "every")
     args, kwargs = (1, date.min, Color.RED), {"self": UUID(int=0)}
     with Fake([job]) as fake:
         assert job.submit(*args, **kwargs).result() == job(*args, **kwargs)
@@ -133,7 +133,7 @@ def test_args_that_are_no_object_park_the_job():
     assert str(error) == str(raised.value)
 
 
-def supply_arguments(*first, **named):
+def job_with_supplied_arguments(*first, **named):
     def decorate(function):
         @functools.wraps(function)
         def wrapper(*args, **kwargs):
@@ -142,17 +142,17 @@ def supply_arguments(*first, **named):
     return decorate
 
 
-@supply_arguments("client")
-def first_supplied(client: str, order: int, on: date | None = None):
+@job_with_supplied_arguments("client")
+def echo_supplied_by_position(client: str, order: int, on: date | None = None):
     return repr((client, order, on))
 
 
-@supply_arguments(client="client")
-def last_supplied(order: int, on: date | None = None, client: str = ""):
+@job_with_supplied_arguments(client="client")
+def echo_supplied_by_keyword(order: int, on: date | None = None, client: str = ""):
     return repr((client, order, on))
 
 
-@pytest.mark.parametrize("job", [first_supplied, last_supplied])
+@pytest.mark.parametrize("job", [echo_supplied_by_position, echo_supplied_by_keyword])
 def test_a_decorator_may_supply_an_argument(job):
     with Fake([job]):
         assert job.submit(7).result() == job(7)
@@ -171,7 +171,7 @@ def nest_in_lists(depth: int, innermost: Any) -> Any:
 
 def random_value(seeded: random.Random, depth: int = 0) -> Any:
     """Mostly ordinary values, with odd ones anywhere within."""
-    def choose_rarely(seldom: list[Any], usual: list[Any]) -> Any:
+    def choose_odd_or_usual(seldom: list[Any], usual: list[Any]) -> Any:
         return seeded.choice(seldom if seeded.random() < 0.25 else usual)
 
     texts = ["", "a", "red", "planted", "2030-01-31"]
@@ -179,11 +179,12 @@ def random_value(seeded: random.Random, depth: int = 0) -> Any:
     if depth == 3 or seeded.random() < 0.3:
         deep = [nest_in_lists(levels, innermost) for levels in (29, 30, 31)
                 for innermost in ([], {})]
-        return choose_rarely([*odd_texts, *deep, 2**64 - 1, 2**64, -2**63, -2**63 - 1, float("nan"),
-                              float("inf"), (1,), {1}, b"a", NOON],
-                             [*texts, 0, -7, 0.1, -0.0, True, None])
+        return choose_odd_or_usual([*odd_texts, *deep, 2**64 - 1, 2**64, -2**63, -2**63 - 1,
+                                    float("nan"),
+                                    float("inf"), (1,), {1}, b"a", NOON],
+                                   [*texts, 0, -7, 0.1, -0.0, True, None])
     items = [random_value(seeded, depth + 1) for _ in range(seeded.randrange(4))]
-    return items if seeded.random() < 0.5 else {choose_rarely(odd_texts, texts): item
+    return items if seeded.random() < 0.5 else {choose_odd_or_usual(odd_texts, texts): item
                                                 for item in items}
 
 
@@ -194,7 +195,7 @@ def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
         except muster.InvalidError as error:
             return str(error)
 
-    def refuse(*_: object) -> None:
+    def raise_needs_dump(*_: object) -> None:
         raise _values._NeedsDump
 
     seeded = random.Random(1)
@@ -202,7 +203,7 @@ def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
              Optional[date], Color, Tree]
     cases = [(random_value(seeded), seeded.choice(hints), seeded.randrange(2)) for _ in range(5000)]
     quick = [dump_or_error(*case) for case in cases]
-    monkeypatch.setattr(_values, "_copy_plain_json", refuse)
+    monkeypatch.setattr(_values, "_copy_plain_json", raise_needs_dump)
     assert quick == [dump_or_error(*case) for case in cases]
 
 
@@ -212,7 +213,7 @@ def test_options():
         "at": "2030-01-31T12:00:00+00:00", "stall": "1ms", "group_key": "2"}
     assert job.prepare(1, 3).options == {"delay": "60000ms", "group_key": "3"}
     with pytest.raises(TypeError, match="batch is not an option"):
-        muster.job(batch="b")(every_sort)
+        muster.job(batch="b")(repr_all_parameter_kinds)
 
 
 @pytest.mark.parametrize("name, value", [

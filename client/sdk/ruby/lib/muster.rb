@@ -51,18 +51,18 @@ module Muster
     # Submits a job for each element, or raises SubmitManyError.
     def submit_many(kind, list, **options)
       submissions = list.each_with_index.map { |args, i| Submission.new(kind, args, options, i) }
-      SubmitManyError.check(submit_all(submissions)).compact
+      SubmitManyError.raise_if_any(submit_all(submissions)).compact
     end
 
     # Returns a Submitted or a SubmitError for each submission, or nil for one that waits.
     def submit_all(submissions)
-      config.around(:submit, submissions) do
-        submissions.each(&:seal)
+      config.within_hooks(:submit, submissions) do
+        submissions.each(&:finalize_options)
         # A job that waits for a commit is checked now, while the application can still roll back.
-        refusals = @after_commit&.defer(submissions) { backend.refusal(_1) unless @fake } || {}
+        refusals = @after_commit&.defer(submissions) { backend.find_refusal(_1) unless @fake } || {}
         accepted = submissions.reject { refusals.key?(_1) }
         # With `sql`, a job must stay in its transaction, which may end before the bulk does.
-        open_bulk&.concat(accepted.reject(&:sql).each { _1.await(:bulk) })
+        current_bulk&.concat(accepted.reject(&:sql).each { _1.await(:bulk) })
         due = accepted.reject(&:waiting?)
         outcomes = refusals.merge(due.zip(store_submissions(due)).to_h)
         outcomes.empty? ? [] : submissions.map { outcomes[_1] }
@@ -72,7 +72,7 @@ module Muster
     # Ends the wait for `scope`, which is a transaction or a `bulk`, and stores the submissions that
     # wait for nothing else.
     def release(submissions, scope)
-      SubmitManyError.check(store_submissions(submissions.select { _1.release(scope) }))
+      SubmitManyError.raise_if_any(store_submissions(submissions.select { _1.release(scope) }))
     end
 
     # Sends the block's submits together when it ends, even by `return`, and none if it raises.
@@ -82,12 +82,12 @@ module Muster
         Thread.current[:muster_bulk] = { Process.pid => [] }
         yield
       rescue Exception # rubocop:disable Lint/RescueException
-        open_bulk&.clear
+        current_bulk&.clear
         raise
       ensure
-        collected = open_bulk.to_a
+        collected = current_bulk.to_a
         Thread.current[:muster_bulk] = outer
-        stored = open_bulk&.concat(collected) ? [] : release(collected, :bulk)
+        stored = current_bulk&.concat(collected) ? [] : release(collected, :bulk)
       end
       stored
     end
@@ -101,7 +101,7 @@ module Muster
 
     # Returns the job when it has ended or is parked. After `timeout`, it raises; the job goes on.
     def wait(id, timeout: nil)
-      job = backend.wait(id, timeout ? Options.seconds(timeout, "timeout") : Float::INFINITY)
+      job = backend.wait(id, timeout ? Options.to_seconds(timeout, "timeout") : Float::INFINITY)
       job.ended? ? job : raise(Error.new("job #{id} is still #{job.state}", code: "timeout"))
     end
 
@@ -149,7 +149,7 @@ module Muster
     end
 
     # The submissions of the innermost open `bulk`, or nil. A forked child ignores its parent's.
-    def open_bulk = Thread.current[:muster_bulk]&.[](Process.pid)
+    def current_bulk = Thread.current[:muster_bulk]&.[](Process.pid)
 
     private
 

@@ -196,15 +196,15 @@ class ValuesTest < Minitest::Test
 
   def setup = @random = Random.new(1)
 
-  def choose_rarely(seldom, usual)
+  def choose_odd_or_usual(seldom, usual)
     (@random.rand(4).zero? ? seldom : usual).sample(random: @random)
   end
 
   def random_value(depth = 0)
-    return choose_rarely(ODD, ORDINARY) if depth == 3 || @random.rand(3).zero?
+    return choose_odd_or_usual(ODD, ORDINARY) if depth == 3 || @random.rand(3).zero?
 
     items = Array.new(@random.rand(4)) { random_value(depth + 1) }
-    @random.rand(2).zero? ? items : items.to_h { [choose_rarely(ODD_TEXTS, TEXTS), _1] }
+    @random.rand(2).zero? ? items : items.to_h { [choose_odd_or_usual(ODD_TEXTS, TEXTS), _1] }
   end
 
   def test_the_quick_way_accepts_nothing_that_has_a_fault

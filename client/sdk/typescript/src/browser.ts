@@ -1,7 +1,7 @@
 // Follows one job or batch from a web page, by its watch token.
 import { type BatchInfo, hasEnded, type JobState, type Progress } from "./info.js";
 import { decode } from "./json.js";
-import { resultError } from "./result.js";
+import { errorIfResultNotStored } from "./result.js";
 
 export interface JobRef {
   /** Where the browser reaches `muster web`: "https://jobs.example.org", or a path: "/muster". */
@@ -90,7 +90,7 @@ export function watchJob<Result = unknown>(
       stop();
       const error =
         state === "completed"
-          ? resultError(id, result)
+          ? errorIfResultNotStored(id, result)
           : new Error(`the job is ${state ?? "no longer available"}`);
       view = error ? { ...now, error } : { ...now, result };
     }

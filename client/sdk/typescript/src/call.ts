@@ -50,7 +50,7 @@ export async function refuseOwnOrderedGroup<Args, Result, Input>(
  * Submits the children, and then the collector, which seals the batch. Each job has an idempotency
  * key, so this is safe to repeat.
  */
-export async function submitChildren<Args, Result, Input>(
+export async function submitChildrenAndCollector<Args, Result, Input>(
   { id, queue }: Run,
   { name, origin }: StepRow,
   { job, args, options }: Children<Args, Result, Input>,
@@ -86,7 +86,7 @@ function containsMaskedValue(value: unknown): boolean {
 }
 
 /** Returns the children's results as JSON, in the order of `ids`. Snoozes while one is parked. */
-async function readResults(batch: string, ids: readonly string[]): Promise<string> {
+async function readResultsOrSnooze(batch: string, ids: readonly string[]): Promise<string> {
   const { state, lost } = await getBatch(batch);
   if (lost || state === "failed")
     throw new MusterError("batch_failed", `a job of ${batch} was cancelled, expired or deleted`);
@@ -105,7 +105,7 @@ async function readResults(batch: string, ids: readonly string[]): Promise<strin
 }
 
 /** A broker whose disk was nearly full has dropped the results, so a retry cannot help. */
-function failIfDropped(error: MusterError): never {
+function rethrowDropAsBatchFailed(error: MusterError): never {
   throw error.code === "disk_reserve" ? new MusterError("batch_failed", error.message) : error;
 }
 
@@ -120,7 +120,7 @@ async function runCollector(
         if (!UNWANTED_CODES.includes(error.code)) throw error;
       });
   try {
-    await signal({ result: await readResults(batch, ids).catch(failIfDropped) });
+    await signal({ result: await readResultsOrSnooze(batch, ids).catch(rethrowDropAsBatchFailed) });
   } catch (error) {
     const { code, message } = error as MusterError;
     if (!UNDELIVERABLE_CODES.includes(code)) throw error;

@@ -4,7 +4,7 @@ import net from "node:net";
 import { invalidError } from "./errors.js";
 import { decode } from "./json.js";
 import type { Answer, Report, Reporter } from "./run.js";
-import { deferSigterm } from "./shutdown.js";
+import { redirectSigtermToDrain } from "./shutdown.js";
 
 const BACKLOG_MAX_BYTES = 1 << 20;
 
@@ -73,7 +73,7 @@ export class Channel implements Reporter {
     );
     process.on("exit", this.#flush);
     const isRemote = address?.startsWith("tcp:");
-    if (!isRemote) deferSigterm(() => this.#send('{"draining":true}\n'));
+    if (!isRemote) redirectSigtermToDrain(() => this.#send('{"draining":true}\n'));
     this.#socket.write(`${JSON.stringify(isRemote ? { ...hello, token } : hello)}\n`);
   }
 
@@ -83,7 +83,7 @@ export class Channel implements Reporter {
   }
 
   /** Buffers a job's answer, so that those of one turn of the event loop share a system call. */
-  answer(token: string, answer: Answer): void {
+  bufferAnswer(token: string, answer: Answer): void {
     if (!this.#unsent) setImmediate(this.#flush);
     this.#unsent += formatLine(token, answer);
   }

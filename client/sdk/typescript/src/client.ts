@@ -10,9 +10,9 @@ import {
   type Wait,
 } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
-import { encode, FOR_LINE, type Reader, tryToRead } from "./json.js";
+import { encode, FOR_LINE, type Reader, tryDecodeAndConvert } from "./json.js";
 import { checkName } from "./options.js";
-import { resultError } from "./result.js";
+import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
 import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
 import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
@@ -90,7 +90,7 @@ function mayRetry({ error, temporary, inDoubt }: Failure, { once, run }: Request
 }
 
 /** An export has a job on each line, and becomes an array. Other answers are JSON already. */
-function answerAsJson(path: string, text: string): string {
+function wrapExportAsArray(path: string, text: string): string {
   return path === "/v1/jobs/export" ? `[${text.trim().split("\n").join(",")}]` : text;
 }
 
@@ -107,12 +107,12 @@ export async function request<Value>(
   while (true) {
     let reply = await call.send(method, path + query, body, token);
     if (typeof reply === "string") {
-      const value = tryToRead(read, answerAsJson(path, reply));
+      const value = tryDecodeAndConvert(read, wrapExportAsArray(path, reply));
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }
     if (!mayRetry(reply, options)) throw reply.error;
-    const hasTime = await call.retry();
+    const hasTime = await call.failOverAndPause();
     if (!hasTime) {
       if (!run) throw reply.error;
       call = new Call();
@@ -225,7 +225,7 @@ export async function sendSignal(
 }
 
 function checkResultStored<Result>(id: string, result: unknown): Result {
-  const error = resultError(id, result);
+  const error = errorIfResultNotStored(id, result);
   if (error) throw error;
   return result as Result;
 }

@@ -20,7 +20,7 @@ export function teeConsole(): void {
   const stdout = new Writable({
     decodeStrings: false,
     write(text: string, _encoding, done) {
-      runningJob()?.write(text);
+      runningJob()?.appendToLog(text);
       done();
     },
   });
@@ -61,7 +61,7 @@ export function catchUnhandledErrors(): void {
       console.error(`unhandled rejection after ${job} had ended:`, toBareError(error));
     } else if (run) {
       run.log("unhandled rejection; is an await missing?");
-      run.reject(error);
+      run.failOnUnhandledRejection(error);
     } else if (process.listenerCount("unhandledRejection") === 1) {
       throw error; // as Node does without a listener
     }

@@ -23,7 +23,7 @@ export class FakeSteps {
   }
 
   /** The step that keeps the job from running, if there is one. */
-  get blocker(): Row | undefined {
+  get blockingStep(): Row | undefined {
     const row = this.#rows.get(this.#awaited);
     const { state, attempts } = this.#job;
     const isAsleep = state === "scheduled" && attempts.at(-1)?.outcome === "snoozed";
@@ -61,8 +61,8 @@ export class FakeSteps {
     return { duplicate: false };
   }
 
-  timeOut(): void {
-    if (this.blocker) this.#updateRow(this.blocker, "timeout", {});
+  timeOutBlockingStep(): void {
+    if (this.blockingStep) this.#updateRow(this.blockingStep, "timeout", {});
   }
 
   #newRow(name: string, type: Row["type"], timeoutMs?: number): Row {

@@ -202,7 +202,7 @@ export class Call {
   }
 
   /** Goes on to the next URL, and pauses when all have failed. Returns false if the time is up. */
-  async retry(): Promise<boolean> {
+  async failOverAndPause(): Promise<boolean> {
     state.failovers = ++this.#failovers;
     const rounds = ++this.#failures / this.#urls.length;
     if (Number.isInteger(rounds) && this.#leftMs > 0) {

@@ -2,7 +2,7 @@
 import { currentBackend, Submitted } from "./client.js";
 import { invalidError, Park, SubmitError, SubmitManyError } from "./errors.js";
 import { runInsideHooks } from "./hooks.js";
-import { encode, tryToRead } from "./json.js";
+import { encode, tryDecodeAndConvert } from "./json.js";
 import {
   checkName,
   checkOptions,
@@ -140,7 +140,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       throw invalidError(`${this.kind}: add \`onFailure: true\` to its definition`);
     if (typeof handler !== "function")
       throw invalidError(`${this.kind}: the handler is not a function`);
-    this.failureJob.handle((args, run) => handler(args, parseFailure(run.meta), run));
+    this.failureJob.handle((args, run) => handler(args, parseFailureMeta(run.meta), run));
     return this;
   }
 
@@ -192,8 +192,11 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   }
 }
 
-function parseFailure(meta = ""): JobFailure {
-  const failure = tryToRead<JobFailure>((json) => typeof json.id === "string" && json, meta);
+function parseFailureMeta(meta = ""): JobFailure {
+  const failure = tryDecodeAndConvert<JobFailure>(
+    (json) => typeof json.id === "string" && json,
+    meta,
+  );
   if (failure) return failure;
   throw new Park("the job's meta names no failure; only muster submits a failure handler");
 }

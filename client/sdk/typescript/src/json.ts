@@ -51,7 +51,7 @@ export function isPlainObject(value: unknown): boolean {
  * Subtracts the rough size of the value from `room`. The result is negative if the value does not
  * fit, or if JSON.stringify() might write it differently from the Encoder.
  */
-function subtractSize(value: unknown, room: number, depth: number): number {
+function roomLeftIfPlain(value: unknown, room: number, depth: number): number {
   if (typeof value === "string") return room - 1 - value.length;
   if (typeof value === "number")
     return Math.abs(value) <= Number.MAX_SAFE_INTEGER && !Object.is(value, -0) ? room - 1 : -1;
@@ -60,13 +60,13 @@ function subtractSize(value: unknown, room: number, depth: number): number {
   let left = room - 1;
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && left >= 0; i++)
-      left = subtractSize(value[i], left, depth + 1);
+      left = roomLeftIfPlain(value[i], left, depth + 1);
     return left;
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) return -1;
   for (const key in value) {
     const inner = (value as Record<string, unknown>)[key];
-    if (inner !== undefined) left = subtractSize(inner, left - key.length, depth + 1);
+    if (inner !== undefined) left = roomLeftIfPlain(inner, left - key.length, depth + 1);
     if (left < 0) break;
   }
   return left;
@@ -77,7 +77,7 @@ function subtractSize(value: unknown, room: number, depth: number): number {
  * Encoder.
  */
 export function encodeIfPlain(value: unknown, maxBytes = Infinity): string | undefined {
-  if (subtractSize(value, QUICK_MAX, 0) < 0) return undefined;
+  if (roomLeftIfPlain(value, QUICK_MAX, 0) < 0) return undefined;
   const text = JSON.stringify(value);
   // A \u escape may be a NUL or half of a surrogate pair, which the Encoder must check.
   return 3 * text.length > maxBytes || text.includes("\\u") ? undefined : text;
@@ -143,7 +143,7 @@ export class Encoder {
     if (value < INTEGER_MIN || value > INTEGER_MAX)
       this.#throwInvalid("exceeds 64 bits; use a string");
     if (Number.isSafeInteger(Number(value)))
-      this.#recordConversion("a BigInt below 2^53", Number(value));
+      this.#recordOrRefuseConversion("a BigInt below 2^53", Number(value));
     return String(value);
   }
 
@@ -178,11 +178,11 @@ export class Encoder {
     if (text === null) return this.#throwInvalid(`is ${what} without a valid value`);
     if (typeof text !== "string")
       return this.#throwInvalid(`is ${what}; use plain objects and arrays`);
-    this.#recordConversion(what, text);
+    this.#recordOrRefuseConversion(what, text);
     return this.#encodeString(text);
   }
 
-  #recordConversion(what: string, arrivesAs: string | number): void {
+  #recordOrRefuseConversion(what: string, arrivesAs: string | number): void {
     const { converted } = this.#options;
     const complaint = `is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`;
     if (!converted) this.#throwInvalid(complaint);
@@ -217,7 +217,7 @@ export function decode(text: string): unknown {
 /** Converts a decoded answer. It throws or returns false if the answer has the wrong shape. */
 export type Reader<Value> = (json: Value) => Value | false;
 
-export function tryToRead<Value>(read: Reader<Value>, text: string): Value | false {
+export function tryDecodeAndConvert<Value>(read: Reader<Value>, text: string): Value | false {
   try {
     return read(decode(text) as Value);
   } catch {

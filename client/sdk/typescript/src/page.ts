@@ -41,7 +41,7 @@ function isSameOrigin({ headers, url }: Request): boolean {
 }
 
 /** Answers a request that must not reach muster web. `route` is its decoded path below the base. */
-function answerLocally(
+function responseIfNotForwarded(
   request: Request,
   route: string,
   query: URLSearchParams,
@@ -136,7 +136,7 @@ export function page<In extends Request = Request>(
       return problemResponse(400, "invalid", `the path is not below ${base}, the base of page()`);
     const path = pathname.slice(base.length);
     const route = decodePath(path);
-    const own = answerLocally(request, route, searchParams);
+    const own = responseIfNotForwarded(request, route, searchParams);
     if (own) return own;
     // The page's links are relative, and Next.js drops a final slash.
     if (!path)

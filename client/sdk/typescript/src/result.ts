@@ -10,7 +10,7 @@ export function formatNotStoredNote(reason: string): string {
 }
 
 /** Returns the error for a result that is one of these texts, and otherwise undefined. */
-export function resultError(id: string, result: unknown): MusterError | undefined {
+export function errorIfResultNotStored(id: string, result: unknown): MusterError | undefined {
   if (typeof result !== "string") return undefined;
   const subject = `the result of job ${id}`;
   if (CUT.test(result))

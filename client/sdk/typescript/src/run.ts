@@ -77,7 +77,7 @@ function errorAnswer(type: "error" | "park", error: unknown): Answer {
  * Validates the args. A mismatch is retried, not parked: in a rolling deploy, newer code may accept
  * it.
  */
-async function parseArgs(schema: Schema, args: unknown): Promise<unknown> {
+async function validateArgs(schema: Schema, args: unknown): Promise<unknown> {
   try {
     return await validate(schema, args, "args");
   } catch (error) {
@@ -122,7 +122,7 @@ export class JobRun implements Run {
   #stopped: string | undefined;
   #unhandled: { error: unknown } | undefined;
   #steps: StepRunner | undefined;
-  /** These two settle the promise of #callHandler(). */
+  /** These two settle the promise of #validateAndCallHandler(). */
   #resolve: ((result: unknown) => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
   /** The first error, and what AsyncLocalStorage had then, such as an error tracker's scope. */
@@ -176,7 +176,7 @@ export class JobRun implements Run {
   }
 
   readonly log = (...values: unknown[]): void =>
-    this.write(`${format(...values.map((value) => withBareErrors(value)))}\n`);
+    this.appendToLog(`${format(...values.map((value) => withBareErrors(value)))}\n`);
 
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null)
@@ -200,7 +200,7 @@ export class JobRun implements Run {
   };
 
   /** Appends text to the job's log. If output piles up, only its end is kept. */
-  write(text: string): void {
+  appendToLog(text: string): void {
     this.#heldLog += text;
     if (this.#heldLog.length > 2 * TEXT_MAX) this.#heldLog = this.#heldLog.slice(-TEXT_MAX);
     this.#flushReports();
@@ -238,7 +238,7 @@ export class JobRun implements Run {
   }
 
   /** Fails the attempt because of an unhandled rejection of one of the job's promises. */
-  reject(error: unknown): void {
+  failOnUnhandledRejection(error: unknown): void {
     this.#unhandled ??= { error };
     this.#abort(error);
   }
@@ -257,7 +257,7 @@ export class JobRun implements Run {
    * Throws if the run was stopped and the handler has read the signal. Such a handler may have
    * returned early from `while (!signal.aborted)`, with its work half done.
    */
-  throwIfInterrupted(): void {
+  throwIfStoppedAndSignalRead(): void {
     if (this.#signalWasRead) this.throwIfStopped();
   }
 
@@ -268,7 +268,7 @@ export class JobRun implements Run {
   async perform(job: AnyJob | undefined, onFailure?: Hooks["failure"]): Promise<Answer> {
     let answer: Answer;
     try {
-      const call = () => this.#callHandler(job);
+      const call = () => this.#validateAndCallHandler(job);
       const result = await (job === collector ? call() : runInsideHooks("run", this, call));
       if (this.#unhandled) throw this.#unhandled.error;
       answer = this.#answerForResult(result);
@@ -278,11 +278,11 @@ export class JobRun implements Run {
     this.#flushReports(true);
     clearTimeout(this.#timer);
     this.ended = true;
-    if (this.#failure) this.#reportFailure(this.#failure, onFailure);
+    if (this.#failure) this.#callFailureHooks(this.#failure, onFailure);
     return answer;
   }
 
-  #reportFailure(error: Error, onFailure: Hooks["failure"]): void {
+  #callFailureHooks(error: Error, onFailure: Hooks["failure"]): void {
     const scope = this.#thrown?.scope ?? new AsyncResource("muster.failure");
     for (const hooks of [...(state.config.hooks ?? []), { failure: onFailure }])
       scope
@@ -295,7 +295,7 @@ export class JobRun implements Run {
   /**
    * Calls the handler. This is no async function, since a step may end the run before it returns.
    */
-  #callHandler(job: AnyJob | undefined): Promise<unknown> {
+  #validateAndCallHandler(job: AnyJob | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (!job?.handler) throw invalidError(`this process has no handler for ${this.kind}`);
       this.#resolve = resolve;
@@ -303,7 +303,10 @@ export class JobRun implements Run {
       this.#steps = this.#thrown = undefined; // a hook may call the handler again
       if (!job.schema) this.#invokeHandler(job, this.#args);
       else
-        parseArgs(job.schema, this.#args).then((args) => this.#invokeHandler(job, args), this.end);
+        validateArgs(job.schema, this.#args).then(
+          (args) => this.#invokeHandler(job, args),
+          this.end,
+        );
     });
   }
 
@@ -333,7 +336,7 @@ export class JobRun implements Run {
       return;
     }
     try {
-      this.throwIfInterrupted();
+      this.throwIfStoppedAndSignalRead();
       // An unhandled rejection or a timeout fails the attempt in any case, and hooks must see that.
       if (this.#unhandled || this.#stopped === "timeout") this.throwIfStopped();
       this.#resolve?.(result);
@@ -348,7 +351,7 @@ export class JobRun implements Run {
       return ["ok", encode(result ?? null, "result", FOR_LINE)];
     } catch (error) {
       const { message } = toBareError(error);
-      this.write(`the result was not stored: ${message}\n`);
+      this.appendToLog(`the result was not stored: ${message}\n`);
       return ["ok", JSON.stringify(formatNotStoredNote(message))];
     }
   }

@@ -19,7 +19,7 @@ export interface Schema<Input = unknown, Output = Input> {
 
 const ISSUES_SHOWN = 5;
 
-function describeUnrestored(root: string, { path, complaint }: Converted): string {
+function describeUncoercedValue(root: string, { path, complaint }: Converted): string {
   return `${formatPath(root, path)} ${complaint}, or let the schema coerce it`;
 }
 
@@ -27,7 +27,7 @@ function describeIssue(root: string, issue: Issue, converted: readonly Converted
   const keys = Array.from(issue.path ?? [], (part) => (typeof part === "object" ? part.key : part));
   const place = formatPath(root, keys);
   const cause = converted.find(({ path }) => formatPath(root, path) === place);
-  return `${cause ? describeUnrestored(root, cause) : place}: ${issue.message}`;
+  return `${cause ? describeUncoercedValue(root, cause) : place}: ${issue.message}`;
 }
 
 /** Returns the schema's output, or throws an error that names the wrong fields. */
@@ -55,7 +55,7 @@ export async function encodeWithSchema(
   const output = await validate(schema, decode(text), root, converted);
   for (const value of converted) {
     const arrived = value.path.reduce((parent, key) => Object(parent)[key], output);
-    if (arrived === value.arrivesAs) throw invalidError(describeUnrestored(root, value));
+    if (arrived === value.arrivesAs) throw invalidError(describeUncoercedValue(root, value));
   }
   return text;
 }

@@ -8,7 +8,7 @@ const SHUTDOWN_MS = Number(process.env.MUSTER_STOP_TIMEOUT_MS) || 5000;
 let deferred: NodeJS.SignalsListener[] = [];
 
 /** Until shutDown(), SIGTERM calls `drain` in place of the listeners that the application has. */
-export function deferSigterm(drain: () => void): void {
+export function redirectSigtermToDrain(drain: () => void): void {
   process.on("SIGTERM", drain);
   // The application may add its listeners after work(), so they are collected later.
   setImmediate(() => {

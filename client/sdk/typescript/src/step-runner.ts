@@ -1,7 +1,7 @@
 // The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describeError } from "./bare-error.js";
-import { refuseOwnOrderedGroup, submitChildren } from "./call.js";
+import { refuseOwnOrderedGroup, submitChildrenAndCollector } from "./call.js";
 import { currentBackend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { findControlError, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
@@ -31,7 +31,7 @@ const currentWork = new AsyncLocalStorage<Work>();
 const neverSettles = () => new Promise<never>(() => {});
 
 /** The time until a deadline is negative when a run computes it again after the wait. */
-function parseTimeLeft(time: Duration, what: string): number {
+function parseDurationNegativeAsZero(time: Duration, what: string): number {
   if (!/^-\d/.test(time)) return parseDuration(time, what);
   parseDuration(time.slice(1), what);
   return 0;
@@ -86,24 +86,25 @@ export class StepRunner implements Steps {
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
-      return this.#doWork(name, work, (attempts ?? Infinity) - (row?.tries ?? 0));
+      return this.#runAndStoreWork(name, work, (attempts ?? Infinity) - (row?.tries ?? 0));
     });
   }
 
   async sleep(name: string, time: Duration): Promise<void> {
-    await this.#waitStep(name, "sleep", () => parseTimeLeft(time, "the time"));
+    await this.#sleepOrWaitStep(name, "sleep", () => parseDurationNegativeAsZero(time, "the time"));
   }
 
   wait<Value>(
     name: string,
     { timeout }: { timeout?: Duration | undefined } = {},
   ): Promise<Value | undefined> {
-    const toMs = () => (timeout === undefined ? undefined : parseTimeLeft(timeout, "timeout"));
-    return this.#waitStep(name, "wait", toMs);
+    const toMs = () =>
+      timeout === undefined ? undefined : parseDurationNegativeAsZero(timeout, "timeout");
+    return this.#sleepOrWaitStep(name, "wait", toMs);
   }
 
   /** The time is parsed within the step, so that a wrong one parks the job. */
-  #waitStep<Value>(name: string, type: "sleep" | "wait", toMs: () => number | undefined) {
+  #sleepOrWaitStep<Value>(name: string, type: "sleep" | "wait", toMs: () => number | undefined) {
     const open = () => this.#writeOpenRow(name, type, toMs());
     return this.#performStep<Value>(name, type, () => parkIfRefused(name, open));
   }
@@ -130,7 +131,7 @@ export class StepRunner implements Steps {
           return this.#writeRow({ name, type: "call", state: "done", result: "[]" });
         await refuseOwnOrderedGroup(this.#run, children);
         const row = await this.#writeOpenRow(name, "call");
-        if (row.state === "open") await submitChildren(this.#run, row, children);
+        if (row.state === "open") await submitChildrenAndCollector(this.#run, row, children);
         return row;
       }),
     );
@@ -180,7 +181,7 @@ export class StepRunner implements Steps {
     this.#run.throwIfStopped();
     const row = await perform(stored);
     const waits = row.state === "open" && type !== "run";
-    this.#run.write(`step ${name}: ${waits ? WAITING[type] : row.state}\n`);
+    this.#run.appendToLog(`step ${name}: ${waits ? WAITING[type] : row.state}\n`);
     if (waits) throw new Snooze(`${row.left_ms}ms`);
     return row;
   }
@@ -197,7 +198,7 @@ export class StepRunner implements Steps {
   /**
    * Does a step's work, and returns the row if it is closed. Otherwise it throws the work's error.
    */
-  async #doWork(
+  async #runAndStoreWork(
     name: string,
     action: (step: { key: string }) => unknown,
     triesLeft: number,
@@ -213,7 +214,7 @@ export class StepRunner implements Steps {
     try {
       value = await currentWork.run(work, action, { key: `${this.#run.id}/${name}` });
       if (work.misuse) throw work.misuse;
-      this.#run.throwIfInterrupted();
+      this.#run.throwIfStoppedAndSignalRead();
     } catch (thrown) {
       const error = work.misuse ?? thrown;
       const control = findControlError(error);
@@ -223,7 +224,7 @@ export class StepRunner implements Steps {
       const state = triesLeft <= 1 || (control && triesLeft < Infinity) ? "failed" : "open";
       const row = await write(() => ({ state, error: describeError(error) }));
       if (row.state !== "open") return row;
-      this.#run.write(`step ${name}: failed in try ${row.tries}\n`);
+      this.#run.appendToLog(`step ${name}: failed in try ${row.tries}\n`);
       throw error;
     } finally {
       this.#working.delete(work);

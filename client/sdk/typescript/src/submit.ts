@@ -139,7 +139,7 @@ async function sendUntilSettled(
     if (!waitForShards && !movable.length && away.length === open.length) return undefined;
     lastError = again[0]?.[1].error;
     if (!lastError) continue;
-    const mayRetry = movable.length ? call.hasTime : await call.retry(); // new keys need no pause
+    const mayRetry = movable.length ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
     if (!mayRetry) break;
   }
   return lastError;
@@ -160,7 +160,7 @@ function otherBrokersAreUp(part: readonly Entry[], { code }: MusterError): boole
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
  */
-async function deliverAll(
+async function sendAllInOrder(
   entries: Entry[],
   temporary: boolean,
   waitForShards = false,
@@ -186,7 +186,7 @@ async function deliverAll(
       );
   }
   const waiting = entries.filter(({ settled }) => !settled);
-  if (waiting.length) await deliverAll(waiting, temporary, true);
+  if (waiting.length) await sendAllInOrder(waiting, temporary, true);
 }
 
 /** Collects the submits that are made together, or while a request is under way. */
@@ -215,7 +215,7 @@ class Outbox {
     if (!entries.length) return;
     this.#waiting = [];
     this.#inFlight++;
-    await deliverAll(entries, this.#temporary);
+    await sendAllInOrder(entries, this.#temporary);
     this.#inFlight--;
     if (state.transport) void this.#flush();
   };

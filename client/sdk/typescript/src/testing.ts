@@ -86,7 +86,7 @@ function newJob(id: string, kind: string, args: string, options: CheckedOptions)
 }
 
 /** A unique key without a group is also the job's group, with `ordered` and `skipParked`. */
-function isOwnGroup({ uniqueKey, options }: FakeJob): boolean {
+function isGroupedByUniqueKey({ uniqueKey, options }: FakeJob): boolean {
   return uniqueKey !== null && options.groupKey === undefined;
 }
 
@@ -97,7 +97,7 @@ function acceptsDuplicates({ state, startedAt, options }: FakeJob): boolean {
 
 /** The job that has to run first: the entry itself, or an earlier one of its group. */
 function firstInGroup(entry: Entry): Entry {
-  const goesOn = (job: FakeJob) => job.options.skipParked || isOwnGroup(job);
+  const goesOn = (job: FakeJob) => job.options.skipParked || isGroupedByUniqueKey(job);
   const isFirst = ({ job }: Entry) =>
     job.state === "parked" ? !goesOn(job) : !hasEnded(job.state);
   return entry.line?.find(isFirst) ?? entry;
@@ -164,7 +164,7 @@ class Fake implements FakeBackend {
     this.settleWaiters();
     if (!this.canRun(entry)) return;
     if (this.#inlineRuns === RUNS_MAX) throw new Error("the jobs submit more jobs without end");
-    const attempt = this.attempt(entry);
+    const attempt = this.runAttempt(entry);
     this.#inlineRuns++;
     await attempt;
     this.#inlineRuns--;
@@ -237,7 +237,7 @@ class Fake implements FakeBackend {
 
   #joinOrderedGroup(entry: Entry): void {
     const { job } = entry;
-    if (!job.options.ordered && !isOwnGroup(job)) return;
+    if (!job.options.ordered && !isGroupedByUniqueKey(job)) return;
     const place = `${job.queue} ${job.groupKey}`;
     entry.line = this.#orderedGroups.get(place) ?? [];
     this.#orderedGroups.set(place, entry.line);
@@ -265,16 +265,16 @@ class Fake implements FakeBackend {
   }
 
   canRun(entry: Entry): boolean {
-    const waits = this.#waiters.has(entry) || entry.steps?.blocker;
+    const waits = this.#waiters.has(entry) || entry.steps?.blockingStep;
     return !hasEnded(entry.job.state) && !waits && firstInGroup(entry) === entry;
   }
 
   /** Ends the wait with the earliest deadline, and returns its job, if there is one. */
-  timeOutWait(): Entry | undefined {
-    const deadline = ({ steps }: Entry) => steps?.blocker?.until ?? "";
+  timeOutEarliestWait(): Entry | undefined {
+    const deadline = ({ steps }: Entry) => steps?.blockingStep?.until ?? "";
     const waiting = [...this.entries.values()].filter(deadline);
     const [first] = waiting.sort((a, b) => deadline(a).localeCompare(deadline(b)));
-    first?.steps?.timeOut();
+    first?.steps?.timeOutBlockingStep();
     return first;
   }
 
@@ -282,27 +282,27 @@ class Fake implements FakeBackend {
    * Picks a job to run while a step waits. Any job may send the signal, so all run before a wait
    * times out, except those that keep snoozing.
    */
-  #nextForStep(snoozes: Map<Entry, number>): Entry | undefined {
+  #anyRunnableOrTimeOut(snoozes: Map<Entry, number>): Entry | undefined {
     for (const entry of this.entries.values()) {
       const hasHandler = this.#handlers.has(entry.job.kind) || entry.definition.handler;
       const polls = (snoozes.get(entry) ?? 0) >= SNOOZES_MAX;
       if (hasHandler && !polls && !entry.running && this.canRun(entry)) return entry;
     }
-    return this.timeOutWait();
+    return this.timeOutEarliestWait();
   }
 
   /**
    * Returns this job if it can run now, or else a runnable job that it waits for. The jobs that
    * wait are added to `seen`.
    */
-  #nextRunnable(entry: Entry, seen: Set<Entry>): Entry | undefined {
+  #runnableJobOrBlocker(entry: Entry, seen: Set<Entry>): Entry | undefined {
     if (hasEnded(entry.job.state) || seen.has(entry)) return undefined;
     if (this.canRun(entry)) return entry;
     seen.add(entry);
-    if (!this.#waiters.has(entry)) return this.#nextRunnable(firstInGroup(entry), seen);
+    if (!this.#waiters.has(entry)) return this.#runnableJobOrBlocker(firstInGroup(entry), seen);
     for (const name of entry.job.after ?? [])
       for (const { id } of this.#getOrCreateBatch(name).members) {
-        const next = this.#nextRunnable(this.#findEntry(id), seen);
+        const next = this.#runnableJobOrBlocker(this.#findEntry(id), seen);
         if (next) return next;
       }
     return undefined;
@@ -317,12 +317,12 @@ class Fake implements FakeBackend {
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
       if (runs === limit) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
       const waiting = new Set<Entry>();
-      let next = this.#nextRunnable(entry, waiting);
-      const asleep = next ? undefined : [...waiting].find(({ steps }) => steps?.blocker);
-      if (asleep) next = this.#nextForStep(snoozes);
+      let next = this.#runnableJobOrBlocker(entry, waiting);
+      const asleep = next ? undefined : [...waiting].find(({ steps }) => steps?.blockingStep);
+      if (asleep) next = this.#anyRunnableOrTimeOut(snoozes);
       if (!next && asleep)
         throw new Error(
-          `job ${asleep.job.id} waits at step ${asleep.steps?.blocker?.name}, ` +
+          `job ${asleep.job.id} waits at step ${asleep.steps?.blockingStep?.name}, ` +
             "which has no timeout, and no other job can end it",
         );
       if (!next && this.#waiters.has(entry))
@@ -331,8 +331,8 @@ class Fake implements FakeBackend {
         throw new Error(
           `job ${id} waits behind job ${firstInGroup(entry).job.id} of its group, which is parked`,
         );
-      await this.attempt(next);
-      if (next.job.attempts.at(-1)?.outcome === "snoozed" && !next.steps?.blocker)
+      await this.runAttempt(next);
+      if (next.job.attempts.at(-1)?.outcome === "snoozed" && !next.steps?.blockingStep)
         snoozes.set(next, (snoozes.get(next) ?? 0) + 1);
       this.settleWaiters();
     }
@@ -426,7 +426,7 @@ class Fake implements FakeBackend {
   }
 
   /** Starts an attempt unless one is running, and resolves when that attempt has ended. */
-  attempt(entry: Entry): Promise<void> {
+  runAttempt(entry: Entry): Promise<void> {
     if (entry.running) return entry.running.ended;
     const { job } = entry;
     const definition = this.#handlers.get(job.kind) ?? entry.definition;
@@ -489,7 +489,8 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
       const ran = new Set<FakeJob>();
       const limit = fake.entries.size + RUNS_MAX;
       fake.settleWaiters();
-      if (![...fake.entries.values()].some((entry) => fake.canRun(entry))) fake.timeOutWait();
+      if (![...fake.entries.values()].some((entry) => fake.canRun(entry)))
+        fake.timeOutEarliestWait();
       for (let before = -1; before !== ran.size; ) {
         before = ran.size;
         fake.settleWaiters();
@@ -497,7 +498,7 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
           if (ran.has(entry.job) || !fake.canRun(entry)) continue;
           ran.add(entry.job);
           if (ran.size > limit) throw new Error("the jobs submit more jobs without end");
-          await fake.attempt(entry);
+          await fake.runAttempt(entry);
         }
       }
       return [...ran];

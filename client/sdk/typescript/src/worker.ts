@@ -75,7 +75,7 @@ function serveChannel(kinds: Map<string, AnyJob>, greeting: object): void {
     running.set(run.token, run);
     void runInJobContext(run, () => run.perform(job, printFailure)).then((answer) => {
       running.delete(run.token);
-      channel.answer(run.token, answer);
+      channel.bufferAnswer(run.token, answer);
     });
   }
 

@@ -133,11 +133,11 @@ WEB = {
     "one connection": {**case_that_recovers(), "requests": 2, "connections": 1},
     "503": case_that_recovers("reply_busy", "reply_busy"),
     "a lost answer": case_that_recovers("store_and_hang_up"),
-    "an answer that is cut off": case_that_recovers("cut_reply_short"),
-    "the broker did not answer": case_that_recovers("reply_timeout"),
-    "a proxy's error page": case_that_recovers("reply_bad_gateway"),
+    "an answer that is cut off": case_that_recovers("store_and_cut_reply"),
+    "the broker did not answer": case_that_recovers("store_and_reply_timeout"),
+    "a proxy's error page": case_that_recovers("store_and_reply_502"),
     "a connection that is closed when it is used": case_that_recovers("store_and_reply", "hang_up"),
-    "a connection that was closed meanwhile": case_that_recovers("reply_and_close"),
+    "a connection that was closed meanwhile": case_that_recovers("store_reply_and_close"),
     "a connection that has died in silence": {
         "replies": ["store_and_reply", "store_and_stall", "store_and_reply"], "submits": [0, 1],
         "told": [STORED] * 2, "stored": [0, 1], "timeout": "6s"},
@@ -145,7 +145,8 @@ WEB = {
         **case_that_recovers(), "environment": {"MUSTER_API_TOKEN": "secret", "MUSTER_TOKEN": A}},
     "an empty token is none": {
         **case_that_recovers(), "environment": {"MUSTER_API_TOKEN": "", "MUSTER_TOKEN": "secret"}},
-    "chunks of one byte": {**case_that_recovers(), "replies": ["reply_in_chunks"], "requests": 2},
+    "chunks of one byte": {**case_that_recovers(), "replies": ["store_and_reply_chunked"],
+                           "requests": 2},
     "a dead address before a good one": {**case_that_recovers(), "dead_first": True},
     "a refused job is not sent again": {
         "replies": ["store_and_reply"], "submits": ["invalid"], "told": [INVALID], "stored": [],
@@ -284,22 +285,23 @@ PAUSE = {"method": "POST", "path": "/v1/queues/a~b/pause"}
 EVENTS = f"/v1/jobs/{A[:13]}/events"
 
 
-def passing_case(**request):
+def forwarded_case(**request):
     return {**request, "status": 200,
             "sent": {key: request[key] for key in request.keys() & {"method", "path", "body"}}}
 
 
 PAGE = {
-    "a query": passing_case(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
-    "a file": passing_case(path="/page/1a2b/main.js"),
-    "the session": passing_case(path="/v1/session"),
-    "a command": passing_case(**PAUSE, headers=OWN),
-    "a body": passing_case(method="PUT", path="/v1/limits", body='{"group_key":"é"}', headers=OWN),
-    "a browser without Sec-Fetch-Site": passing_case(**PAUSE, headers={"origin": OWN["origin"]}),
-    "a page that keeps its address secret": passing_case(**PAUSE,
-                                                         headers={**OWN, "origin": "null"}),
-    "a link from another site": passing_case(path="/home",
-                                             headers={"sec-fetch-site": "cross-site"}),
+    "a query": forwarded_case(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
+    "a file": forwarded_case(path="/page/1a2b/main.js"),
+    "the session": forwarded_case(path="/v1/session"),
+    "a command": forwarded_case(**PAUSE, headers=OWN),
+    "a body": forwarded_case(method="PUT", path="/v1/limits", body='{"group_key":"é"}',
+                             headers=OWN),
+    "a browser without Sec-Fetch-Site": forwarded_case(**PAUSE, headers={"origin": OWN["origin"]}),
+    "a page that keeps its address secret": forwarded_case(**PAUSE,
+                                                           headers={**OWN, "origin": "null"}),
+    "a link from another site": forwarded_case(path="/home",
+                                               headers={"sec-fetch-site": "cross-site"}),
     "a submit's key": {"method": "POST", "path": "/v1/jobs", "body": "{}", "status": 200,
                        "headers": {**OWN, "idempotency-key": "k"},
                        "sent": {"headers": {"idempotency-key": "k"}}},

@@ -229,11 +229,11 @@ class Request(http.server.BaseHTTPRequestHandler):
         else:
             self.write_problem(400, "invalid")
 
-    def reply_and_close(self):
+    def store_reply_and_close(self):
         self.store_and_reply()
         self.hang_up()
 
-    def reply_in_chunks(self):
+    def store_and_reply_chunked(self):
         self.send_response(200)
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
@@ -253,13 +253,13 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.store_jobs()
         self.hang_up()
 
-    def cut_reply_short(self):
+    def store_and_cut_reply(self):
         """Stores the jobs, and hangs up in the middle of the answer."""
         body = self.encode_lines(self.store_jobs())
         self.write_response(200, body[:len(body) // 2], len(body))
         self.hang_up()
 
-    def reply_timeout(self):
+    def store_and_reply_timeout(self):
         lines = self.store_jobs()
         if self.bulk:
             self.write_response(200, self.encode_lines(self.refusal_line(line["line"], "timeout")
@@ -267,7 +267,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         else:
             self.write_problem(504, "timeout")
 
-    def reply_bad_gateway(self):
+    def store_and_reply_502(self):
         """Stores the jobs, and answers with a proxy's HTML error page."""
         self.store_jobs()
         self.write_response(502, b"<html><h1>Bad Gateway</h1></html>")

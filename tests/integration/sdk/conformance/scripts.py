@@ -41,11 +41,11 @@ def catch(action: Action, **more: bool) -> Action:
     return {"do": "try", "action": action, **more}
 
 
-def first(times: int, then: Action, otherwise: Action | None = None) -> Action:
+def first_times(times: int, then: Action, otherwise: Action | None = None) -> Action:
     return {"do": "first", "times": times, "then": then, "else": otherwise or value(None)}
 
 
-def hold(file: object) -> Action:
+def await_file(file: object) -> Action:
     return {"do": "hold", "file": str(file)}
 
 
@@ -67,7 +67,7 @@ def misuse_outcome(word: str) -> dict[str, Any]:
     return {"state": "parked", "error": {"code": "invalid_step", "message": Has(word)}}
 
 
-def outcomes(*names: str) -> list[dict[str, str]]:
+def attempt_outcomes(*names: str) -> list[dict[str, str]]:
     return [{"outcome": name} for name in names]
 
 
@@ -82,8 +82,9 @@ DECLINED = {"step": "charge", "message": ON_PURPOSE}
 
 CASES = {
     "a replay gives what the first run got": Case(
-        [run("values", value(VALUES)), run("nothing", value(None)), run(LONGEST), first(1, THROW)],
-        completed(VALUES, None, LONGEST, None, attempts=outcomes("failed", "completed")),
+        [run("values", value(VALUES)), run("nothing", value(None)), run(LONGEST),
+         first_times(1, THROW)],
+        completed(VALUES, None, LONGEST, None, attempts=attempt_outcomes("failed", "completed")),
         ["values", "nothing", LONGEST]),
     "the first run": Case(
         [run("values", value(VALUES))],
@@ -110,7 +111,7 @@ CASES = {
     "a swallowed wait stays the answer": Case(
         [catch(wait("approved"), everything=True)], completed({"by": "ada"}), [], YES, caught=None),
     "a step that throws fails the attempt, unseen": Case(
-        [run("before"), catch(run("charge", first(2, THROW, value(7))))],
+        [run("before"), catch(run("charge", first_times(2, THROW, value(7))))],
         completed("before", 7, steps=[{"tries": 1}, {"tries": 3, "state": "done"}],
                   attempts=[*[{"outcome": "failed", "message": ON_PURPOSE}] * 2, {}]),
         ["before", "charge", "charge", "charge"]),
@@ -120,7 +121,7 @@ CASES = {
          "steps": [{"state": "open", "tries": 2, "error": {"message": ON_PURPOSE}}]},
         ["charge", "charge"], options={"max_attempts": 2}),
     "the last of its attempts is a StepError in every run": Case(
-        [catch(run("charge", THROW, attempts=2)), run("undo"), first(1, THROW)],
+        [catch(run("charge", THROW, attempts=2)), run("undo"), first_times(1, THROW)],
         completed(DECLINED, "undo", None, steps=[{"state": "failed", "tries": 2}, {}]),
         ["charge", "charge", "undo"], caught=True),
     "a step parks its job": Case(
@@ -131,14 +132,15 @@ CASES = {
         completed({"step": "charge", "message": Has("parked on purpose")},
                   steps=[{"state": "failed", "tries": 1}]), ["charge"], caught=True),
     "new code runs new steps, and ignores removed ones": Case(
-        [run("kept"), first(1, run("removed"), run("new")), first(2, THROW)],
+        [run("kept"), first_times(1, run("removed"), run("new")), first_times(2, THROW)],
         completed("kept", "new", None), ["kept", "removed", "new"]),
     "a call": Case(
         [call("one", "echo", VALUES), call_many("none", "echo", []),
          call("options", "describe", {}, meta="é")],
         completed(VALUES, [], {"meta": "é"}, failures=0), [], options=ONCE),
     "a call without jobs is stored": Case(
-        [first(1, call_many("all", "echo", []), call_many("all", "echo", [1])), first(2, THROW)],
+        [first_times(1, call_many("all", "echo", []), call_many("all", "echo", [1])),
+         first_times(2, THROW)],
         completed([], None, steps=[{"type": "call", "state": "done", "result": []}]), []),
     "results are in the order of the list": Case(
         [call_many("all", "fail", [{"times": 2}, {"times": 0}, {"times": 1}], backoff="fixed:1ms")],
@@ -164,8 +166,8 @@ CASES = {
     "a wait in a step": Case([run("outer", catch(wait("inner")))], misuse_outcome("inner"),
                              ["outer"], caught=None),
     "a changed type": Case(
-        [first(1, run("charge"), nap("charge")), first(2, THROW)], misuse_outcome("charge"),
-        ["charge"]),
+        [first_times(1, run("charge"), nap("charge")), first_times(2, THROW)],
+        misuse_outcome("charge"), ["charge"]),
     "a value that is not JSON": Case(
         [run("kept"), catch(run("charge", NOT_JSON))], misuse_outcome("charge"),
         ["kept", "charge"]),

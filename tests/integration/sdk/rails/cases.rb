@@ -36,7 +36,7 @@ class MusterTest < ActiveSupport::TestCase
   def wait_until = Timeout.timeout(30) { sleep 0.01 until yield }
   def count_tries(name) = User.where(name:).count
   def read_lines(file) = File.exist?(file) ? File.readlines(file, chomp: true) : []
-  def enqueue_later(job) = job.set(wait: 1.hour).perform_later
+  def enqueue_delayed(job) = job.set(wait: 1.hour).perform_later
 
   # Waits for the job's state, and checks which error the error trackers have received, if any.
   def assert_outcome(id, name, state, error = nil)
@@ -116,7 +116,7 @@ class EnqueueTest < MusterTest
   end
 
   test "many in one request" do
-    assert_equal [3], (request_sizes { Muster.bulk { 3.times { enqueue_later(EchoJob) } } })
+    assert_equal [3], (request_sizes { Muster.bulk { 3.times { enqueue_delayed(EchoJob) } } })
     next unless ActiveJob.respond_to?(:perform_all_later)
 
     jobs = [EchoJob.new.set(wait: 60), EchoJob.new("x" * 300_000), EchoJob.new]
@@ -147,10 +147,10 @@ class EnqueueTest < MusterTest
   end
 
   test "Puma's workers submit after their parent has" do
-    ids = [enqueue_later(EchoJob).provider_job_id]
-    puma = fork { run_puma { enqueue_later(EchoJob).provider_job_id } }
+    ids = [enqueue_delayed(EchoJob).provider_job_id]
+    puma = fork { run_puma { enqueue_delayed(EchoJob).provider_job_id } }
     ids += Array.new(8) { Thread.new { ask_puma } }.map(&:value)
-    ids << enqueue_later(EchoJob).provider_job_id
+    ids << enqueue_delayed(EchoJob).provider_job_id
     assert_equal 10, ids.grep(/\A\w{13}\z/).uniq.size
   ensure
     Process.kill(:TERM, puma)
@@ -183,12 +183,12 @@ class TransactionTest < MusterTest
     jobs = []
     sent = request_sizes do
       User.transaction do
-        jobs << enqueue_later(EchoJob)
+        jobs << enqueue_delayed(EchoJob)
         User.transaction(requires_new: true) do
-          jobs << enqueue_later(EchoJob)
+          jobs << enqueue_delayed(EchoJob)
           raise ActiveRecord::Rollback
         end
-        User.transaction(requires_new: true) { jobs << enqueue_later(EchoJob) }
+        User.transaction(requires_new: true) { jobs << enqueue_delayed(EchoJob) }
         PlainJob.perform_in(60)
         assert_empty jobs.filter_map(&:provider_job_id)
       end
@@ -199,7 +199,9 @@ class TransactionTest < MusterTest
   test "jobs from before_commit go with the others" do
     user = User.create!(name: "touched")
     user.define_singleton_method(:before_committed!) { 2.times { PlainJob.perform_in(60) } }
-    sent = request_sizes { user.transaction { enqueue_later(EchoJob) && user.update!(name: "b") } }
+    sent = request_sizes do
+      user.transaction { enqueue_delayed(EchoJob) && user.update!(name: "b") }
+    end
     assert_equal [3], sent
   end
 
@@ -216,22 +218,22 @@ class TransactionTest < MusterTest
       ActiveJob::Base.enqueue_after_transaction_commit = base
       parent = Class.new(EchoJob) { self.enqueue_after_transaction_commit = own unless own.nil? }
       job = Class.new(parent) { def self.name = "Unserved" }
-      assert_equal [false, :never].include?(own), immediate?(job), [base, own]
-      assert_not immediate?(job.set(after_commit: true))
-      assert immediate?(job.set(after_commit: false))
+      assert_equal [false, :never].include?(own), sent_despite_rollback?(job), [base, own]
+      assert_not sent_despite_rollback?(job.set(after_commit: true))
+      assert sent_despite_rollback?(job.set(after_commit: false))
     end
   ensure
     ActiveJob::Base.enqueue_after_transaction_commit = default
   end
 
-  def immediate?(job)
+  def sent_despite_rollback?(job)
     request_sizes { User.transaction { job.perform_later && raise(ActiveRecord::Rollback) } }.any?
   end
 
   test "a transaction counts within another role, which has its own handler up to Rails 7.0" do
     ActiveRecord::Base.try(:legacy_connection_handling=, true)
     User.transaction do
-      job = ActiveRecord::Base.connected_to(role: :reading) { enqueue_later(EchoJob) }
+      job = ActiveRecord::Base.connected_to(role: :reading) { enqueue_delayed(EchoJob) }
       assert_nil job.provider_job_id
     end
   ensure
@@ -239,7 +241,7 @@ class TransactionTest < MusterTest
   end
 
   test "the transaction around a test does not count" do
-    User.transaction(joinable: false) { assert enqueue_later(EchoJob).provider_job_id }
+    User.transaction(joinable: false) { assert enqueue_delayed(EchoJob).provider_job_id }
   end
 end
 
@@ -263,7 +265,7 @@ class RefusalTest < MusterTest
     e.code if %w[invalid too_big].include?(e.code) # Other errors depend on existing jobs.
   end
 
-  def early_refusal_code(...)
+  def refusal_code_in_transaction(...)
     code = nil
     User.transaction do
       code = refusal_code(...)
@@ -278,7 +280,7 @@ class RefusalTest < MusterTest
       names = OPTIONS.keys.sample(random.rand(1..3), random:)
       names << :unique_key if random.rand(3).zero?
       options = names.to_h { [_1, OPTIONS[_1].sample(random:)] }
-      assert_equal refusal_code(**options).nil?, early_refusal_code(**options).nil?,
+      assert_equal refusal_code(**options).nil?, refusal_code_in_transaction(**options).nil?,
                    "MUSTER_SEED=#{SEED}: #{options}"
     end
   end
@@ -287,18 +289,18 @@ class RefusalTest < MusterTest
     numbers = [5, 7, 8, 15, 16, 31, 32, 63].flat_map { [(2**_1) - 1, 2**_1, -(2**_1), 1 - (2**_1)] }
     sized = [15, 16, 31, 32, 255, 256].flat_map { ["x" * _1, [nil] * _1, (1.._1).index_by(&:to_s)] }
     args = ->(size) { [*numbers, -33, -129, 1.5, true, "é\n", *sized, "x" * size] }
-    most = (200_000..300_000).bsearch { !early_refusal_code(args[_1 + 1]).nil? }
+    most = (200_000..300_000).bsearch { !refusal_code_in_transaction(args[_1 + 1]).nil? }
     assert_equal [nil, "too_big", "too_big"],
                  [refusal_code(args[most]), refusal_code(args[most + 1]),
-                  early_refusal_code(args[most + 1])]
+                  refusal_code_in_transaction(args[most + 1])]
   end
 
   test "settings, and nothing while the limit is unknown" do
     Process.wait(fork do
       Muster.config.url = "nonsense"
-      malformed = early_refusal_code
+      malformed = refusal_code_in_transaction
       Muster.config.url = "#{ENV.fetch("MUSTER_URL")}/v1/without/info"
-      exit!(malformed == "invalid" && early_refusal_code("x" * 300_000).nil?)
+      exit!(malformed == "invalid" && refusal_code_in_transaction("x" * 300_000).nil?)
     end)
     assert_predicate Process.last_status, :success?
   end

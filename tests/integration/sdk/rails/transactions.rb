@@ -10,9 +10,9 @@ class Model < ActiveRecord::Base
   self.abstract_class = true
   CALLBACKS = %i[after_save before_commit after_touch after_commit after_rollback].freeze
 
-  def blocks = @blocks ||= {}
+  def callback_blocks = @callback_blocks ||= {}
 
-  CALLBACKS.each { |name| public_send(name) { blocks.delete(name)&.call } }
+  CALLBACKS.each { |name| public_send(name) { callback_blocks.delete(name)&.call } }
 end
 
 MODELS = %w[First Second].map do |name|
@@ -35,7 +35,8 @@ end
 class Program
   Failure = Class.new(StandardError)
   Submit = Struct.new(:number, :models, :bulks, :in_callback)
-  ACTIONS = %i[submit submit submit transaction transaction transaction save save bulk crash].freeze
+  ACTIONS = %i[submit submit submit transaction transaction transaction save_with_callbacks
+               save_with_callbacks bulk fail_transaction].freeze
 
   attr_reader :submits, :faults
 
@@ -50,9 +51,9 @@ class Program
   end
 
   def run = 3.times { ignore_failures { transaction } }
-  def sent = @fake.all.map { (_1.args.is_a?(Hash) ? _1.args["arguments"] : _1.args).first }
+  def sent_numbers = @fake.all.map { (_1.args.is_a?(Hash) ? _1.args["arguments"] : _1.args).first }
 
-  def due?(submit)
+  def should_be_sent?(submit)
     submit.bulks.all? { _1[:ended] } && submit.models.all? { _1.exists?(mark: submit.number) }
   end
 
@@ -80,18 +81,20 @@ class Program
   end
 
   # Fails a transaction: by an exception, or by a row whose missing parent makes the COMMIT fail.
-  def crash
+  def fail_transaction
     error = pick([Failure, ActiveRecord::Rollback, nil])
     error ? raise(error) : pick(MODELS).create!(parent: -1)
   end
 
-  def save
+  def save_with_callbacks
     record = pick(MODELS).new
-    Model::CALLBACKS.sample(2, random: @random).each { record.blocks[_1] = method(:callback) }
+    Model::CALLBACKS.sample(2, random: @random).each do |name|
+      record.callback_blocks[name] = method(:run_actions_in_callback)
+    end
     record.transaction { record.save && record.persisted? && record.touch_later }
   end
 
-  def callback
+  def run_actions_in_callback
     @callbacks += 1
     run_random_actions
   ensure
@@ -116,7 +119,8 @@ class Program
     submits << Submit.new(number, models, @bulks.dup, @callbacks.positive?)
     enqueue(number, **{ after_commit: }.compact)
     waits = models.any? || @bulks.any?
-    faults << "#{number} #{waits ? "did not wait" : "waited"}" if sent.include?(number) == waits
+    mistimed = sent_numbers.include?(number) == waits
+    faults << "#{number} #{waits ? "did not wait" : "waited"}" if mistimed
   end
 
   def enqueue(number, **options)
@@ -144,10 +148,10 @@ class RuleTest < Minitest::Test
 
   # Returns for each submit in how many databases it has waited, and whether it was sent.
   def check_program(program, seed)
-    due = program.submits.select { program.due?(_1) }
-    assert_equal [[], due.map(&:number)], [program.faults, program.sent.sort], seed
+    due = program.submits.select { program.should_be_sent?(_1) }
+    assert_equal [[], due.map(&:number)], [program.faults, program.sent_numbers.sort], seed
     in_order = due.select { _1.models.any? && _1.bulks.empty? && !_1.in_callback }.map(&:number)
-    assert_equal in_order, program.sent & in_order, seed
+    assert_equal in_order, program.sent_numbers & in_order, seed
     program.submits.map { [_1.models.size, due.include?(_1)] }
   end
 end

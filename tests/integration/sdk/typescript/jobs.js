@@ -23,7 +23,7 @@ function wrapConsole(name) {
   };
 }
 
-function errorOf(message) {
+function errorWithSecret(message) {
   const headers = { authorization: process.env.API_KEY };
   // Sentry drops an event that has the cause and the stack of the one before.
   const cause = Object.assign(new RangeError(`the cause of ${message}`), headers);
@@ -34,21 +34,21 @@ const handlers = {
   async throw({ message, tag }) {
     await sleep(1);
     if (tag) setTag(tag, "set");
-    throw errorOf(message);
+    throw errorWithSecret(message);
   },
   async rethrow({ message }) {
-    const error = errorOf(message);
+    const error = errorWithSecret(message);
     console.error(error);
     throw error;
   },
   async forget({ message }, { signal }) {
-    void Promise.reject(errorOf(message));
+    void Promise.reject(errorWithSecret(message));
     await once(signal, "abort");
   },
   crash: ({ message }) =>
     new Promise(() =>
       setTimeout(() => {
-        throw errorOf(message);
+        throw errorWithSecret(message);
       }),
     ),
   verdict({ name, text }, { checkpoint, saveCheckpoint }) {

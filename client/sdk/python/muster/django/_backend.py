@@ -17,7 +17,7 @@ from .._job import bind_arguments
 from .._options import ExceptionClasses, normalize_retry_only, options_from_celery
 from .._values import signature_of
 from . import _commit, _placement, _results, _tasks
-from ._precheck import precheck
+from ._precheck import check_options_and_size
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -91,7 +91,7 @@ class Backend(BaseTaskBackend):
         declared = {**self.options, **getattr(task.func, "muster_options", {})}
         transactions = _commit.connections_in_atomic() if declared.get("after_commit", True) else []
         submission = _prepare_submission(task, args, kwargs, declared, own)
-        note = _placement.format_placement_note(task, _tasks.find_task(task.module_path))
+        note = _placement.format_priority_time_note(task, _tasks.find_task(task.module_path))
         result = _results.new_result(task, "", args, kwargs)
         if transactions:
             self._submit_after_commit(transactions, submission, note, result)
@@ -104,31 +104,32 @@ class Backend(BaseTaskBackend):
         submission._defaults = {"meta": note} if note else {}
         submitted = submission.submit()
         _results.set_fields(result, id=submitted.id)
-        self._on_stored(result)
+        self._send_enqueued_signal(result)
 
     def _submit_after_commit(self, transactions: list[Any], submission: Submission[Any],
                              note: str | None, result: TaskResult) -> None:
         """The job has no ID before the commit, so the result gets one that the job's meta keeps."""
         early_id = _results.new_early_id()
         submission.options["meta"] = f"{early_id} {note}" if note else early_id
-        precheck(submission)
+        check_options_and_size(submission)
         _results.set_fields(result, id=early_id)
-        _commit.submit_after_commit(transactions, submission, lambda: self._on_stored(result))
+        _commit.submit_after_commit(transactions, submission,
+                                    lambda: self._send_enqueued_signal(result))
 
-    def _on_stored(self, result: TaskResult) -> None:
+    def _send_enqueued_signal(self, result: TaskResult) -> None:
         _results.set_fields(result, enqueued_at=timezone.now())
         task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> TaskResult:
         job = _results.get_job(result_id)
-        task = _placement.restore_placement(_tasks.find_task(job.kind), job.queue, job.meta, job)
+        task = _placement.task_as_enqueued(_tasks.find_task(job.kind), job.queue, job.meta, job)
         return _results.result_from_job(task, result_id, job)
 
 
 def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
                         declared: dict[str, Any], own: dict[str, Any]) -> Submission[Any]:
     chosen = {name: declared[name] for name in declared.keys() - {"after_commit", "retry_only"}}
-    chosen |= _placement.placement_options(task) | own
+    chosen |= _placement.queue_priority_time_options(task) | own
     context = [None] if task.takes_context else []
     bound = bind_arguments(task.func, signature_of(task.func), [*context, *args], kwargs)
     for name, value in (bound.arguments if bound else {"args": args, **kwargs}).items():
@@ -136,7 +137,7 @@ def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, An
     if bound:
         bound.apply_defaults()
     submission = prepare(task.module_path, _results.as_json({"args": args, "kwargs": kwargs}))
-    submission.options = _tasks.job_of(task)._add_on_failure(
+    submission.options = _tasks.job_of(task)._add_on_failure_option(
         resolve_options(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
     return submission
 

@@ -18,7 +18,7 @@ _SKIPPED = re.compile(r"tests?|test_.*|.*_test|conftest|migrations|node_modules|
 
 
 @functools.cache
-def import_task_modules() -> list[ModuleType]:
+def find_and_import_task_modules() -> list[ModuleType]:
     """Imports each app's `tasks`. Also imports, and returns, every module that defines a task."""
     autodiscover_modules("tasks")
     modules = []
@@ -35,15 +35,15 @@ def import_task_modules() -> list[ModuleType]:
 def _walk_modules(app: AppConfig) -> Iterator[tuple[str, Path]]:
     """Yields the name and the file of each module of the app."""
     for folder, folders, files in os.walk(app.path) if hasattr(app.module, "__path__") else ():
-        folders[:] = sorted(name for name in folders if _may_hold_tasks(name)
+        folders[:] = sorted(name for name in folders if _name_may_hold_tasks(name)
                             and not Path(folder, name, "pyvenv.cfg").exists())
         package = ".".join([app.name, *Path(folder).relative_to(app.path).parts])
         for path in (Path(folder, name) for name in sorted(files)):
-            if path.suffix == ".py" and _may_hold_tasks(path.stem):
+            if path.suffix == ".py" and _name_may_hold_tasks(path.stem):
                 yield f"{package}.{path.stem}".removesuffix(".__init__"), path
 
 
-def _may_hold_tasks(name: str) -> bool:
+def _name_may_hold_tasks(name: str) -> bool:
     return name.isidentifier() and not _SKIPPED.fullmatch(name)
 
 

@@ -22,7 +22,7 @@ def _to_job_priority(priority: int) -> int:
     return 5 - math.ceil(priority / 20) if priority > 0 else 5 + math.ceil(-priority / 25)
 
 
-def placement_options(task: Task) -> dict[str, Any]:
+def queue_priority_time_options(task: Task) -> dict[str, Any]:
     options: dict[str, Any] = {"queue": task.queue_name}
     if task.priority:
         options["priority"] = _to_job_priority(task.priority)
@@ -31,7 +31,7 @@ def placement_options(task: Task) -> dict[str, Any]:
     return options
 
 
-def format_placement_note(task: Task, declared: Task) -> str | None:
+def format_priority_time_note(task: Task, declared: Task) -> str | None:
     """Returns the task's exact priority and time as text for the job's meta, if needed.
 
     A job has fewer priorities than a task, and a retry changes its time. In the args, the note
@@ -42,8 +42,8 @@ def format_placement_note(task: Task, declared: Task) -> str | None:
     return f"priority={task.priority:.0f}" if task.priority != declared.priority else None
 
 
-def restore_placement(declared: Task, queue: str, meta: str | None,
-                      job: JobInfo | None = None) -> Task:
+def task_as_enqueued(declared: Task, queue: str, meta: str | None,
+                     job: JobInfo | None = None) -> Task:
     """Returns the task with the queue, priority and time that it was enqueued with.
 
     Without a note in `meta`, `job` gives the nearest values.

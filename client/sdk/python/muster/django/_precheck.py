@@ -33,7 +33,7 @@ _CACHE_TIME = 10  # seconds
 _max_payloads: dict[str, tuple[float, float]] = {}  # by URL: max-payload, and when to ask again
 
 
-def precheck(submission: Submission[Any]) -> None:
+def check_options_and_size(submission: Submission[Any]) -> None:
     if _find_option_fault(submission.options):
         with enter_submit_hooks([submission]) as [job]:  # a hook may add what is missing
             if fault := _find_option_fault(job):

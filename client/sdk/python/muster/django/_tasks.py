@@ -16,12 +16,12 @@ from django.utils import timezone
 
 from .. import Job, JobFailure, Snooze, current, job
 from .._config import config
-from .._errors import unwrap_error_group
+from .._errors import unwrap_control_error
 from .._job import F, refuse_generator, registry
 from .._options import normalize_retry_only
 from . import _placement, _results
 from ._connections import dedicated_sync_thread
-from ._discovery import import_task_modules
+from ._discovery import find_and_import_task_modules
 
 _tasks: dict[str, Task] = {}
 
@@ -36,7 +36,7 @@ config.async_to_sync, config.sync_to_async = async_to_sync, sync_to_async
 
 def find_task(kind: str) -> Task:
     if kind not in _tasks:
-        import_task_modules()
+        find_and_import_task_modules()
     if kind not in _tasks:
         raise TaskResultDoesNotExist(f"{kind} is not a task of this application")
     return _tasks[kind]
@@ -53,7 +53,7 @@ def _record_task_start(task: Task, args: list[Any] | None,
     run._retry_only = normalize_retry_only(task.module_path,
                                            declared_options(task).get("retry_only"))
     early = _results.EARLY_ID.match(run.meta or "")
-    task = _placement.restore_placement(task, run.queue, run.meta)
+    task = _placement.task_as_enqueued(task, run.queue, run.meta)
     result = _results.new_result(task, early[0] if early else run.id, args or [], kwargs or {})
     workers = [""] * (run.attempt - 1) + [f"{socket.gethostname()}:{os.getpid()}"]
     _results.set_fields(result, status=TaskResultStatus.RUNNING, started_at=now,
@@ -73,7 +73,7 @@ def _record_task_end(result: TaskResult, value: Any = None,
     run._exit_if_forked(error)
     if run._journal and run._journal.ending is not None:
         value, error = None, run._journal.ending
-    if error is not None and isinstance(unwrap_error_group(error), Snooze):
+    if error is not None and isinstance(unwrap_control_error(error), Snooze):
         return None
     failed = error is not None  # an exception with __len__ may be false
     if failed:

@@ -22,7 +22,7 @@ module Muster
       def muster_options(queue: nil, priority: nil, **options)
         queue_as(queue) if queue
         queue_with_priority(priority) if priority
-        self.muster_defaults = muster_defaults.merge(Options.check(options))
+        self.muster_defaults = muster_defaults.merge(Options.normalize(options))
       end
 
       def muster_kind = name
@@ -37,7 +37,7 @@ module Muster
         job.queue_name = muster_queue(queue) if queue
         job.priority = priority if priority
         data = job.serialize.except(*Envelope::PER_SUBMIT_FIELDS)
-        Envelope.submission(data, **job.muster_options, **options)
+        Envelope.build_submission(data, **job.muster_options, **options)
       end
 
       # Lets a job's class opt out of waiting for the commit. The value on ActiveJob::Base is
@@ -79,13 +79,14 @@ module Muster
       # Settles the job's steps between `perform` and the application's callbacks. The callbacks
       # must see a step's own error, and must not think that `perform` is done if it rescued Halt.
       def run_callbacks(kind, *, &action)
-        kind == :perform ? super { Attempt.settle_steps(self, &action) } : super
+        kind == :perform ? super { Attempt.call_and_raise_step_ending(self, &action) } : super
       end
 
       # The options for a submit of this job. Lambdas for keys get the job's arguments.
       def muster_options
         muster_defaults.merge(@muster_options.to_h).to_h do |name, value|
-          [name, Options.key?(name) && value.respond_to?(:call) ? value.call(*arguments) : value]
+          callable = Options.key_option?(name) && value.respond_to?(:call)
+          [name, callable ? value.call(*arguments) : value]
         end
       end
 
@@ -126,7 +127,7 @@ module Muster
       # Runs the `on_failure` block. Neither callbacks nor `retry_on` apply to it.
       def run_failure_handler(run)
         failure = JobFailure.parse(run.meta)
-        data = Envelope.open(run, run.kind.delete_suffix(OnFailure::SUFFIX), failure.id)
+        data = Envelope.job_data_for_run(run, run.kind.delete_suffix(OnFailure::SUFFIX), failure.id)
         job = ::ActiveJob::Base.deserialize(Literals.decode(data))
         job.send(:deserialize_arguments_if_needed)
         I18n.with_locale(job.locale) do

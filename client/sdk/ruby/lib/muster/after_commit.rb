@@ -55,12 +55,12 @@ module Muster
 
     def join_transaction
       @peers = (BY_TRANSACTION[@connection.current_transaction] ||= []).concat(@submissions)
-      @aborted = aborted?
+      @aborted = postgres_transaction_aborted?
     end
 
     # Whether the transaction will be rolled back in spite of COMMIT. PostgreSQL does that after an
     # error that the application has rescued, and Rails takes it for a commit.
-    def aborted?
+    def postgres_transaction_aborted?
       @connection.adapter_name.start_with?("Post") &&
         @connection.raw_connection.try(:transaction_status) == PQTRANS_INERROR
     end

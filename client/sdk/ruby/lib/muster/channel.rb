@@ -14,7 +14,7 @@ module Muster
       token = ENV.fetch("MUSTER_CHANNEL_TOKEN", nil) if remote?
       write({ **hello, token: }.compact)
       @unsent = Queue.new
-      writer = Thread.new { loop { send_unsent } }
+      writer = Thread.new { loop { write_queued_lines } }
       writer.abort_on_exception = true
     end
 
@@ -38,7 +38,7 @@ module Muster
 
     # Sends a message, together with others that are ready, to save system calls. `more` says that
     # others will follow; the call then takes no lock, and is safe in a signal handler.
-    def write_soon(message, more:)
+    def write_batched(message, more:)
       if more || !@unsent.empty?
         @unsent << "#{JSON.generate(message)}\n"
       else
@@ -69,7 +69,7 @@ module Muster
       nil
     end
 
-    def send_unsent
+    def write_queued_lines
       lines = [@unsent.pop]
       lines << @unsent.pop until @unsent.empty?
       write_to_socket(lines.join)

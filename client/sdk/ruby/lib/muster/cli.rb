@@ -104,7 +104,7 @@ module Muster
       def find_program(name)
         own = ENV.fetch("MUSTER_BIN", "")
         folders = own.empty? ? ["#{ROOT}/programs/bin", *ENV.fetch("PATH", "").split(":")] : [own]
-        found = folders.map { File.expand_path(name, _1) }.find { compiled?(_1) }
+        found = folders.map { File.expand_path(name, _1) }.find { compiled_program?(_1) }
         return found if found
         raise Error, "MUSTER_BIN is #{own}, which lacks the program #{name}" unless own.empty?
 
@@ -115,7 +115,7 @@ module Muster
 
       # Whether the file is the compiled program. This command is on PATH under the same name, as a
       # script or as a link to a version manager.
-      def compiled?(path)
+      def compiled_program?(path)
         File.file?(path) && File.executable?(path) && File.binread(path, 4) == "\x7FELF" &&
           File.basename(File.realpath(path)) == File.basename(path)
       end

@@ -25,7 +25,7 @@ module Muster
       @config = config
       @pid = Process.pid
       @http = HTTP.new(config)
-      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, method(:next_key))] }
+      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, method(:next_idempotency_key))] }
       @prefix = SecureRandom.urlsafe_base64(16)
       @count = 0
       @lock = Mutex.new
@@ -36,11 +36,11 @@ module Muster
       # Jobs for an unreachable shard get a second pass, so that they hold up no others.
       failure = deliver_in_order(entries, wait_for_shards: false)
       failure ||= deliver_in_order(entries.reject(&:outcome), wait_for_shards: true)
-      entries.map { _1.outcome || _1.give_up(failure) }
+      entries.map { _1.outcome || _1.fail_unless_settled(failure) }
     end
 
     # Checks a submission without sending it. Returns the SubmitError that it would get, or nil.
-    def refusal(submission)
+    def find_refusal(submission)
       @http.check_settings
       OptionRules.check(submission.options)
       size = Values.packed_size(JSON.parse(submission.json))
@@ -61,13 +61,13 @@ module Muster
       run = Muster.current_run
       loop do
         patience = HTTP::Deadline.new(PATIENCE)
-        wait = [deadline.left, run ? PATIENCE : POLL].min
-        limit = [wait + @config.timeout, deadline.left + 1].min
+        wait = [deadline.seconds_left, run ? PATIENCE : POLL].min
+        limit = [wait + @config.timeout, deadline.seconds_left + 1].min
         job = parse_job(fetch_json("GET", job_path(id), "attempts", wait:, limit:))
-        return job if job.ended? || deadline.left.zero?
-        next unless run && job.state == "ready" && patience.left.zero?
+        return job if job.ended? || deadline.seconds_left.zero?
+        next unless run && job.state == "ready" && patience.seconds_left.zero?
 
-        warn_of_blocking(run, job)
+        warn_of_starved_job(run, job)
         run = nil
       end
     end
@@ -83,7 +83,7 @@ module Muster
 
     private
 
-    def warn_of_blocking(run, job)
+    def warn_of_starved_job(run, job)
       text = "job #{run.id} (#{run.kind}) holds a slot while it waits for job #{job.id} " \
              "(#{job.kind}), which has not started. If such jobs fill all slots, it never will: " \
              "give it a queue of its own, and name that in queue_slots or --queue-slots"
@@ -94,7 +94,7 @@ module Muster
     # The broker's limit for args, or nil if muster web is away, too old or without a broker.
     def max_payload
       limit, expiry = @max_payload
-      return limit if expiry&.left&.positive?
+      return limit if expiry&.seconds_left&.positive?
 
       limit = fetch_max_payload
       @max_payload = [limit, HTTP::Deadline.new(INFO_LIFETIME)]
@@ -113,18 +113,18 @@ module Muster
     def deliver_in_order(entries, wait_for_shards:)
       until entries.empty?
         temporary = entries.first.temporary
-        part = Outbox.first_request(entries).take_while { _1.temporary == temporary }
+        part = Outbox.entries_for_one_request(entries).take_while { _1.temporary == temporary }
         deadline = HTTP::Deadline.new(@config.timeout)
         failure = @outboxes[temporary].deliver(part, deadline, wait_for_shards:)
         return failure if failure && (wait_for_shards || !other_brokers_up?(part, failure))
 
         held, entries = partition_held_jobs(part, entries.drop(part.size))
-        (part + held).each { _1.give_up(failure) } if failure
+        (part + held).each { _1.fail_unless_settled(failure) } if failure
       end
     end
 
     def other_brokers_up?(part, failure)
-      failure.away? || (failure.code != "no_broker" && part.map(&:outcome).any?(Submitted))
+      failure.shard_away? || (failure.code != "no_broker" && part.map(&:outcome).any?(Submitted))
     end
 
     # Splits `rest` into the jobs to hold back and those to send. Later jobs of groups must not
@@ -135,14 +135,15 @@ module Muster
 
     def build_entry(submission)
       options = submission.options
-      key = options[:idempotency_key] || next_key
+      key = options[:idempotency_key] || next_idempotency_key
       grouped = GROUPING.any? { options[_1] && options[_1] != [] }
-      Outbox::Entry.new(key, submission.line(idempotency_key: key), options[:idempotency_key].nil?,
+      Outbox::Entry.new(key, submission.to_json_line(idempotency_key: key),
+                        options[:idempotency_key].nil?,
                         options.key?(:unique_key), grouped, 0)
     end
 
     # Generates an idempotency key. Sequential keys are cheaper for the broker than random ones.
-    def next_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
+    def next_idempotency_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
     def fetch_json(method, path, expected, **options)
       request_with_retries(method, path, **options) { parse_answer(_1, expected) }
@@ -162,7 +163,7 @@ module Muster
       @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
     rescue HTTP::Failure => e
       wait = 0 # a retry does not wait again, or the call would time out although muster is back
-      retry if e.temporary && (!once || e.unsent?) && deadline.retry?(@http.urls.size)
+      retry if e.temporary && (!once || e.unsent?) && deadline.pause_and_retry?(@http.urls.size)
       raise Error.new(e.message, code: e.code), cause: e.cause
     end
 

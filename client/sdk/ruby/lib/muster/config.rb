@@ -24,7 +24,7 @@ module Muster
     def inspect = "#<#{self.class}>"
 
     def timeout=(duration)
-      seconds = Options.seconds(duration, "timeout")
+      seconds = Options.to_seconds(duration, "timeout")
       raise Error, "timeout must be from 1 ms to 5 minutes" unless TIMEOUTS.cover?(seconds)
 
       @timeout = seconds
@@ -39,7 +39,7 @@ module Muster
     end
 
     # Calls the block within the hooks that have this method; the first is the outermost.
-    def around(method, subject, &action)
+    def within_hooks(method, subject, &action)
       return yield if hooks.empty?
 
       hooks.select { _1.respond_to?(method) }.reverse.reduce(action) do |inner, hook|

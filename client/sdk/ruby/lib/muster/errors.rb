@@ -29,7 +29,7 @@ module Muster
   class SubmitManyError < Error
     attr_reader :results
 
-    def self.check(results) = results.any?(SubmitError) ? raise(new(results)) : results
+    def self.raise_if_any(results) = results.any?(SubmitError) ? raise(new(results)) : results
 
     def initialize(results)
       errors = results.grep(SubmitError)

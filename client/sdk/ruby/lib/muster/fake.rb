@@ -50,7 +50,7 @@ module Muster
     def run
       time_out_first_wait if all.none? { runnable?(_1) }
       ran = {}.compare_by_identity
-      due = -> { all.find { (!ran.key?(_1) || _1.woken?) && runnable?(_1) } }
+      due = -> { all.find { (!ran.key?(_1) || _1.woken_from_step?) && runnable?(_1) } }
       yield_while_found(due) { ran[_1] = run_attempt(_1) }
       ran.keys
     end
@@ -69,7 +69,7 @@ module Muster
 
     # Runs the job and those that it waits for, since nobody else would.
     def wait(id, _seconds)
-      due = -> { next_runnable(find(id)) || next_for_steps(find(id)) }
+      due = -> { runnable_job_or_blocker(find(id)) || any_runnable_or_time_out(find(id)) }
       yield_while_found(due) { run_attempt(_1) }
       find(id)
     end
@@ -96,12 +96,14 @@ module Muster
     end
 
     # Returns the error of the attempt, or nil.
-    def run_attempt(job) = job.attempt { submit_one(_1) }
+    def run_attempt(job) = job.run_attempt { submit_one(_1) }
 
     # Runs the new jobs and those that they unblock: failure handlers, and jobs with `after`.
     def run_inline
       errors = []
-      due = -> { all.find { _1.inline && (_1.attempts.empty? || _1.woken?) && runnable?(_1) } }
+      due = lambda do
+        all.find { _1.inline && (_1.attempts.empty? || _1.woken_from_step?) && runnable?(_1) }
+      end
       yield_while_found(due) { errors << run_attempt(_1) }
       raise errors.compact.first if errors.any?
     end
@@ -119,15 +121,15 @@ module Muster
     end
 
     def merge_duplicate(job)
-      other = job.unique_key && all.find { _1.merges?(job) }
+      other = job.unique_key && all.find { _1.accepts_duplicate?(job) }
       other.args = job.args if other && job.options[:debounce] && !other.started_at
       other
     end
 
     def add_job(job)
       settle_waiters if job.batch
-      @batches[job.batch].check_open if job.batch
-      job.after&.each { @batches[_1].check_size(job.options.fetch(:expect, 1)) }
+      @batches[job.batch].check_not_ended if job.batch
+      job.after&.each { @batches[_1].check_min_members(job.options.fetch(:expect, 1)) }
       @batches[job.batch].members << job if job.batch
       job.after&.each { @batches[_1].seal }
       @jobs[job.id] = job
@@ -148,37 +150,40 @@ module Muster
     end
 
     # Returns whether the job has just stopped waiting, which may decide other batches.
-    def settle_waiter(job) = job.waiting && job.apply_verdict(batches_of(job).map(&:info))
-    def batches_of(job) = job.after.map { @batches[_1] }
+    def settle_waiter(job)
+      job.waiting && job.release_or_cancel_waiter(awaited_batches(job).map(&:info))
+    end
+
+    def awaited_batches(job) = job.after.map { @batches[_1] }
 
     def first_in_group(job)
       group = job.ordered_group
-      (group && @jobs.values.find { _1.holds_up?(group) }) || job
+      (group && @jobs.values.find { _1.holds_up_group?(group) }) || job
     end
 
     def runnable?(job)
-      return false if !job.idle? || job.waiting || job.asleep?
+      return false if !job.idle? || job.waiting || job.waits_at_step?
 
       # A collector would snooze for as long as a child is parked.
-      return batches_of(job).first.info.state != "parked" if job.collector?
+      return awaited_batches(job).first.info.state != "parked" if job.collector?
 
       first_in_group(job).equal?(job)
     end
 
     # Returns this job if it can run now, or else a runnable job that it waits for, or nil.
-    def next_runnable(job, seen = {}.compare_by_identity)
+    def runnable_job_or_blocker(job, seen = {}.compare_by_identity)
       return job if runnable?(job)
       return if job.ended? || seen.key?(job)
 
       seen[job] = true
-      ahead = job.waiting ? batches_of(job).flat_map(&:members) : [first_in_group(job)]
-      ahead.lazy.filter_map { next_runnable(_1, seen) }.first
+      ahead = job.waiting ? awaited_batches(job).flat_map(&:members) : [first_in_group(job)]
+      ahead.lazy.filter_map { runnable_job_or_blocker(_1, seen) }.first
     end
 
     # Picks any job to run while steps wait, since it may send the signal. A wait times out only
     # when no job can run.
-    def next_for_steps(job)
-      return if job.ended? || all.none?(&:asleep?)
+    def any_runnable_or_time_out(job)
+      return if job.ended? || all.none?(&:waits_at_step?)
 
       all.select { runnable?(_1) }.min_by { _1.attempts.size } || time_out_first_wait
     end

@@ -28,7 +28,7 @@ module Muster
       end
       dead = copy_dead_jobs(dead_file)
       Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
-      %w[retry schedule].each { move_set(_1) }
+      %w[retry schedule].each { move_sorted_set(_1) }
       @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
       puts "#{@moved.values.sum} moved, #{dead} dead in #{dead_file}, #{@left} could not be moved"
       @left.zero?
@@ -41,22 +41,22 @@ module Muster
     # Moves a queue's jobs, oldest first. The oldest is at the end of the Redis list.
     def move_queue(key)
       page = ->(skip) { redis { _1.lrange(key, -skip - PAGE, -skip - 1) }.reverse }
-      move_pages(page) { |payload| redis { _1.lrem(key, -1, payload) } }
+      move_jobs_by_page(page) { |payload| redis { _1.lrem(key, -1, payload) } }
     end
 
-    def move_set(key)
+    def move_sorted_set(key)
       page = ->(skip) { redis { _1.zrange(key, skip, skip + PAGE - 1, withscores: true) } }
-      move_pages(page) { |payload| redis { _1.zrem(key, payload) } }
+      move_jobs_by_page(page) { |payload| redis { _1.zrem(key, payload) } }
     end
 
     # Submits jobs page by page, and yields each stored payload so that it is removed. `page`
     # returns payloads with their times, after skipping those that stay in Redis.
-    def move_pages(page)
+    def move_jobs_by_page(page)
       before = @left
       until (entries = page.call(@left - before)).empty?
         jobs = entries.to_h { |payload, at| [parse_job(payload, at), payload] }.except(nil)
         jobs.zip(Muster.submit_all(jobs.keys)) do |(job, payload), outcome|
-          next on_refusal(payload, outcome) if outcome.is_a?(SubmitError)
+          next skip_job_or_raise(payload, outcome) if outcome.is_a?(SubmitError)
 
           yield payload
           @moved[[job.kind, job.options[:queue]]] += 1
@@ -64,11 +64,11 @@ module Muster
       end
     end
 
-    def on_refusal(payload, error)
-      JOB_ERRORS.include?(error.code) ? leave_in_redis(payload, error) : raise(error)
+    def skip_job_or_raise(payload, error)
+      JOB_ERRORS.include?(error.code) ? report_unmoved_job(payload, error) : raise(error)
     end
 
-    def leave_in_redis(payload, error)
+    def report_unmoved_job(payload, error)
       warn "stays in Redis: #{error.message[0, 300]}: #{payload[0, 200]}"
       @left += 1
       nil
@@ -78,7 +78,7 @@ module Muster
     def copy_dead_jobs(path)
       dead = redis { _1.zrange("dead", 0, -1) }.filter_map { parse_job(_1, nil, dead: true) }
       lines = File.exist?(path) ? File.readlines(path, chomp: true, encoding: "UTF-8") : []
-      lines |= dead.each(&:seal).map { _1.line({}) }
+      lines |= dead.each(&:finalize_options).map { _1.to_json_line({}) }
       File.write("#{path}.new", lines.map { "#{_1}\n" }.join, perm: 0o600)
       File.rename("#{path}.new", path)
       lines.size
@@ -88,12 +88,12 @@ module Muster
       job = JSON.parse(payload)
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
-      build_submission(job, **Options.check(queue: job["queue"],
-                                            idempotency_key: "sidekiq/#{job["jid"]}",
-                                            at: at&.to_f,
-                                            max_attempts: (attempts_left(job) unless dead)))
+      build_submission(job, **Options.normalize(queue: job["queue"],
+                                                idempotency_key: "sidekiq/#{job["jid"]}",
+                                                at: at&.to_f,
+                                                max_attempts: (attempts_left(job) unless dead)))
     rescue Error, JSON::ParserError => e
-      leave_in_redis(payload, e)
+      report_unmoved_job(payload, e)
     end
 
     def sidekiq_job?(job)
@@ -103,7 +103,7 @@ module Muster
 
     def build_submission(job, **options)
       kind, args = job.values_at("class", "args")
-      return ActiveJob::Envelope.submission(args.first, **options) if WRAPPERS.include?(kind)
+      return ActiveJob::Envelope.build_submission(args.first, **options) if WRAPPERS.include?(kind)
 
       Submission.new(kind, args, options)
     end

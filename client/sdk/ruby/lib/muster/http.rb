@@ -24,7 +24,7 @@ module Muster
         @in_doubt = in_doubt
       end
 
-      def away? = code == "shard_away"
+      def shard_away? = code == "shard_away"
       def unsent? = code == "unreachable" && !in_doubt
     end
 
@@ -36,17 +36,17 @@ module Muster
         @failures = 0
       end
 
-      def left = [@end - now, 0].max
+      def seconds_left = [@end - now, 0].max
 
       # Whether too little time is left. A request without time for its answer would end in doubt.
-      def over? = left <= @reserve
+      def nearly_over? = seconds_left <= @reserve
 
       # Counts a failure, pauses once all addresses have failed, and returns whether time is left.
-      def retry?(addresses)
+      def pause_and_retry?(addresses)
         @failures += 1
         rounds, rest = @failures.divmod(addresses)
-        sleep [0.025 * (2**[rounds, 5].min) * rand(0.5..1.0), left].min if rest.zero?
-        !over?
+        sleep [0.025 * (2**[rounds, 5].min) * rand(0.5..1.0), seconds_left].min if rest.zero?
+        !nearly_over?
       end
 
       private
@@ -87,7 +87,7 @@ module Muster
       # The time is shared, so that a silent server leaves some for the others, and a dead reused
       # connection leaves some for a new one.
       shares = [all.size, http.started? ? 2 : 1].max
-      timeout = [wait + ((deadline.left - wait) / shares), 0.001].max
+      timeout = [wait + ((deadline.seconds_left - wait) / shares), 0.001].max
       http.open_timeout = http.read_timeout = http.write_timeout = timeout
       yield send_on_connection(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http
     rescue Failure => e
@@ -103,7 +103,7 @@ module Muster
         exchange(method, path, deadline, **options) { |response| response }
       rescue Failure => e
         failures += 1
-        retry if (method == "GET" || e.unsent?) && failures <= urls.size && !deadline.over?
+        retry if (method == "GET" || e.unsent?) && failures <= urls.size && !deadline.nearly_over?
         raise
       end
     end

@@ -56,7 +56,7 @@ module Muster
       # `kind` replaces the name of this class.
       def muster_options(kind: nil, **options)
         @muster_kind = Options.to_name(kind, "the kind") if kind
-        @muster_options = { **@muster_options.to_h, **Options.check(options) } if options.any?
+        @muster_options = { **@muster_options.to_h, **Options.normalize(options) } if options.any?
         muster_register if kind || options.any?
         inherited = superclass.include?(Job) ? superclass.muster_options : {}
         inherited.merge(@muster_options.to_h)

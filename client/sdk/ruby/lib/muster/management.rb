@@ -4,18 +4,20 @@ module Muster
   # The methods of Muster for schedules, lists, signals and the rest of the HTTP API.
   module Management
     def put_schedule(name, schedule)
-      backend.put_schedule(schedule_name(name), ScheduleEntry.build(name, schedule))
+      backend.put_schedule(check_schedule_name(name), ScheduleEntry.build(name, schedule))
       nil
     end
 
     # Returns whether the schedule existed.
-    def delete_schedule(name) = backend.delete_schedule(schedule_name(name))
+    def delete_schedule(name) = backend.delete_schedule(check_schedule_name(name))
 
     # Makes these the only schedules of the set. If one of them is wrong, nothing changes.
     def sync_schedules(set, schedules, allow_empty: false)
       raise Error, "the schedules must be a hash, by name" unless schedules.is_a?(Hash)
 
-      entries = schedules.to_h { |name, one| [schedule_name(name), ScheduleEntry.build(name, one)] }
+      entries = schedules.to_h do |name, one|
+        [check_schedule_name(name), ScheduleEntry.build(name, one)]
+      end
       backend.sync_schedules("app/#{Options.to_name(set, "the set")}", entries, allow_empty)
     end
 
@@ -55,6 +57,6 @@ module Muster
 
     private
 
-    def schedule_name(name) = Options.to_name(name, "the name of the schedule")
+    def check_schedule_name(name) = Options.to_name(name, "the name of the schedule")
   end
 end

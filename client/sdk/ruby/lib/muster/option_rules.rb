@@ -25,7 +25,7 @@ module Muster
     UNSET = { delay: ["0ms"], unique_until: %w[started none], after: [[]] }.freeze
 
     class << self
-      # Raises if the broker would refuse these options, which Options.check has returned.
+      # Raises if the broker would refuse these options, which Options.normalize has returned.
       def check(options)
         given = options.select { |name, value| value && !UNSET[name]&.include?(value) }
         given.each { |name, value| check_value(name, value) }

@@ -24,15 +24,16 @@ module Muster
 
     class << self
       # Returns the options that are set. Lambdas stay as they are.
-      def check(options)
+      def normalize(options)
         options.compact.to_h do |option, value|
-          next [option, value] if value.respond_to?(:call) && (option == :sql || key?(option))
+          may_be_lambda = option == :sql || key_option?(option)
+          next [option, value] if may_be_lambda && value.respond_to?(:call)
 
           [option, send(:"to_#{type_of(option)}", value, option)]
         end
       end
 
-      def key?(option) = TYPES[option] == :key
+      def key_option?(option) = TYPES[option] == :key
 
       def to_name(value, what)
         return value.to_s if value.to_s.b.match?(NAME)
@@ -42,7 +43,7 @@ module Muster
       end
 
       # Takes seconds, an ActiveSupport::Duration, or text such as "1h30m".
-      def seconds(value, what)
+      def to_seconds(value, what)
         return value.to_f if value.is_a?(Numeric) && (0...1e12).cover?(value.to_f)
 
         parts = DURATION.match(value.b) if value.is_a?(String)
@@ -52,7 +53,7 @@ module Muster
         parts.captures.zip(UNITS).sum { |count, unit| count.to_i * unit }.to_f
       end
 
-      def duration(value, what) = "#{(seconds(value, what) * 1000).round}ms"
+      def duration(value, what) = "#{(to_seconds(value, what) * 1000).round}ms"
       alias to_duration duration
 
       def to_text(value, what)

@@ -10,11 +10,11 @@ module Muster
     # A `grouped` job belongs to the lowest of several shards, whatever its key. `doubts` counts the
     # requests that may have stored the job. `away`: none has, and its broker does not answer.
     Entry = Struct.new(:key, :line, :temporary, :unique, :grouped, :doubts, :away, :outcome) do
-      def give_up(reason)
+      def fail_unless_settled(reason)
         self.outcome ||= SubmitError.new(reason, idempotency_key: key, may_exist: doubts.positive?)
       end
 
-      def movable? = away && temporary && !grouped
+      def may_change_shard? = away && temporary && !grouped
 
       # Replaces the generated key, since another key may lead to a broker that is up.
       def renew_key(other)
@@ -24,7 +24,7 @@ module Muster
     end
 
     # Returns as many of the first entries as fit into one request, and at least one.
-    def self.first_request(entries, limit = MAX_LINES)
+    def self.entries_for_one_request(entries, limit = MAX_LINES)
       bytes = 0
       fitting = entries.first(limit).take_while do |entry|
         bytes += entry.line.bytesize + 1
@@ -50,8 +50,11 @@ module Muster
         failure = @send_lock.synchronize do
           send_next_request(entries, deadline) unless entries.all?(&:outcome)
         end
-        return if entries.all? { _1.outcome || (!wait_for_shards && _1.away && !_1.movable?) }
-        return failure if failure && !deadline.retry?(@http.urls.size)
+        done = entries.all? do |entry|
+          entry.outcome || (!wait_for_shards && entry.away && !entry.may_change_shard?)
+        end
+        return if done
+        return failure if failure && !deadline.pause_and_retry?(@http.urls.size)
       end
     ensure
       remove_waiting(entries)
@@ -65,19 +68,20 @@ module Muster
     # Sends one request with what all callers have queued. Returns a failure after which to pause
     # and try again, or nil.
     def send_next_request(own, deadline)
-      return @failure if @failure && deadline.over?
+      return @failure if @failure && deadline.nearly_over?
 
       add_waiting(own)
       # Without a broker, probe with one job: it is refused at once, while a bulk request would wait
       # and end in doubt.
       limit = @failure&.code == "no_broker" ? 1 : MAX_LINES
       entries = @lock.synchronize do
-        Outbox.first_request(@waiting.keys.reject(&:outcome), limit).each { _1.doubts += 1 }
+        unsettled = @waiting.keys.reject(&:outcome)
+        Outbox.entries_for_one_request(unsettled, limit).each { _1.doubts += 1 }
       end
       answers = post_entries(entries, deadline)
       entries.each_with_index { |entry, i| apply_answer(entry, answers[i] || answers.last) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
-      movable = entries.select(&:movable?)
+      movable = entries.select(&:may_change_shard?)
       movable.each { _1.renew_key(@next_key.call) }
       @failure if movable.empty? # new keys need no pause
     end
@@ -88,15 +92,15 @@ module Muster
       @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
         lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
         answers = lines.map { parse_answer(_1) }
-        answers if answers.size == entries.size || ends_early?(answers.last)
+        answers if answers.size == entries.size || error_applies_to_rest?(answers.last)
       end
     rescue HTTP::Failure => e
       [e]
     end
 
     # muster ends its answer early only with an error that holds for the rest.
-    def ends_early?(last)
-      last.is_a?(HTTP::Failure) && !last.away? && (last.temporary || last.code == "denied")
+    def error_applies_to_rest?(last)
+      last.is_a?(HTTP::Failure) && !last.shard_away? && (last.temporary || last.code == "denied")
     end
 
     def parse_answer(line)
@@ -118,10 +122,10 @@ module Muster
         entry.outcome = answer
       else
         entry.doubts -= 1 unless answer.in_doubt
-        entry.away = answer.away? && entry.doubts.zero?
+        entry.away = answer.shard_away? && entry.doubts.zero?
         # Entries that wait for a shard leave the queue, so they do not fill others' requests.
-        remove_waiting(@waiting[entry]) if answer.away? && !entry.movable?
-        entry.give_up(answer) unless answer.temporary
+        remove_waiting(@waiting[entry]) if answer.shard_away? && !entry.may_change_shard?
+        entry.fail_unless_settled(answer) unless answer.temporary
       end
     end
   end

@@ -37,7 +37,7 @@ module Muster
       request = Request.new(env)
       refusal = request.refusal
       return reply_problem(*refusal) if refusal
-      return build_response(302, "Location" => request.home) if request.bare?
+      return build_response(302, "Location" => request.home_url) if request.bare?
 
       return build_response(204) if request.route == "/v1/events"
 
@@ -47,7 +47,7 @@ module Muster
     private
 
     def headers_to_forward(env, user)
-      name = Values.text(user).b.gsub(/[^\w.~-]/) { format("%%%02X", _1.ord) }
+      name = Values.to_utf8(user).b.gsub(/[^\w.~-]/) { format("%%%02X", _1.ord) }
       passed = REQUEST_HEADERS.transform_values { env[_1].to_s.b[/\A[ -~]+\z/] }
       { **passed.compact, "Muster-User" => name }
     end
@@ -75,7 +75,7 @@ module Muster
 
     def reply_problem(status, code, detail)
       build_response(status, { "Content-Type" => "application/problem+json" },
-                     JSON.generate({ status:, code:, detail: Values.text(detail) }))
+                     JSON.generate({ status:, code:, detail: Values.to_utf8(detail) }))
     end
 
     # Builds a Rack response. Rack 3 needs header names in lower case, which Rack 2's middleware

@@ -40,7 +40,7 @@ module Muster
       app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
       reload_only_working_code(app) if DevSources.wanted?
       ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
-      check_pools if defined?(::ActiveRecord::Base)
+      warn_of_small_pool if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
     end
 
@@ -49,11 +49,11 @@ module Muster
     def self.reload_only_working_code(app)
       changed = app.reloader.check
       app.reloader.check = lambda do
-        changed.call && Process.wait2(fork { try_reload(app) }).last.success?
+        changed.call && Process.wait2(fork { reload_and_exit(app) }).last.success?
       end
     end
 
-    def self.try_reload(app)
+    def self.reload_and_exit(app)
       ::Rails.autoloaders.main.reload
       app.eager_load!
       exit!(true)
@@ -61,7 +61,7 @@ module Muster
       exit!(false)
     end
 
-    def self.check_pools
+    def self.warn_of_small_pool
       slots = ENV.fetch("MUSTER_SLOTS", "").to_i.nonzero? || Muster.config.slots
       own = ENV.fetch("MUSTER_QUEUE_SLOTS", "").scan(/=(\d+)/).flatten.map(&:to_i)
       slots += (own.any? ? own : Muster.config.queue_slots.values).sum

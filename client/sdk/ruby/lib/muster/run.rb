@@ -44,7 +44,7 @@ module Muster
     def steps = @steps || @lock.synchronize { @steps ||= Steps.new(self) }
 
     # Raises the exception with which a step has ended the run, if any. Active Job needs this.
-    def settle_steps = @steps&.settle
+    def raise_step_ending = @steps&.join_and_raise_ending
 
     # Whether the process gets no more jobs, and ends when those that it has are done.
     def draining? = @worker&.draining? || false
@@ -59,10 +59,10 @@ module Muster
 
     # As Kernel#sleep, but raises Stopped as soon as the job is to stop.
     def sleep(duration)
-      deadline = HTTP::Deadline.new(Options.seconds(duration, "the time to sleep"))
+      deadline = HTTP::Deadline.new(Options.to_seconds(duration, "the time to sleep"))
       @lock.synchronize do
         @wakeup ||= ConditionVariable.new
-        @wakeup.wait(@lock, deadline.left) until stop_reason || deadline.left.zero?
+        @wakeup.wait(@lock, deadline.seconds_left) until stop_reason || deadline.seconds_left.zero?
       end
       check_stop!
     end
@@ -76,13 +76,13 @@ module Muster
     def save_checkpoint(value)
       raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
 
-      send_report(checkpoint: storable(value, "checkpoint", symbol_keys: false))
+      send_report(checkpoint: check_storable(value, "checkpoint", symbol_keys: false))
     end
 
-    def log(line) = write("#{Values.text(line)}\n")
+    def log(line) = write("#{Values.to_utf8(line)}\n")
 
     def write(text)
-      text = Values.text(text)
+      text = Values.to_utf8(text)
       @report && !forked? ? send_report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)
     end
 
@@ -98,14 +98,14 @@ module Muster
     end
 
     # Returns the value, or raises if it is not JSON, or too large for any broker.
-    def storable(value, name, symbol_keys: true)
+    def check_storable(value, name, symbol_keys: true)
       return value if value.nil? || Values.dump(value, name, symbol_keys:).bytesize <= MAX_VALUE
 
       raise Error, "#{name} is too large; keep the data in a file or database, and pass on its name"
     end
 
     # Returns the code and the message that muster stores for an error.
-    def fault(error, message = error.message)
+    def error_code_and_message(error, message = error.message)
       code = error.is_a?(Park) ? error.code : error.class
       { code: truncate(code, 256), message: truncate(message) }
     end
@@ -136,7 +136,7 @@ module Muster
 
     def forked? = Process.pid != @pid
     def collector? = kind == Steps::Collector::KIND
-    def with_hooks(&action) = Muster.config.around(:run, self, &action)
+    def with_hooks(&action) = Muster.config.within_hooks(:run, self, &action)
 
     def send_report(**line)
       @report&.call(line) unless forked?
@@ -155,7 +155,7 @@ module Muster
     # The work is done, so a result that cannot be stored must not fail the job. A Ruby method often
     # returns such a value by accident, such as a mail that was sent.
     def answer_for_result(result)
-      { ok: storable(result, "result") }
+      { ok: check_storable(result, "result") }
     rescue Exception => e # rubocop:disable Lint/RescueException
       message = e.is_a?(Error) ? e.message : "reading the result raised #{e.class}"
       why = truncate(message, MAX_REASON)
@@ -169,16 +169,16 @@ module Muster
 
       @error = failure(error)
       log(format_backtrace(error))
-      { (error.is_a?(Park) ? :park : :error) => fault(error) }
+      { (error.is_a?(Park) ? :park : :error) => error_code_and_message(error) }
     rescue StandardError => e # the error's own `message` has raised; other jobs must go on
-      { error: fault(error, e.message) }
+      { error: error_code_and_message(error, e.message) }
     end
 
     def format_backtrace(error)
-      lines = Values.text(error.full_message(highlight: false, order: :top)).lines
+      lines = Values.to_utf8(error.full_message(highlight: false, order: :top)).lines
       [lines.first, *lines.drop(1).grep_v(/\A\tfrom #{Regexp.escape(__dir__)}/o)].join.chomp
     end
 
-    def truncate(text, size = MAX_TEXT) = Values.text(text)[0, size]
+    def truncate(text, size = MAX_TEXT) = Values.to_utf8(text)[0, size]
   end
 end

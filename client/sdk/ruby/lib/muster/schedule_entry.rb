@@ -15,7 +15,7 @@ module Muster
         schedule = schedule.transform_keys(&:to_sym)
         job = build_submission(**schedule.except(*FIELDS))
         check_options(job.options)
-        job.seal
+        job.finalize_options
         given = schedule.slice(*FIELDS).compact
         fields = given.to_h { |key, value| [key, convert_field(key, value)] }
         { kind: job.kind, args: JSON.parse(job.json), **job.options.slice(*JOB_OPTIONS), **fields }

@@ -11,7 +11,7 @@ module Muster
         submissions.chunk { _1.options.keys | [:idempotency_key] }.flat_map do |names, part|
           keys = part.map { _1.options[:idempotency_key] || SecureRandom.uuid }
           rows = part.zip(keys).map do |job, key|
-            job.line(idempotency_key: key, **as_intervals(job))
+            job.to_json_line(idempotency_key: key, **durations_as_intervals(job))
           end
           part.first.sql.call(build_statement(names), ["[#{rows.join(",")}]"])
           keys.map { Submitted.new(idempotency_key: _1) }
@@ -20,7 +20,7 @@ module Muster
 
       private
 
-      def as_intervals(submission)
+      def durations_as_intervals(submission)
         submission.options.select { |name, _| Options::TYPES[name] == :duration }
                   .transform_values { "#{_1.to_i / 1000.0} s" }
       end

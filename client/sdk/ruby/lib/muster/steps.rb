@@ -24,8 +24,8 @@ module Muster
       end
 
       # The Park for a wrong use of steps. muster's own messages already name the step.
-      def misuse(name, problem)
-        prefix = "step #{Values.text(name)}: "
+      def misuse_error(name, problem)
+        prefix = "step #{Values.to_utf8(name)}: "
         Park.new(prefix + problem.delete_prefix(prefix), code: "invalid_step")
       end
     end
@@ -39,9 +39,9 @@ module Muster
     # a key for other systems. Error number `attempts` is stored too, and raised as StepError.
     def run(name, attempts: nil, &work)
       perform_step(name, "run") do |row|
-        raise Steps.misuse(name, "it needs a block") unless work
+        raise Steps.misuse_error(name, "it needs a block") unless work
         unless attempts.nil? || (attempts.is_a?(Integer) && attempts.positive?)
-          raise Steps.misuse(name, "attempts is #{attempts.inspect}; use 1 or more")
+          raise Steps.misuse_error(name, "attempts is #{attempts.inspect}; use 1 or more")
         end
         # A run does at least one step, so that the job advances even if each process is drained.
         raise Pause.new(release: true) if @worked && @run.draining?
@@ -53,14 +53,14 @@ module Muster
 
     # Ends this run. The job continues here after `duration`.
     def sleep(name, duration)
-      perform_step(name, "sleep") { |row| open_with_timeout(row, duration, "the time to sleep") }
+      perform_step(name, "sleep") { write_row_with_timeout(_1, duration, "the time to sleep") }
       nil
     end
 
     # Returns the value of the signal of this name, or nil after the timeout.
     def wait(name, timeout: nil)
       perform_step(name, "wait") do |row|
-        timeout ? open_with_timeout(row, timeout, "timeout") : write_row(row)
+        timeout ? write_row_with_timeout(row, timeout, "timeout") : write_row(row)
       end
     end
 
@@ -85,7 +85,7 @@ module Muster
     end
 
     # Run and Active Job call these two when the handler ends. Tracker describes them.
-    def settle = @tracker.settle
+    def join_and_raise_ending = @tracker.join_and_raise_ending
     def close = @tracker.close
 
     private
@@ -93,7 +93,7 @@ module Muster
     # Returns a step's result, or raises. If the step is open, the block gets its row, performs the
     # step, and returns the row as stored.
     def perform_step(name, type)
-      row = @tracker.track(name, type) do |known|
+      row = @tracker.track_step(name, type) do |known|
         next known unless known[:state] == "open"
 
         @run.check_stop!
@@ -110,7 +110,8 @@ module Muster
       return write_row(row, state: "done", result:, took_ms:) unless error
 
       last = attempts && (row[:tries] + 1 >= attempts || error.is_a?(Park))
-      stored = write_row(row, state: last ? "failed" : "open", error: @run.fault(error), took_ms:)
+      stored = write_row(row, state: last ? "failed" : "open",
+                              error: @run.error_code_and_message(error), took_ms:)
       stored[:state] == "open" ? raise(error) : stored
     end
 
@@ -127,12 +128,12 @@ module Muster
       # `return`, `break` and `throw` are refused, since a replay could not repeat them. A thread
       # that is being killed also leaves the block in this way.
       if jumped && Thread.current.status != "aborting"
-        raise Steps.misuse(name, "return, break or throw has left its block; use next")
+        raise Steps.misuse_error(name, "return, break or throw has left its block; use next")
       end
     end
 
     # Stores a sleep or wait. A time that is computed again after its deadline is negative.
-    def open_with_timeout(row, duration, what)
+    def write_row_with_timeout(row, duration, what)
       duration = 0 if duration.is_a?(Numeric) && duration.to_f.negative?
       timeout_ms = park_if_refused(row[:name]) { Options.duration(duration, what).to_i }
       write_row(row, timeout_ms:)
@@ -142,7 +143,7 @@ module Muster
     def write_row(row, state: "open", **fields)
       name, type = row.values_at(:name, :type)
       stored = park_if_refused(name) do
-        @run.storable(fields[:result], "the block's value")
+        @run.check_storable(fields[:result], "the block's value")
         Muster.backend.write_step(@run, { name:, type:, state:, **fields })
       end
       @run.log("step #{name}: #{describe_outcome(stored, fields[:took_ms])}")
@@ -158,7 +159,7 @@ module Muster
     def park_if_refused(name)
       yield
     rescue Error => e
-      REFUSALS.include?(e.code) ? raise(Steps.misuse(name, e.message)) : raise
+      REFUSALS.include?(e.code) ? raise(Steps.misuse_error(name, e.message)) : raise
     end
   end
 end

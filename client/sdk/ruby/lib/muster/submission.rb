@@ -13,18 +13,18 @@ module Muster
       @awaited = []
       @json = JSON.generate(@args)
       @options = options.to_h do |name, value|
-        [name, Options.key?(name) ? resolve_key(value) : value]
+        [name, Options.key_option?(name) ? resolve_key(value) : value]
       end
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
-      Options.check(idempotency_key: shared)
+      Options.normalize(idempotency_key: shared)
       @options[:idempotency_key] = "#{shared}/#{index + 1}"
     end
 
     # Checks the options, after which they no longer change.
-    def seal
+    def finalize_options
       options[:on_failure] = "#{kind}#{OnFailure::SUFFIX}" if options[:on_failure] == true
-      checked = Options.check(options.merge(on_failure: options[:on_failure] || nil))
+      checked = Options.normalize(options.merge(on_failure: options[:on_failure] || nil))
       @sql = checked.delete(:sql)
       @after_commit = checked.delete(:after_commit) != false
       @options = checked.freeze
@@ -41,7 +41,9 @@ module Muster
     # Ends the wait for `scope`. Returns true if that was the last one to wait for.
     def release(scope) = @awaited.delete(scope) && !waiting?
 
-    def line(changes) = %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
+    def to_json_line(changes)
+      %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
+    end
 
     private
 
@@ -72,7 +74,9 @@ module Muster
     # A parked job counts as ended: nothing happens to it until somebody retries it.
     def ended? = !%w[scheduled ready running].include?(state)
 
-    def result! = state == "completed" ? Values.result(result, id) : raise(JobFailed, self)
+    def result!
+      state == "completed" ? Values.check_result_stored(result, id) : raise(JobFailed, self)
+    end
   end
 
   QUEUE_COUNTS = %i[ready running scheduled parked completed cancelled expired].freeze
@@ -83,6 +87,6 @@ module Muster
 
   # A result that a batch has kept. One that is missing raises only when it is read.
   class BatchResult < Struct.new(:id, :queue, :result, keyword_init: true) # rubocop:disable Style/StructInheritance
-    def result = Values.result(super, id)
+    def result = Values.check_result_stored(super, id)
   end
 end

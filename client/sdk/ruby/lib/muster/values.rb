@@ -31,18 +31,19 @@ module Muster
       # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.
       def packed_size(value)
         case value
-        when String then value.bytesize + header_size(value.bytesize, 5, [8, 16, 32])
-        when Integer then header_size(*(value.negative? ? [~value, 5, SIGNED] : [value, 7, WIDTHS]))
+        when String then value.bytesize + packed_header_size(value.bytesize, 5, [8, 16, 32])
+        when Integer
+          packed_header_size(*(value.negative? ? [~value, 5, SIGNED] : [value, 7, WIDTHS]))
         when Float then 9
         when Array, Hash
           items = value.is_a?(Hash) ? value.flatten : value
-          header_size(value.size, 4, [16, 32]) + items.sum { packed_size(_1) }
+          packed_header_size(value.size, 4, [16, 32]) + items.sum { packed_size(_1) }
         else 1
         end
       end
 
       # Returns a stored result, or raises if a note stands in its place.
-      def result(value, id)
+      def check_result_stored(value, id)
         case value
         when /\A\[not stored: (.*)\]\z/m
           raise Error.new("the result of job #{id} was not stored: #{Regexp.last_match(1)}",
@@ -54,7 +55,7 @@ module Muster
       end
 
       # Makes valid UTF-8 of a message or a log, whatever its bytes.
-      def text(object)
+      def to_utf8(object)
         string = object.to_s
         string = string.dup.force_encoding(Encoding::UTF_8) if string.encoding == Encoding::BINARY
         string.encode(Encoding::UTF_8, invalid: :replace, undef: :replace)
@@ -64,7 +65,7 @@ module Muster
 
       # The bytes of a msgpack header. A number of up to `inline` bits fits into the type's byte; a
       # larger one follows in the smallest of `fields`.
-      def header_size(number, inline, fields)
+      def packed_header_size(number, inline, fields)
         bits = number.bit_length
         bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
       end

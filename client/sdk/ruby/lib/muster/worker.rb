@@ -29,12 +29,12 @@ module Muster
       @channel.each { on_message(_1) }
     ensure
       # The stop hooks are skipped if jobs still run: the worker is gone, or about to kill us.
-      started.each { stop_hook(_1) } if @lock.synchronize { @runs.empty? }
+      started.each { call_stop_hook(_1) } if @lock.synchronize { @runs.empty? }
     end
 
     private
 
-    def stop_hook(hook)
+    def call_stop_hook(hook)
       hook.stop if hook.respond_to?(:stop)
     rescue StandardError => e # the other hooks must still flush
       warn "muster: a stop hook has failed: #{e.full_message(highlight: false)}"
@@ -56,7 +56,7 @@ module Muster
     def drain_on_sigterm
       pid = Process.pid
       previous = trap(:TERM) do |signal|
-        next @channel.write_soon({ draining: true }, more: true) if Process.pid == pid
+        next @channel.write_batched({ draining: true }, more: true) if Process.pid == pid
 
         previous.respond_to?(:call) ? previous.call(signal) : raise(SignalException, signal)
       end
@@ -112,7 +112,7 @@ module Muster
     def perform_and_answer(run)
       answer = run.perform
       @lock.synchronize { @runs.delete(run.token) }
-      @channel.write_soon({ token: run.token, **answer }, more: !@ready.empty?)
+      @channel.write_batched({ token: run.token, **answer }, more: !@ready.empty?)
     end
   end
 end

@@ -67,7 +67,7 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
   function replaceReferences(name: string, text: string): string {
     return text.replace(REFERENCE, (match, bare, braced, fallback = "") => {
       if (match === "\\$") return "$";
-      const value = expandVariable(bare ?? braced);
+      const value = lookUpExpandedValue(bare ?? braced);
       // The message leaves out what follows the $, which may be part of a password.
       if (bare && value === undefined && !isNext) {
         warn?.(`${name} in .env names a variable that is not set; to keep a $, use single quotes`);
@@ -76,7 +76,7 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
     });
   }
 
-  function expandVariable(name: string): string | undefined {
+  function lookUpExpandedValue(name: string): string | undefined {
     const value = written.get(name);
     if (value && !values.has(name)) {
       values.set(name, ""); // a reference to itself then expands to nothing
@@ -87,5 +87,5 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
   }
 
   const added = [...written.keys()].filter((name) => process.env[name] === undefined);
-  return Object.fromEntries(added.map((name) => [name, expandVariable(name)]));
+  return Object.fromEntries(added.map((name) => [name, lookUpExpandedValue(name)]));
 }

@@ -17,7 +17,7 @@ function parseAddress(address: string): { host: string; port: number } {
 /**
  * Returns the port if it is free, and undefined if it is in use. For 0, it returns any free port.
  */
-async function probePort(host: string, port: number): Promise<number | undefined> {
+async function portIfFree(host: string, port: number): Promise<number | undefined> {
   const server = createServer();
   try {
     await once(server.listen(port, host), "listening");
@@ -35,7 +35,7 @@ async function probePort(host: string, port: number): Promise<number | undefined
  * Removes --inspect from NODE_OPTIONS, and returns it. The flag was meant for the handlers, so the
  * launcher's own inspector is closed.
  */
-async function extractInspectFlag(): Promise<string | undefined> {
+async function removeInspectFromNodeOptions(): Promise<string | undefined> {
   const { NODE_OPTIONS = "" } = process.env;
   const flag = NODE_OPTIONS.match(IN_NODE_OPTIONS)?.at(-1);
   if (flag) {
@@ -47,13 +47,13 @@ async function extractInspectFlag(): Promise<string | undefined> {
 
 /** Returns a free HOST:PORT if the flags or NODE_OPTIONS ask for a debugger. */
 export async function chooseDebugAddress(flags: string[]): Promise<string | undefined> {
-  const inherited = await extractInspectFlag();
+  const inherited = await removeInspectFromNodeOptions();
   const flag = flags.findLast((word) => INSPECT.test(word)) ?? inherited;
   if (!flag) return undefined;
   const { host, port } = parseAddress(flag.split("=")[1] ?? "");
   // `npm run` and `npx` also obey NODE_OPTIONS, and may hold the port, so try the next ones.
   for (let next = port; next < port + PORTS_TO_TRY; next++) {
-    const free = await probePort(host, next);
+    const free = await portIfFree(host, next);
     if (free && next > port) warn(`port ${port} is in use, so the debugger's port is ${free}`);
     if (free) return `${host}:${free}`;
   }
@@ -64,12 +64,12 @@ export async function chooseDebugAddress(flags: string[]): Promise<string | unde
  * Opens the handlers' inspector as soon as the port is free. After a reload, the previous process
  * holds it until its jobs are done.
  */
-export async function openInspector(address: string): Promise<void> {
+export async function openInspectorWhenPortFree(address: string): Promise<void> {
   const { host, port } = parseAddress(address);
   const inspector = await import("node:inspector");
   if (inspector.url()) return; // an editor has attached by itself
-  if (await probePort(host, port)) inspector.open(port, host);
-  if (!inspector.url()) setTimeout(openInspector, RETRY_MS, address).unref();
+  if (await portIfFree(host, port)) inspector.open(port, host);
+  if (!inspector.url()) setTimeout(openInspectorWhenPortFree, RETRY_MS, address).unref();
   // Node.js would otherwise wait at the exit until the debugger leaves.
   else process.on("exit", () => inspector.close());
 }

@@ -66,7 +66,7 @@ function hookRequire(): void {
   };
 }
 
-export function hookModules(list: SourceList): void {
+export function installLoaderHooks(list: SourceList): void {
   initialize(list);
   hookImport();
   hookRequire();

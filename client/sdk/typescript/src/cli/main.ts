@@ -31,14 +31,14 @@ function isFile(path: string): boolean {
 /**
  * Returns the index of FILE, or -1. It is the first argument, or a source file among the options.
  */
-function findFileIndex(args: string[]): number {
+function indexOfJobsFile(args: string[]): number {
   if (args.includes("--")) return -1;
   if (args[0] !== undefined && !args[0].startsWith("-")) return 0;
   return args.findIndex((arg) => SOURCE.test(arg) && isFile(arg));
 }
 
 /** The options with which Node.js can import the file. */
-function loaderOptions(file: string): string[] {
+function typeStrippingFlags(file: string): string[] {
   if (!TYPESCRIPT.test(file) || findTsx(file)) return [];
   const strip = "--experimental-strip-types";
   if (file.endsWith("x") || !process.allowedNodeEnvironmentFlags.has(strip)) {
@@ -68,7 +68,7 @@ async function launchJobsFile(command: string, file: string, flags: string[]): P
   const debugAddress = await chooseDebugAddress(flags);
   // The path is relative to keep it short, since the worker's log shows the command.
   const runner = relative(".", fileURLToPath(new URL("runner.js", import.meta.url)));
-  const args = [...loaderOptions(file), runner, mode, file];
+  const args = [...typeStrippingFlags(file), runner, mode, file];
   if (debugAddress) args.push(debugAddress);
   warnAboutDecorators(file);
   if (command === "dev" && variables.MUSTER_CHANNEL?.startsWith("tcp://")) {
@@ -93,7 +93,7 @@ const words = process.argv.slice(2);
 const [command = "help", ...args] = words;
 const takesFile = ["dev", "up", "work"].includes(command);
 const isHelp = (word: string): boolean => word === "--help" || word === "-h";
-const at = takesFile ? findFileIndex(args) : -1;
+const at = takesFile ? indexOfJobsFile(args) : -1;
 const file = args[at];
 if (takesFile && args.some(isHelp) && !args.includes("--")) {
   console.log(USAGE);

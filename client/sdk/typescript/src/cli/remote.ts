@@ -19,7 +19,7 @@ const RECONNECT_MAX_MS = 8000;
  */
 function watchSources(changed: () => void): void {
   const watchers = new Map<string, FSWatcher>();
-  function watchEntry(folder: string, name: string): void {
+  function watchFolderRecursively(folder: string, name: string): void {
     if (SOURCE.test(name)) changed();
     if (name === "node_modules" || name.startsWith(".")) return;
     const path = join(folder, name);
@@ -28,18 +28,18 @@ function watchSources(changed: () => void): void {
     try {
       if (!lstatSync(path).isDirectory()) return;
       const watcher = watch(path, (event, entry) => {
-        if (entry && event === "rename") watchEntry(path, entry);
+        if (entry && event === "rename") watchFolderRecursively(path, entry);
         else if (entry && SOURCE.test(entry)) changed();
       });
       watchers.set(path, watcher);
       watcher.on("error", () => watcher.close());
-      for (const entry of readdirSync(path)) watchEntry(path, entry);
+      for (const entry of readdirSync(path)) watchFolderRecursively(path, entry);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code !== "ENOENT") console.error(`muster dev: cannot watch ${path}: ${code}`);
     }
   }
-  watchEntry(process.cwd(), "");
+  watchFolderRecursively(process.cwd(), "");
 }
 
 /** Whether watchSources() covers this file. */

@@ -5,10 +5,10 @@ import { pathToFileURL } from "node:url";
 import { toBareError } from "../bare-error.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
-import { openInspector } from "./inspector.js";
-import { hookModules, reportMissingFile, treatTypeScriptAsModules } from "./loader.js";
+import { openInspectorWhenPortFree } from "./inspector.js";
+import { installLoaderHooks, reportMissingFile, treatTypeScriptAsModules } from "./loader.js";
 import { SOURCES_FD } from "./remote.js";
-import { findTsx, provideJsxRuntime } from "./tsx.js";
+import { findTsx, defineLazyReactGlobal } from "./tsx.js";
 
 type Exports = Record<string, unknown>;
 
@@ -41,14 +41,14 @@ function exitWithLoadError(error: unknown): never {
 
 Object.assign(process.env, readEnvFiles(mode));
 process.env.NODE_ENV ??= mode;
-if (debugAddress) await openInspector(debugAddress);
+if (debugAddress) await openInspectorWhenPortFree(debugAddress);
 const tsx = findTsx(file);
 // tsx is imported only now. With `--import`, it would also slow the loading of the library.
 if (tsx) await import(tsx);
 else if (stripsTypes) treatTypeScriptAsModules();
-if (tsx) provideJsxRuntime(file);
+if (tsx) defineLazyReactGlobal(file);
 // Only a child of remote.ts has process.send(), and lists its sources on a pipe.
-hookModules(process.send ? SOURCES_FD : process.env.MUSTER_DEV_SOURCES);
+installLoaderHooks(process.send ? SOURCES_FD : process.env.MUSTER_DEV_SOURCES);
 // A child of remote.ts must not outlive its parent.
 process.on("disconnect", () => process.exit(1));
 

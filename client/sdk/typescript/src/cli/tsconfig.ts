@@ -28,13 +28,16 @@ function resolveBaseConfig(name: string, config: string): string | undefined {
   return undefined;
 }
 
-function readOptions(config: string | undefined, extenders: string[] = []): CompilerOptions {
+function readOptionsWithExtends(
+  config: string | undefined,
+  extenders: string[] = [],
+): CompilerOptions {
   if (!config || extenders.includes(config)) return {};
   const text = readFileSync(config, "utf8").trim().replace(STRING_OR_COMMENT, "$1");
   const json = JSON.parse(text.replace(STRING_OR_TRAILING_COMMA, "$1"));
   const bases: string[] = [json.extends ?? []].flat();
   const inherited = bases.map((name) =>
-    readOptions(resolveBaseConfig(name, config), [...extenders, config]),
+    readOptionsWithExtends(resolveBaseConfig(name, config), [...extenders, config]),
   );
   return Object.assign({}, ...inherited, json.compilerOptions);
 }
@@ -43,7 +46,7 @@ function readOptions(config: string | undefined, extenders: string[] = []): Comp
 export function readCompilerOptions(file: string): CompilerOptions {
   const chosen = process.env.TSX_TSCONFIG_PATH;
   try {
-    return readOptions(chosen ? resolve(chosen) : findNearestConfig(resolve(file)));
+    return readOptionsWithExtends(chosen ? resolve(chosen) : findNearestConfig(resolve(file)));
   } catch {
     return {};
   }

@@ -22,7 +22,7 @@ export function findTsx(file: string): string | undefined {
  * under "jsx": "preserve", and in all files that tsconfig.json does not include, such as those of
  * other workspaces. No option changes the latter, so `React` becomes a global, loaded on first use.
  */
-export function provideJsxRuntime(file: string): void {
+export function defineLazyReactGlobal(file: string): void {
   const require = createRequire(resolve(file));
   const source = readCompilerOptions(file).jsxImportSource ?? "react";
   const runtime = `${source}/jsx-runtime`;

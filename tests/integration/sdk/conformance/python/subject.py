@@ -28,7 +28,7 @@ def echo(args, /):
 
 
 @muster.job("describe")
-def describe():
+def describe_run():
     names = "id kind queue group_key batch after attempt meta traceparent schedule checkpoint"
     return {name: getattr(muster.current(), name) or None for name in names.split()}
 
@@ -41,7 +41,7 @@ async def log(text: str):
 
 
 @muster.job("fail")
-def fail(times: int):
+def fail_first_attempts(times: int):
     if muster.current().attempt <= times:
         raise RuntimeError("failed on purpose")
     return muster.current().attempt
@@ -71,13 +71,13 @@ def raise_on_first_run(exception):
 
 
 @muster.job("snooze")
-def snooze(delay: str):
+def snooze_once(delay: str):
     raise_on_first_run(muster.Snooze(delay))
     return "awake"
 
 
 @muster.job("throttled")
-def throttled(delay: str, scope: str = "group"):
+def raise_hold_once(delay: str, scope: str = "group"):
     raise_on_first_run(muster.Hold(delay, scope))
     return "let through"
 
@@ -96,7 +96,7 @@ async def hold_until_file(file: Path):
 
 
 @muster.job("unstorable")
-async def unstorable(file: Path | None = None):
+async def return_unstorable(file: Path | None = None):
     if file:
         await hold_until_file(file)
     return {"at": object()}
@@ -112,7 +112,7 @@ def wait_for_others(count: int):
 
 
 @muster.job("checkpoint")
-def checkpoint(steps: int, file: Path | None = None):
+def count_with_checkpoints(steps: int, file: Path | None = None):
     run = muster.current()
     began = run.checkpoint or 0
     for done in range(began + 1, steps + 1):
@@ -124,12 +124,12 @@ def checkpoint(steps: int, file: Path | None = None):
 
 
 @muster.job("submit")
-async def submit(kind: str, args):
+async def submit_other_job(kind: str, args):
     return (await muster.prepare(kind, args, idempotency_key=muster.current().id).asubmit()).id
 
 
 @muster.job("block")
-async def block(ms: int):
+async def block_event_loop(ms: int):
     threading.Event().wait(ms / 1000)
 
 
@@ -154,20 +154,20 @@ def guarded(args, /):
 
 
 @guarded.on_failure
-async def guarded_failed(failure, args):
+async def echo_failure_and_args(failure, args):
     if args.get("handler") == "park":
         await park()
     return {"args": args, "failure": failure}
 
 
 @muster.job("report", queue="reports", priority=2, max_attempts=3)
-def report(args, /):
+def echo_in_reports_queue(args, /):
     return args
 
 
 @muster.job("remind", queue="reports", unique_key=lambda args: args["args"]["order"],
             unique_until="ended")
-def remind(args, /):
+def noop_with_unique_key(args, /):
     pass
 
 
@@ -260,7 +260,7 @@ class ScriptedHook(muster.Hook):
     steps: dict
     file: str
 
-    def log_and_act(self, step):
+    def log_then_throw_or_hang(self, step):
         with open(self.file, "a") as file:
             print(step, self.number, file=file)
         if self.steps[step] == "throw":
@@ -269,10 +269,10 @@ class ScriptedHook(muster.Hook):
             threading.Event().wait()
 
     async def start(self):
-        self.log_and_act("start")
+        self.log_then_throw_or_hang("start")
 
     def stop(self):
-        self.log_and_act("stop")
+        self.log_then_throw_or_hang("stop")
 
 
 def find_job_definition(kind):

@@ -12,8 +12,8 @@ class Script
   private
 
   def append_note(line) = File.write(@file, "#{line}\n", mode: "a")
-  def arguments(action) = action.values_at("name", "kind", "args")
-  def options(action) = action["options"].to_h.transform_keys(&:to_sym)
+  def call_arguments(action) = action.values_at("name", "kind", "args")
+  def call_options(action) = action["options"].to_h.transform_keys(&:to_sym)
 
   def do_run(action)
     value = @run.steps.run(action["name"], attempts: action["attempts"]) do |key|
@@ -26,8 +26,8 @@ class Script
 
   def do_sleep(action) = @run.steps.sleep(action["name"], action["time"])
   def do_wait(action) = @run.steps.wait(action["name"], timeout: action["timeout"])
-  def do_call(action) = @run.steps.call(*arguments(action), **options(action))
-  def do_call_many(action) = @run.steps.call_many(*arguments(action), **options(action))
+  def do_call(action) = @run.steps.call(*call_arguments(action), **call_options(action))
+  def do_call_many(action) = @run.steps.call_many(*call_arguments(action), **call_options(action))
 
   def do_together(action)
     threads = action["actions"].map do |one|

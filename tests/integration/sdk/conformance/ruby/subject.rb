@@ -155,7 +155,7 @@ def request_page(command)
   { status:, headers: headers.transform_keys(&:downcase), body: body.join.force_encoding("UTF-8") }
 end
 
-def run_management(command, name, options)
+def run_management_command(command, name, options)
   case command["do"]
   when "put_schedule" then Muster.put_schedule(name, with_job_class(command["entry"]))
   when "sync_schedules"
@@ -204,11 +204,11 @@ def run_command(command)
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
   when "get" then Muster.find(id).to_h
   when "wait", "cancel" then Muster.public_send(command["do"], id).to_h
-  else run_management(command, name, options)
+  else run_management_command(command, name, options)
   end
 end
 
-def answer_to(command)
+def run_command_catching_errors(command)
   run_command(command)
 rescue Muster::Error => e
   e.is_a?(Muster::SubmitManyError) ? e.results.map { outcome_as_hash(_1) } : outcome_as_hash(e)
@@ -231,7 +231,7 @@ else
   output = Mutex.new
   $stdin.set_encoding(Encoding::UTF_8).each_line do |line|
     Thread.new(JSON.parse(line)) do |command|
-      answer = JSON.generate({ n: command["n"], answer: answer_to(command) })
+      answer = JSON.generate({ n: command["n"], answer: run_command_catching_errors(command) })
       output.synchronize { puts answer }
     end
   end

@@ -24,18 +24,18 @@ class SoldOut(Exception):
 
 
 @receiver(connection_created)
-def note_connection(connection, **_):
+def record_new_connection(connection, **_):
     opened.append(connection)
 
 
 @receiver([task_started, task_finished])
-def note_signal(task_result, **_):
+def record_task_signal(task_result, **_):
     connections["default"].cursor()  # Django would refuse this call on the event loop.
     heard.append([task_result.id, task_result.status])
 
 
 @receiver(task_finished)
-def audit(task_result, **_):
+def raise_for_marked_order(task_result, **_):
     if task_result.kwargs.get("order") == "breaks the audit":
         raise SoldOut
 
@@ -113,7 +113,7 @@ def placement(context):
 
 
 @task
-def counts_by_id(counts):
+def convert_keys_to_int(counts):
     return {int(key): count for key, count in counts.items()}
 
 
@@ -145,7 +145,7 @@ async def wait_forever(client):
 
 
 @task
-def count_caches():
+def count_distinct_caches_used():
     used_caches.add(caches["default"])
     return len(used_caches)
 
@@ -184,7 +184,7 @@ async def acount_orders():
 
 
 @muster.job
-def open_connections():
+def count_db_connections():
     return [len(opened), sum(one.connection is not None for one in opened)]
 
 

@@ -174,7 +174,8 @@ class Tasks(TransactionTestCase):
                       wait_for_result(tasks.wait_forever.enqueue()).errors[0].traceback)
 
     def test_accepts_what_djangos_backends_accept(self):
-        self.assertEqual(wait_for_result(tasks.counts_by_id.enqueue({7: 3})).return_value, {"7": 3})
+        self.assertEqual(wait_for_result(tasks.convert_keys_to_int.enqueue({7: 3})).return_value,
+                         {"7": 3})
         value = {None: b"bytes", 1.5: range(2), True: UserDict(a=deque([1])), b"key": 0}
         self.assertEqual(wait_for_result(tasks.echo.enqueue(value)).return_value[0],
                          {"null": "bytes", "1.5": [0, 1], "true": {"a": [1]}, "key": 0})
@@ -205,7 +206,8 @@ class Tasks(TransactionTestCase):
         self.assertEqual((get_job(result.id).meta, task.priority, task.run_after), ("ours", 60, at))
 
     def test_a_cache_serves_many_tasks(self):
-        counts = [wait_for_result(tasks.count_caches.enqueue()).return_value for _ in range(6)]
+        counts = [wait_for_result(tasks.count_distinct_caches_used.enqueue()).return_value
+                  for _ in range(6)]
         self.assertLessEqual(counts[-1], 3)  # There is at most one cache for each slot.
 
     def test_priorities_and_run_after(self):
@@ -238,7 +240,7 @@ class Tasks(TransactionTestCase):
             for pk in order.pk, 0:
                 wait_for_result(task.enqueue(pk))
         self.assertEqual(tasks.acount_orders.submit().result(), 1)
-        opened, still_open = tasks.open_connections.submit().result()
+        opened, still_open = tasks.count_db_connections.submit().result()
         self.assertGreaterEqual(opened, 7)
         self.assertEqual(still_open, 0)
 

@@ -9,8 +9,12 @@ module ActiveJob
       def enqueue(job) = enqueue_at(job, nil)
 
       def enqueue_at(job, timestamp)
-        attempt = Muster::ActiveJob::Attempt.of(job)
-        submission = attempt ? attempt.reenqueue(job, timestamp) : build_submission(job, timestamp)
+        attempt = Muster::ActiveJob::Attempt.current_for(job)
+        submission = if attempt
+                       attempt.plan_snooze_or_new_job(job, timestamp)
+                     else
+                       build_submission(job, timestamp)
+                     end
         outcome, = Muster.submit_all([submission]) if submission
         raise outcome if outcome.is_a?(Muster::SubmitError)
       end
@@ -21,7 +25,7 @@ module ActiveJob
           job.successfully_enqueued = !outcome.is_a?(Muster::SubmitError)
           job.enqueue_error = EnqueueError.new(outcome.message) unless job.successfully_enqueued?
         end
-        Muster::SubmitManyError.check(outcomes)
+        Muster::SubmitManyError.raise_if_any(outcomes)
         jobs.size
       end
 
@@ -44,7 +48,7 @@ module ActiveJob
         if options[:idempotency_key]
           data = data.except(*Muster::ActiveJob::Envelope::PER_SUBMIT_FIELDS)
         end
-        Muster::ActiveJob::Envelope.submission(data, **options).tap do |submission|
+        Muster::ActiveJob::Envelope.build_submission(data, **options).tap do |submission|
           submission.on_stored = proc { job.provider_job_id = _1.id }
         end
       end

@@ -20,17 +20,17 @@ module Muster
       ActiveSupport::Notifications
         .subscribe(/\A(enqueue_retry|retry_stopped|discard)\.active_job\z/) do |name, *, payload|
           decision = name.delete_suffix(".active_job")
-          Attempt.of(payload[:job])&.record_decision(decision, payload[:error])
+          Attempt.current_for(payload[:job])&.record_decision(decision, payload[:error])
         end
 
       # Returns this thread's attempt if it runs this job, and otherwise nil.
-      def self.of(job)
+      def self.current_for(job)
         attempt = Thread.current.thread_variable_get(:muster_attempt)
         attempt if attempt && job.provider_job_id == attempt.run.id
       end
 
       # Calls a part of the job, and turns a Halt from it into the exception that it stands for.
-      def self.settle_steps(job)
+      def self.call_and_raise_step_ending(job)
         yield
       rescue NoMethodError => e
         raise unless e.name == :steps && !Muster.current_run && e.receiver.nil?
@@ -39,28 +39,28 @@ module Muster
                      "adapter :muster instead of perform_now, :test or :inline; in tests, use " \
                      "Muster.fake"
       ensure
-        of(job)&.run&.settle_steps
+        current_for(job)&.run&.raise_step_ending
       end
 
       # Hides a Pause from Rails and its subscribers, which take any exception for an error. The Run
       # still ends with it. A job within another one's `perform` must pass it on.
       def self.hide_pause(job, &perform)
-        settle_steps(job, &perform)
+        call_and_raise_step_ending(job, &perform)
       rescue Pause
-        raise unless of(job)
+        raise unless current_for(job)
       end
 
       attr_reader :run
 
       def initialize(run)
         @run = run
-        @data = Envelope.open(run)
+        @data = Envelope.job_data_for_run(run)
       end
 
       def perform
         outer = Thread.current.thread_variable_get(:muster_attempt) # with an inline fake
         Thread.current.thread_variable_set(:muster_attempt, self)
-        execute_job
+        execute_or_park
         checkpoint_and_snooze if @state
         raise Discard if @decision == "discard"
       ensure
@@ -72,19 +72,19 @@ module Muster
         return unless error
 
         # The message is put on one line, since `muster dev` shows the last line of the log.
-        message = Values.text(error.message).split.join(" ")
+        message = Values.to_utf8(error.message).split.join(" ")
         run.log("#{decision.tr("_", " ")}: #{error.class}: #{message}")
       end
 
       # Handles a job that enqueues itself, for a retry or a continuation. It stays the same job, to
       # keep its ID, batch and place in a group. If it cannot, this returns a new Submission.
-      def reenqueue(job, at)
+      def plan_snooze_or_new_job(job, at)
         data = job.serialize
         changes = Literals.encode(data).reject { |key, value| value == @data[key] }
-        state = Envelope.saved(run).merge(changes)
+        state = Envelope.checkpointed_fields(run).merge(changes)
         if needs_new_job?(changes, state)
-          return Envelope.submission(data, **job.muster_defaults.except(*FIRST_SUBMIT_ONLY),
-                                     at:, group_key: run.group_key, batch: run.batch)
+          return Envelope.build_submission(data, **job.muster_defaults.except(*FIRST_SUBMIT_ONLY),
+                                           at:, group_key: run.group_key, batch: run.batch)
         end
         @state = state
         @resume_at = at
@@ -104,7 +104,7 @@ module Muster
         (moved || JSON.generate(state).bytesize > MAX_STATE) && Muster.find(run.id).steps.empty?
       end
 
-      def execute_job
+      def execute_or_park
         ::ActiveJob::Base.execute(Literals.decode(@data))
       rescue Outcome
         raise

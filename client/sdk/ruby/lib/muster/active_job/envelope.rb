@@ -11,7 +11,7 @@ module Muster
       DEFAULTS = { "arguments" => [], "executions" => 0, "exception_executions" => {} }.freeze
 
       class << self
-        def submission(data, **options)
+        def build_submission(data, **options)
           data = Literals.encode(data)
           args = data.except(*KNOWN_TO_MUSTER).reject { |key, value| DEFAULTS[key] == value }
           Submission.new(data["job_class"], { **data.slice("arguments"), **args },
@@ -20,13 +20,16 @@ module Muster
 
         # Rebuilds Active Job's hash for a run. The class always comes from the kind, so args cannot
         # name one that is not registered.
-        def open(run, kind = run.kind, id = run.id)
+        def job_data_for_run(run, kind = run.kind, id = run.id)
           known = KNOWN_TO_MUSTER.zip([kind, id, run.queue]).to_h
-          DEFAULTS.merge({ "job_id" => id }, args_to_fields(run.args), saved(run), known)
+          DEFAULTS.merge({ "job_id" => id }, args_to_fields(run.args), checkpointed_fields(run),
+                         known)
         end
 
         # The fields that earlier attempts have changed, such as the counts of `retry_on`.
-        def saved(run) = run.checkpoint.is_a?(Hash) ? run.checkpoint["active_job"].to_h : {}
+        def checkpointed_fields(run)
+          run.checkpoint.is_a?(Hash) ? run.checkpoint["active_job"].to_h : {}
+        end
 
         private
 

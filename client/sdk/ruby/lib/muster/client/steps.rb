@@ -7,8 +7,11 @@ module Muster
       # The error codes of a muster web or a broker that is too old for steps.
       UNSUPPORTED = %w[not_found unknown_type unknown_field malformed version].freeze
 
-      def replay(run) = post_for_run(run, "replay", "steps", {})["steps"].map { parse_step(_1) }
-      def write_step(run, fields) = parse_step(post_for_run(run, "steps", "state", fields))
+      def read_step_rows(run)
+        post_with_run_token(run, "replay", "steps", {})["steps"].map { parse_step(_1) }
+      end
+
+      def write_step(run, fields) = parse_step(post_with_run_token(run, "steps", "state", fields))
 
       # Returns whether the job already had this signal.
       def send_signal(id, fields)
@@ -19,7 +22,7 @@ module Muster
       private
 
       # Repeats the request while muster is away, until the run is stopped.
-      def post_for_run(run, route, expected, fields)
+      def post_with_run_token(run, route, expected, fields)
         pauses ||= HTTP::Deadline.new(Float::INFINITY)
         @http.request("POST", "#{job_path(run.id)}/#{route}", HTTP::Deadline.new(@config.timeout),
                       body: JSON.generate({ token: run.token, **fields })) do |text|
@@ -31,7 +34,7 @@ module Muster
         # The run is outdated or cancelled, which error trackers must not take for a failure.
         run.stop("abandon") if e.code == "wrong_state" && !run.stop_reason
         run.check_stop!
-        retry if e.temporary && pauses.retry?(@http.urls.size)
+        retry if e.temporary && pauses.pause_and_retry?(@http.urls.size)
         raise Error.new(e.message, code: e.code), cause: e.cause
       end
 

@@ -21,13 +21,13 @@ module Muster
         BatchInfo.new(name: @name, state: state(counts), members: members.size, **counts)
       end
 
-      def check_open
+      def check_not_ended
         return unless @sealed && members.all?(&:ended?)
 
         raise Error.new("batch #{@name} has ended, and takes no more members", code: "batch_ended")
       end
 
-      def check_size(least)
+      def check_min_members(least)
         return if members.size >= least
 
         raise Error.new("batch #{@name} has fewer members than #{least}", code: "too_few_members")

@@ -28,8 +28,8 @@ module Muster
       end
 
       def idle? = !ended? && !@run
-      def asleep? = idle? && (awaited in { state: "open", type: "wait" | "call" })
-      def woken? = !awaited.nil? && !asleep?
+      def waits_at_step? = idle? && (awaited in { state: "open", type: "wait" | "call" })
+      def woken_from_step? = !awaited.nil? && !waits_at_step?
       def collector? = kind == Muster::Steps::Collector::KIND
       def step(name) = steps.find { _1[:name] == name }
 
@@ -40,15 +40,15 @@ module Muster
       end
 
       # The key of the job's ordered group, or nil. A unique key without a group makes its own.
-      def ordered_group = ([queue, group_key] if options[:ordered] || own_group?)
+      def ordered_group = ([queue, group_key] if options[:ordered] || grouped_by_unique_key?)
 
-      def holds_up?(group)
+      def holds_up_group?(group)
         return false if waiting || ordered_group != group
 
-        state == "parked" ? !(options[:skip_parked] || own_group?) : !ended?
+        state == "parked" ? !(options[:skip_parked] || grouped_by_unique_key?) : !ended?
       end
 
-      def merges?(other)
+      def accepts_duplicate?(other)
         [queue, kind, unique_key] == [other.queue, other.kind, other.unique_key] && !ended? &&
           (!started_at || options[:unique_until] == "ended")
       end
@@ -67,7 +67,7 @@ module Muster
       end
 
       # Makes the job ready, or cancels it, if its batches say so. Returns whether its wait is over.
-      def apply_verdict(batches)
+      def release_or_cancel_waiter(batches)
         code = waiter_verdict(batches) or return false
         self.waiting = false
         self.state = code == "go" ? "ready" : "cancelled"
@@ -86,7 +86,7 @@ module Muster
 
       # Runs one attempt, and returns its error or nil. If the job has failed for good, the block
       # gets the Submission of its failure handler.
-      def attempt(&submit)
+      def run_attempt(&submit)
         unless collector? || Muster.handlers.key?(kind)
           raise Error, "there is no job #{kind}; load its class"
         end
@@ -105,7 +105,7 @@ module Muster
 
       private
 
-      def own_group? = unique_key && !options[:group_key]
+      def grouped_by_unique_key? = unique_key && !options[:group_key]
 
       def fail_for_good
         self.state = "cancelled" if options[:discard_failed]

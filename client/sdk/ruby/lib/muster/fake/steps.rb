@@ -4,7 +4,7 @@ module Muster
   class Fake
     # The fake's version of Client::Steps. No time passes: a sleep ends with the run that began it.
     module Steps
-      def replay(run) = find(run.id).steps.map { copy_row(_1) }
+      def read_step_rows(run) = find(run.id).steps.map { copy_row(_1) }
 
       def write_step(run, fields)
         job = find(run.id)
@@ -55,7 +55,7 @@ module Muster
 
       # Lets the wait with the first deadline time out. Returns its job, or nil if there is none.
       def time_out_first_wait
-        job = all.select { _1.asleep? && _1.awaited[:until] }.min_by { _1.awaited[:until] }
+        job = all.select { _1.waits_at_step? && _1.awaited[:until] }.min_by { _1.awaited[:until] }
         job&.tap { _1.awaited.merge!(state: "timeout", ended_at: Time.now) }
       end
     end

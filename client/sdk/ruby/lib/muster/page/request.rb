@@ -33,7 +33,7 @@ module Muster
         route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
       end
 
-      def home = "#{@env["SCRIPT_NAME"]}/home#{"?#{@query}" unless @query.empty?}"
+      def home_url = "#{@env["SCRIPT_NAME"]}/home#{"?#{@query}" unless @query.empty?}"
 
       # The path and query for muster web. `brief` makes a job's stream of events end at once, so
       # that it holds no thread; the browser then resumes it.

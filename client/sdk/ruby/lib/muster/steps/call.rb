@@ -9,7 +9,7 @@ module Muster
 
         @run = run
         @children = list.map { build_submission(job, _1, options) }.to_a
-        return unless @children.any? { in_own_group?(_1.options) } && ordered_caller?
+        return unless @children.any? { in_callers_group?(_1.options) } && ordered_caller?
 
         raise Error, "it would wait forever for a job in its own ordered group; use another group"
       end
@@ -20,13 +20,13 @@ module Muster
       # so this is safe to repeat.
       def submit(row)
         batch = "#{@run.id}/#{row[:origin]}"
-        return if sealed?(batch)
+        return if batch_sealed?(batch)
 
         @children.each.with_index(1) do |child, number|
           child.options.merge!(batch:, keep_result: true, idempotency_key: "#{batch}/#{number}",
                                sql: nil)
         end
-        ids = SubmitManyError.check(Muster.submit_all(@children)).map(&:id)
+        ids = SubmitManyError.raise_if_any(Muster.submit_all(@children)).map(&:id)
         Collector.submit({ id: @run.id, name: row[:name], ids: }, @run.queue, batch)
       end
 
@@ -40,7 +40,7 @@ module Muster
         Submission.new(job, args, options)
       end
 
-      def in_own_group?(options)
+      def in_callers_group?(options)
         options[:group_key].to_s == @run.group_key &&
           (options[:queue] || "default").to_s == @run.queue
       end
@@ -51,7 +51,7 @@ module Muster
         job.ordered || job.unique_key == job.group_key
       end
 
-      def sealed?(batch)
+      def batch_sealed?(batch)
         Muster.batch(batch).state != "open"
       rescue Error => e
         e.code == "not_found" ? false : raise

@@ -19,7 +19,7 @@ module Muster
         def submit(args, queue, batch)
           job = Submission.new(KIND, args, { queue:, after: batch, expect: args[:ids].size,
                                              idempotency_key: batch, **OPTIONS })
-          SubmitManyError.check(Muster.backend.submit([job.tap(&:seal)]))
+          SubmitManyError.raise_if_any(Muster.backend.submit([job.tap(&:finalize_options)]))
         end
 
         def perform(run)
@@ -36,7 +36,7 @@ module Muster
         private
 
         def read_results(batch, ids)
-          check_batch_completed(Muster.batch(batch))
+          fail_or_snooze_unless_completed(Muster.batch(batch))
           kept = Muster.batch_results(batch).to_h { [_1.id, _1] }
           ids.map { |id| kept[id]&.result.tap { check_not_masked(_1, id) } }
         rescue Error => e
@@ -44,7 +44,7 @@ module Muster
           e.code == "disk_reserve" ? raise(Error.new(e.message, code: "batch_failed")) : raise
         end
 
-        def check_batch_completed(batch)
+        def fail_or_snooze_unless_completed(batch)
           if batch.lost.positive? || batch.state == "failed"
             raise Error.new("a job of batch #{batch.name} was cancelled, expired or deleted",
                             code: "batch_failed")

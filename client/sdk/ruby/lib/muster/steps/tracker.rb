@@ -17,7 +17,7 @@ module Muster
 
       # Yields the step's row, and returns the block's value. Raises Halt instead if the run has to
       # end: because the block has raised, or another step has.
-      def track(name, type)
+      def track_step(name, type)
         begin
           row = @lock.synchronize { begin_step(name, type) }
           value = yield row if row
@@ -28,12 +28,12 @@ module Muster
         end
         return value if row && !ending
 
-        raise Halt, "the run ends at step #{Values.text(name)}", cause: ending
+        raise Halt, "the run ends at step #{Values.to_utf8(name)}", cause: ending
       end
 
       # Waits for the steps in other threads, and raises the exception with which the run has to
       # end, if any. An error is raised only once, since `retry_on` may handle it.
-      def settle
+      def join_and_raise_ending
         @lock.synchronize do
           @idle.wait(@lock) until @active.empty?
           ending = @ending or return
@@ -42,10 +42,10 @@ module Muster
         end
       end
 
-      # As `settle`, but no step may begin from now on.
+      # As `join_and_raise_ending`, but no step may begin from now on.
       def close
         @closed = true
-        settle
+        join_and_raise_ending
       end
 
       private
@@ -56,10 +56,10 @@ module Muster
         return if @closed || @ending
 
         name = check_name(name)
-        @rows ||= Muster.backend.replay(@run).to_h { [_1[:name], _1] }
+        @rows ||= Muster.backend.read_step_rows(@run).to_h { [_1[:name], _1] }
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
-        problem = placement_problem(type) || row_problem(row, type)
-        raise Steps.misuse(name, problem) if problem
+        problem = nesting_problem(type) || row_problem(row, type)
+        raise Steps.misuse_error(name, problem) if problem
 
         @active[Fiber.current] = row
         @used[name] = row
@@ -73,15 +73,15 @@ module Muster
       def check_name(name)
         Steps.to_name(name)
       rescue Error => e
-        raise Steps.misuse(name, e.message)
+        raise Steps.misuse_error(name, e.message)
       end
 
-      def placement_problem(type)
+      def nesting_problem(type)
         outer = @active[Fiber.current]
         other = @active.each_value.find { type != "run" || _1[:type] != "run" }
         if outer then "it is inside of step #{outer[:name]}; move it out of that block"
         elsif other then "it overlaps step #{other[:name]}; only run may overlap run"
-        elsif Muster.open_bulk || Muster.after_commit&.open_connections&.any?
+        elsif Muster.current_bulk || Muster.after_commit&.open_connections&.any?
           "it is in a transaction or a Muster.bulk, which could undo its work but not the step; " \
             "move that into the step's block"
         end

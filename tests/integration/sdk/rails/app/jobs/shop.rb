@@ -48,10 +48,10 @@ module Shop
       User.create!(name:)
       raise KeyError, "cause of #{name}"
     rescue KeyError
-      how == "handler" ? raise(ZeroDivisionError) : finish(how, name)
+      how == "handler" ? raise(ZeroDivisionError) : raise_outcome(how, name)
     end
 
-    def finish(how, name)
+    def raise_outcome(how, name)
       case how
       when "Snooze", "Hold" then raise Muster.const_get(how), 3600
       when "Stopped" then Muster.cancel(Muster.current_run.id) && Muster.current_run.sleep(60)
@@ -133,22 +133,22 @@ module Shop
 
   # A job with each type of step. It fails once, and creates a user row for each event.
   class OrderJob < ActiveJob::Base
-    rescue_from(Exception) { note("rescued #{_1.class}") }
+    rescue_from(Exception) { record_event("rescued #{_1.class}") }
     retry_on IOError, wait: 0, attempts: 2, jitter: 0, priority: 8
-    after_perform { note("after") }
-    try(:after_discard) { _1.note("discarded") }
+    after_perform { record_event("after") }
+    try(:after_discard) { _1.record_event("discarded") }
     around_perform do |_job, perform|
       perform.call
     rescue IOError
-      note("around")
+      record_event("around")
       raise
     end
 
-    def note(event) = User.create!(name: "#{provider_job_id} #{event}").id
+    def record_event(event) = User.create!(name: "#{provider_job_id} #{event}").id
 
     def perform(user)
       steps = Muster.current_run.steps
-      steps.run("charge") { User.transaction { note("charge") } }
+      steps.run("charge") { User.transaction { record_event("charge") } }
       steps.run("flaky") { raise IOError if executions == 1 }
       steps.sleep("cool-off", 0.001.seconds)
       steps.sleep("overdue", -1.second)

@@ -13,10 +13,10 @@ from django.utils.autoreload import get_child_arguments
 import muster
 from muster._config import config
 from muster._worker import total_slots
-from muster.cli import launch
+from muster.cli import exec_muster_with_app
 from muster.django import Backend
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
-from muster.django._discovery import import_task_modules
+from muster.django._discovery import find_and_import_task_modules
 
 
 def _load_tasks(backends: list[Backend]) -> None:
@@ -24,7 +24,7 @@ def _load_tasks(backends: list[Backend]) -> None:
 
     That includes tasks of other backends, which using(backend=...) may send here.
     """
-    tasks = [value for module in import_task_modules() for value in vars(module).values()
+    tasks = [value for module in find_and_import_task_modules() for value in vars(module).values()
              if issubclass(type(value), Task)]  # isinstance() would evaluate lazy objects
     for task in tasks:
         for backend in backends:
@@ -63,8 +63,8 @@ class Command(BaseCommand):
             python, *rest = map(str, get_child_arguments())
             # With -B, no bytecode is cached: it can be stale if a file is saved twice in a second.
             flags = "-uB" if options["mode"] == "dev" else "-u"
-            launch(options["mode"] or "work", options["others"],
-                   [python, flags, *rest, "--handlers"])
+            exec_muster_with_app(options["mode"] or "work", options["others"],
+                                 [python, flags, *rest, "--handlers"])
         _load_tasks(backends)
         # That logger prints its own records.
         if settings.DEBUG and logging.getLogger("django").handlers:
