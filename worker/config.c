@@ -22,7 +22,7 @@ const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows, 
 int config_init(struct config *c)
 {
     *c = (struct config){0};
-    return settings_init(&config_settings, c);
+    return settings_init_defaults(&config_settings, c);
 }
 
 static void free_names(const struct queue_list *l)

@@ -100,7 +100,7 @@ void handlers_fini(struct handlers *h, uint32_t grace_ms)
 {
     serve_pool_free(h->pool, grace_ms);
     for (size_t i = 0; i < h->count; i++)
-        command_log_failure_count(&h->commands[i]);
+        command_log_suppressed_failures(&h->commands[i]);
     free(h->commands);
     memset(h, 0, sizeof *h);
 }

@@ -95,7 +95,7 @@ static void on_signal(int sig, siginfo_t *info, void *context)
     static struct sigterm_senders senders;
 
     (void)context;
-    if (sig != SIGTERM || !sigterm_is_echo(&senders, info->si_pid == getppid(), clock_ms()))
+    if (sig != SIGTERM || !sigterm_is_duplicate(&senders, info->si_pid == getppid(), clock_ms()))
         stop_for(sig);
 }
 

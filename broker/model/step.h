@@ -44,7 +44,7 @@ struct step_request {
 };
 
 /* Whether the job can sleep until this step closes. */
-static inline bool step_is_awaitable(const struct step *step)
+static inline bool step_is_open_wait(const struct step *step)
 {
     return step->state == STEP_OPEN && step->type != STEP_RUN;
 }

@@ -125,7 +125,7 @@ static int take_line(struct keyring *keys, struct access_file *f, struct slice l
 static int check_whole(const struct keyring *keys, struct access_file *f)
 {
     if (keyring_count(keys))
-        return access_file_check_complete(f);
+        return access_file_check_final_newline(f);
     (void)snprintf(f->why, f->why_size,
                    "%s: it has no keys; `muster keygen NAME` prints a line to add", f->path);
     return MUSTER_EINVAL;

@@ -75,7 +75,7 @@ static void take_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (fence_try_refuse_submit(b, frame)) {
+    if (fence_refuse_submit_in_outage(b, frame)) {
         blob_unref(frame);
         return;
     }
@@ -205,10 +205,10 @@ static void take_sql_submit(struct broker *b, struct intake_frame given)
 static void read_intake(struct broker *b)
 {
     uint64_t key_rate = b->translator.key_rate;
-    uint32_t count = intake_poll_submit_count(b->intake);
+    uint32_t count = intake_poll_pending_submits(b->intake);
     b->translator.key_rate = 0; /* the limit is for clients */
     for (uint32_t i = 0; i < count; i++)
-        take_sql_submit(b, intake_frame_or_withhold(b->intake, i));
+        take_sql_submit(b, intake_get_or_withhold_frame(b->intake, i));
     b->translator.key_rate = key_rate;
 }
 

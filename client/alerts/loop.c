@@ -151,7 +151,7 @@ static void scan_remaining_brokers(struct runner *r, size_t broker)
             a->endpoints[scan->broker], b->stats ? buf_slice(&b->stats->body) : SLICE_EMPTY,
             b->silent_ms, b->why};
         bool known = b->stats || (b->down && scan->watch->rule->on == ON_BROKER_DOWN);
-        if (!known || !watch_begin_scan(scan->watch, scan->broker, now_ms))
+        if (!known || !watch_begin_scan_if_due(scan->watch, scan->broker, now_ms))
             continue;
         scan_begin(scan, &broker_status, now_ms);
         if (send_request_or_end_scan(r, 0, ""))
@@ -206,7 +206,7 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
     struct watch *w = &r->watch;
     if (r->open_question.question && now_ms >= r->open_question.asked_ms + a->options->timeout_ms)
         on_scan_answer(r, cancel_question(a, &r->open_question), NULL);
-    const struct message *m = r->open_question.question ? NULL : watch_next_message(w, now_ms);
+    const struct message *m = r->open_question.question ? NULL : watch_claim_due_message(w, now_ms);
     if (w->unsaved)
         state_save(a);
     int error = m ? sender_start_delivery(a->sender, m, on_delivery_end, r) : 0;

@@ -72,7 +72,7 @@ static void check_and_trim_page_url(char *url)
 void options_read(int argc, char **argv, struct options *ret)
 {
     *ret = (struct options){0};
-    if (settings_init(&table, ret))
+    if (settings_init_defaults(&table, ret))
         program_exit_usage_error(&program, "out of memory");
     (void)program_options_read(&program, argc, argv, ret, NULL);
     if (!ret->file || (ret->task == TASK_TEST && !ret->rule))

@@ -47,7 +47,7 @@ static int unknown(const struct option_set *sets, size_t set_count, const char *
     nearest_init(&best, slice_of(word, len));
     for (size_t s = 0; s < set_count; s++)
         for (const struct option_row *row = sets[s].rows; row && row->name; row++)
-            option_offer_with_synonyms(&best, row->name);
+            option_add_suggestion_candidates(&best, row->name);
     const char *near = nearest_close(&best);
     bool args = !near && slice_is(best.word, "args");
     (void)snprintf(why, why_size, "unknown option --%.*s%s%s%s", (int)len, word,

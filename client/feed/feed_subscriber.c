@@ -21,7 +21,8 @@ static void replace_port(const char *broker, const char *port, char *out, size_t
     }
 }
 
-void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_size)
+void feed_resolve_wildcard_endpoint(const char *broker, const char *feed, char *out,
+                                    size_t out_size)
 {
     static const char *const any[] = {"tcp://0.0.0.0:", "tcp://[::]:", "tcp://*:"};
     for (size_t i = 0; i < sizeof any / sizeof any[0]; i++) {

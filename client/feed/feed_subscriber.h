@@ -11,7 +11,8 @@
 
 /* Writes the endpoint at which to connect to the feed that a broker announced in WELCOME. A
  * wildcard host, such as 0.0.0.0, is replaced with the addresses of the broker. */
-void feed_endpoint(const char *broker, const char *feed, char *out, size_t out_size);
+void feed_resolve_wildcard_endpoint(const char *broker, const char *feed, char *out,
+                                    size_t out_size);
 
 /* Writes a random topic, so that the SYNC that a subscription to it requests goes to no other
  * subscriber. */

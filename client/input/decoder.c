@@ -261,7 +261,7 @@ static int detect_and_strip_bom(struct decoder *d, const char **encoding)
         drop_front(&d->raw, mark.len);
         return 0;
     }
-    const char *other = *encoding ? NULL : encoding_detect_or_skip_bom(&begin);
+    const char *other = *encoding ? NULL : encoding_check_and_skip_bom(&begin);
     if (other && strncmp(other, "UTF-16", strlen("UTF-16")) == 0)
         return decoder_fail(d, MUSTER_EIO,
                             "line 1 looks like UTF-16 without a byte-order mark; if it is, add "

@@ -58,7 +58,7 @@ static int begin(struct lines *l)
     if (error)
         return error;
     struct slice text = buf_slice(&l->buf);
-    l->other = encoding_detect_or_skip_bom(&text);
+    l->other = encoding_check_and_skip_bom(&text);
     if (l->other)
         return MUSTER_EINVAL;
     l->offset = l->at = l->buf.len - text.len;

@@ -81,7 +81,7 @@ const char *brokers_next_absent(muster_client_t *handle, size_t *cursor, char *w
     return endpoint;
 }
 
-bool brokers_is_missing(muster_client_t *handle, size_t index, int *ret_shard)
+bool brokers_is_shard_unreachable(muster_client_t *handle, size_t index, int *ret_shard)
 {
     struct client *c;
     if (client_enter(handle, &c))

@@ -28,7 +28,7 @@ const char *brokers_next_absent(muster_client_t *handle, size_t *cursor, char *w
                                 size_t why_size);
 /* Whether the broker is one of several, and no connected broker serves its shard. *ret_shard is
  * that shard, or -1 if the broker has never answered. */
-bool brokers_is_missing(muster_client_t *handle, size_t index, int *ret_shard);
+bool brokers_is_shard_unreachable(muster_client_t *handle, size_t index, int *ret_shard);
 /* Returns the endpoint of the broker that sent the reply, or NULL if the handle has only one
  * broker. */
 const char *brokers_reply_endpoint(muster_client_t *handle, const muster_reply_t *reply);

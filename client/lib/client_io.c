@@ -243,7 +243,7 @@ uint64_t client_io_deadline(const struct client *c)
     uint64_t first = UINT64_MAX;
     for (size_t i = 0; i < c->route_count; i++) {
         uint64_t session = client_core_deadline(&c->routes[i].core);
-        uint64_t connection = conn_due(&c->routes[i].conn);
+        uint64_t connection = conn_deadline(&c->routes[i].conn);
         first = session < first ? session : first;
         first = connection < first ? connection : first;
     }

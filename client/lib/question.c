@@ -262,8 +262,8 @@ static bool is_no_answer_error(int error)
            error == MUSTER_ETIMEOUT;
 }
 
-bool ask_redirect_to_next(muster_client_t *client, struct ask *a, int error,
-                          const muster_reply_t *reply)
+bool ask_fail_over_to_next_broker(muster_client_t *client, struct ask *a, int error,
+                                  const muster_reply_t *reply)
 {
     size_t next = a->whom == ASK_FROM ? question_next_route(client, a->route) : SIZE_MAX;
     if (reply || !is_no_answer_error(error) || next == SIZE_MAX)
@@ -362,7 +362,7 @@ int client_ask_async(muster_client_t *client, const struct ask *a, question_fn *
     return error ? error : client_finish(c, question_send(c, a, on_answer, user, ret));
 }
 
-bool question_has_unanswered_send(const struct question *q)
+bool question_has_sent_unanswered_call(const struct question *q)
 {
     bool sent = false;
     client_lock(q->client);

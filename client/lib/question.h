@@ -51,8 +51,8 @@ struct ask ask_cancel_all(const struct muster_filter *filter, const muster_reply
 void ask_cancelled(muster_client_t *client, const struct ask *a, muster_reply_t *reply);
 /* Redirects an ask_cancel_all() to the next broker if its own broker has not answered. Returns
  * whether the request should be sent again. */
-bool ask_redirect_to_next(muster_client_t *client, struct ask *a, int error,
-                          const muster_reply_t *reply);
+bool ask_fail_over_to_next_broker(muster_client_t *client, struct ask *a, int error,
+                                  const muster_reply_t *reply);
 /* Limits a LIST, or a CANCEL or PARKED by filter, to the members of a batch; a * at the end of the
  * name matches any rest. NULL changes nothing. */
 void ask_only_batch(struct ask *a, const char *name);
@@ -113,6 +113,6 @@ int client_stop_asking_partial(muster_client_t *client, struct question *q,
                                muster_reply_t **ret_part);
 /* Whether the question was sent to a broker that has not answered, and so may yet be carried
  * out. */
-bool question_has_unanswered_send(const struct question *q);
+bool question_has_sent_unanswered_call(const struct question *q);
 
 #endif

@@ -336,7 +336,7 @@ int client_cancel_all(muster_client_t *client, const struct muster_filter *filte
     ask_only_batch(&a, search->batch);
     int error, skipped = before ? before->skipped : 0;
     while ((error = question_ask(client, &a, timeout_ms, ret_reply)) && ret_reply &&
-           ask_redirect_to_next(client, &a, error, *ret_reply))
+           ask_fail_over_to_next_broker(client, &a, error, *ret_reply))
         skipped = error;
     if (error || !*ret_reply)
         return error;

@@ -217,7 +217,7 @@ static int begin(struct scheduler *s)
     }
     if (error && error != MUSTER_ESTATE) /* then the newer file's schedules are in force */
         return error;
-    json_t *twice = survey_find_duplicate(s->session.client, clock_ms() + SURVEY_MS);
+    json_t *twice = survey_find_duplicate_schedule(s->session.client, clock_ms() + SURVEY_MS);
     if (twice)
         tell(s, "warn", json_string_value(twice));
     json_decref(twice);

@@ -16,7 +16,7 @@ void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms
     *b = (struct backfill){.plan = *plan, .at = from - 1, .to = (int64_t)(to_ms / SECOND_MS)};
 }
 
-uint32_t backfill_fill_open_times(struct backfill *b)
+uint32_t backfill_refill_pending_times(struct backfill *b)
 {
     struct occurrence next;
     while (!b->end && b->count < FIRE_MAX) {
@@ -44,7 +44,7 @@ void backfill_settle_unsure_time(struct backfill *b, uint64_t nominal_ms, enum f
     }
 }
 
-void backfill_count_unsure_as_known(struct backfill *b)
+void backfill_settle_unsure_as_known(struct backfill *b)
 {
     b->verdicts[VERDICT_KNOWN] += b->unsure_count;
     b->unsure_count = 0;
@@ -54,7 +54,7 @@ struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice ve
 {
     struct backfill_step step = {0};
     uint32_t left = 0;
-    backfill_count_unsure_as_known(b);
+    backfill_settle_unsure_as_known(b);
     for (uint32_t i = 0; i < b->count; i++) {
         uint8_t verdict = i < verdicts.len ? verdicts.data[i] : VERDICT_LATER;
         if (verdict <= VERDICT_KNOWN || verdict == VERDICT_EARLY) {
@@ -153,7 +153,7 @@ static void begin_reading_ledger(struct backfill_run *run, uint64_t first_ms, ui
 bool backfill_next_request(struct backfill_run *run, struct msg *ret)
 {
     struct backfill *b = &run->work;
-    if (!run->paging && !backfill_fill_open_times(b))
+    if (!run->paging && !backfill_refill_pending_times(b))
         return false;
     if (!run->paging && run->dry_run) {
         memset(run->was, 0, sizeof run->was);
@@ -216,7 +216,7 @@ static int on_ledger_page(struct backfill_run *run, struct slice body, bool more
     if (!run->paging && run->dry_run)
         report_dry_run_times(run);
     else if (!run->paging)
-        backfill_count_unsure_as_known(&run->work);
+        backfill_settle_unsure_as_known(&run->work);
     return 0;
 }
 

@@ -36,7 +36,7 @@ struct backfill_step {
 void backfill_init(struct backfill *b, const struct plan *plan, uint64_t from_ms, uint64_t to_ms);
 /* Opens further times of the plan until they fill a FIRE message. Returns the number of open times,
  * which is 0 once all have their verdict. */
-uint32_t backfill_fill_open_times(struct backfill *b);
+uint32_t backfill_refill_pending_times(struct backfill *b);
 /* Counts the broker's verdicts, one byte for each open time. Times that the broker has not judged
  * stay open, in their order; those in its future are counted as early and closed. */
 struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice verdicts);
@@ -45,7 +45,7 @@ struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice ve
 void backfill_settle_unsure_time(struct backfill *b, uint64_t nominal_ms,
                                  enum fire_verdict verdict);
 /* Counts all times that are still in `unsure_ms` as "known", and empties that list. */
-void backfill_count_unsure_as_known(struct backfill *b);
+void backfill_settle_unsure_as_known(struct backfill *b);
 /* Writes the open times as a wire column of 64-bit Unix ms. */
 void backfill_write_times_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX]);
 /* Returns the index of this time among the open ones, or FIRE_MAX if it is not open. */

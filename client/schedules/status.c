@@ -165,7 +165,7 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count)
                      status->planned ? NULL : status->why);
 }
 
-json_t *schedule_ledger_json(struct slice row)
+json_t *schedule_ledger_row_json(struct slice row)
 {
     json_t *object = verdict_json(row);
     (void)json_object_set_new(object, "job_state", schedule_field_json(row, "job_state"));

@@ -77,7 +77,7 @@ struct msg ledger_make_request(const char *name, uint64_t from_ms, uint64_t befo
 int ledger_page_read(struct slice body, uint64_t *before_ms,
                      struct field_list *ret_rows) MUSTER_MUSTCHECK;
 /* Returns a row of the ledger as a new JSON object. */
-json_t *schedule_ledger_json(struct slice row);
+json_t *schedule_ledger_row_json(struct slice row);
 /* Returns the map's value for `key`, which is in Unix ms, as a JSON string in RFC 3339 with
  * milliseconds, or null if it is 0. */
 json_t *schedule_time_field_json(struct slice map, const char *key);

@@ -85,7 +85,7 @@ void options_read(int argc, char **argv, struct options *ret)
 {
     struct options checked = {0};
     *ret = (struct options){0};
-    if (settings_init(&table, ret))
+    if (settings_init_defaults(&table, ret))
         program_exit_usage_error(&program, "out of memory");
     (void)program_options_read(&program, argc, argv, ret, &checked);
     options_fini(&checked);

@@ -303,7 +303,7 @@ enum conn_event conn_step(struct conn *c, uint64_t now)
     return now >= c->due_ms ? on_attempt_timeout(c, now) : CONN_NOTHING;
 }
 
-uint64_t conn_due(const struct conn *c)
+uint64_t conn_deadline(const struct conn *c)
 {
     return c->due_ms;
 }

@@ -134,7 +134,7 @@ int curve_read(const char *path, struct curve_identity *ret, char *why, size_t w
     buf_init(&text, FILE_MAX_BYTES);
     int error = file_read(path, &text);
     struct slice words = buf_slice(&text);
-    const char *other = encoding_detect_or_skip_bom(&words);
+    const char *other = encoding_check_and_skip_bom(&words);
     if (error)
         refuse(error, why, why_size, "cannot read %s: %s", path, file_error_text(error));
     else if (other)
@@ -205,7 +205,7 @@ static int read_server_keys(const char *given, const char *from, struct curve_cl
     buf_init(&text, FILE_MAX_BYTES);
     int error = file_read(given, &text);
     struct slice words = buf_slice(&text);
-    const char *other = encoding_detect_or_skip_bom(&words);
+    const char *other = encoding_check_and_skip_bom(&words);
     if (error)
         refuse(error, why, why_size,
                "%s: \"%s\" is neither a public key (64 hex digits) nor a file with one", from,

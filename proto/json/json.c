@@ -333,7 +333,7 @@ static int parse(const char *text, size_t len, size_t flags, struct buf *out, ch
         snprintf(why, why_size, "%s", err_text(error));
     if (error != MUSTER_EINVAL)
         return error;
-    const char *other = encoding_detect_or_skip_bom(&rest);
+    const char *other = encoding_check_and_skip_bom(&rest);
     if (other)
         snprintf(why, why_size, "it is %s", other);
     else if (rest.len < len)

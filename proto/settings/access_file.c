@@ -27,7 +27,7 @@ int access_file_open(struct access_file *f, const char *path, char *why, size_t 
     if (error)
         (void)snprintf(why, why_size, "cannot read %s: %s", path, file_error_text(error));
     f->rest = buf_slice(&f->text);
-    const char *other = error ? NULL : encoding_detect_or_skip_bom(&f->rest);
+    const char *other = error ? NULL : encoding_check_and_skip_bom(&f->rest);
     if (!other)
         return error;
     (void)snprintf(why, why_size, "%s is %s", path, other);
@@ -126,7 +126,7 @@ int access_file_add_pattern(struct access_file *f, const char *thing, struct sli
     return 0;
 }
 
-int access_file_check_complete(struct access_file *f)
+int access_file_check_final_newline(struct access_file *f)
 {
     if (f->text.len && f->text.data[f->text.len - 1] == '\n')
         return 0;

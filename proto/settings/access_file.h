@@ -49,6 +49,6 @@ int access_file_add_pattern(struct access_file *f, const char *thing, struct sli
                             struct patterns *to) MUSTER_MUSTCHECK;
 /* Returns MUSTER_EINVAL if the file does not end with a newline. It may then have been cut off,
  * which could lock people out or give somebody more queues. Call this after the last line. */
-int access_file_check_complete(struct access_file *f) MUSTER_MUSTCHECK;
+int access_file_check_final_newline(struct access_file *f) MUSTER_MUSTCHECK;
 
 #endif

@@ -124,7 +124,7 @@ static enum flags_result refuse_unknown_option(const struct parser *p, struct sl
     struct nearest n;
     nearest_init(&n, name);
     for (size_t i = 0; i < p->count; i++)
-        option_offer_with_synonyms(&n, flag_at(p, i)->name);
+        option_add_suggestion_candidates(&n, flag_at(p, i)->name);
     const char *near = nearest_close(&n);
     (void)snprintf(p->why, p->why_size, "unknown option --%.*s; %s%s%s", (int)name.len,
                    (const char *)name.data, near ? "did you mean --" : "see ",

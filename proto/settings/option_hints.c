@@ -30,7 +30,7 @@ static const char *const *synonyms_of(const char *name)
     return none;
 }
 
-void option_offer_with_synonyms(struct nearest *n, const char *name)
+void option_add_suggestion_candidates(struct nearest *n, const char *name)
 {
     nearest_offer(n, name);
     for (const char *const *other = synonyms_of(name); *other; other++)

@@ -7,6 +7,6 @@
 
 /* Makes our option `name`, without dashes, a candidate for the suggestion. It also matches by the
  * names that other programs have for it. */
-void option_offer_with_synonyms(struct nearest *n, const char *name);
+void option_add_suggestion_candidates(struct nearest *n, const char *name);
 
 #endif

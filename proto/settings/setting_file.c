@@ -98,7 +98,7 @@ static int store_setting(struct reader *r, const struct yaml_pair *pair)
     const struct setting *row = settings_find(r->table, key);
     if (!row) {
         (void)snprintf(what, sizeof what, "unknown key \"%.64s\"; the nearest is \"%s\"",
-                       yaml_cstr(r->tree, pair->key), settings_nearest(r->table, key));
+                       yaml_cstr(r->tree, pair->key), settings_nearest_key(r->table, key));
         return report_fault(r, pair->key, what);
     }
     if (pair->value->kind == YAML_LIST && row->kind >= SETTING_ENDPOINTS)

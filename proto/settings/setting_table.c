@@ -165,7 +165,7 @@ int setting_set(void *config, const struct setting *row, const char *value, char
     return set_number(field, row, value, why, why_size);
 }
 
-int settings_init(const struct setting_table *t, void *config)
+int settings_init_defaults(const struct setting_table *t, void *config)
 {
     char why[256];
     for (const struct setting *row = t->rows; row < t->rows + t->count; row++) {
@@ -199,7 +199,7 @@ const struct setting *settings_find(const struct setting_table *t, struct slice 
     return NULL;
 }
 
-const char *settings_nearest(const struct setting_table *t, struct slice key)
+const char *settings_nearest_key(const struct setting_table *t, struct slice key)
 {
     struct nearest nearest;
     nearest_init(&nearest, key);

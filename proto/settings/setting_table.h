@@ -61,13 +61,13 @@ int setting_set(void *config, const struct setting *row, const char *value, char
                 size_t why_size) MUSTER_MUSTCHECK;
 
 /* Sets all defaults in a zeroed struct. Returns 0 or MUSTER_ENOMEM. */
-int settings_init(const struct setting_table *t, void *config) MUSTER_MUSTCHECK;
+int settings_init_defaults(const struct setting_table *t, void *config) MUSTER_MUSTCHECK;
 /* Frees the strings in `config`. */
 void settings_fini(const struct setting_table *t, void *config);
 /* Returns NULL if there is no such key. */
 const struct setting *settings_find(const struct setting_table *t, struct slice key);
 /* Returns the known key that is most similar to this one. */
-const char *settings_nearest(const struct setting_table *t, struct slice key);
+const char *settings_nearest_key(const struct setting_table *t, struct slice key);
 
 /* Makes the path of the broker's default data directory, which the caller frees. Returns 0, or
  * MUSTER_EINVAL or MUSTER_ENOMEM with `why`. */

@@ -104,7 +104,7 @@ static void fuzz_calendar(struct slice content)
         json_decref(shown);
         json_decref(twin_shown);
         calendar_drop_old_cells(e, NOW_S * 1000);
-        calendar_clear_from(e, NOW_S * 1000);
+        calendar_clear_verdicts_from(e, NOW_S * 1000);
     }
     calendar_fini(&calendar);
     calendar_fini(&again);
@@ -120,7 +120,7 @@ static struct queue_history *open_history(struct queue_history_file *file)
     strmap_fini(&history.names);
     history = (struct queue_history){.rows = history.rows, .columns = history.columns, .used = 1};
     queue_history_file_init(file, fuzz_temp_folder());
-    CHECK(queue_history_file_open(file, &history) && queue_history_rebuild_index(&history) == 0);
+    CHECK(queue_history_file_load(file, &history) && queue_history_rebuild_index(&history) == 0);
     return &history;
 }
 
@@ -143,7 +143,7 @@ static struct queue_history_row *write_fuzzed_row(struct queue_history_file *fil
     read_bytes(input, row->cells, row->used * sizeof *row->cells);
     history->renamed[at] = true;
     history->now_s = NOW_S;
-    queue_history_file_write(file, history);
+    queue_history_file_write_changes(file, history);
     return row;
 }
 
@@ -165,7 +165,7 @@ static void fuzz_history(struct slice input)
           slice_eq(slice_of(row, sizeof *row), slice_of(&written, sizeof written)));
     queue_history_begin_sample(history, NOW_S + 10);
     queue_history_add(history, slice_str("mail"), &written.cells[0]);
-    queue_history_end_sample(history);
+    queue_history_update_coarse_row(history);
     queue_history_file_fini(&file);
 }
 

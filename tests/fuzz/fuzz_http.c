@@ -38,7 +38,7 @@ static struct tokens *load_tokens_from_text(struct slice text)
     char why[700] = "";
     const char *path = fuzz_write_memfd(text);
     CHECK(chmod(path, 0600) == 0);
-    int error = tokens_read(path, &tokens, why, sizeof why);
+    int error = tokens_read_nonempty(path, &tokens, why, sizeof why);
     CHECK(error ? error == MUSTER_EINVAL && *why : tokens->by_name.count > 0);
     return tokens;
 }
@@ -161,7 +161,7 @@ static void route_request(struct exchange *e, char *address, struct slice body)
 {
     struct request *r = &e->request;
     r->body_size = body.len;
-    if (query_parse(query_split_host(address, &e->host), r))
+    if (query_parse_path_and_params(query_split_host(address, &e->host), r))
         routes_answer_error(r, MUSTER_EINVAL);
     else
         routes_on_headers(r);

@@ -63,7 +63,7 @@ static void check_as_reply(struct slice body)
         CHECK(fired.verdicts.len == 1 && fired.through_ms.len == 8 && fired.jobs.len == 8);
     if (ledger_page_read(body, &before_ms, &rows) == 0)
         for (struct slice row; field_list_next(&rows, &row);)
-            json_decref(schedule_ledger_json(row));
+            json_decref(schedule_ledger_row_json(row));
     CHECK(log_part_parse(body).log.len <= body.len);
 }
 

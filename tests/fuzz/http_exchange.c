@@ -25,7 +25,7 @@ const char *http_header(const struct request *r, const char *name)
     return NULL;
 }
 
-unsigned http_status(const struct request *r)
+unsigned http_response_status(const struct request *r)
 {
     return exchange_of(r)->status;
 }
@@ -33,7 +33,7 @@ unsigned http_status(const struct request *r)
 /* No request may get status 500, which would mean an internal error in muster web. */
 void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text)
 {
-    CHECK(!http_status(r) && status != 500);
+    CHECK(!http_response_status(r) && status != 500);
     exchange_of(r)->status = status;
     if (!text.len || !strstr(type, "json") || strcmp(r->path, "/v1/openapi.json") == 0)
         return;
@@ -57,12 +57,12 @@ void http_answer_stream(struct request *r, const char *type, http_fill_fn *fill)
 
 void http_add_header(struct request *r, const char *name, const char *value)
 {
-    CHECK(http_status(r) && *name && !strpbrk(value, "\r\n"));
+    CHECK(http_response_status(r) && *name && !strpbrk(value, "\r\n"));
 }
 
 void http_cache_forever(struct request *r)
 {
-    CHECK(http_status(r));
+    CHECK(http_response_status(r));
 }
 
 void http_resume_request(struct request *r)

@@ -154,7 +154,7 @@ static void handle_frame(struct broker *b, struct blob *frame)
 {
     struct event event;
     b->translator.now_ms = b->now_ms;
-    if (fence_try_refuse_submit(b, frame))
+    if (fence_refuse_submit_in_outage(b, frame))
         return;
     if (translate(&b->translator, &b->from, frame, &event, &b->refusal) != 0)
         fail_seed("simulator", "the broker refuses a peer's %s: %s", msg_type_name(b->refusal.type),

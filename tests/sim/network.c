@@ -228,7 +228,7 @@ enum conn_event conn_step(struct conn *conn, uint64_t now)
     return CONN_DOWN;
 }
 
-uint64_t conn_due(const struct conn *c)
+uint64_t conn_deadline(const struct conn *c)
 {
     (void)c;
     return NEVER; /* network_next_event_ms() wakes the process instead */

@@ -215,7 +215,7 @@ static void app_free(struct pool *pool)
             run_free(run_at(it));
         channel_free_process(process_at(at));
     }
-    command_log_failure_count(&a->command);
+    command_log_suppressed_failures(&a->command);
     if (a->handle) {
         handle_retire(a->handle);
         handle_free(a->handle);

@@ -160,7 +160,7 @@ const char *app_hello_parse(struct slice line, const struct app_options *o, stru
 {
     const char *token = o->command ? NULL : o->token, *rule;
 
-    (void)encoding_detect_or_skip_bom(&line);
+    (void)encoding_check_and_skip_bom(&line);
     *ret = (struct app_hello){0};
     (void)json_load(line, 0, &ret->tree, NULL);
     if (!json_is_integer(get_hello_field(ret, "hello")))

@@ -78,7 +78,7 @@ void command_log_out_of_resources(struct command *c, const char *why)
 
 /* ---- failed attempts ---- */
 
-void command_log_failure_count(struct command *c)
+void command_log_suppressed_failures(struct command *c)
 {
     unsigned failed = atomic_exchange(&c->attempts_failed, 0);
 
@@ -110,7 +110,7 @@ void command_log_if_attempt_failed(struct command *c, const struct job *job)
     unsigned before;
 
     if (now >= minute + MINUTE_MS && atomic_compare_exchange_strong(&c->minute_ms, &minute, now))
-        command_log_failure_count(c);
+        command_log_suppressed_failures(c);
     /* A broken command has been logged already, so its failures are not. */
     if (!has_failed(job) || atomic_load(&c->is_broken))
         return;

@@ -58,6 +58,6 @@ void command_log_out_of_resources(struct command *c, const char *why);
 /* Logs the attempt if it has failed. Beyond ten in a minute, failed attempts are only counted. */
 void command_log_if_attempt_failed(struct command *c, const struct job *job);
 /* Logs how many attempts have failed without a line of their own. */
-void command_log_failure_count(struct command *c);
+void command_log_suppressed_failures(struct command *c);
 
 #endif

@@ -354,7 +354,7 @@ static void conclude(struct exec *x)
 {
     report_lines_repeat_warnings(&x->reports);
     if (!x->ended || x->end_unknown) {
-        struct slice said = capture_slice(&x->log);
+        struct slice said = capture_kept_bytes(&x->log);
         muster_run_set_log(x->run, said.data, said.len);
         muster_run_fail(x->run, "supervision_lost",
                         "the process that watched the command was killed", 0);

@@ -63,7 +63,7 @@ static bool read_shebang_and_encoding(struct script *s, const char *path)
     if (!read_script_head(s))
         return false;
     whole = s->line.len;
-    other = encoding_detect_or_skip_bom(&s->line);
+    other = encoding_check_and_skip_bom(&s->line);
     s->utf16_message = is_utf16_script(s->line) ? other : NULL;
     s->has_bom = s->line.len < whole;
     end = memchr(s->line.data, '\n', s->line.len);

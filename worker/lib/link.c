@@ -229,7 +229,7 @@ bool link_read(struct link *l, uint64_t now)
 
 uint64_t link_due(const struct link *l)
 {
-    uint64_t session = worker_core_deadline(&l->core), connection = conn_due(&l->conn);
+    uint64_t session = worker_core_deadline(&l->core), connection = conn_deadline(&l->conn);
 
     return session < connection ? session : connection;
 }

@@ -371,7 +371,7 @@ void serve_child_job_begins(struct serve_child *c, size_t line_max)
 
 void serve_child_job_ends(struct serve_child *c, muster_run_t *run)
 {
-    struct slice log = capture_slice(&c->log);
+    struct slice log = capture_kept_bytes(&c->log);
 
     if (log.len && run)
         muster_run_set_log(run, log.data, log.len);
@@ -392,7 +392,7 @@ void serve_child_stray(struct serve_child *c, uint64_t now)
     char excerpt[EXCERPT_BYTES + 1];
     struct slice output = buf_slice(&c->output);
 
-    (void)encoding_detect_or_skip_bom(
+    (void)encoding_check_and_skip_bom(
         &output); /* some runtimes write a byte-order mark at their start */
     clean_line(output, excerpt, sizeof excerpt);
     buf_clear(&c->output, KEEP_BYTES);

@@ -372,7 +372,7 @@ static int read_object(struct slice line, struct buf *scratch, struct serve_answ
     int err;
 
     buf_reset(scratch);
-    if ((other = encoding_detect_or_skip_bom(&line)))
+    if ((other = encoding_check_and_skip_bom(&line)))
         return complain_is(c, other);
     err = json_to_msgpack_near((const char *)line.data, line.len, scratch, c->text, c->size);
     if (err == MUSTER_EINVAL && json_is_unterminated(line))
@@ -441,7 +441,7 @@ void serve_line_unended(struct slice line, char *out, size_t out_size)
 
 bool serve_line_blank(struct slice line)
 {
-    (void)encoding_detect_or_skip_bom(&line);
+    (void)encoding_check_and_skip_bom(&line);
     for (size_t i = 0; i < line.len; i++)
         if (!is_blank(line.data[i]))
             return false;

@@ -78,7 +78,7 @@ static void refresh_limiter(struct core *core, struct limiter *l)
 
 /* A start that waits for a commit is charged to the rate only when the job is sent. Otherwise a
  * slow disk would release many jobs at once. */
-void limiter_record_step(struct core *core, struct limiter *l, enum limited_step step)
+void limiter_update_usage(struct core *core, struct limiter *l, enum limited_step step)
 {
     switch (step) {
     case LIMITED_TAKES_SLOT:

@@ -54,16 +54,16 @@ enum limited_step {
     LIMITED_WITHDRAWN /* the job awaited a commit, and does not start */
 };
 /* Updates the limiter's counts and rate for what a job does, and opens or closes the limiter. */
-void limiter_record_step(struct core *core, struct limiter *l, enum limited_step step);
+void limiter_update_usage(struct core *core, struct limiter *l, enum limited_step step);
 
-/* Calls limiter_record_step() for the limiters of the lane's queue and kind. */
+/* Calls limiter_update_usage() for the limiters of the lane's queue and kind. */
 static inline void lane_update_limiter_usage(struct core *core, const struct lane *lane,
                                              enum limited_step step)
 {
     if (lane->queue->limiter)
-        limiter_record_step(core, lane->queue->limiter, step);
+        limiter_update_usage(core, lane->queue->limiter, step);
     if (lane->limiter)
-        limiter_record_step(core, lane->limiter, step);
+        limiter_update_usage(core, lane->limiter, step);
 }
 
 /* ---- holds.c ---- */

@@ -52,10 +52,10 @@ static inline bool session_is_server(const struct session *s)
 }
 
 /* Whether the session can be given a job now. */
-static inline bool session_wants_jobs(const struct session *s)
+static inline bool session_can_take_job_now(const struct session *s)
 {
     return session_can_receive_jobs(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
-           !session_is_reserved(s);
+           !session_is_reserved_for_suspect(s);
 }
 
 /* Whether the queue's limit, and the slots that the queue has at this session, allow another job.

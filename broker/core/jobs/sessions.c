@@ -224,7 +224,7 @@ void session_refresh(struct core *core, struct session *s)
         s->serving = serving;
         count_in_lanes(core, s, serving);
     }
-    bool hungry = session_wants_jobs(s);
+    bool hungry = session_can_take_job_now(s);
     if (hungry && list_empty(&s->hungry)) {
         list_push_back(&core->hungry, &s->hungry);
         core->dispatch_wanted = true;
@@ -280,8 +280,9 @@ void session_set_lapsed(struct core *core, struct session *s)
 static void session_lapse(struct core *core, struct session *s)
 {
     bool idle = list_empty(&s->jobs);
-    enum loss loss =
-        s->out == 1 || (session_is_reserved(s) && s->suspects == 1) ? LOSS_ALONE : LOSS_SHARED;
+    enum loss loss = s->out == 1 || (session_is_reserved_for_suspect(s) && s->suspects == 1)
+                         ? LOSS_ALONE
+                         : LOSS_SHARED;
     core->stats.lapses++;
     session_drop_held(core, s);
     s->hello_pending = 0;

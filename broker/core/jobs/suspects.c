@@ -38,7 +38,7 @@ void suspects_add_to_session(struct core *core, struct job *job)
     job->suspect = true;
     if (s->suspects++ == 0 || share < s->suspects_max)
         s->suspects_max = share;
-    if (session_is_reserved(s))
+    if (session_is_reserved_for_suspect(s))
         session_refresh(core, s);
 }
 
@@ -100,7 +100,7 @@ bool are_all_servers_reserved(const struct core *core, const struct lane *lane)
     uint32_t reserved = 0;
     LIST_FOREACH (it, &core->sessions) {
         const struct session *s = CONTAINER_OF(it, const struct session, link);
-        if (session_is_reserved(s) && s->serving && session_handles(s, lane))
+        if (session_is_reserved_for_suspect(s) && s->serving && session_handles(s, lane))
             reserved++;
     }
     return reserved == lane->servers;

@@ -12,7 +12,7 @@ static inline bool job_is_suspect(const struct job *job)
 }
 
 /* Whether the session runs a suspect that has to run alone, and so gets no new jobs. */
-static inline bool session_is_reserved(const struct session *s)
+static inline bool session_is_reserved_for_suspect(const struct session *s)
 {
     return s->suspects > 0 && s->suspects_max == 0;
 }

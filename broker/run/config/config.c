@@ -23,7 +23,7 @@ const struct setting_table config_settings = {rows, sizeof rows / sizeof *rows, 
 int config_init(struct config *c)
 {
     memset(c, 0, sizeof *c);
-    return settings_init(&config_settings, c);
+    return settings_init_defaults(&config_settings, c);
 }
 
 void config_fini(struct config *c)
@@ -101,7 +101,7 @@ void config_stray_variables(void (*tell)(const char *name, const char *nearest))
         snprintf(dashed, sizeof dashed, "%s", key);
         for (char *p = dashed; *p; p++)
             *p = *p == '_' ? '-' : *p;
-        const char *meant = settings_nearest(&config_settings, slice_str(dashed));
+        const char *meant = settings_nearest_key(&config_settings, slice_str(dashed));
         config_variable(settings_find(&config_settings, slice_str(meant)), nearest, sizeof nearest);
         tell(name, nearest);
     }

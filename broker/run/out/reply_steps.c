@@ -15,7 +15,7 @@ void put_step(struct buf *out, const struct step *step)
     put_time(&map, "started_at", step->started_ms);
     put_time(&map, "ended_at", step->ended_ms);
     put_time(&map, "until", step->deadline_ms);
-    put_number_or_nil(&map, "left_ms", step_is_awaitable(step), step->left_ms);
+    put_number_or_nil(&map, "left_ms", step_is_open_wait(step), step->left_ms);
     put_value(&map, "result", step->value);
     put_number(&map, "result_bytes", step->value_bytes);
     put_error(&map, step->code, step->message);

@@ -127,7 +127,7 @@ static bool decode_frame(struct broker *b, const struct blob *frame)
     return wire_decode(frame->bytes, &b->fence->msg, why, sizeof why) == 0;
 }
 
-bool fence_try_refuse_submit(struct broker *b, struct blob *frame)
+bool fence_refuse_submit_in_outage(struct broker *b, struct blob *frame)
 {
     if (!b->outage.reported || b->from.side != SIDE_CLIENT || !b->from.key)
         return false;

@@ -18,6 +18,6 @@ void fence_free(struct fence *f);
 bool fence_wait_for_lease(struct broker *b);
 /* Call for each frame of b->from while the broker serves. Returns true if nothing can be committed
  * and the frame was a SUBMIT, which has been answered with BUSY. */
-bool fence_try_refuse_submit(struct broker *b, struct blob *frame);
+bool fence_refuse_submit_in_outage(struct broker *b, struct blob *frame);
 
 #endif

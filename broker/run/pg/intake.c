@@ -142,7 +142,7 @@ static int count_inbox_if_due(struct intake *x, uint64_t now_ms)
         log_write(LEVEL_WARN, "more jobs from SQL were refused; see muster.inbox",
                   LOG_FIELDS(log_number("count", x->refusals - LINES_MAX)));
     x->refusals = 0;
-    int error = inbox_clean_and_count(x->inbox, x->held_ms != 0, &counts);
+    int error = inbox_purge_stored_and_count(x->inbox, x->held_ms != 0, &counts);
     if (error)
         return error;
     x->count_ms = now_ms + COUNT_MS + PAUSE_FACTOR * (clock_ms() - now_ms);
@@ -489,7 +489,7 @@ int intake_fd(const struct intake *x)
     return x ? x->submits_fd : -1;
 }
 
-uint32_t intake_poll_submit_count(struct intake *x)
+uint32_t intake_poll_pending_submits(struct intake *x)
 {
     eventfd_t given;
     if (eventfd_read(x->submits_fd, &given))
@@ -500,7 +500,7 @@ uint32_t intake_poll_submit_count(struct intake *x)
     return count;
 }
 
-struct intake_frame intake_frame_or_withhold(struct intake *x, uint32_t at)
+struct intake_frame intake_get_or_withhold_frame(struct intake *x, uint32_t at)
 {
     struct submit *s = &x->submits[at];
     if (s->follows && x->any_refused) {

@@ -181,7 +181,7 @@ static int load_or_init_step(struct step_edit *x)
 
 static bool has_timed_out(const struct step_edit *x)
 {
-    return step_is_awaitable(x->step) && step_left_ms(x->s, x->step) == 0;
+    return step_is_open_wait(x->step) && step_left_ms(x->s, x->step) == 0;
 }
 
 /* Closes a step whose deadline has passed. For a sleep, that is success, and not a timeout. */
@@ -221,7 +221,7 @@ static int save_step(struct step_edit *x)
     if (x->step->number == 0)
         x->step->number = ++totals->count;
     totals->value_bytes += x->step->value.len;
-    if (step_is_awaitable(x->step))
+    if (step_is_open_wait(x->step))
         totals->awaited = x->step->name;
     int error = step_totals_put(x->s, x->request->id, totals);
     if (!error)
@@ -355,7 +355,7 @@ static int apply_signal(struct step_edit *x)
     }
     if (error)
         return error;
-    if (!step_is_awaitable(x->step))
+    if (!step_is_open_wait(x->step))
         return answer_signal_for_closed_step(x, x->step, hash);
     if (x->step->type == STEP_CALL && x->request->state == STEP_DONE &&
         !is_array(x->request->value))

@@ -209,7 +209,7 @@ static int delete_stored_rows(struct inbox *i)
                   " (SELECT FROM muster.inbox WHERE id = s.id AND tx = s.tx OFFSET 0)");
 }
 
-int inbox_clean_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+int inbox_purge_stored_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     PGresult *rows;
     const struct place *at = skipped_too || !i->in_pass ? &first_place : &i->at;

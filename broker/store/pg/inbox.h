@@ -56,8 +56,8 @@ int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why) MUSTER_MUS
 /* Deletes rows that were locked when their jobs were stored, and counts the others. Rows that were
  * read and skipped count as waiting only with `skipped_too`, which is slow while an old transaction
  * keeps deleted rows in the table. */
-int inbox_clean_and_count(struct inbox *i, bool skipped_too,
-                          struct inbox_counts *ret) MUSTER_MUSTCHECK;
+int inbox_purge_stored_and_count(struct inbox *i, bool skipped_too,
+                                 struct inbox_counts *ret) MUSTER_MUSTCHECK;
 
 /* Sets whether muster.submit() has to notify inbox_wait(). */
 int inbox_set_asleep(struct inbox *i, bool asleep) MUSTER_MUSTCHECK;

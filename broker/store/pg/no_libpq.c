@@ -101,7 +101,7 @@ int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why)
     return MUSTER_ENOTFOUND;
 }
 
-int inbox_clean_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+int inbox_purge_stored_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     (void)i, (void)skipped_too, (void)ret;
     return MUSTER_ENOTFOUND;

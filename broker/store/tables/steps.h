@@ -22,7 +22,7 @@ bool step_row_decode(struct slice key, struct slice value, struct step *ret);
 static inline bool steps_allow_sleep(const struct job_head *job, const struct step *awaited)
 {
     return job->state == JOB_SCHEDULED && !(job->flags & JOB_BLOCKED) && awaited &&
-           step_is_awaitable(awaited);
+           step_is_open_wait(awaited);
 }
 
 /* The time until the step's deadline; DELAY_MAX_MS if it has none. */

@@ -115,9 +115,10 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
             *newly_parked_flag(scan, field_text(job, "batch")) |= matches_rule(scan, &g);
         else if (matches_rule(scan, &g) && !slice_is(field_text(job, "meta"), MESSAGE_JOB_META) &&
                  (rule->on != ON_SCHEDULE_FAILED || g.name.len))
-            watch_add_event(scan->watch, scan->broker, &g,
-                            rule->on == ON_JOB_FAILING ? nth_failure_ms(job, rule->failures)
-                                                       : field_time_ms(job, "finished_at"));
+            watch_add_event_if_covered(scan->watch, scan->broker, &g,
+                                       rule->on == ON_JOB_FAILING
+                                           ? nth_failure_ms(job, rule->failures)
+                                           : field_time_ms(job, "finished_at"));
     }
     if ((*reply)->more)
         scan->request.list.before = (*reply)->after;
@@ -228,7 +229,7 @@ static int on_member_reply(struct scan *scan, muster_reply_t **reply)
         g.code = field_text(field_first_entry(*reply), "state");
     }
     if (matches)
-        watch_add_event(scan->watch, scan->broker, &g, scan->member_ms);
+        watch_add_event_if_covered(scan->watch, scan->broker, &g, scan->member_ms);
     scan->member_ms = UINT64_MAX;
     if (!matches && !scan->states_searched && must_search_for_matching_member(scan))
         search_next_failed_state(scan);
@@ -286,7 +287,7 @@ static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
         g.count = count ? count : 1;
         g.code = field_text(row, "reason");
         if (slice_is(field_text(row, "verdict"), "missed"))
-            watch_add_event(scan->watch, scan->broker, &g, judged_ms);
+            watch_add_event_if_covered(scan->watch, scan->broker, &g, judged_ms);
         recent = recent || judged_ms >= scan_range_start_ms(scan);
         scan->request.ledger.before_ms = field_number(row, "nominal");
     }
@@ -338,7 +339,7 @@ static int on_workers_reply(struct scan *scan, muster_reply_t **reply)
     struct field_list workers = field_list_of(*reply);
     for (struct slice worker; field_list_next(&workers, &worker);) {
         const struct message_group g = {.count = 1, .name = field_text(worker, "name")};
-        watch_add_event(scan->watch, scan->broker, &g, field_time_ms(worker, "lost_at"));
+        watch_add_event_if_covered(scan->watch, scan->broker, &g, field_time_ms(worker, "lost_at"));
     }
     scan->on_reply = NULL;
     return 0;

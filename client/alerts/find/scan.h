@@ -45,8 +45,8 @@ struct scan {
     bool newly_parked[4096];
 };
 
-/* Begins a scan, after watch_begin_scan() has returned true. `rules`, `zones`, `watch` and `broker`
- * must be set. */
+/* Begins a scan, after watch_begin_scan_if_due() has returned true. `rules`, `zones`, `watch` and
+ * `broker` must be set. */
 void scan_begin(struct scan *scan, const struct broker_status *broker_status, uint64_t now_ms);
 /* Frees what the scan holds, whether or not it is complete. */
 void scan_end(struct scan *scan);

@@ -231,7 +231,7 @@ static int write_slack_or_generic_json(const struct message *m, const char *page
     return error;
 }
 
-int message_write(struct message *m, const char *page, struct buf *out)
+int message_encode_to_fit(struct message *m, const char *page, struct buf *out)
 {
     for (m->group_count = count_shown_groups(m);; m->group_count--) {
         buf_reset(out);

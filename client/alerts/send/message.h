@@ -50,6 +50,6 @@ struct delivery_result {
  * or as JSON. Long texts are cut, and m->group_count is lowered until the message fits into
  * max_bytes. `page` is the address of muster web, or NULL for no links. Returns the error of `out`,
  * for which MESSAGE_MAX is enough. */
-int message_write(struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
+int message_encode_to_fit(struct message *m, const char *page, struct buf *out) MUSTER_MUSTCHECK;
 
 #endif

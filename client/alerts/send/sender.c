@@ -99,7 +99,7 @@ static void log_missing_shards(const struct sender *s, const struct delivery *d,
     for (size_t i = 0; (endpoint = brokers_endpoint_at(s->client, i)); i++) {
         char name[32] = "the broker";
         int shard;
-        if (!brokers_is_missing(s->client, i, &shard))
+        if (!brokers_is_shard_unreachable(s->client, i, &shard))
             continue;
         if (shard >= 0)
             (void)snprintf(name, sizeof name, "shard %d", shard);
@@ -151,7 +151,7 @@ int sender_start_delivery(struct sender *s, const struct message *m, sender_done
     list_push_back(&s->deliveries, &d->link);
     buf_init(&d->body, MESSAGE_MAX);
     struct message written = *m;
-    int error = message_write(&written, s->page, &d->body);
+    int error = message_encode_to_fit(&written, s->page, &d->body);
     if (written.group_count)
         d->result.shorter_bytes = d->body.len > SMALL_BYTES ? SMALL_BYTES : d->body.len / 2;
     if (error)

@@ -72,7 +72,7 @@ void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, ui
     p->clock_ms = broker_ms;
 }
 
-bool watch_begin_scan(struct watch *w, size_t broker, uint64_t now_ms)
+bool watch_begin_scan_if_due(struct watch *w, size_t broker, uint64_t now_ms)
 {
     struct position *p = &w->positions[broker];
     for (size_t i = 0; i < w->subject_count; i++)
@@ -93,7 +93,8 @@ bool watch_scan_covers_time(const struct watch *w, size_t broker, uint64_t at_ms
     return at_ms >= w->positions[broker].read_ms && at_ms < w->positions[broker].reading_ms;
 }
 
-void watch_add_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms)
+void watch_add_event_if_covered(struct watch *w, size_t broker, const struct message_group *g,
+                                uint64_t at_ms)
 {
     if (watch_scan_covers_time(w, broker, at_ms))
         digest_add(&w->digest, g, at_ms);
@@ -207,7 +208,7 @@ static void make_message_if_due(struct watch *w, uint64_t now_ms)
     w->backoff_ms = 0;
 }
 
-const struct message *watch_next_message(struct watch *w, uint64_t now_ms)
+const struct message *watch_claim_due_message(struct watch *w, uint64_t now_ms)
 {
     if (!w->message.rule)
         make_message_if_due(w, now_ms);

@@ -77,11 +77,12 @@ void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, ui
 
 /* Returns whether a scan of this broker is useful now, and begins it if so. The caller then reports
  * what it finds, and calls watch_end_scan() if it has read everything. */
-bool watch_begin_scan(struct watch *w, size_t broker, uint64_t now_ms);
+bool watch_begin_scan_if_due(struct watch *w, size_t broker, uint64_t now_ms);
 /* Whether events of this time belong to the current scan. */
 bool watch_scan_covers_time(const struct watch *w, size_t broker, uint64_t at_ms);
 /* Reports g->count events that happened at `at_ms`. Events outside the current scan are ignored. */
-void watch_add_event(struct watch *w, size_t broker, const struct message_group *g, uint64_t at_ms);
+void watch_add_event_if_covered(struct watch *w, size_t broker, const struct message_group *g,
+                                uint64_t at_ms);
 /* Reports that the condition has held for `g` since `since_ms` or earlier. Returns its subject, or
  * NULL if the watch already has WATCH_SUBJECTS_MAX or memory runs out. */
 struct subject *watch_record_condition(struct watch *w, size_t broker,
@@ -90,7 +91,7 @@ void watch_end_scan(struct watch *w, size_t broker, uint64_t now_ms);
 
 /* Returns the message to deliver now, or NULL. Do not call this during a scan for events. Save the
  * watch before sending, and call watch_on_delivery_end() afterwards. */
-const struct message *watch_next_message(struct watch *w, uint64_t now_ms);
+const struct message *watch_claim_due_message(struct watch *w, uint64_t now_ms);
 void watch_on_delivery_end(struct watch *w, const struct delivery_result *result, uint64_t now_ms);
 
 #endif

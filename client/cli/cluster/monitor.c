@@ -62,7 +62,8 @@ static int open_feed(struct monitor *m)
     if (m->options->feed)
         (void)snprintf(m->endpoint, sizeof m->endpoint, "%s", m->options->feed);
     else
-        feed_endpoint(first ? first : m->cli->broker, broker.feed, m->endpoint, sizeof m->endpoint);
+        feed_resolve_wildcard_endpoint(first ? first : m->cli->broker, broker.feed, m->endpoint,
+                                       sizeof m->endpoint);
     if (endpoint_check_for_connect(m->endpoint, NULL, 0))
         return cli_usage(m->cli, "monitor",
                          "invalid feed endpoint \"%s\": use tcp://HOST:PORT or ipc://PATH",
@@ -243,7 +244,8 @@ static int turn(struct monitor *m)
 static void wait_for_feed(struct monitor *m)
 {
     zmq_pollitem_t items[CONN_ITEMS];
-    uint64_t now = clock_ms(), session = monitor_core_deadline(&m->core), due = conn_due(&m->conn);
+    uint64_t now = clock_ms(), session = monitor_core_deadline(&m->core),
+             due = conn_deadline(&m->conn);
     due = session < due ? session : due;
     due = m->reopen_ms < due ? m->reopen_ms : due;
     due = now + TURN_MS < due ? now + TURN_MS : due;

@@ -151,7 +151,7 @@ static int fire_all(struct filling *f)
         if (!status && !f->run.paging)
             status = take_answer(f);
     }
-    backfill_count_unsure_as_known(&f->run.work);
+    backfill_settle_unsure_as_known(&f->run.work);
     progress_clear(&f->progress);
     return status;
 }

@@ -59,7 +59,7 @@ static int take(void *history, struct slice row)
 {
     const struct history *h = history;
     if (h->cli->json)
-        table_print_entry(schedule_ledger_json(row), h->question.taken);
+        table_print_entry(schedule_ledger_row_json(row), h->question.taken);
     else if (json_array_append_new(h->table, table_row(row)))
         return cli_error(h->cli, MUSTER_ENOMEM, "out of memory");
     return 0;

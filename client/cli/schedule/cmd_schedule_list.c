@@ -301,7 +301,8 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     if (!status)
         tell_overdue(&l);
     json_t *twice =
-        status ? NULL : survey_find_duplicate(cli->client, client_until(cli_timeout_ms(cli)));
+        status ? NULL
+               : survey_find_duplicate_schedule(cli->client, client_until(cli_timeout_ms(cli)));
     if (twice)
         cli_remark(cli, "warning: %s", json_string_value(twice));
     json_decref(twice);

@@ -23,7 +23,7 @@ void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool w
 {
     *f = (struct file_results){.cli = cli, .ids = ids, .wait = wait, .progress = progress};
     (void)pthread_mutex_init(&f->lock, NULL);
-    cond_init(&f->all_ended);
+    cond_init_monotonic(&f->all_ended);
     list_init(&f->unprinted);
     list_init(&f->open);
     list_init(&f->lost);

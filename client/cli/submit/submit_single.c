@@ -76,7 +76,7 @@ static void single_init(struct single *s, struct cli *cli)
 {
     *s = (struct single){.cli = cli};
     (void)pthread_mutex_init(&s->lock, NULL);
-    cond_init(&s->changed);
+    cond_init_monotonic(&s->changed);
     buf_init(&s->result, ARGS_INPUT_MAX);
     wait_display_begin(&s->waiting, cli, 1);
 }

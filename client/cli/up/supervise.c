@@ -180,7 +180,7 @@ static void handle_signals(struct up *up, int fd, bool in_terminal)
         else if (info.ssi_signo == SIGHUP && !in_terminal)
             reload_parts(up);
         else if (info.ssi_signo != SIGTERM ||
-                 !sigterm_is_echo(&up->sigterms, (pid_t)info.ssi_pid == getppid(), clock_ms()))
+                 !sigterm_is_duplicate(&up->sigterms, (pid_t)info.ssi_pid == getppid(), clock_ms()))
             begin_shutdown(up);
     }
 }

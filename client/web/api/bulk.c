@@ -390,7 +390,7 @@ static void finish_upload_and_answer(struct bulk *b)
  * line. */
 static bool refuse_if_not_ndjson(struct request *r, struct slice begin)
 {
-    const char *other = encoding_detect_or_skip_bom(&begin),
+    const char *other = encoding_check_and_skip_bom(&begin),
                *what = other ? NULL : format_hint_detect(begin);
     if (other)
         answer_problem(r, MUSTER_EINVAL, "the body is %s", other);

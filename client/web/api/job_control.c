@@ -173,7 +173,7 @@ static void on_slice_reply(struct request *r, int error, muster_reply_t *reply)
 {
     struct filter_order *o = r->state;
     r->skipped = error ? error : r->skipped;
-    if (ask_redirect_to_next(r->web->client, &o->slice, error, reply)) {
+    if (ask_fail_over_to_next_broker(r->web->client, &o->slice, error, reply)) {
         pending_ask(r, &o->slice, on_slice_reply);
         return;
     }

@@ -209,7 +209,7 @@ static void on_runs_reply(struct request *r, int error, muster_reply_t *reply)
     }
     json_t *runs = json_array();
     while (field_list_next(&rows, &row))
-        (void)json_array_append_new(runs, schedule_ledger_json(row));
+        (void)json_array_append_new(runs, schedule_ledger_row_json(row));
     json_t *next =
         muster_reply_more(reply, NULL) ? schedule_time_field_json(row, "nominal") : json_null();
     answer_json(r, json_pack("{s:o, s:o}", "runs", runs, "next", next));

@@ -115,7 +115,7 @@ static bool authenticate_signed_token(const struct access_rules *rules, enum sig
         return set_denial_verdict(v, 401, "this %s is not known: it was damaged, or revoked", what);
     if (content.until_unix <= now_unix)
         return set_denial_verdict(v, 401, "this %s has expired; get a new one", what);
-    v->grant = (struct grant){token_hold(signer), content.job, content.until_unix};
+    v->grant = (struct grant){token_add_ref(signer), content.job, content.until_unix};
     return true;
 }
 
@@ -131,7 +131,7 @@ static bool authenticate_header(const struct access_rules *rules, struct slice t
         return set_denial_verdict(v, 401,
                                   "this token is not known: it begins with " TOKEN_PREFIX
                                   ", and its hash has to be in the file of tokens");
-    v->grant.token = token_hold(token);
+    v->grant.token = token_add_ref(token);
     return true;
 }
 
@@ -269,7 +269,7 @@ static bool authenticate_and_authorize(const struct access_rules *rules,
             r->host.len ? (const char *)r->host.data : "");
     if (rules->open && !r->token.len) {
         size_t cursor = 0;
-        v->grant.token = token_hold(strmap_next(&rules->tokens->by_name, &cursor));
+        v->grant.token = token_add_ref(strmap_next(&rules->tokens->by_name, &cursor));
     } else if (!rights[r->right].anyone && !authenticate(rules, r, now_unix, v, &credential))
         return false;
     if (r->changes && credential != CREDENTIAL_HEADER &&
@@ -316,8 +316,8 @@ static bool is_local_address(const struct sockaddr *address)
     return address->sa_family != AF_INET6 || IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
 }
 
-int access_check_listen_address(const struct access_rules *rules, const struct sockaddr *address,
-                                char *why, size_t why_size)
+int access_check_server_exposure(const struct access_rules *rules, const struct sockaddr *address,
+                                 char *why, size_t why_size)
 {
     static const char make[] = "create one with `muster web token NAME --role ROLE --tokens FILE`, "
                                "and start muster web with --tokens FILE";

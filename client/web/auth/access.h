@@ -74,7 +74,7 @@ void access_format_cookie(const struct access_rules *rules, struct slice host,
 
 /* Checks that the server may listen at this address: without tokens, it must be reachable only from
  * this machine. Returns 0, or MUSTER_EINVAL with `why`. */
-int access_check_listen_address(const struct access_rules *rules, const struct sockaddr *address,
-                                char *why, size_t why_size) MUSTER_MUSTCHECK;
+int access_check_server_exposure(const struct access_rules *rules, const struct sockaddr *address,
+                                 char *why, size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

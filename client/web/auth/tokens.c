@@ -27,7 +27,7 @@ const char *const web_role_names[WEB_ROLE_COUNT] = {
 
 /* ---- one token ---- */
 
-struct token *token_hold(struct token *token)
+struct token *token_add_ref(struct token *token)
 {
     token->refs++;
     return token;
@@ -200,7 +200,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
     while (!error && access_file_next_line(&r.file, &line, &error))
         error = add_token_from_line(&r, line);
     if (!error && r.file.text.len)
-        error = access_file_check_complete(&r.file);
+        error = access_file_check_final_newline(&r.file);
     access_file_close(&r.file);
     strmap_fini(&r.by_hash);
     if (error == MUSTER_ENOMEM)
@@ -211,7 +211,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
     return error;
 }
 
-int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size)
+int tokens_read_nonempty(const char *path, struct tokens **ret, char *why, size_t why_size)
 {
     int error = tokens_read_allow_empty(path, ret, why, why_size);
     if (error || (*ret)->by_name.count)

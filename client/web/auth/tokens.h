@@ -45,8 +45,9 @@ extern const char *const web_role_names[WEB_ROLE_COUNT];
 
 /* Reads a file with at least one token. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with
  * file, line and error in `why`. */
-int tokens_read(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* Like tokens_read(), but accepts a file without tokens. */
+int tokens_read_nonempty(const char *path, struct tokens **ret, char *why,
+                         size_t why_size) MUSTER_MUSTCHECK;
+/* Like tokens_read_nonempty(), but accepts a file without tokens. */
 int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why,
                             size_t why_size) MUSTER_MUSTCHECK;
 /* Creates the table for servers without tokens, with one nameless token for all requests from this
@@ -64,7 +65,7 @@ bool token_has_secret_prefix(struct slice text);
  * token matches. The table keeps the reference. */
 struct token *tokens_find(const struct tokens *tokens, struct slice text);
 
-struct token *token_hold(struct token *token);
+struct token *token_add_ref(struct token *token);
 void token_release(struct token *token); /* may be NULL */
 
 void token_hash(struct slice text, uint8_t ret[TOKEN_HASH_BYTES]);

@@ -206,7 +206,8 @@ static void resume_after_id(struct reader *r, const char *last_id)
     }
     uint64_t last = strtoull(last_id + start + 1, NULL, 16);
     const struct feed_watch *w = r->listener.watch;
-    if (!feed_is_live(e->feed, w) || last < w->since || !ring_find(&e->ring, last, &r->place)) {
+    if (!feed_is_live(e->feed, w) || last < w->since ||
+        !ring_find_place_after(&e->ring, last, &r->place)) {
         r->gap = "late";
         r->place = NOWHERE;
         return;

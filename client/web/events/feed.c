@@ -306,8 +306,8 @@ static void connect_to_feed(struct broker_feed *l, uint64_t now_ms)
     muster_client_t *client = l->feed->options.web->client;
     if (!brokers_get_info(client, l->index, &info) || !info.feed[0])
         return; /* retried at each tick, to start listening as soon as it is available */
-    feed_endpoint(brokers_endpoint_at(client, l->index), info.feed, l->endpoint,
-                  sizeof l->endpoint);
+    feed_resolve_wildcard_endpoint(brokers_endpoint_at(client, l->index), info.feed, l->endpoint,
+                                   sizeof l->endpoint);
     l->reopen_ms = UINT64_MAX;
     conn_open(&l->conn, now_ms);
 }

@@ -121,7 +121,7 @@ enum ring_found ring_read(const struct ring *r, uint64_t *place, struct ring_rec
 
 /* The search goes record by record, since the number comes from a client and says nothing about the
  * place. */
-bool ring_find(const struct ring *r, uint64_t number, uint64_t *ret_place)
+bool ring_find_place_after(const struct ring *r, uint64_t number, uint64_t *ret_place)
 {
     struct ring_record record;
     *ret_place = number == r->last ? r->end : r->begin;

@@ -38,6 +38,6 @@ int ring_add(struct ring *r, struct ring_record *record);
 enum ring_found ring_read(const struct ring *r, uint64_t *place, struct ring_record *ret);
 /* Finds the place after the record with this number. Returns false if records after it were
  * dropped, or the number was not assigned yet. */
-bool ring_find(const struct ring *r, uint64_t number, uint64_t *ret_place);
+bool ring_find_place_after(const struct ring *r, uint64_t number, uint64_t *ret_place);
 
 #endif

@@ -68,7 +68,7 @@ static uint32_t find_cell_index(const struct calendar_entry *e, uint64_t slot)
     return low;
 }
 
-void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms)
+void calendar_clear_verdicts_from(struct calendar_entry *e, uint64_t from_ms)
 {
     uint32_t kept = find_cell_index(e, from_ms / SLOT_MS);
     for (uint32_t at = kept; from_ms && at < e->count; at++)

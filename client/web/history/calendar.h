@@ -59,7 +59,7 @@ int calendar_load_cells(struct calendar_entry *e, const void *cells,
                         uint32_t count) MUSTER_MUSTCHECK;
 /* Clears the counts from this time on, which must be the start of a slot, to count them again.
  * 0: forgets everything. */
-void calendar_clear_from(struct calendar_entry *e, uint64_t from_ms);
+void calendar_clear_verdicts_from(struct calendar_entry *e, uint64_t from_ms);
 /* Drops everything older than CALENDAR_DAYS. */
 void calendar_drop_old_cells(struct calendar_entry *e, uint64_t now_ms);
 /* Counts a row of the ledger, which was read from `begin_ms` on. A row for several times is counted

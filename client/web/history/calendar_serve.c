@@ -147,7 +147,7 @@ static void read_next_ledger(struct calendar_sampler *s)
         finish_calendar_refresh(s);
         return;
     }
-    calendar_clear_from(s->entry, s->entry->begin_ms);
+    calendar_clear_verdicts_from(s->entry, s->entry->begin_ms);
     s->before_ms = 0;
     s->pages = PAGES_MAX;
     ask_ledger(s);
@@ -230,7 +230,7 @@ static void plan_ledger_read(struct calendar_sampler *s, const struct schedule_s
         if (begin_ms < kept_ms)
             begin_ms = (kept_ms + SLOT_MS - 1) / SLOT_MS * SLOT_MS;
     } else { /* the ledger may not reach back to the old counts, so drop them */
-        calendar_clear_from(e, 0);
+        calendar_clear_verdicts_from(e, 0);
         e->read_ms = 0;
         e->since_ms = begin_ms ? begin_ms : 1;
     }

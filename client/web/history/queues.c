@@ -188,7 +188,7 @@ void queue_history_add(struct queue_history *h, struct slice queue,
 
 /* Recalculates the current coarse step from its fine ones, so it is also correct after a
  * restart. */
-void queue_history_end_sample(struct queue_history *h)
+void queue_history_update_coarse_row(struct queue_history *h)
 {
     struct queue_history_row *row = current_row(h, COARSE);
     struct queue_history_view view = {FINE, h->now_s - h->now_s % COARSE->step_s, 1,

@@ -71,7 +71,7 @@ int queue_history_rebuild_index(struct queue_history *h) MUSTER_MUSTCHECK;
 void queue_history_begin_sample(struct queue_history *h, uint64_t unix_s);
 void queue_history_add(struct queue_history *h, struct slice queue,
                        const struct queue_history_cell *cell);
-void queue_history_end_sample(struct queue_history *h);
+void queue_history_update_coarse_row(struct queue_history *h);
 /* Returns the index of the span's row for this time. */
 uint32_t queue_history_row_index(const struct queue_history_span *span, uint64_t unix_s);
 

@@ -220,7 +220,7 @@ static int open_and_lock(struct queue_history_file *f, struct stat *ret)
     return S_ISREG(ret->st_mode) ? 0 : EINVAL;
 }
 
-bool queue_history_file_open(struct queue_history_file *f, struct queue_history *h)
+bool queue_history_file_load(struct queue_history_file *f, struct queue_history *h)
 {
     struct header header = make_header();
     struct stat info = {0};
@@ -270,7 +270,7 @@ static void write_row(struct queue_history_file *f, struct queue_history *h, uin
 
 /* Columns are written before rows. After a crash in between, a row may have unknown cells, but none
  * that seem to belong to another queue. */
-void queue_history_file_write(struct queue_history_file *f, struct queue_history *h)
+void queue_history_file_write_changes(struct queue_history_file *f, struct queue_history *h)
 {
     if (f->fd < 0)
         return;

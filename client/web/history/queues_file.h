@@ -19,9 +19,9 @@ void queue_history_file_init(struct queue_history_file *f, const char *dir);
 void queue_history_file_fini(struct queue_history_file *f);
 /* Locks the file and loads the history from it. Returns false if another process uses it: try again
  * later, and take no samples until then. */
-bool queue_history_file_open(struct queue_history_file *f,
+bool queue_history_file_load(struct queue_history_file *f,
                              struct queue_history *h) MUSTER_MUSTCHECK;
 /* Writes the changes of the last sample. */
-void queue_history_file_write(struct queue_history_file *f, struct queue_history *h);
+void queue_history_file_write_changes(struct queue_history_file *f, struct queue_history *h);
 
 #endif

@@ -56,8 +56,8 @@ static void on_queues_reply(void *state, int error, muster_reply_t *reply)
         if (name_valid(name))
             queue_history_add(&s->history, name, &cell);
     }
-    queue_history_end_sample(&s->history);
-    queue_history_file_write(&s->file, &s->history);
+    queue_history_update_coarse_row(&s->history);
+    queue_history_file_write_changes(&s->file, &s->history);
 }
 
 /* Opens and loads the history file if that has not happened yet. Returns false if no sample may be
@@ -66,7 +66,7 @@ static bool ensure_file_open(struct queue_sampler *s)
 {
     if (s->file.fd >= 0 || !s->file.path)
         return true;
-    return queue_history_file_open(&s->file, &s->history) &&
+    return queue_history_file_load(&s->file, &s->history) &&
            !queue_history_rebuild_index(&s->history);
 }
 

@@ -94,8 +94,9 @@ static uint16_t estimate_jobs_still_running(const struct worker_history_jobs *jo
     return same < UINT16_MAX ? (uint16_t)same : UINT16_MAX;
 }
 
-void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
-                        struct slice host, uint32_t slots, const struct worker_history_jobs *jobs)
+void worker_history_add_sample(struct worker_history *r, struct slice session, struct slice name,
+                               struct slice host, uint32_t slots,
+                               const struct worker_history_jobs *jobs)
 {
     struct worker_history_entry *w =
         session.len <= SESSION_ID_BYTES ? strmap_get(&r->workers, session) : NULL;

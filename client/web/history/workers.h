@@ -50,8 +50,9 @@ void worker_history_fini(struct worker_history *r);
 /* For each sample, call this with its step, then add each worker. Workers that are not added are
  * absent. A worker may be added several times, once per broker. */
 void worker_history_begin_sample(struct worker_history *r, uint64_t step);
-void worker_history_add(struct worker_history *r, struct slice session, struct slice name,
-                        struct slice host, uint32_t slots, const struct worker_history_jobs *jobs);
+void worker_history_add_sample(struct worker_history *r, struct slice session, struct slice name,
+                               struct slice host, uint32_t slots,
+                               const struct worker_history_jobs *jobs);
 void worker_history_add_event(struct worker_history *r, const struct worker_history_event *event);
 
 /* Returns how many jobs the worker ran in this step, or WORKER_HISTORY_ABSENT if it was absent or

@@ -43,8 +43,9 @@ static void on_workers_reply(void *state, int error, muster_reply_t *reply)
     worker_history_begin_sample(&s->history, s->step);
     for (struct slice worker; field_list_next(&workers, &worker);) {
         const struct worker_history_jobs jobs = read_running_jobs(worker);
-        worker_history_add(&s->history, field_text(worker, "session"), field_text(worker, "name"),
-                           field_text(worker, "host"), read_count_field(worker, "slots"), &jobs);
+        worker_history_add_sample(&s->history, field_text(worker, "session"),
+                                  field_text(worker, "name"), field_text(worker, "host"),
+                                  read_count_field(worker, "slots"), &jobs);
     }
 }
 

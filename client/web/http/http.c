@@ -157,7 +157,7 @@ static uint64_t announced_body_size(const struct exchange *e)
 
 /* ---- answering ---- */
 
-unsigned http_status(const struct request *r)
+unsigned http_response_status(const struct request *r)
 {
     return exchange_of(r)->status;
 }
@@ -337,7 +337,7 @@ static enum MHD_Result on_headers(struct exchange *e, const char *method)
     r->method = method;
     (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header_value, NULL);
     r->body_size = announced_body_size(e);
-    if (query_parse(query_split_host(e->text, &e->host), r))
+    if (query_parse_path_and_params(query_split_host(e->text, &e->host), r))
         refuse_request(e, MUSTER_EINVAL);
     else
         e->http->options.begin(r);

@@ -96,7 +96,7 @@ const char *http_header(const struct request *r, const char *name);
 /* Returns the decoded value of a query parameter, or NULL if the request does not have it. */
 const char *http_param(const struct request *r, const char *name);
 /* Returns the HTTP status of the request's answer, or 0 if it has not been answered yet. */
-unsigned http_status(const struct request *r);
+unsigned http_response_status(const struct request *r);
 
 /* Answers the request; call only once. Takes the memory of `body`, which is empty afterwards; NULL:
  * no body. `type` is its Content-Type. */

@@ -37,7 +37,7 @@ char *query_split_host(char *text, const char **ret_host)
     return path;
 }
 
-int query_parse(char *text, struct request *r)
+int query_parse_path_and_params(char *text, struct request *r)
 {
     r->path = text;
     char *at = strchr(text, '?');

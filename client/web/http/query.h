@@ -6,7 +6,7 @@
 
 /* Splits and decodes the text in place, and sets the request's `path` (not decoded) and `params`.
  * MUSTER_EINVAL: a % without two digits, a NUL, or too many parameters. */
-int query_parse(char *text, struct request *r) MUSTER_MUSTCHECK;
+int query_parse_path_and_params(char *text, struct request *r) MUSTER_MUSTCHECK;
 /* Decodes %XX in place, and + as a space if `plus` is set. MUSTER_EINVAL as above. */
 int query_percent_decode(char *text, bool plus) MUSTER_MUSTCHECK;
 /* If `text` is an absolute URL, splits it in place: sets *ret_host, and returns the path with its

@@ -28,7 +28,7 @@ int admission_load_tokens(struct web *w, char *why, size_t why_size)
     w->rules = (struct access_rules){
         .open = !o->tokens, .public_url = o->public_url, .base_path = o->base_path};
     if (o->tokens)
-        return tokens_read(o->tokens, &w->rules.tokens, why, why_size);
+        return tokens_read_nonempty(o->tokens, &w->rules.tokens, why, why_size);
     char *dir = options_data_dir(o);
     int error = tokens_new_anonymous(dir, &w->rules.tokens);
     free(dir);
@@ -45,7 +45,7 @@ void admission_reload_tokens(struct web *w)
         log_line("info", "SIGHUP: there is no file of tokens (--tokens) to reload");
         return;
     }
-    if (tokens_read(w->options.tokens, &newer, why, sizeof why)) {
+    if (tokens_read_nonempty(w->options.tokens, &newer, why, sizeof why)) {
         log_line("error", "the tokens stay unchanged: %s", why);
         return;
     }
@@ -69,7 +69,7 @@ int admission_check_listen_address(void *web, const struct sockaddr *address, ch
                                    size_t why_size)
 {
     struct web *w = web;
-    return access_check_listen_address(&w->rules, address, why, why_size);
+    return access_check_server_exposure(&w->rules, address, why, why_size);
 }
 
 /* ---- the log ---- */

@@ -90,7 +90,7 @@ void audit_record_status(const struct request *r)
     struct order *o = find_open_order(r);
     if (!o)
         return;
-    o->status = http_status(r);
+    o->status = http_response_status(r);
     o->open = NULL;
     audit.open--;
 }
@@ -112,7 +112,7 @@ static void write_order(const struct order *o, struct buf *out)
     wire_str(put_key(&m, "about"), slice_of(about, strcspn(about, "/")));
     wire_cstr(put_key(&m, "name"), *o->name ? o->name : NULL);
     wire_cstr(put_key(&m, "params"), *o->params ? o->params : NULL);
-    put_number(&m, "status", o->open ? http_status(o->open) : o->status);
+    put_number(&m, "status", o->open ? http_response_status(o->open) : o->status);
     wire_map_end(&m);
 }
 

@@ -113,7 +113,7 @@ void pending_set_missing_shards_header(struct request *r)
         return;
     buf_init(list, MISSING_MAX_BYTES);
     for (size_t i = 0; (endpoint = brokers_endpoint_at(r->web->client, i)); i++) {
-        if (!brokers_is_missing(r->web->client, i, &shard))
+        if (!brokers_is_shard_unreachable(r->web->client, i, &shard))
             continue;
         (void)buf_printf(list, "%s%s", list->len ? ", " : "", endpoint);
         if (shard >= 0)
@@ -176,7 +176,7 @@ static void on_timeout(struct pending *p, int error)
     struct pending_question *a = CONTAINER_OF(p, struct pending_question, pending);
     muster_reply_t *part = NULL;
     muster_reply_t **wanted = a->is_order && !error ? &part : NULL;
-    if (a->is_order && a->question && question_has_unanswered_send(a->question))
+    if (a->is_order && a->question && question_has_sent_unanswered_call(a->question))
         p->request->in_doubt = true;
     int why = a->question ? client_stop_asking_partial(p->request->web->client, a->question, wanted)
               : a->error  ? a->error
@@ -229,7 +229,7 @@ const char *pending_error_text(struct request *r, int error)
     for (size_t i = 0; used < size && (endpoint = brokers_endpoint_at(r->web->client, i)); i++) {
         const char *lead = used ? "," : "no answer from";
         size_t room = (size_t)(size - used);
-        if (brokers_is_missing(r->web->client, i, &shard))
+        if (brokers_is_shard_unreachable(r->web->client, i, &shard))
             used += shard < 0
                         ? snprintf(text + used, room, "%s %s", lead, endpoint)
                         : snprintf(text + used, room, "%s shard %d (%s)", lead, shard, endpoint);

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-static inline void cond_init(pthread_cond_t *c)
+static inline void cond_init_monotonic(pthread_cond_t *c)
 {
     pthread_condattr_t attributes;
     (void)pthread_condattr_init(&attributes);

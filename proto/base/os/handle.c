@@ -69,7 +69,7 @@ static void init_place(struct handle *h, uint32_t place)
 {
     h->place = place;
     (void)pthread_mutex_init(&h->lock, NULL);
-    cond_init(&h->changed);
+    cond_init_monotonic(&h->changed);
 }
 
 /* Adds a chunk of free slots. Call with the lock held. */

@@ -57,7 +57,7 @@ void signals_reset_to_default(void)
     unblock_all();
 }
 
-bool sigterm_is_echo(struct sigterm_senders *s, bool from_parent, uint64_t now_ms)
+bool sigterm_is_duplicate(struct sigterm_senders *s, bool from_parent, uint64_t now_ms)
 {
     /* The other time is read before our own is stored, so that two threads cannot both take their
      * signal for an echo. */

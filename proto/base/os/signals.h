@@ -27,6 +27,6 @@ struct sigterm_senders {
 /* Records a SIGTERM, and returns whether it only repeats the previous one. That happens where a
  * platform sends SIGTERM to every process and the parent forwards it, too. `now_ms` must not be 0.
  * This is safe in a signal handler. */
-bool sigterm_is_echo(struct sigterm_senders *s, bool from_parent, uint64_t now_ms);
+bool sigterm_is_duplicate(struct sigterm_senders *s, bool from_parent, uint64_t now_ms);
 
 #endif

@@ -45,7 +45,7 @@ static bool is_utf16_without_bom(struct slice text)
     return little_endian || big_endian;
 }
 
-const char *encoding_detect_or_skip_bom(struct slice *text)
+const char *encoding_check_and_skip_bom(struct slice *text)
 {
     for (size_t i = 0; i < sizeof signatures / sizeof signatures[0]; i++)
         if (has_bytes_at(*text, signatures[i].at, signatures[i].bytes, signatures[i].len))

@@ -466,7 +466,7 @@ static int build(struct builder *b)
 static int check_text(struct slice bytes, struct yaml_faults *faults)
 {
     struct slice text = bytes;
-    const char *other = encoding_detect_or_skip_bom(&text);
+    const char *other = encoding_check_and_skip_bom(&text);
     if (other) {
         yaml_faults_add(faults, 0, 0, "the file is %s", other);
         return MUSTER_EINVAL;

@@ -156,7 +156,8 @@ static void mark_lanes_with_free_slots(const struct model *m, struct openings *o
     for (unsigned i = 0; i < MODEL_WORKERS; i++) {
         const struct known_worker *k = &m->workers[i];
         const struct session *s = session_find(m->core, k->session);
-        if (!k->runs || !s || !session_wants_jobs(s) || s->out >= s->slots || s->faults.count > 0)
+        if (!k->runs || !s || !session_can_take_job_now(s) || s->out >= s->slots ||
+            s->faults.count > 0)
             continue;
         o->any = true;
         for (int lane = 0; lane < NAMES * NAMES; lane++) {

@@ -31,7 +31,7 @@ void model_steps_on_write(struct model *m, const struct op *op)
     m->verify_due |= j->state == JOB_PARKED || m->step_writes % VERIFY_EVERY == 0;
     if (request->run)
         check_step_write_by_run(j, request);
-    if (request->run && step_is_awaitable(op->step.list.steps))
+    if (request->run && step_is_open_wait(op->step.list.steps))
         j->wait = (struct known_wait){.run = request->run, .step = index};
     else if (j->wait.run && j->wait.step == index && !j->wait.closed)
         j->wait.closed = request->run || timed_out ? CLOSED_BY_TIME : CLOSED_BY_SIGNAL;

@@ -284,15 +284,15 @@ static void test_feed_endpoint_of_any_host(void **state)
 {
     (void)state;
     char out[128];
-    feed_endpoint("tcp://db1:7670", "tcp://0.0.0.0:7672", out, sizeof out);
+    feed_resolve_wildcard_endpoint("tcp://db1:7670", "tcp://0.0.0.0:7672", out, sizeof out);
     assert_string_equal(out, "tcp://db1:7672");
-    feed_endpoint("tcp://[::1]:7670", "tcp://[::]:99", out, sizeof out);
+    feed_resolve_wildcard_endpoint("tcp://[::1]:7670", "tcp://[::]:99", out, sizeof out);
     assert_string_equal(out, "tcp://[::1]:99");
-    feed_endpoint("tcp://db1:7670,[::1]:7680", "tcp://*:99", out, sizeof out);
+    feed_resolve_wildcard_endpoint("tcp://db1:7670,[::1]:7680", "tcp://*:99", out, sizeof out);
     assert_string_equal(out, "tcp://db1:99,[::1]:99");
-    feed_endpoint("tcp://db1:7670", "tcp://10.0.0.1:7672", out, sizeof out);
+    feed_resolve_wildcard_endpoint("tcp://db1:7670", "tcp://10.0.0.1:7672", out, sizeof out);
     assert_string_equal(out, "tcp://10.0.0.1:7672");
-    feed_endpoint("ipc:///run/m", "tcp://0.0.0.0:7672", out, sizeof out);
+    feed_resolve_wildcard_endpoint("ipc:///run/m", "tcp://0.0.0.0:7672", out, sizeof out);
     assert_string_equal(out, "tcp://0.0.0.0:7672");
 }
 

@@ -40,11 +40,11 @@ static void test_both_ends_count(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         backfill_init(&work, &plan, (uint64_t)(NOON * 1000 + rows[i].from_ms),
                       (uint64_t)(NOON * 1000 + rows[i].to_ms));
-        assert_int_equal(backfill_fill_open_times(&work), rows[i].times);
-        assert_int_equal(backfill_fill_open_times(&work), rows[i].times);
+        assert_int_equal(backfill_refill_pending_times(&work), rows[i].times);
+        assert_int_equal(backfill_refill_pending_times(&work), rows[i].times);
     }
     backfill_init(&work, &plan, 0, 60000); /* the first second there is */
-    assert_int_equal(backfill_fill_open_times(&work), 2);
+    assert_int_equal(backfill_refill_pending_times(&work), 2);
     assert_int_equal(work.open[0].utc, 0);
 }
 
@@ -56,14 +56,14 @@ static void test_messages_are_full_and_nothing_is_left_out(void **state)
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 1299) * 1000);
     for (unsigned message = 0; message < 3; message++) {
         uint8_t column[8 * FIRE_MAX];
-        uint32_t count = backfill_fill_open_times(&work);
+        uint32_t count = backfill_refill_pending_times(&work);
         assert_int_equal(count, message < 2 ? FIRE_MAX : 1300 - 2 * FIRE_MAX);
         backfill_write_times_column(&work, column);
         for (uint32_t i = 0; i < count; i++)
             assert_int_equal(slice_u64_at(slice_of(column, sizeof column), i), 1000 * next++);
         assert_int_equal(take_all(VERDICT_FIRED).judged, count);
     }
-    assert_int_equal(backfill_fill_open_times(&work), 0);
+    assert_int_equal(backfill_refill_pending_times(&work), 0);
     assert_int_equal(work.verdicts[VERDICT_FIRED], 1300);
 }
 
@@ -76,7 +76,7 @@ static void test_what_was_not_judged_is_asked_again_first(void **state)
                                        VERDICT_WAITING, VERDICT_BEHIND};
     static const int64_t left[] = {1, 3, 5, 7, 9};
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 9) * 1000);
-    assert_int_equal(backfill_fill_open_times(&work), sizeof verdicts);
+    assert_int_equal(backfill_refill_pending_times(&work), sizeof verdicts);
     struct backfill_step step = backfill_apply_verdicts(&work, slice_of(verdicts, sizeof verdicts));
     assert_int_equal(step.judged, 5);
     assert_true(step.stale);
@@ -87,9 +87,9 @@ static void test_what_was_not_judged_is_asked_again_first(void **state)
     step = take_all(VERDICT_LATER);
     assert_int_equal(step.judged, 0);
     assert_false(step.stale || step.full);
-    assert_int_equal(backfill_fill_open_times(&work), 5);
+    assert_int_equal(backfill_refill_pending_times(&work), 5);
     assert_int_equal(take_all(VERDICT_FIRED).judged, 5);
-    assert_int_equal(backfill_fill_open_times(&work), 0);
+    assert_int_equal(backfill_refill_pending_times(&work), 0);
     assert_int_equal(work.verdicts[VERDICT_FIRED], 6);
     assert_int_equal(work.verdicts[VERDICT_KNOWN], 1);
     assert_int_equal(work.verdicts[VERDICT_SKIPPED], 1);
@@ -103,9 +103,9 @@ static void test_open_ones_stay_before_new_ones(void **state)
     struct plan plan = every(1);
     uint8_t verdicts[FIRE_MAX] = {[7] = VERDICT_FULL}; /* else fired */
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 9999) * 1000);
-    (void)backfill_fill_open_times(&work);
+    (void)backfill_refill_pending_times(&work);
     (void)backfill_apply_verdicts(&work, slice_of(verdicts, FIRE_MAX));
-    assert_int_equal(backfill_fill_open_times(&work), FIRE_MAX);
+    assert_int_equal(backfill_refill_pending_times(&work), FIRE_MAX);
     assert_int_equal(work.open[0].utc, NOON + 7);
     assert_int_equal(work.open[1].utc, NOON + FIRE_MAX);
     for (uint32_t i = 0; i < FIRE_MAX; i++)
@@ -123,7 +123,7 @@ static void test_who_has_judged_what_was_asked_again(void **state)
     static const uint8_t verdicts[] = {VERDICT_KNOWN, VERDICT_LATER, VERDICT_STALE, VERDICT_FULL,
                                        VERDICT_LATER};
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 4) * 1000);
-    assert_int_equal(backfill_fill_open_times(&work), 5);
+    assert_int_equal(backfill_refill_pending_times(&work), 5);
     (void)backfill_apply_verdicts(&work, slice_of(verdicts, sizeof verdicts));
     assert_int_equal(work.unsure_count, 0);
     assert_int_equal(work.verdicts[VERDICT_KNOWN], 1);
@@ -136,11 +136,11 @@ static void test_who_has_judged_what_was_asked_again(void **state)
     backfill_settle_unsure_time(&work, (uint64_t)(NOON + 1) * 1000, VERDICT_FIRED);
     assert_int_equal(work.unsure_count, 1);
     assert_int_equal(work.unsure_ms[0], (uint64_t)(NOON + 3) * 1000);
-    backfill_count_unsure_as_known(&work);
+    backfill_settle_unsure_as_known(&work);
     assert_int_equal(work.verdicts[VERDICT_FIRED], 2);
     assert_int_equal(work.verdicts[VERDICT_WAITING], 1);
     assert_int_equal(work.verdicts[VERDICT_KNOWN], 2);
-    assert_int_equal(backfill_fill_open_times(&work), 0);
+    assert_int_equal(backfill_refill_pending_times(&work), 0);
 }
 
 static void test_gaps_of_local_time(void **state)
@@ -154,11 +154,11 @@ static void test_gaps_of_local_time(void **state)
     assert_int_equal(cron_parse(slice_str("30 2 * * *"), &plan.cron, &error), 0);
     assert_int_equal(zones_find(zones, slice_str("Europe/Berlin"), &plan.zone), 0);
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 86400) * 1000);
-    assert_int_equal(backfill_fill_open_times(&work), 1);
+    assert_int_equal(backfill_refill_pending_times(&work), 1);
     assert_int_equal(work.open[0].utc, INT64_C(1774746000)); /* 2026-03-29T01:00:00Z */
     assert_int_equal(zones_find(zones, slice_str("Pacific/Apia"), &plan.zone), 0);
     backfill_init(&work, &plan, UINT64_C(1325161800000), UINT64_C(1325248200000));
-    assert_int_equal(backfill_fill_open_times(&work), 2);
+    assert_int_equal(backfill_refill_pending_times(&work), 2);
     assert_int_equal(work.open[0].utc, INT64_C(1325161800)); /* on the 29th at 02:30 there */
     assert_int_equal(work.open[1].utc, INT64_C(1325248200)); /* on the 31st */
     zones_free(zones);
@@ -171,7 +171,7 @@ static void test_bounds_of_the_entry(void **state)
     plan.start = NOON + 120;
     plan.end = NOON + 300;
     backfill_init(&work, &plan, (uint64_t)NOON * 1000, (uint64_t)(NOON + 3600) * 1000);
-    assert_int_equal(backfill_fill_open_times(&work), 3);
+    assert_int_equal(backfill_refill_pending_times(&work), 3);
     assert_int_equal(work.open[0].utc, NOON + 120);
     assert_int_equal(work.open[2].utc, NOON + 240);
 }

@@ -184,7 +184,7 @@ static void the_log_names_failed_attempts(void **state)
     struct command *command = &rig.commands[EXIT_3];
 
     (void)state;
-    command_log_failure_count(command);
+    command_log_suppressed_failures(command);
     command->minute_ms = clock_ms();
     *rig.log = 0;
     exec_rig_run(&rig, TRUE);

@@ -394,8 +394,8 @@ static void test_a_count_below_zero_fails_the_core(void **state)
     struct limit_change change = {LIMIT_CONCURRENCY,
                                   {LIMIT_OF_KIND, slice_str("idle"), .limit.capped = true}};
     assert_int_equal(limiter_change(core, &change), WHY_NONE);
-    limiter_record_step(core, limiter_find(core, LIMIT_OF_KIND, change.to.name),
-                        LIMITED_FREES_SLOT);
+    limiter_update_usage(core, limiter_find(core, LIMIT_OF_KIND, change.to.name),
+                         LIMITED_FREES_SLOT);
     assert_true(core->failed);
 }
 

@@ -288,10 +288,10 @@ static void the_nearest_key_is_found(void **state)
         {"a-very-long-key-that-resembles-nothing-at-all", "restart-grace"},
     };
     for (size_t i = 0; i + 1 < sizeof cases / sizeof cases[0]; i++)
-        assert_string_equal(settings_nearest(&config_settings, slice_str(cases[i].written)),
+        assert_string_equal(settings_nearest_key(&config_settings, slice_str(cases[i].written)),
                             cases[i].nearest);
-    assert_non_null(settings_nearest(&config_settings, slice_str(cases[6].written)));
-    assert_non_null(settings_nearest(&config_settings, SLICE_EMPTY));
+    assert_non_null(settings_nearest_key(&config_settings, slice_str(cases[6].written)));
+    assert_non_null(settings_nearest_key(&config_settings, SLICE_EMPTY));
 }
 
 int main(void)

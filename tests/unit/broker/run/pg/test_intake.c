@@ -108,7 +108,7 @@ int inbox_mark_refused(struct inbox *i, uint64_t id, const char *why)
     return 0;
 }
 
-int inbox_clean_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
+int inbox_purge_stored_and_count(struct inbox *i, bool skipped_too, struct inbox_counts *ret)
 {
     (void)i;
     (void)skipped_too;
@@ -229,8 +229,8 @@ static uint32_t store_all_and_count_commits(void)
     for (uint32_t stored = 0; stored < table.count; commits++) {
         struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
         assert_int_equal(poll(&given, 1, 10000), 1);
-        for (uint32_t at = 0, count = intake_poll_submit_count(intake); at < count; at++) {
-            struct intake_frame submit = intake_frame_or_withhold(intake, at);
+        for (uint32_t at = 0, count = intake_poll_pending_submits(intake); at < count; at++) {
+            struct intake_frame submit = intake_get_or_withhold_frame(intake, at);
             for (size_t n = 0; n < submit.rows.len / 8; n++, stored++)
                 table.stored[slice_u64_at(submit.rows, n)] = true;
             blob_unref(submit.frame);

@@ -37,7 +37,7 @@ static json_t *render_as_json(struct message *m)
 {
     struct buf out;
     buf_init(&out, MESSAGE_MAX);
-    assert_int_equal(message_write(m, "http://page", &out), 0);
+    assert_int_equal(message_encode_to_fit(m, "http://page", &out), 0);
     assert_true(!m->max_bytes || out.len <= m->max_bytes || !m->group_count);
     json_t *json = json_loadb((const char *)out.data, out.len, 0, NULL);
     assert_non_null(json);

@@ -102,7 +102,7 @@ static void scan_broker(struct world *x, size_t broker)
     /* With faults, the counter may miss events. */
     watch_on_broker_time(&x->watch, broker, x->now_ms,
                          x->faults ? x->event_count / 4 : x->event_count);
-    if (!watch_begin_scan(&x->watch, broker, x->now_ms))
+    if (!watch_begin_scan_if_due(&x->watch, broker, x->now_ms))
         return;
     if (triggers[x->rule.on].condition)
         report_conditions(x, broker);
@@ -113,7 +113,7 @@ static void scan_broker(struct world *x, size_t broker)
         if (should_inject_fault(x, 40))
             return;
         const struct message_group g = make_group(name, i);
-        watch_add_event(&x->watch, broker, &g, x->events[i].at_ms);
+        watch_add_event_if_covered(&x->watch, broker, &g, x->events[i].at_ms);
     }
     watch_end_scan(&x->watch, broker, x->now_ms);
 }
@@ -179,7 +179,7 @@ static void simulate_step(struct world *x)
     for (size_t broker = 0; broker < BROKERS; broker++)
         if (!should_inject_fault(x, 5))
             scan_broker(x, broker);
-    const struct message *m = watch_next_message(&x->watch, x->now_ms);
+    const struct message *m = watch_claim_due_message(&x->watch, x->now_ms);
     assert_true(m || !at_once);
     assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
     x->sending = m ? m : x->sending;
@@ -303,12 +303,12 @@ static void a_refused_message_is_shortened_and_whole_again_after_an_outage(void 
     uint64_t now_ms = START_MS;
     assert_int_equal(watch_init(&w, &rule, 1, now_ms), 0);
     digest_add(&w.digest, &(struct message_group){.count = 1}, now_ms);
-    assert_non_null(watch_next_message(&w, now_ms));
+    assert_non_null(watch_claim_due_message(&w, now_ms));
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
         watch_on_delivery_end(&w, &steps[i].result, now_ms);
         now_ms += steps[i].wait_ms;
-        assert_null(watch_next_message(&w, now_ms - 1));
-        assert_non_null(watch_next_message(&w, now_ms));
+        assert_null(watch_claim_due_message(&w, now_ms - 1));
+        assert_non_null(watch_claim_due_message(&w, now_ms));
         assert_int_equal(w.message.max_bytes, steps[i].max_bytes);
     }
     watch_fini(&w);

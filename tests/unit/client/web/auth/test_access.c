@@ -67,7 +67,7 @@ static int set_up(void **state)
             return -1;
     }
     (void)close(fd);
-    int error = tokens_read(path, &tokens, why, sizeof why);
+    int error = tokens_read_nonempty(path, &tokens, why, sizeof why);
     (void)unlink(path);
     if (error)
         return -1;
@@ -556,18 +556,18 @@ static void unsafe_listen_addresses_are_refused(void **state)
         const struct sockaddr_in address = {.sin_family = AF_INET,
                                             .sin_addr.s_addr = htonl(rows[i].address)};
         why[0] = '\0';
-        int error =
-            access_check_listen_address(&rules, (const struct sockaddr *)&address, why, sizeof why);
+        int error = access_check_server_exposure(&rules, (const struct sockaddr *)&address, why,
+                                                 sizeof why);
         assert_int_equal(error, rows[i].expected_text ? MUSTER_EINVAL : 0);
         if (rows[i].expected_text && !strstr(why, rows[i].expected_text))
             fail_msg("not \"%s\": %s", rows[i].expected_text, why);
     }
     const struct access_rules open = {NULL, true, NULL, NULL};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
-    assert_int_equal(access_check_listen_address(&open, (struct sockaddr *)&v6, why, sizeof why),
+    assert_int_equal(access_check_server_exposure(&open, (struct sockaddr *)&v6, why, sizeof why),
                      0);
     v6.sin6_addr = in6addr_any;
-    assert_int_equal(access_check_listen_address(&open, (struct sockaddr *)&v6, why, sizeof why),
+    assert_int_equal(access_check_server_exposure(&open, (struct sockaddr *)&v6, why, sizeof why),
                      MUSTER_EINVAL);
 }
 

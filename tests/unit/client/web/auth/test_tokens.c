@@ -48,7 +48,7 @@ static struct tokens *load_tokens_from_bytes(const void *bytes, size_t len)
     assert_int_equal(fwrite(bytes, 1, len, out), len);
     assert_int_equal(fclose(out), 0);
     why[0] = '\0';
-    int error = tokens_read(path, &tokens, why, sizeof why);
+    int error = tokens_read_nonempty(path, &tokens, why, sizeof why);
     assert_int_equal(error == 0, tokens != NULL);
     return tokens;
 }
@@ -140,8 +140,8 @@ static void errors_in_the_file_name_their_line(void **state)
             fail_msg("not \"%s\": %s", cases[i].said, why);
     }
     struct tokens *tokens;
-    assert_int_equal(tokens_read("/nowhere/tokens", &tokens, why, sizeof why), MUSTER_EIO);
-    assert_int_equal(tokens_read(folder, &tokens, why, sizeof why), MUSTER_EINVAL);
+    assert_int_equal(tokens_read_nonempty("/nowhere/tokens", &tokens, why, sizeof why), MUSTER_EIO);
+    assert_int_equal(tokens_read_nonempty(folder, &tokens, why, sizeof why), MUSTER_EINVAL);
     assert_non_null(strstr(why, "is not a regular file"));
 }
 
@@ -160,7 +160,7 @@ static void a_bom_is_accepted_but_not_utf16_or_open_permissions(void **state)
     tokens = load_tokens_from_text("a read " HASH("a") "\n");
     tokens_free(&tokens);
     assert_int_equal(chmod(path, 0644), 0);
-    assert_int_equal(tokens_read(path, &tokens, why, sizeof why), MUSTER_EINVAL);
+    assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), MUSTER_EINVAL);
     assert_non_null(strstr(why, "chmod 600"));
 }
 
@@ -171,9 +171,9 @@ static void a_reload_revokes_changed_and_removed_tokens(void **state)
         "b") "\n"
              "queues read " HASH("c") " q\ngone read " HASH("d") "\n");
     struct token *same = token_named(tokens, "same"),
-                 *role = token_hold(token_named(tokens, "role")),
-                 *queues = token_hold(token_named(tokens, "queues")),
-                 *gone = token_hold(token_named(tokens, "gone"));
+                 *role = token_add_ref(token_named(tokens, "role")),
+                 *queues = token_add_ref(token_named(tokens, "queues")),
+                 *gone = token_add_ref(token_named(tokens, "gone"));
     struct tokens *newer = load_tokens_from_text("new read " HASH("e") "\nqueues read " HASH(
         "c") " r\n"
              "role submit " HASH("b") "\nsame read " HASH("a") " q\n");
@@ -216,7 +216,7 @@ static void tokens_are_added(void **state)
     assert_int_equal(add_token("b", "mail.*"), 0);
     assert_int_equal(add_token("a", NULL), MUSTER_EINUSE);
     assert_non_null(strstr(why, "already has a token a"));
-    assert_int_equal(tokens_read(path, &tokens, why, sizeof why), 0);
+    assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), 0);
     assert_int_equal(tokens->by_name.count, 2);
     assert_true(access_covers(&token_named(tokens, "b")->queues, slice_str("mail.x")));
     assert_false(access_covers(&token_named(tokens, "b")->schedules, slice_str("x")));
@@ -245,7 +245,7 @@ static void concurrent_additions_are_all_kept(void **state)
         assert_true(wait(&status) > 0);
         assert_int_equal(status, 0);
     }
-    assert_int_equal(tokens_read(path, &tokens, why, sizeof why), 0);
+    assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), 0);
     assert_int_equal(tokens->by_name.count, 16);
     tokens_free(&tokens);
 }

@@ -108,14 +108,14 @@ static void test_a_place_is_found_by_record_number(void **state)
     uint64_t place;
     struct ring_record record;
     (void)state;
-    assert_true(ring_find(&ring, 0, &place));
-    assert_false(ring_find(&ring, 1, &place));
+    assert_true(ring_find_place_after(&ring, 0, &place));
+    assert_false(ring_find_place_after(&ring, 1, &place));
     for (int i = 0; i < 100; i++)
         add_record(100);
     assert_true(ring.first > 1);
     for (uint64_t number = 0; number <= 102; number++) {
         bool there = number + 1 >= ring.first && number <= ring.last;
-        assert_int_equal(ring_find(&ring, number, &place), there);
+        assert_int_equal(ring_find_place_after(&ring, number, &place), there);
         if (!there)
             continue;
         enum ring_found found = ring_read(&ring, &place, &record);
@@ -123,7 +123,7 @@ static void test_a_place_is_found_by_record_number(void **state)
         if (found == RING_RECORD)
             assert_record_is(&record, number + 1);
     }
-    assert_false(ring_find(&ring, UINT64_MAX, &place));
+    assert_false(ring_find_place_after(&ring, UINT64_MAX, &place));
 }
 
 /* A record that is too large is lost, so even a reader that had read everything is behind
@@ -137,8 +137,8 @@ static void test_an_oversized_record_is_lost_and_leaves_readers_behind(void **st
     uint64_t place = ring.end;
     assert_int_equal(ring_add(&ring, &record), MUSTER_ETOOBIG);
     assert_int_equal(ring_read(&ring, &place, &record), RING_BEHIND);
-    assert_false(ring_find(&ring, 1, &place));
-    assert_true(ring_find(&ring, 2, &place));
+    assert_false(ring_find_place_after(&ring, 1, &place));
+    assert_true(ring_find_place_after(&ring, 2, &place));
     assert_int_equal(add_record(30), 3);
     assert_int_equal(ring_read(&ring, &place, &record), RING_RECORD);
     assert_record_is(&record, 3);

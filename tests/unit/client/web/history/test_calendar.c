@@ -96,7 +96,7 @@ static void test_cleared_days_are_recounted_and_old_ones_trimmed(void **state)
     add_ledger_row("waiting", "due", 24 * HOUR, 0, 0);
     entry->read_ms = UINT64_MAX; /* those rows were there */
     entry->begin_ms = (uint64_t)(MIDNIGHT + 24 * HOUR) * 1000;
-    calendar_clear_from(entry, entry->begin_ms);
+    calendar_clear_verdicts_from(entry, entry->begin_ms);
     add_ledger_row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
     add_ledger_row("fired", "due", 24 * HOUR, 0, 0);
     assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
@@ -117,7 +117,7 @@ static void test_completed_runs_outlast_their_jobs(void **state)
         "[{\"date\":\"2026-03-28\",\"fired\":2,\"skipped\":0,\"missed\":0,\"waiting\":0}]";
     (void)state;
     for (int i = 0; i < 4; i++) {
-        calendar_clear_from(entry, (uint64_t)MIDNIGHT * 1000);
+        calendar_clear_verdicts_from(entry, (uint64_t)MIDNIGHT * 1000);
         for (int run = 0; run < 2; run++) {
             job_state = readings[i][run];
             add_ledger_row("fired", "due", 12 * HOUR + 1 - run, 0, 0);

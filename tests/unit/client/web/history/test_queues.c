@@ -65,7 +65,7 @@ static void record_sample(struct queue_history *h, uint64_t unix_s, const char *
 {
     queue_history_begin_sample(h, unix_s);
     add_queue_figures(h, queue, ready, completed, wait);
-    queue_history_end_sample(h);
+    queue_history_update_coarse_row(h);
 }
 
 static uint32_t column_of(const struct queue_history *h, const char *queue)
@@ -145,7 +145,7 @@ static void test_the_figures_of_two_brokers_are_combined(void **state)
     queue_history_begin_sample(h, BEGIN);
     add_queue_figures(h, "mail", 10, 3, 100);
     add_queue_figures(h, "mail", 5, 1, 500);
-    queue_history_end_sample(h);
+    queue_history_update_coarse_row(h);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
     assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
     assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4, 0);
@@ -167,7 +167,7 @@ static void test_queues_beyond_the_limit_share_one_column(void **state)
             add_queue_figures(h, name, old ? 0 : 2, 0, 0);
         }
         add_queue_figures(h, "idle", 0, 0, 0); /* needs no room */
-        queue_history_end_sample(h);
+        queue_history_update_coarse_row(h);
         struct queue_history_view view = queue_history_view_of(h, fine, t, UINT32_MAX);
         bool room = t > BEGIN + 3 * DAY;
         assert_float_equal(queue_history_value_at(h, &view, view.points - 1, QUEUE_HISTORY_OTHERS,
@@ -192,7 +192,7 @@ static void reload_history(struct fixture *f, struct queue_history_file *file)
     queue_history_fini(&f->history);
     assert_int_equal(queue_history_init(&f->history), 0);
     queue_history_file_init(file, f->folder);
-    assert_true(queue_history_file_open(file, &f->history));
+    assert_true(queue_history_file_load(file, &f->history));
     assert_int_equal(queue_history_rebuild_index(&f->history), 0);
 }
 
@@ -201,7 +201,7 @@ static void write_sample_history(struct fixture *f, struct queue_history_file *f
     reload_history(f, file);
     for (uint64_t t = BEGIN; t < BEGIN + 600; t += 10) {
         record_sample(&f->history, t, t < BEGIN + 300 ? "mail" : "web", 3, 1, 20);
-        queue_history_file_write(file, &f->history);
+        queue_history_file_write_changes(file, &f->history);
     }
     queue_history_file_fini(file);
 }
@@ -232,9 +232,9 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     struct queue_history second;
     assert_int_equal(queue_history_init(&second), 0);
     queue_history_file_init(&other, f->folder);
-    assert_false(queue_history_file_open(&other, &second));
+    assert_false(queue_history_file_load(&other, &second));
     queue_history_file_fini(&file);
-    assert_true(queue_history_file_open(&other, &second));
+    assert_true(queue_history_file_load(&other, &second));
     assert_int_equal(queue_history_rebuild_index(&second), 0);
     assert_int_equal(count_points_with_sample_value(&second, "mail"), 30);
     queue_history_file_fini(&other);
@@ -313,13 +313,13 @@ static void test_an_unusable_path_does_not_stop_the_history(void **state)
     struct fixture *f = *state;
     struct queue_history_file file;
     queue_history_file_init(&file, "/dev/null/history");
-    assert_true(queue_history_file_open(&file, &f->history));
+    assert_true(queue_history_file_load(&file, &f->history));
     record_sample(&f->history, BEGIN, "mail", 3, 1, 20);
-    queue_history_file_write(&file, &f->history);
+    queue_history_file_write_changes(&file, &f->history);
     queue_history_file_fini(&file);
     assert_int_equal(mkdir(f->file, 0700), 0);
     queue_history_file_init(&file, f->folder);
-    assert_true(queue_history_file_open(&file, &f->history));
+    assert_true(queue_history_file_load(&file, &f->history));
     queue_history_file_fini(&file);
     assert_int_equal(rmdir(f->file), 0);
 }

@@ -27,8 +27,8 @@ static int teardown(void **state)
 
 static void add_worker(const char *session, uint32_t running)
 {
-    worker_history_add(&history, slice_str(session), slice_str("worker"), slice_str("host"), 4,
-                       &(struct worker_history_jobs){.running = running});
+    worker_history_add_sample(&history, slice_str(session), slice_str("worker"), slice_str("host"),
+                              4, &(struct worker_history_jobs){.running = running});
 }
 
 static uint32_t running_at(const char *session, uint64_t step)
@@ -104,8 +104,8 @@ static void test_a_job_in_two_samples_counts_as_long(void **state)
     const uint16_t expected[] = {1, 2, 2, 0, 4, 4};
     for (size_t i = 0; i < 6; i++) {
         worker_history_begin_sample(&history, 100 + i);
-        worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 8,
-                           &samples[i]);
+        worker_history_add_sample(&history, slice_str("a"), slice_str("a"), slice_str("h"), 8,
+                                  &samples[i]);
     }
     const struct worker_history_entry *w = strmap_get(&history.workers, slice_str("a"));
     assert_memory_equal(w->lasting + 100, expected, sizeof expected);
@@ -120,7 +120,8 @@ static void test_a_workers_jobs_are_summed_over_brokers(void **state)
     for (size_t i = 0; i < 6; i++) {
         if (i % 3 == 0)
             worker_history_begin_sample(&history, 100 + i / 3);
-        worker_history_add(&history, slice_str("a"), slice_str("a"), slice_str("h"), 6, &parts[i]);
+        worker_history_add_sample(&history, slice_str("a"), slice_str("a"), slice_str("h"), 6,
+                                  &parts[i]);
     }
     const struct worker_history_entry *w = strmap_get(&history.workers, slice_str("a"));
     assert_int_equal(running_at("a", 100), 3);

@@ -14,7 +14,7 @@ static int parse_target(const char *line, struct request *r)
 {
     *r = (struct request){0};
     (void)snprintf(text, sizeof text, "%s", line);
-    return query_parse(text, r);
+    return query_parse_path_and_params(text, r);
 }
 
 static void test_parameters_are_split_and_decoded(void **state)

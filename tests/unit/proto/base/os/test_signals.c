@@ -25,8 +25,9 @@ static void test_one_forwarded_sigterm_within_five_seconds_is_an_echo(void **sta
     for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
         struct sigterm_senders senders = {0};
         for (size_t i = 0; i < 3 && cases[c][i].ms; i++)
-            assert_int_equal(sigterm_is_echo(&senders, cases[c][i].from_parent, cases[c][i].ms),
-                             cases[c][i].is_echo);
+            assert_int_equal(
+                sigterm_is_duplicate(&senders, cases[c][i].from_parent, cases[c][i].ms),
+                cases[c][i].is_echo);
     }
 }
 

@@ -31,7 +31,7 @@ static void readable_files_lose_only_their_bom(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct slice text = cases[i].file;
-        assert_null(encoding_detect_or_skip_bom(&text));
+        assert_null(encoding_check_and_skip_bom(&text));
         assert_true(slice_eq(text, cases[i].text));
     }
 }
@@ -59,7 +59,7 @@ static void other_encodings_are_named(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct slice text = cases[i].file;
-        const char *what = encoding_detect_or_skip_bom(&text);
+        const char *what = encoding_check_and_skip_bom(&text);
         assert_non_null(what);
         assert_non_null(strstr(what, cases[i].word));
     }
