@@ -37,7 +37,7 @@ console.log(await (await commonJs.job("orders.export").submit({ year: 1 })).resu
 const rows = Array.from({ length: 10001 }, (_, i) => ({ name: "", email: i % 10000 ? "@" : "" }));
 const rejected = (await (await startImport(rows)).result()) as { line: number }[];
 console.log(rejected.map(({ line }) => line).sort().join());
-await import("./schedules.js");
+await import("./schedules.mjs");
 const { id } = await (await import("./video.js")).encode.submit({ file: "a.mov" });
 console.log((await waitFor(id)).state);
 await import("./jobs.test.js");
@@ -106,7 +106,7 @@ class Page(Case):
         cls.addClassCleanup(shutil.rmtree, cls.project)
         for name, text in (FILES | OURS).items():
             (cls.project / name).write_text(text, encoding="utf-8")
-        sdk.install(cls.project, library)
+        sdk.npm_install_offline(cls.project, library)
         for tool in TOOLS:
             (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
 
