@@ -1,6 +1,6 @@
 // Tests the page while the broker goes down and comes back: node away.js URL JOB
 import assert from "node:assert/strict";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 
@@ -34,4 +34,4 @@ await runInBrowser(address, async (page, more) => {
     await runPythonStep("open the gate");
     await heading(page, /^hold completed in /);
 }, { expected: /status of 50[234]|ERR_INCOMPLETE_CHUNKED|ERR_CONNECTION/ });
-end();
+closeStdin();

@@ -75,7 +75,7 @@ export async function runPythonStep(step) {
 let lines = null;
 
 /** Closes the input from the Python test, which would otherwise keep this process alive. */
-export const end = () => process.stdin.destroy();
+export const closeStdin = () => process.stdin.destroy();
 
 /** Returns the accessibility violations that axe finds, by all its rules or only by `rules`. */
 export async function findAxeViolations(page, rules) {

@@ -1,7 +1,7 @@
 // Compares errors, tries one of a group, retries the rest, deletes another: node errors.js URL
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { end, findAxeViolations, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, findAxeViolations, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -84,4 +84,4 @@ await runInBrowser(`${address}/errors`, async page => {
         .getByRole("link", { name: "crm.sync" }).click();
     await page.getByText("Last error: CRM answered 401 for user 2").waitFor();
 }, { expected: /status of 503/ });
-end();
+closeStdin();

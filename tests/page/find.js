@@ -1,7 +1,7 @@
 // Tests every way to find jobs with the search field: node find.js URL ID. ID is a job whose args
 // contain ada and 4711.
 import assert from "node:assert/strict";
-import { end, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, runInBrowser, runPythonStep } from "./browser.js";
 import { checkConfirmations, checkFieldMatches, checkLongJobBars } from "./details.js";
 
 const [, , address, id] = process.argv;
@@ -131,4 +131,4 @@ await runInBrowser(address, async page => {
     await checkConfirmations(page);
     await checkLongJobBars(page, address);
 }, { expected: /status of (504|404|410)/, permissions: ["clipboard-write"] });
-end();
+closeStdin();

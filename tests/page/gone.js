@@ -1,6 +1,6 @@
 // Tests jobs that are deleted while the page shows them: node gone.js URL JOB
 import assert from "node:assert/strict";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 
@@ -21,4 +21,4 @@ await runInBrowser(address, async page => {
     await page.getByText("Retried one: it finished and is no longer kept, or it was deleted")
         .waitFor();
 }, { expected: /status of 4(04|10)/ });
-end();
+closeStdin();

@@ -1,6 +1,6 @@
 // Tests the problems that Home lists, and how each is resolved there: node home.js URL
 import assert from "node:assert/strict";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 await runInBrowser(process.argv[2], async (page, more) => {
     const heading = text => page.getByRole("heading", { level: 1, name: text }).waitFor();
@@ -115,4 +115,4 @@ await runInBrowser(process.argv[2], async (page, more) => {
     await both.getByRole("row", { name: /clock jumped.*host-b: look at it/ }).waitFor();
     await both.getByRole("row", { name: /standby is gone.*host-b: start one/ }).waitFor();
 }, { expected: /ERR_FAILED/ });
-end();
+closeStdin();

@@ -1,6 +1,6 @@
 // On a busy machine, effects run long after their render. A view that loads in between must still
 // be shown: node late_effects.js URL
-import { end, openPage, runInBrowser } from "./browser.js";
+import { closeStdin, openPage, runInBrowser } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -33,4 +33,4 @@ await runInBrowser(address, async (_, more) => {
     await page.evaluate(() => globalThis.release(false));
     await page.getByRole("heading", { name: "No schedules yet" }).waitFor();
 });
-end();
+closeStdin();

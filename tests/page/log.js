@@ -1,7 +1,7 @@
 // Tests a running job's log: each run has its own, and nothing changes while the page is paused.
 // usage: node log.js URL JOB
 import assert from "node:assert/strict";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 
@@ -24,4 +24,4 @@ await runInBrowser(address, async page => {
     await page.keyboard.press("l");
     await page.getByRole("heading", { level: 1, name: /^twice completed/ }).waitFor();
 });
-end();
+closeStdin();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -89,4 +89,4 @@ await runInBrowser(`http://127.0.0.1:${router.address().port}/jobs`, async (page
     await late.getByRole("heading", { level: 1, name: "default is paused" }).waitFor();
 }, { expected: /ERR_CONNECTION|ERR_EMPTY|ERR_FAILED/ });
 router.close();
-end();
+closeStdin();

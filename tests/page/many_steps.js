@@ -1,6 +1,6 @@
 // Tests a job with 1,000 steps, also on a phone and in dark mode: node many_steps.js URL JOB TOKEN
 import assert from "node:assert/strict";
-import { end, findAxeViolations, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, findAxeViolations, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job, token] = process.argv;
 
@@ -30,4 +30,4 @@ await runInBrowser(`${address}/job?id=${job}`, async page => {
     assert.deepEqual(await rows.locator("th").allTextContents(),
         Array.from({ length: 100 }, (_, i) => `page ${401 + i}`));
 }, { extraHTTPHeaders: { Authorization: `Bearer ${token}` }, expected: /status of 409/ })
-    .finally(end);
+    .finally(closeStdin);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , web, token, job] = process.argv;
 const MOUNT = "/admin/jobs", USER = "Zoë <b>";
@@ -66,4 +66,4 @@ await runInBrowser(address, async page => {
 }, { expected: /status of (404|502)/ });
 proxy.closeAllConnections();
 proxy.close();
-end();
+closeStdin();

@@ -1,7 +1,7 @@
 // Uses all of docs/examples/nextjs: node nextjs.js SHOP_URL MUSTER_URL
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , shop, muster] = process.argv;
 
@@ -66,4 +66,4 @@ await runInBrowser(shop, async (page, more) => {
     await page.getByRole("button", { name: "Approve" }).click();
     await page.getByText("Shipped, as approved by ada").waitFor();
 });
-end();
+closeStdin();

@@ -1,6 +1,6 @@
 // muster's page inside docs/examples/nextjs: node nextjs_mount.js LOGIN_URL MUSTER_URL PASSWORD
 import assert from "node:assert/strict";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , login, muster, password] = process.argv;
 const mount = `${login}/jobs`;
@@ -53,4 +53,4 @@ await runInBrowser(login, async page => {
         { headers: { origin: new URL(login).origin } });
     assert.equal(resume.status(), 404);
 });
-end();
+closeStdin();

@@ -1,6 +1,6 @@
 // Tests the page behind a proxy, under a base path and with a token: node prefix.js URL TOKEN JOB
 import assert from "node:assert/strict";
-import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, token, job] = process.argv;
 
@@ -43,4 +43,4 @@ await runInBrowser(address, async page => {
     await page.getByRole("button", { name: "Sign out reader" }).click();
     await heading("Sign in with a token");
 }, { expected: /status of 401/ });
-end();
+closeStdin();

@@ -1,6 +1,6 @@
 // Triggers a schedule, previews and runs a backfill, and drains a worker: node recurring.js URL
 import assert from "node:assert/strict";
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address] = process.argv;
 
@@ -90,4 +90,4 @@ await runInBrowser(address, async (page, more) => {
     await runPythonStep("resume");
     await mark("report", "completed");
 }, { expected: /status of 404/ });
-end();
+closeStdin();

@@ -1,7 +1,7 @@
 // The page shows three shards as one system, and reports a missing one:
 // node shards.js URL ENDPOINT...
 import assert from "node:assert/strict";
-import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, ...endpoints] = process.argv;
 
@@ -59,4 +59,4 @@ await runInBrowser(address, async (page, more) => {
     await runPythonStep("kill 1");
     await first("2 shards are not responding").waitFor();
 }, { expected: /status of 50[34]|ERR_FAILED/ });
-end();
+closeStdin();

@@ -1,7 +1,7 @@
 // Follows a job through a sleep, three waits and a call. The last three arguments are tokens:
 // node steps.js URL JOB READ SUBMIT OPERATE
 import assert from "node:assert/strict";
-import { end, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, findAxeViolations, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job, read, submit, operate] = process.argv;
 const bearerHeader = token => ({ Authorization: `Bearer ${token}` });
@@ -83,4 +83,4 @@ await runInBrowser(`${address}/jobs`, async page => {
     await page.getByText("This drops the job's steps, signals and checkpoint").waitFor();
     await button("Drop 8 steps and retry").click();
     await page.getByRole("heading", { name: "Steps" }).waitFor({ state: "detached" });
-}, { extraHTTPHeaders: bearerHeader(read), expected: /status of 422/ }).finally(end);
+}, { extraHTTPHeaders: bearerHeader(read), expected: /status of 422/ }).finally(closeStdin);

@@ -1,5 +1,5 @@
 // Tests a cancelled job that is slow to stop: node stopping.js URL JOB
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 
@@ -13,4 +13,4 @@ await runInBrowser(address, async page => {
     // The page polls every second here, and not every 30 s as for jobs that have ended.
     await heading("stubborn was cancelled").waitFor({ timeout: 15000 });
 });
-end();
+closeStdin();

@@ -1,5 +1,5 @@
 // Tests several windows that share one browser's six connections: node windows.js URL JOB
-import { end, openPage, runInBrowser, runPythonStep } from "./browser.js";
+import { closeStdin, openPage, runInBrowser, runPythonStep } from "./browser.js";
 
 const [, , address, job] = process.argv;
 const shown = new URL(`job?id=${job}`, address).href;
@@ -21,4 +21,4 @@ await runInBrowser(shown, async (first, more) => {
         await page.getByRole("heading", { level: 1, name: "hold was cancelled" }).waitFor();
     await runPythonStep("look at the job");
 });
-end();
+closeStdin();

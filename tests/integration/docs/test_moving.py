@@ -33,7 +33,7 @@ class Moving(unittest.TestCase):
                               'export const dailyReport = job("report.daily");')
         self.reader.save_file("submit.mts", self.code_block("ts", ".submit(") +
                               self.code_block("ts", "syncSchedules("))
-        self.reader.start_with_library(self.code_block("sh", "npx"))
+        self.reader.install_library_and_start(self.code_block("sh", "npx"))
         self.reader.run_or_start("node --import tsx submit.mts")
         [job] = json.loads(self.reader.run("muster --json list --kind user.welcome"))
         job = self.wait_for_job(job["id"])
@@ -106,7 +106,7 @@ class Moving(unittest.TestCase):
         self.reader.save_file("jobs.ts", self.code_block("ts", "job("))
         self.reader.save_file("muster.yaml",
                               self.code_block("yaml", "digest") + "    backoff: fixed:10ms\n")
-        self.reader.start_with_library(self.code_block("sh", "npx"))
+        self.reader.install_library_and_start(self.code_block("sh", "npx"))
         job = self.trigger_and_wait("digest")
         self.assertEqual(job["result"], 204)
         self.assertEqual(asked, 2 * [("/api/cron/digest", "Bearer s3cret", job["id"])])

@@ -26,7 +26,7 @@ class TemporaryKeys(WebCase):
         """Submits two jobs in bulk: one gets its key from the header, and one has its own."""
         jobs = [{"kind": "good"}, {"kind": "good", "idempotency_key": f"own {key}"}]
         body = "".join(json.dumps(job) + "\n" for job in jobs)
-        return self.ask("POST", f"/v1/jobs/bulk{query}", body, Idempotency_Key=key).lines()
+        return self.ask("POST", f"/v1/jobs/bulk{query}", body, Idempotency_Key=key).json_lines()
 
     def submit_and_find_duplicates(self):
         """Submits in every way, and returns which jobs were duplicates."""

@@ -163,9 +163,9 @@ class Reader:
             output = self.run(command)
             assert self.status == 0, f"{command}: status {self.status}\n{output}"
 
-    def start_with_library(self, script):
+    def install_library_and_start(self, script):
         """Installs the TypeScript library and tsx, and starts the script's `npx ... muster`."""
-        sdk.install(self.folder, sdk.pack_tarballs()[0])
+        sdk.npm_install_offline(self.folder, sdk.pack_tarballs()[0])
         (self.folder / "node_modules/tsx").symlink_to(sdk.LIBRARY / "node_modules/tsx")
         # npx is left out: it does not forward signals, and a test signals only one process.
         command = re.search("^npx --no (muster [^#\n]*)", script, re.M)[1]

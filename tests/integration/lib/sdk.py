@@ -78,7 +78,7 @@ def pack_tarballs():
     return sorted(folder.glob("*.tgz"))
 
 
-def install(project, *packages):
+def npm_install_offline(project, *packages):
     """Installs tarballs in a folder without asking any registry. The package's `muster` prefers the
     programs in $MUSTER_BIN, which tests set. Make it empty to run those of the tarball."""
     if not (project / "package.json").exists():

@@ -29,7 +29,7 @@ class Answer:
     def json(self):
         return json.loads(self.body)
 
-    def lines(self):
+    def json_lines(self):
         return [json.loads(line) for line in self.body.splitlines()]
 
     def __repr__(self):
@@ -79,12 +79,12 @@ class WebCase(Case):
             connection.close()
 
     def get(self, path, status=200, **headers):
-        return self.expect(status, self.ask("GET", path, **headers))
+        return self.expect_status_and_parse(status, self.ask("GET", path, **headers))
 
     def post(self, path, body=None, status=200, **headers):
-        return self.expect(status, self.ask("POST", path, body, **headers))
+        return self.expect_status_and_parse(status, self.ask("POST", path, body, **headers))
 
-    def expect(self, status, answer):
+    def expect_status_and_parse(self, status, answer):
         self.assertEqual(answer.status, status, answer)
         return answer.json() if answer.type.endswith("json") and answer.body else answer
 

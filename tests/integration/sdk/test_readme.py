@@ -21,7 +21,7 @@ class Readme(unittest.TestCase):
         for language, code in FENCED.findall(text):
             if language == "ts":
                 reader.save_file(re.match("// (.*)", code)[1], code)
-        reader.start_with_library(text)
+        reader.install_library_and_start(text)
         submit = re.search(r"^npx tsx (\S+)", text, re.M)[1]
         self.assertEqual(reader.run(f"node --import tsx {submit}"), "Hello, Ada\n")
         wait_for(lambda: re.search("completed greet.*attempt 2", reader.programs[-1].out()),

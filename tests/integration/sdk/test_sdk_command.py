@@ -70,7 +70,7 @@ class Command(Case):
         cls.tarballs = sdk.pack_tarballs()
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's project "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
-        sdk.install(cls.top, *cls.tarballs)
+        sdk.npm_install_offline(cls.top, *cls.tarballs)
         cls.wrapper = cls.top / "node_modules/.bin/muster"
         cls.programs, = cls.top.glob("node_modules/muster-jobs-linux-*")
 

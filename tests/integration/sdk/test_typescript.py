@@ -72,7 +72,7 @@ class Library(WebCase):
         cls.addClassCleanup(shutil.rmtree, cls.project)
         (cls.project / "package.json").write_text('{"type": "module"}')
         shutil.copy(FILES / "jobs.js", cls.project)
-        sdk.install(cls.project, library)
+        sdk.npm_install_offline(cls.project, library)
         for tool in "@sentry", "zod":
             (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
 

@@ -98,7 +98,7 @@ class Roles(TokenCase):
         self.cluster.broker.signal(signal.SIGCONT)
         response = http.client.HTTPResponse(upload)
         response.begin()
-        stored, refused = Answer(response).lines()
+        stored, refused = Answer(response).json_lines()
         self.assertEqual((stored["line"], stored["duplicate"]), (1, False))
         self.assertEqual((refused["line"], refused["error"]["code"]), (2, "denied"))
         self.assertIn("from this line on", refused["error"]["message"])
@@ -233,7 +233,7 @@ class Reach(TokenCase):
         self.assertIn('audit: refused order="POST /v1/jobs" text="the token shop is not for the '
                       'queue default"', self.web.log())
         lines = self.ask("POST", "/v1/jobs/bulk", '{"kind":"none","queue":"shop.b"}\n'
-                         '{"kind":"none","queue":"other"}\n', **shop).lines()
+                         '{"kind":"none","queue":"other"}\n', **shop).json_lines()
         self.assertNotIn("error", lines[0])
         self.assertEqual(lines[1]["error"]["code"], "denied")
 

@@ -72,7 +72,7 @@ class Api(WebCase):
         schema = said["content"][answer.type]["schema"]
         text = not answer.type.endswith("json")
         lines = answer.type == "application/x-ndjson"
-        for value in answer.lines() if lines else [answer.body if text else answer.json()]:
+        for value in answer.json_lines() if lines else [answer.body if text else answer.json()]:
             self.assert_matches_schema(value, schema)
         self.called.add(operation)
         return answer if lines or text else answer.json()
@@ -118,7 +118,7 @@ class Api(WebCase):
         self.call_checked("jobs", 200,
                           query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
         self.call_checked("jobs", 400, query="?until=yesterday")
-        line, _ = self.call_checked("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').lines()
+        line, _ = self.call_checked("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').json_lines()
         # Wait for these jobs to end, so that the cancel below skips them.
         for one in (other, line["id"]):
             self.call_checked("job", 200, ID=one, query="?wait=30s")

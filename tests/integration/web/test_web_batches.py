@@ -25,7 +25,7 @@ class Calls(TokenCase):
 
     def post_bulk(self, *jobs, **headers):
         body = "\n".join(json.dumps({"kind": "none", **job}) for job in jobs)
-        return self.ask("POST", "/v1/jobs/bulk?watch_tokens=true", body, **headers).lines()
+        return self.ask("POST", "/v1/jobs/bulk?watch_tokens=true", body, **headers).json_lines()
 
     def list_batch_names(self, query, **headers):
         page = self.get(f"/v1/batches?{query}", **headers)

@@ -116,7 +116,7 @@ class Requests(Alone):
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
         answer = self.ask("POST", "/v1/jobs/bulk", lines.encode("utf-8-sig"),
                           Content_Encoding="utf-8")
-        self.assertEqual(sum("id" in line for line in answer.lines()), 20)
+        self.assertEqual(sum("id" in line for line in answer.json_lines()), 20)
 
 
 class Settings(Alone):

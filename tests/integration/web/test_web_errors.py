@@ -162,7 +162,7 @@ class Orders(Case):
         ids += self.make_parked_jobs("image.resize", {"a": [1.5, None, "\u202e"]})
         lines = self.ask("POST", "/v1/jobs/export", {"ids": [*ids, "0" * 12 + "1"]})
         self.assertEqual((lines.status, lines.type), (200, "application/x-ndjson"), lines)
-        self.assertEqual(lines.lines(), [
+        self.assertEqual(lines.json_lines(), [
             {"kind": "mail.send", "queue": "default", "args": 7, "priority": 3, "meta": "of ann",
              "max_attempts": 2},
             {"kind": "image.resize", "queue": "default", "args": {"a": [1.5, None, "\u202e"]}}])
@@ -191,7 +191,7 @@ class Tokens(TokenCase, Case):
         told = self.get("/v1/errors", **mine)
         self.assertEqual((told["looked"], told["groups"][0]["ids"]), (1, [ours]))
         both = {"ids": [theirs, ours]}
-        self.assertEqual(len(self.ask("POST", "/v1/jobs/export", both, **mine).lines()), 1)
+        self.assertEqual(len(self.ask("POST", "/v1/jobs/export", both, **mine).json_lines()), 1)
         for what, done in (("retry", "retried"), ("delete", "deleted")):
             self.get(f"/v1/jobs/{ours}?wait=30s", **mine)
             told = self.post(f"/v1/jobs/{what}", both, **mine)

@@ -91,7 +91,8 @@ class Requests(WebCase):
         for size in (1000, 7000, 12_000, 15_000):
             with self.subTest(size=size):
                 answer = self.ask("POST", "/v1/jobs/bulk", lines, Cookie="c=" + "x" * size)
-                self.assertEqual([line["line"] for line in answer.lines()], list(range(1, 501)))
+                self.assertEqual([line["line"] for line in answer.json_lines()],
+                                 list(range(1, 501)))
 
     def test_jobs_as_they_arise(self):
         """A line of a bulk upload is submitted as soon as it is complete, without waiting for the
@@ -168,7 +169,7 @@ class Away(WebCase):
             answer = self.ask(method, path, body)
             self.assert_problem(answer, 503, "no_broker")
             self.assertEqual(answer.headers["Retry-After"], "1")
-        told = self.ask("POST", "/v1/jobs/bulk", '{"kind":"good"}\n').lines()
+        told = self.ask("POST", "/v1/jobs/bulk", '{"kind":"good"}\n').json_lines()
         self.assertEqual(told[0]["error"]["code"], "no_broker")
         self.get("/healthz")
         self.cluster.start_broker()
@@ -181,7 +182,7 @@ class Away(WebCase):
         self.cluster.broker.kill()
         wait_for(lambda: self.ask("GET", "/readyz").status == 503, "it is away")
         for end in ("", "\n", "\n\n"):
-            [line] = self.ask("POST", "/v1/jobs/bulk", '{"kind":"lost"}' + end).lines()
+            [line] = self.ask("POST", "/v1/jobs/bulk", '{"kind":"lost"}' + end).json_lines()
             self.assertEqual(line["error"]["code"], "no_broker")
         self.cluster.start_broker()
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "it is back")
@@ -241,7 +242,7 @@ class Plain(WebCase):
         self.web.signal(signal.SIGTERM)
         wait_for(self.refuses_connections, "the signal has come")
         self.cluster.broker.signal(signal.SIGCONT)
-        [line] = Answer(response).lines()
+        [line] = Answer(response).json_lines()
         self.assertEqual(self.show(line["id"])["state"], "ready")
         self.assertEqual(self.web.wait(), 0)
 
@@ -258,7 +259,7 @@ class Plain(WebCase):
         wait_for(lambda: self.fetch_first_bytes("GET", "/readyz")[0] == 503, "it is away")
         answer = Answer(self.connection.getresponse())
         self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
-        [line] = Answer(connection.getresponse()).lines()
+        [line] = Answer(connection.getresponse()).json_lines()
         self.assert_consistent_outcome(None, line["error"]["code"], line["error"]["message"])
 
     def test_second_signal(self):

@@ -74,10 +74,10 @@ class Submit(WebCase):
         """The request's traceparent reaches the handler. An invalid one is ignored."""
         trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
         for header, told in ((trace, trace), ("00-of-nobody", None)):
-            job = self.expect(201, self.ask("POST", "/v1/jobs", {"kind": "trace"},
-                                            traceparent=header))["id"]
+            job = self.expect_status_and_parse(201, self.ask("POST", "/v1/jobs", {"kind": "trace"},
+                                                             traceparent=header))["id"]
             [line] = self.ask("POST", "/v1/jobs/bulk", '{"kind":"trace"}\n',
-                              traceparent=header).lines()
+                              traceparent=header).json_lines()
             for one in (job, line["id"]):
                 self.assertEqual(self.get(f"/v1/jobs/{one}?wait=30s")["result"], told)
 
@@ -158,7 +158,7 @@ class Bulk(WebCase):
     def post_bulk(self, text, **headers):
         answer = self.ask("POST", "/v1/jobs/bulk", text, **headers)
         self.assertEqual((answer.status, answer.type), (200, "application/x-ndjson"), answer)
-        return answer.lines()
+        return answer.json_lines()
 
     def test_lines(self):
         """Each line gets a line in the answer, in order. Invalid lines do not affect the others."""
@@ -196,7 +196,7 @@ class Bulk(WebCase):
     def test_watch_tokens(self):
         self.assertNotIn("watch_token", self.post_bulk('{"kind":"none"}')[0])
         first, second = self.ask("POST", "/v1/jobs/bulk?watch_tokens=true",
-                                 '{"kind":"none"}\n' * 2).lines()
+                                 '{"kind":"none"}\n' * 2).json_lines()
         for one in first, second:
             self.get(f"/v1/jobs/{one['id']}?token={one['watch_token']}")
         self.get(f"/v1/jobs/{first['id']}?token={second['watch_token']}", 403)

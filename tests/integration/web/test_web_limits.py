@@ -39,11 +39,12 @@ class Calls(TokenCase):
         return super().ask(method, path, body, **(headers or self.auth_header("operate")))
 
     def put_limit(self, body, status=200, **headers):
-        return self.expect(status, self.ask("PUT", "/v1/limits", body, **headers))
+        return self.expect_status_and_parse(status, self.ask("PUT", "/v1/limits", body, **headers))
 
     def delete_limit(self, status=200, who="operate", **scope):
-        return self.expect(status, self.ask("DELETE", f"/v1/limits?{urlencode(scope)}",
-                                            **self.auth_header(who)))
+        return self.expect_status_and_parse(status,
+                                            self.ask("DELETE", f"/v1/limits?{urlencode(scope)}",
+                                                     **self.auth_header(who)))
 
     def post_job(self, **job):
         return self.post("/v1/jobs", {"kind": "hold", **job}, 201)["id"]
@@ -179,9 +180,12 @@ class Page(PageCase):
         post_job(delay="1h")
         self.wait_state(failed, "parked")
         for limit in {"each_group": True, "concurrency": 0}, {"group_key": ODD, "concurrency": 1}:
-            self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", **limit}))
-        self.expect(200, self.ask("PUT", "/v1/limits", {"kind": "none", "hold": "1h"}))
-        self.expect(200, self.ask("PUT", "/v1/limits", {"kind": "good", "concurrency": 9}))
+            self.expect_status_and_parse(200, self.ask("PUT", "/v1/limits",
+                                                       {"queue": "default", **limit}))
+        self.expect_status_and_parse(200,
+                                     self.ask("PUT", "/v1/limits", {"kind": "none", "hold": "1h"}))
+        self.expect_status_and_parse(200, self.ask("PUT", "/v1/limits",
+                                                   {"kind": "good", "concurrency": 9}))
         self.ask("POST", "/v1/jobs/bulk", "".join(
             f'{{"kind": "good", "group_key": "tenant-{i:02}"}}\n' for i in range(21)))
         self.run_browser_script("limits.js", failed, behind)

@@ -253,7 +253,7 @@ class Proxies(PageCase):
             job = request_with_token("POST", f"{self.base}/v1/jobs",
                                      json.dumps({"kind": "k", "queue": queue}))
             path = f"{self.base}/v1/queues/{queue.replace('/', '%2F')}/pause"
-            self.assertEqual(self.expect(200, request_with_token("POST", path)),
+            self.assertEqual(self.expect_status_and_parse(200, request_with_token("POST", path)),
                              {"queue": queue, "paused": True})
         self.assertEqual(request_with_token("GET", job.headers["Location"]).json()["id"],
                          job.json()["id"])

@@ -20,7 +20,7 @@ ARGS = ('{"b":[1.0,1e300,0.1,-0.0,9223372036854775807,-9007199254740993],'
 
 class Changes:
     def put(self, path, body, status=200, **headers):
-        return self.expect(status, self.ask("PUT", path, body, **headers))
+        return self.expect_status_and_parse(status, self.ask("PUT", path, body, **headers))
 
     def sources_by_schedule(self, **headers):
         return {one["name"]: one["source"] for one in self.get("/v1/schedules", **headers)}
@@ -44,7 +44,7 @@ class Schedules(Changes, WebCase):
         self.assertEqual((changed["paused"], changed["entry"]["cron"]), (True, "0 4 * * *"))
         self.assert_problem(self.ask("DELETE", f"{path}?source=app/shop"), 409, "owned",
                             "source app,")
-        self.assertEqual(self.expect(200, self.ask("DELETE", path)),
+        self.assertEqual(self.expect_status_and_parse(200, self.ask("DELETE", path)),
                          {"name": "digest/acme", "deleted": True})
         self.assert_problem(self.ask("DELETE", path), 404, "not_found", "digest/acme")
         self.assertEqual([(one["what"], one["status"]) for one in self.get("/v1/orders?limit=4")],
@@ -143,7 +143,8 @@ class Rights(Changes, TokenCase):
                             "default")
         self.assert_problem(self.ask("PUT", SHOP, {"other": in_mail}, **mail), 403, "denied",
                             "other")
-        self.expect(404, self.ask("DELETE", "/v1/schedules/other?source=app/shop", **mail))
+        self.expect_status_and_parse(404, self.ask("DELETE", "/v1/schedules/other?source=app/shop",
+                                                   **mail))
         self.assertEqual(self.put(SHOP, {"own": in_mail}, **mail)["deleted"], ["old"])
         self.assertEqual(self.sources_by_schedule(**deploy).keys(), {"new", "other", "own"})
 

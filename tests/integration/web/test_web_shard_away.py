@@ -30,7 +30,7 @@ class ShardAway(ShardsCase):
             self.assertEqual(shard_of(self.post("/v1/jobs", jobs[shard], 201)["id"]), shard)
         many = [{"kind": "k", "args": n, **({"idempotency_key": f"many-{n}"} if n % 4 else {})}
                 for n in range(3, 20000)]
-        told = self.ask("POST", "/v1/jobs/bulk", to_ndjson(many)).lines()
+        told = self.ask("POST", "/v1/jobs/bulk", to_ndjson(many)).json_lines()
         self.assertEqual(len(told), len(many))
         refused = [job for job, line in zip(many, told) if "error" in line]
         self.assertEqual({line["error"]["code"] for line in told if "error" in line},
@@ -50,7 +50,7 @@ class ShardAway(ShardsCase):
         self.await_shard_down(key)
         options = [{"group_key": "g"}, {}, {"batch": "b"}, {"after": "b"}, {"unique_key": "u"}, {}]
         told = self.ask("POST", "/v1/jobs/bulk", to_ndjson({"kind": "k", **one} for one in options))
-        self.assertEqual([line.get("error", {}).get("code") for line in told.lines()],
+        self.assertEqual([line.get("error", {}).get("code") for line in told.json_lines()],
                          ["shard_away" if one else None for one in options])
 
     def test_no_line_of_a_group_overtakes_a_refused_one(self):

@@ -49,7 +49,7 @@ class Orders(ShardsCase):
         for queue in "abc":
             self.submit("k", f"--queue={queue}", *self.broker_flag(1))
         self.muster(*self.broker_flag(), "pause", "a")
-        self.expect(200, self.ask("POST", "/v1/queues/b/pause"))
+        self.expect_status_and_parse(200, self.ask("POST", "/v1/queues/b/pause"))
         self.brokers[2].kill()
         self.start_shard(2)
         for queue in "ab":
@@ -62,7 +62,7 @@ class Orders(ShardsCase):
         self.muster(*self.broker_flag(), "pause", "typo", status=3)
         self.connection.close()
         self.start_web_for_all_shards()
-        self.expect(404, self.ask("POST", "/v1/queues/typo/pause"))
+        self.expect_status_and_parse(404, self.ask("POST", "/v1/queues/typo/pause"))
         self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="typo"), [])
 
     def test_pause_without_a_shard(self):

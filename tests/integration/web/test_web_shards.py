@@ -93,7 +93,8 @@ class Shards(WebCase):
 
     def test_page(self):
         skip_without_browser()
-        self.expect(200, self.ask("PUT", "/v1/limits", {"queue": "default", "concurrency": 2}))
+        self.expect_status_and_parse(200, self.ask("PUT", "/v1/limits",
+                                                   {"queue": "default", "concurrency": 2}))
         steps = {"fill a queue of shard 2": lambda: self.muster(
             "limit", "set", "--queue=mail", "--max-waiting=1", "--broker", self.frontends[2]),
                  "pause at shard 1": lambda: self.muster(

@@ -53,7 +53,8 @@ class StepsCase(TokenCase):
         return self.post_to_job("steps", {"token": f"{self.job}.{run}", "name": name, **step})
 
     def replay_steps(self, run=1):
-        return self.expect(200, self.post_to_job("replay", {"token": f"{self.job}.{run}"}))["steps"]
+        answer = self.post_to_job("replay", {"token": f"{self.job}.{run}"})
+        return self.expect_status_and_parse(200, answer)["steps"]
 
     def end_run(self, outcome, **detail):
         packed = wire.nested("DETAIL", **detail)
@@ -83,24 +84,27 @@ class Steps(StepsCase):
                            self.post_to_job("signals", {"name": "big", "value": value})):
                 self.assert_problem(answer, 413, "too_big", "step big: ", "262144 (max-payload)")
         for number in range(16):
-            self.expect(200, self.write_step(f"s{number}", **DONE, result=largest))
+            self.expect_status_and_parse(200, self.write_step(f"s{number}", **DONE, result=largest))
         self.assert_problem(self.write_step("more", **DONE, result=largest), 413, "too_big",
                             "step more: ")
         self.assertEqual([step["result"] == largest for step in self.replay_steps()], [True] * 16)
 
     def test_errors_are_cut_and_mended(self):
         error = {"code": "c" * 200, "message": "\0\ud800" + "€" * 1000}
-        step = self.expect(200,
-                           self.write_step("a", type="run", state="open", error=error, took_ms=1.5))
+        step = self.expect_status_and_parse(200,
+                                            self.write_step("a", type="run", state="open",
+                                                            error=error, took_ms=1.5))
         self.assertEqual(step["error"], {"code": "c" * 128, "message": "\ufffd" * 2 + "€" * 339})
 
     def test_signal_wakes_the_job(self):
-        step = self.expect(200,
-                           self.write_step("ok", type="wait", state="open", timeout_ms=3600000))
+        step = self.expect_status_and_parse(200,
+                                            self.write_step("ok", type="wait", state="open",
+                                                            timeout_ms=3600000))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
         self.assert_problem(self.write_step("late", **DONE), 409, "wrong_state")
         for duplicate in False, True:
-            self.assertEqual(self.expect(200, self.post_to_job("signals", {"name": "ok"})),
+            self.assertEqual(self.expect_status_and_parse(200, self.post_to_job("signals",
+                                                                                {"name": "ok"})),
                              {"duplicate": duplicate})
         self.assert_problem(self.post_to_job("signals", {"name": "ok", "value": 1}),
                             422, "key_conflict", "ok")
@@ -109,9 +113,12 @@ class Steps(StepsCase):
 
     def test_other_signals(self):
         error = {"code": "no", "message": "never"}
-        self.expect(200, self.post_to_job("signals", {"name": "nothing", "value": None}))
-        self.expect(200, self.post_to_job("signals", {"name": "bad", "error": error}))
-        self.expect(200, self.write_step("over", type="wait", state="open", timeout_ms=0))
+        self.expect_status_and_parse(200, self.post_to_job("signals",
+                                                           {"name": "nothing", "value": None}))
+        self.expect_status_and_parse(200,
+                                     self.post_to_job("signals", {"name": "bad", "error": error}))
+        self.expect_status_and_parse(200, self.write_step("over", type="wait", state="open",
+                                                          timeout_ms=0))
         self.assert_problem(self.post_to_job("signals", {"name": "over"}), 409, "too_late",
                             "step over: ")
         self.assertEqual([(step["state"], step["result"], step["error"])
@@ -151,7 +158,7 @@ class Steps(StepsCase):
         self.assert_problem(self.post_to_job("signals", both), 400, "invalid", "step pay: ",
                             "not both")
         self.assertEqual(self.replay_steps(), [])
-        self.expect(200, self.post_to_job("steps", good))
+        self.expect_status_and_parse(200, self.post_to_job("steps", good))
         self.assert_problem(self.write_step("pay", type="wait", state="open"), 400, "invalid",
                             "step pay: ")
 
@@ -160,7 +167,8 @@ class Access(StepsCase):
     def test_hide_and_audit(self):
         secret = {"password": "sesame"}
         self.assertEqual(self.write_step("a", **DONE, result=secret).json()["result"], secret)
-        self.expect(200, self.post_to_job("signals", {"name": "b", "value": secret}))
+        self.expect_status_and_parse(200,
+                                     self.post_to_job("signals", {"name": "b", "value": secret}))
         self.assertEqual([step["result"] for step in self.replay_steps()], [secret] * 2)
         shown = self.get(f"/v1/jobs/{self.job}", **self.auth_header("operate"))["steps"]
         self.assertEqual([step["result"] for step in shown], [{"password": "[hidden]"}] * 2)
@@ -183,7 +191,7 @@ class Access(StepsCase):
             answers = [self.post_to_job(route, {"name": "b"} if body is None
                                         else {"token": f"{job}.1", **body}, "shop", job)
                        for job in (own, self.job, deleted)]
-            self.expect(200, answers[0])
+            self.expect_status_and_parse(200, answers[0])
             self.assertGreaterEqual(answers[1].status, 400)
             self.assertEqual(answers[1].body, answers[2].body.replace(deleted, self.job))
         self.assertEqual(self.replay_steps(), [])
@@ -192,8 +200,9 @@ class Access(StepsCase):
         path, query = f"/v1/jobs/{self.job}", f"?token={self.made['watch_token']}"
         watcher = Reader(self, f"{path}/events{query}")
         watcher.wait(lambda reader: reader.data_of_type("state"))
-        self.expect(200, self.write_step("private-1", **DONE, result="private"))
-        step = self.expect(200, self.write_step("private-2", type="wait", state="open"))
+        self.expect_status_and_parse(200, self.write_step("private-1", **DONE, result="private"))
+        step = self.expect_status_and_parse(200,
+                                            self.write_step("private-2", type="wait", state="open"))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
         self.assertIn("private-2", self.get(path, **self.auth_header("read"))["waits"]["text"])
         watcher.wait(lambda reader: reader.data_of_type("state")[-1]["state"] == "scheduled")

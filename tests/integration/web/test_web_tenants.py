@@ -43,7 +43,7 @@ class Tenants(TokenCase):
         """The other queue has more jobs than the store examines for a page."""
         own = [self.post_job(queue="shop", delay="1h")]
         body = '{"kind": "none", "delay": "1h"}\n' * (2 * LOOK_MAX + 10)
-        self.assertIn("id", self.ask("POST", "/v1/jobs/bulk", body, **self.all).lines()[-1])
+        self.assertIn("id", self.ask("POST", "/v1/jobs/bulk", body, **self.all).json_lines()[-1])
         own.append(self.post_job(queue="shop", delay="1h"))
         for cursor, start, expected in ("before", None, own[::-1]), ("after", "0" * 13, own):
             pages = self.get_all_pages("/v1/jobs?state=scheduled", cursor, start)
