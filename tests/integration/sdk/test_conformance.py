@@ -193,9 +193,9 @@ class Scripted(Case, Checks):
                 self.assertEqual(stored[one["id"]], args)
         for limit in {"requests", "connections"} & case.keys():
             self.assertLessEqual(getattr(web, limit), case[limit], limit)
-        self.assertLessEqual(len(web.json_lines), len(sent), "a retry has another key")
-        self.assertFalse(self.keys & web.json_lines.keys(), "keys of another process")
-        self.keys.update(web.json_lines)
+        self.assertLessEqual(len(web.lines), len(sent), "a retry has another key")
+        self.assertFalse(self.keys & web.lines.keys(), "keys of another process")
+        self.keys.update(web.lines)
 
     def test_fake(self):
         for language, subject in SUBJECTS.items():
