@@ -15,7 +15,7 @@ static void notify_job_ended(struct core *core, const struct job *job, const str
         run_ended(core, end->id);
 }
 
-static void place_stored_job(struct core *core, struct job *job, const struct op *op)
+static void place_or_forget_stored_job(struct core *core, struct job *job, const struct op *op)
 {
     const struct record *r = op->update.record;
     if (op->update.stored.id)
@@ -64,6 +64,8 @@ static void count_down_pending_change(struct core *core, struct job *job, uint32
                "a queue has counted fewer ended runs than were stored");
 }
 
+/* Counts a job's change as stored. After its last pending change, the job is placed or forgotten.
+ */
 void on_stored_update(struct core *core, struct op *op)
 {
     struct job *job = op->update.job;
@@ -77,7 +79,7 @@ void on_stored_update(struct core *core, struct op *op)
         if (op->result == MUSTER_ENOTFOUND)
             forget_deleted_job(core, job);
         else
-            place_stored_job(core, job, op);
+            place_or_forget_stored_job(core, job, op);
     }
 }
 

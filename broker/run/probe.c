@@ -48,7 +48,7 @@ void probe_record_heartbeat(const char *data, enum probe_state state, uint64_t n
 }
 
 /* Returns 0 or an errno. ret->l_type is F_UNLCK if there is no heartbeat. */
-static int read_heartbeat(const char *data, struct flock *ret)
+static int read_heartbeat_lock(const char *data, struct flock *ret)
 {
     *ret = (struct flock){.l_type = F_WRLCK};
     int fd = open_directory(data);
@@ -61,7 +61,7 @@ static int read_heartbeat(const char *data, struct flock *ret)
 int probe_check_liveness(const char *data)
 {
     struct flock heartbeat;
-    int error = read_heartbeat(data, &heartbeat);
+    int error = read_heartbeat_lock(data, &heartbeat);
     if (error && error != ENOENT) {
         fprintf(stderr, "musterd: cannot probe %s: %s; run this as the broker's user\n", data,
                 strerror(error));

@@ -17,7 +17,7 @@ static struct slice strip_big_int_mark(struct slice text)
 }
 
 /* Prints a single value as msgpack_to_json() does, so that the same rules apply. */
-static void print_and_free_msgpack(struct buf *packed, struct buf *out)
+static void print_as_json_and_free(struct buf *packed, struct buf *out)
 {
     int error = packed->error ? packed->error : msgpack_to_json(buf_slice(packed), out);
     out->error = out->error ? out->error : error;
@@ -29,7 +29,7 @@ static void print_quoted(struct slice text, struct buf *out)
     struct buf packed;
     buf_init(&packed, out->max);
     wire_str(&packed, text);
-    print_and_free_msgpack(&packed, out);
+    print_as_json_and_free(&packed, out);
 }
 
 /* A mark followed by digits is an integer; two marks are a string that begins with one. */
@@ -56,7 +56,7 @@ static void print_scalar(const json_t *value, struct buf *out)
         wire_bool(&packed, json_is_true(value));
     else
         wire_nil(&packed);
-    print_and_free_msgpack(&packed, out);
+    print_as_json_and_free(&packed, out);
 }
 
 static void print_value(const json_t *value, struct buf *out);

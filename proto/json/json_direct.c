@@ -105,7 +105,7 @@ static bool read_unescaped_text(struct parser *p, struct slice *ret)
 }
 
 /* Parses what follows an opening quote. *ret is valid until the next string. */
-static bool parse_string(struct parser *p, struct slice *ret)
+static bool parse_and_unescape_string(struct parser *p, struct slice *ret)
 {
     p->unescaped.len = 0;
     while (read_unescaped_text(p, ret)) {
@@ -192,7 +192,8 @@ static bool convert_value(struct parser *p, int depth);
 static bool convert_key(struct parser *p, size_t first)
 {
     struct slice key;
-    if (p->key_count == KEYS_MAX || !skip_punctuation(p, '"') || !parse_string(p, &key))
+    if (p->key_count == KEYS_MAX || !skip_punctuation(p, '"') ||
+        !parse_and_unescape_string(p, &key))
         return false;
     uint64_t hash = hash_bytes(key);
     for (size_t i = first; i < p->key_count; i++)
@@ -245,7 +246,7 @@ static bool convert_value(struct parser *p, int depth)
 {
     struct slice text;
     if (skip_punctuation(p, '"')) {
-        if (!parse_string(p, &text))
+        if (!parse_and_unescape_string(p, &text))
             return false;
         wire_str(p->out, text);
     } else if (skip_byte(p, '{')) {

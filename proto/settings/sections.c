@@ -22,7 +22,7 @@ const struct yaml_node *section_find(const struct yaml_tree *t, enum section sec
 }
 
 /* Returns SECTION_COUNT for other keys. */
-static enum section find_section_by_key(struct slice key)
+static enum section section_from_name(struct slice key)
 {
     enum section i = 0;
     while (i < SECTION_COUNT && !slice_is(key, section_names[i]))
@@ -38,7 +38,7 @@ bool sections_are_used(const struct yaml_tree *t, enum section except)
     bool empty_section = false, other_key = false;
     while (root && root->kind == YAML_MAP && yaml_next_pair(t, root, &pair)) {
         struct slice key = yaml_text(t, pair.key);
-        enum section section = find_section_by_key(key);
+        enum section section = section_from_name(key);
         if (section == SECTION_COUNT)
             other_key = other_key || !section_is_extension(key);
         else if (section != except && pair.value->kind == YAML_MAP)

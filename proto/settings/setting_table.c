@@ -23,7 +23,7 @@ struct value_kind {
     const char *const *names;
 };
 
-static int number_parse(const char *text, uint64_t *ret)
+static int parse_whole_number(const char *text, uint64_t *ret)
 {
     if (*text < '0' || *text > '9')
         return MUSTER_EINVAL;
@@ -45,7 +45,7 @@ static int switch_parse(const char *text, uint64_t *ret)
     return 0;
 }
 
-static void number_format(uint64_t value, char *out, size_t out_size)
+static void format_whole_number(uint64_t value, char *out, size_t out_size)
 {
     snprintf(out, out_size, "%" PRIu64, value);
 }
@@ -66,7 +66,7 @@ static const struct value_kind kinds[] = {
     [SETTING_NAME] = {.name = "NAME"},
     [SETTING_DURATION] = {"DURATION", NULL, duration_parse, format_duration_value, NULL},
     [SETTING_SIZE] = {"SIZE", "a size such as 4096, 256KiB or 1GiB", size_parse, size_format, NULL},
-    [SETTING_NUMBER] = {"NUMBER", "a whole number", number_parse, number_format, NULL},
+    [SETTING_NUMBER] = {"NUMBER", "a whole number", parse_whole_number, format_whole_number, NULL},
     [SETTING_FORMAT] = {"FORMAT", "text or json", NULL, NULL, format_names},
     [SETTING_LEVEL] = {"LEVEL", "error, warn, info or debug", NULL, NULL, level_names},
     [SETTING_SWITCH] = {"true|false", "true or false", switch_parse, NULL, NULL},

@@ -64,8 +64,8 @@ void done_resume(struct core *core, struct client *c);
 
 /* ---- request_checks.c: what all requests need ---- */
 /* Has the store read the jobs that the request is about. `ids` are copied. */
-void request_add_jobs_op(struct core *core, struct request *request, const uint64_t *ids,
-                         uint32_t count);
+void request_read_jobs_from_store(struct core *core, struct request *request, const uint64_t *ids,
+                                  uint32_t count);
 /* Reads the jobs of a request again, after their pending changes. With `changed`, the request has
  * been carried out, and what is read then is the reply. `ids` are copied. */
 void request_reread_jobs(struct core *core, const struct request *like, bool changed,

@@ -26,7 +26,8 @@ bool request_require_session(struct core *core, const struct event *e)
     return true;
 }
 
-void request_add_jobs_op(struct core *core, struct request *r, const uint64_t *ids, uint32_t count)
+void request_read_jobs_from_store(struct core *core, struct request *r, const uint64_t *ids,
+                                  uint32_t count)
 {
     uint64_t *copy = batch_alloc(core_batch(core), (count ? count : 1) * sizeof *copy);
     if (!r || !copy) {
@@ -54,7 +55,7 @@ void request_reread_jobs(struct core *core, const struct request *like, bool cha
         r->effects = core_keep(core, like->effects);
         r->text = core_keep(core, like->text);
     }
-    request_add_jobs_op(core, r, ids, count);
+    request_read_jobs_from_store(core, r, ids, count);
 }
 
 bool request_may_access(const struct core *core, const struct request *r, struct slice queue)

@@ -68,7 +68,7 @@ static bool any_open(const struct queue *q, const struct session *s)
 /* Whether a job in the queue waits only for a worker, and this one would take it. */
 static bool queue_has_work(const struct core *core, const struct queue *q, const struct session *s)
 {
-    if (!queue_has_room_at_session(s, q))
+    if (!queue_may_start_at_session(s, q))
         return false;
     if (s->all_kinds || !heap_top(&q->open))
         return any_open(q, s);

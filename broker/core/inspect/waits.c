@@ -226,7 +226,7 @@ static bool explain_if_first_kind_stuck(const struct explainer *ex)
 }
 
 /* Explains the wait for the ordered job that owns the group and has left its line. */
-static void explain_wait_for_owner(const struct explainer *ex)
+static void explain_wait_behind_ordered_job(const struct explainer *ex)
 {
     char due[TIME_TEXT_BYTES];
     const struct job_head *owner = &ex->view->group->first;
@@ -271,7 +271,7 @@ static void explain_group(const struct explainer *ex, const struct lane *lane)
     else if (g->state.hold.until_ms && g->first.state != JOB_PARKED)
         explain_hold(ex, &l.row);
     else if (obstacle == GROUP_OWNED)
-        explain_wait_for_owner(ex);
+        explain_wait_behind_ordered_job(ex);
     else if (obstacle == GROUP_RATE)
         explain_rate(ex, &l.row, g->verdict.until_ms);
     else if (obstacle != GROUP_FULL)

@@ -73,7 +73,7 @@ void ungrant(struct core *core, struct job *job)
         lane->queue->out--;
     lane_update_limiter_usage(core, lane, LIMITED_FREES_SLOT);
     if (job->unsent)
-        start_failures_withdraw_trial(core, job->session, job);
+        start_failures_end_trial_pause(core, job->session, job);
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)
@@ -102,7 +102,7 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
 {
     struct band *aside[ASIDE_MAX], *found = NULL;
     uint32_t count = 0;
-    if (!heap_top(&q->open) || !queue_has_room_at_session(s, q))
+    if (!heap_top(&q->open) || !queue_may_start_at_session(s, q))
         return NULL;
     while (!found && heap_top(&q->open) && count < ASIDE_MAX) {
         struct band *band = CONTAINER_OF(heap_top(&q->open), struct band, node);

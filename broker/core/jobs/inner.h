@@ -240,7 +240,7 @@ bool start_failures_allow_job(const struct core *core, const struct session *s,
 /* Records the job as a trial, if the session gets only trials of its kind. */
 void start_failures_begin_trial(struct core *core, struct session *s, const struct job *job);
 /* Allows the next trial at once, because this job was never sent and has shown nothing. */
-void start_failures_withdraw_trial(struct core *core, struct session *s, const struct job *job);
+void start_failures_end_trial_pause(struct core *core, struct session *s, const struct job *job);
 void start_failures_clear(struct core *core, struct session *s);
 void start_failures_tick(struct core *core);
 uint64_t start_failures_deadline(const struct core *core);

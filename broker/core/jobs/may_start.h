@@ -46,7 +46,7 @@ static inline bool session_can_receive_jobs(const struct session *s)
 }
 
 /* Whether the session counts as a server of its lanes. */
-static inline bool session_is_server(const struct session *s)
+static inline bool session_counts_as_serving(const struct session *s)
 {
     return s->welcomed && !s->drained && (s->state == SESSION_ALIVE || s->state == SESSION_SUSPECT);
 }
@@ -60,7 +60,7 @@ static inline bool session_can_take_job_now(const struct session *s)
 
 /* Whether the queue's limit, and the slots that the queue has at this session, allow another job.
  * This is checked at each pick. */
-static inline bool queue_has_room_at_session(const struct session *s, const struct queue *q)
+static inline bool queue_may_start_at_session(const struct session *s, const struct queue *q)
 {
     return !limiter_is_closed(q->limiter) && (!s->queue_slots || session_queue_room(s, q) > 0);
 }

@@ -219,7 +219,7 @@ void session_refresh(struct core *core, struct session *s)
 {
     if (core_delays_ends(core) && s->batch == core->batch_last && awaits_ack(core, s))
         core_hurry_ends(core);
-    bool serving = session_is_server(s);
+    bool serving = session_counts_as_serving(s);
     if (serving != s->serving) {
         s->serving = serving;
         count_in_lanes(core, s, serving);

@@ -27,8 +27,8 @@ bool start_failures_is_shunned(const struct session *s, struct slice kind)
 }
 
 /* Each lane counts how many of its servers shun its kind. `change` is 1 or -1. */
-static void add_to_shunner_counts(struct core *core, const struct session *s,
-                                  const struct start_failure *f, int change)
+static void adjust_lane_shunner_counts(struct core *core, const struct session *s,
+                                       const struct start_failure *f, int change)
 {
     for (uint32_t i = 0; s->serving && i < s->queue_count; i++) {
         struct lane *lane = lane_find(core, s->queues[i].queue->name, f->kind);
@@ -48,7 +48,7 @@ static void free_failure(struct start_failure *f)
 static void remove_failure(struct core *core, struct session *s, struct start_failure *f)
 {
     if (is_shunned(f))
-        add_to_shunner_counts(core, s, f, -1);
+        adjust_lane_shunner_counts(core, s, f, -1);
     strmap_remove(&s->faults, f->kind);
     free_failure(f);
     core->dispatch_wanted = true;
@@ -88,8 +88,9 @@ static struct start_failure *create_failure_record(struct core *core, struct ses
 
 /* `code` and `message` say why the job did not start. They are empty when the worker has
  * recovered. */
-static void publish_failure_event(struct core *core, enum topic topic, const struct session *s,
-                                  struct slice kind, struct slice code, struct slice message)
+static void publish_failing_or_recovered(struct core *core, enum topic topic,
+                                         const struct session *s, struct slice kind,
+                                         struct slice code, struct slice message)
 {
     uint64_t after = core_batch(core)->number;
     kind = core_copy(core, after, kind);
@@ -122,8 +123,8 @@ static void begin_shunning(struct core *core, const struct session *s, struct st
 {
     f->pause_ms = PAUSE_FIRST_MS;
     pause_kind(core, f, f->pause_ms);
-    add_to_shunner_counts(core, s, f, 1);
-    publish_failure_event(core, TOPIC_WORKER_FAILING, s, f->kind, f->code, f->message);
+    adjust_lane_shunner_counts(core, s, f, 1);
+    publish_failing_or_recovered(core, TOPIC_WORKER_FAILING, s, f->kind, f->code, f->message);
 }
 
 void start_failures_add(struct core *core, struct session *s, const struct job *job,
@@ -163,7 +164,8 @@ void start_failures_on_success(struct core *core, struct session *s, const struc
     if (!f || job->granted_ms < f->failed_ms) /* a job from before the failure proves nothing */
         return;
     if (is_shunned(f))
-        publish_failure_event(core, TOPIC_WORKER_RECOVERED, s, f->kind, SLICE_EMPTY, SLICE_EMPTY);
+        publish_failing_or_recovered(core, TOPIC_WORKER_RECOVERED, s, f->kind, SLICE_EMPTY,
+                                     SLICE_EMPTY);
     remove_failure(core, s, f);
 }
 
@@ -195,7 +197,7 @@ void start_failures_begin_trial(struct core *core, struct session *s, const stru
     pause_kind(core, f, f->pause_ms); /* in case the trial runs for long or is lost */
 }
 
-void start_failures_withdraw_trial(struct core *core, struct session *s, const struct job *job)
+void start_failures_end_trial_pause(struct core *core, struct session *s, const struct job *job)
 {
     struct start_failure *f = strmap_get(&s->faults, lane_at(core, job->head.lane)->kind);
     if (f && is_shunned(f) && f->trial == job->head.id)

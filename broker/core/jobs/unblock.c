@@ -36,6 +36,7 @@ void unblock_mark_admissions_stale(struct core *core)
     core->unblock.stale_seq = (core->id_counter + 1) * ID_STEP;
 }
 
+/* If the limit for each group of a queue was stored, marks the ready jobs of groups as stale. */
 void on_stored_limit(struct core *core, struct op *op)
 {
     if (op->limit.row.scope == LIMIT_OF_EACH_GROUP)
@@ -62,7 +63,7 @@ void unblock_on_store_report(struct core *core, const struct flow_report *report
     }
 }
 
-static bool can_settle_stopping_runs(const struct core *core)
+static bool can_release_pre_restart_runs(const struct core *core)
 {
     return core->unblock.unsettled && core_knows_runs(core);
 }
@@ -80,8 +81,9 @@ bool unblock_is_needed(const struct core *core)
 {
     const struct unblock *u = &core->unblock;
     return core->in_flight_count < IN_FLIGHT_MAX &&
-           (u->changes || u->members || !list_empty(&u->bands) || can_settle_stopping_runs(core) ||
-            running_list_due_ms(core) <= core->now_ms || (!u->asking && agenda_is_due(core)));
+           (u->changes || u->members || !list_empty(&u->bands) ||
+            can_release_pre_restart_runs(core) || running_list_due_ms(core) <= core->now_ms ||
+            (!u->asking && agenda_is_due(core)));
 }
 
 uint64_t unblock_deadline(const struct core *core)
@@ -172,7 +174,7 @@ void unblock_add_op(struct core *core)
     if (!unblock_is_needed(core))
         return;
     bool lists_runs = running_list_due_ms(core) <= core->now_ms;
-    bool settle = lists_runs || can_settle_stopping_runs(core);
+    bool settle = lists_runs || can_release_pre_restart_runs(core);
     uint32_t most = collect_hungry_bands(core, bands, &count) + u->changes;
     if (settle || u->members || (agenda_is_due(core) && (most > 0 || !u->asking)))
         most += u->behind ? UNBLOCK_MAX : AGENDA_FEW;

@@ -101,7 +101,7 @@ void core_on_log(struct core *core, const struct event *e)
         return;
     r->attempt = e->log.attempt;
     r->after = e->log.offset;
-    request_add_jobs_op(core, r, &e->log.id, 1);
+    request_read_jobs_from_store(core, r, &e->log.id, 1);
 }
 
 void core_on_log_part(struct core *core, const struct event *e)

@@ -18,7 +18,7 @@ static struct request *ask_by_ids(struct core *core, const struct event *e, stru
         return NULL;
     for (uint32_t i = 0; i < count; i++)
         ids[i] = slice_u64_at(column, i);
-    request_add_jobs_op(core, r, ids, count);
+    request_read_jobs_from_store(core, r, ids, count);
     return r;
 }
 
@@ -200,7 +200,7 @@ static void list_running(struct core *core, const struct event *e)
     }
     r->more = count == limit;
     r->after = count ? ids[count - 1] : 0;
-    request_add_jobs_op(core, r, ids, count);
+    request_read_jobs_from_store(core, r, ids, count);
 }
 
 void core_on_list(struct core *core, const struct event *e)

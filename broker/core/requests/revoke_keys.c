@@ -18,7 +18,7 @@ static bool is_key_revoked(const struct event *e, uint64_t owner)
     return false;
 }
 
-static void revoke_clients(struct core *core, const struct event *e)
+static void disconnect_revoked_clients(struct core *core, const struct event *e)
 {
     LIST_FOREACH (it, &core->clients) {
         struct client *c = CONTAINER_OF(it, struct client, link);
@@ -36,7 +36,8 @@ static void revoke_clients(struct core *core, const struct event *e)
 
 /* Jobs stay with these worker sessions until their leases end, since the workers may come back with
  * new rights. */
-static void revoke_sessions(struct core *core, const struct event *e, struct list *sessions)
+static void disconnect_revoked_workers(struct core *core, const struct event *e,
+                                       struct list *sessions)
 {
     LIST_FOREACH (it, sessions) {
         struct session *s = CONTAINER_OF(it, struct session, link);
@@ -50,8 +51,8 @@ static void revoke_sessions(struct core *core, const struct event *e, struct lis
 
 void core_on_revoke(struct core *core, const struct event *e)
 {
-    revoke_clients(core, e);
+    disconnect_revoked_clients(core, e);
     schedules_tell_again(core);
-    revoke_sessions(core, e, &core->sessions);
-    revoke_sessions(core, e, &core->lapsed);
+    disconnect_revoked_workers(core, e, &core->sessions);
+    disconnect_revoked_workers(core, e, &core->lapsed);
 }

@@ -59,6 +59,8 @@ void core_on_steps(struct core *core, const struct event *e)
         add_step_op(core, e, OP_STEPS, job);
 }
 
+/* Passes a step of the current run to the store. Unless it is a failed try, the job's failures and
+ * losses are reset. */
 void core_on_step(struct core *core, const struct event *e)
 {
     struct job *job = job_find(core, e->step.request.id);

@@ -36,7 +36,7 @@ struct scheduler {
 
 /* Returns how many files have come after this one: 0 for the current file, s->count for an unknown
  * one. */
-static uint32_t count_newer_files(const struct source *s, uint64_t hash)
+static uint32_t count_files_newer_than(const struct source *s, uint64_t hash)
 {
     uint32_t at = 0;
     while (at < s->count && s->hashes[at] != hash)
@@ -227,7 +227,7 @@ static void reply_to_scheduler(struct core *core, struct scheduler *r, int error
 }
 
 /* Also replies to the scheduler, with a refusal if the store has no room. */
-static void make_file_current(struct core *core, struct scheduler *r)
+static void make_file_current_and_reply(struct core *core, struct scheduler *r)
 {
     struct source *s = r->source;
     int refusal = has_current_file(r) ? 0 : store_refusal(core);
@@ -236,7 +236,7 @@ static void make_file_current(struct core *core, struct scheduler *r)
         return;
     }
     if (!has_current_file(r)) {
-        uint32_t at = count_newer_files(s, r->hash);
+        uint32_t at = count_files_newer_than(s, r->hash);
         if (at == s->count && s->count < FILES_KEPT)
             s->count++;
         if (at == FILES_KEPT)
@@ -250,10 +250,10 @@ static void make_file_current(struct core *core, struct scheduler *r)
 
 static bool has_peer_with_newer_file(const struct core *core, const struct scheduler *r)
 {
-    uint32_t age = count_newer_files(r->source, r->hash);
+    uint32_t age = count_files_newer_than(r->source, r->hash);
     LIST_FOREACH (it, &r->source->readers) {
         const struct scheduler *other = CONTAINER_OF(it, struct scheduler, link);
-        if (count_newer_files(r->source, other->hash) < age &&
+        if (count_files_newer_than(r->source, other->hash) < age &&
             was_active_since(core, other, r->asked_ms))
             return true;
     }
@@ -272,14 +272,14 @@ void core_on_schedule_file(struct core *core, const struct event *e)
     if (!r)
         return;
     uint64_t now = core_serving_ms(core);
-    bool replaced = !has_current_file(r) && count_newer_files(s, r->hash) < s->count;
+    bool replaced = !has_current_file(r) && count_files_newer_than(s, r->hash) < s->count;
     r->until = is_only_scheduler(core, r) ? now : now + core->options.lease_ms;
     if (r->until < core->schedules.files_from)
         r->until = core->schedules.files_from;
     if (replaced && !e->schedule_file.changed && now < r->until)
         list_push_back(&core->schedules.readers_waiting, &r->waiting_link);
     else
-        make_file_current(core, r);
+        make_file_current_and_reply(core, r);
     evict_unused_sources(core);
 }
 
@@ -292,7 +292,7 @@ void schedule_files_answer_waiting(struct core *core)
             reply_to_scheduler(core, r, MUSTER_ESTATE,
                                "another scheduler has a newer file of this source");
         else if (has_current_file(r) || core_serving_ms(core) >= r->until)
-            make_file_current(core, r);
+            make_file_current_and_reply(core, r);
     }
 }
 

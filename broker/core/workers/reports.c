@@ -91,7 +91,8 @@ void core_on_progress(struct core *core, const struct event *e)
 
 /* Returns whether to pass the checkpoint to the store. For a job that is parked or not in memory,
  * the store decides, since its run may have continued after a loss. */
-static bool accept_checkpoint(struct core *core, struct session *s, struct checkpoint *c)
+static bool validate_checkpoint_for_store(struct core *core, struct session *s,
+                                          struct checkpoint *c)
 {
     struct job *job = job_find(core, c->id);
     c->known = job && job->head.state != JOB_PARKED;
@@ -135,7 +136,7 @@ void core_on_checkpoint(struct core *core, const struct event *e)
                                  .run = job_refs_run(&e->checkpoint.jobs, i),
                                  .number = slice_u32_at(e->checkpoint.numbers, i),
                                  .value = slice_of(value, len)};
-        if (accept_checkpoint(core, s, c))
+        if (validate_checkpoint_for_store(core, s, c))
             count++;
         value += len;
     }

@@ -206,7 +206,7 @@ int take_backup(struct translation *r)
     set_audit_text(r, "backup to %.*s", SLICE_FMT(directory));
     if (directory.len && directory.data[0] == '/')
         return set_answer_fn(r, answer_backup);
-    return refuse_message(r, MUSTER_EINVAL, "directory: it must be an absolute path");
+    return record_refusal(r, MUSTER_EINVAL, "directory: it must be an absolute path");
 }
 
 /* ---- turns ---- */

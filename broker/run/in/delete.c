@@ -4,7 +4,7 @@
 #include "broker/run/out/pairs.h"
 #include "broker/run/pg/sql_views.h"
 
-static void reply_to_delete(struct broker *b, const struct action *a)
+static void reply_with_deleted_jobs(struct broker *b, const struct action *a)
 {
     const struct op *op = a->answer.read;
     struct msg msg = {.type = MSG_REPLY};
@@ -25,14 +25,15 @@ static void reply_to_delete(struct broker *b, const struct action *a)
     apply_body(b, a->route, a->request, &msg);
 }
 
+/* Asks the store to delete the finished jobs with these IDs. */
 int translate_delete(struct translation *r)
 {
     const struct msg_delete *m = &r->msg->delete;
     if (!m->ids.len)
-        return refuse_message(r, MUSTER_EINVAL, "DELETE needs ids");
+        return record_refusal(r, MUSTER_EINVAL, "DELETE needs ids");
     about_ids(r, "delete finished", m->ids);
     if (m->queues.count)
         narrow_access(r, &m->queues);
-    set_answer_fn_and_op(r, reply_to_delete, OP_DELETE, LOOK_MAX)->jobs.column = m->ids;
+    set_answer_fn_and_op(r, reply_with_deleted_jobs, OP_DELETE, LOOK_MAX)->jobs.column = m->ids;
     return 0;
 }

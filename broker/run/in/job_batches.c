@@ -109,7 +109,7 @@ int translate_job_batches(struct translation *r)
         return 0;
     }
     if (m->state.len && state == JOB_BATCH_STATE_COUNT)
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "state: a batch is open, running, parked, failed or completed");
     int error = check_name_or_pattern(r, "name", m->name);
     if (error)

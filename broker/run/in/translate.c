@@ -76,7 +76,7 @@ static int take_cancel_all(struct translation *r)
     enum job_state state = JOB_STATE_COUNT;
     bool known = !cancel->state.len || job_state_parse(cancel->state, &state) == 0;
     if (!known || (cancel->state.len && state > JOB_RUNNING))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "state: only scheduled, ready and running jobs can be cancelled");
     r->event->type = EV_CANCEL_ALL;
     r->event->cancel_all.state = cancel->state.len ? (int)state : -1;
@@ -88,7 +88,7 @@ static int take_cancel_all(struct translation *r)
     r->event->cancel_all.from = (struct match_at){0};
     if (cancel->cursor.len && cancel_cursor_decode(cancel->cursor, &r->event->cancel_all.from,
                                                    &r->event->cancel_all.upto) != 0)
-        return refuse_message(r, MUSTER_EINVAL, "invalid cursor");
+        return record_refusal(r, MUSTER_EINVAL, "invalid cursor");
     int error = check_optional_name(r, "queue", cancel->queue);
     error = error ? error : check_name_or_pattern(r, "batch", cancel->batch);
     return error ? error : check_optional_name(r, "kind", cancel->kind);
@@ -100,7 +100,7 @@ int take_cancel(struct translation *r)
     about_jobs(r, "cancel", cancel->ids, cancel->queue, cancel->kind, cancel->group_key,
                cancel->batch);
     if ((cancel->ids.len != 0) == (cancel->all != 0))
-        return refuse_message(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
+        return record_refusal(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
     if (cancel->all)
         return take_cancel_all(r);
     r->event->ids.ids = cancel->ids;
@@ -164,12 +164,12 @@ static int take_search(struct translation *r, const struct msg_list *list)
                                   .group = list->group_key,
                                   .batch = list->batch};
     if (list->unique_key.len && (!list->queue.len || !list->kind.len || list->key.len))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "a unique key needs a queue and a kind, and no idempotency key");
     if (list->queues.count)
         search->within = take_patterns(r->translator, &list->queues);
     if (!text_search_begin(&words, list->text))
-        return refuse_message(r, MUSTER_EINVAL, "text: at most %d words can be looked for",
+        return record_refusal(r, MUSTER_EINVAL, "text: at most %d words can be looked for",
                               TEXT_SEARCH_WORDS);
     return 0;
 }
@@ -180,7 +180,7 @@ int take_list(struct translation *r)
     enum job_state state;
     bool failed = slice_is(list->state, "failed");
     if (list->state.len && !failed && job_state_parse(list->state, &state))
-        return refuse_message(r, MUSTER_EINVAL, "unknown state \"%.*s\"", SLICE_FMT(list->state));
+        return record_refusal(r, MUSTER_EINVAL, "unknown state \"%.*s\"", SLICE_FMT(list->state));
     r->event->list.state = failed ? LIST_WITH_FAILURES : list->state.len ? (int)state : LIST_ANY;
     r->event->list.queue = list->queue;
     r->event->list.kind = list->kind;
@@ -205,9 +205,9 @@ int take_parked(struct translation *r)
     about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind,
                parked->group_key, parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))
-        return refuse_message(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
+        return record_refusal(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
     if (parked->all && parked->action == PARKED_RUN_DELAYED)
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "delayed jobs are run now by their ids, not by a filter");
     r->event->parked.action = (uint8_t)parked->action;
     r->event->parked.all = parked->all != 0;
@@ -275,17 +275,17 @@ static int check_sender(struct translation *r, const struct row *row)
     bool always =
         r->msg->type == MSG_HELLO || r->msg->type == MSG_HEARTBEAT || r->msg->type == MSG_DONE_ACK;
     if (key && !quota_take(&key->messages, t->key_rate, t->now_ms) && !always)
-        return refuse_message(r, MUSTER_EBUSY,
+        return record_refusal(r, MUSTER_EBUSY,
                               "more than %" PRIu64 " messages per second (key-rate)", t->key_rate);
     if (!key || !key->roles)
-        return refuse_message(r, MUSTER_EDENIED,
+        return record_refusal(r, MUSTER_EDENIED,
                               "this key was removed from the broker's keys file");
     if (!(key->roles & row->roles))
-        return refuse_message(r, MUSTER_EDENIED,
+        return record_refusal(r, MUSTER_EDENIED,
                               "the key %s has the role %s, which may not do this (%s)", key->name,
                               principal_role(key), msg_type_name(r->msg->type));
     if (row->whole && !access_is_whole(&key->access))
-        return refuse_message(r, MUSTER_EDENIED,
+        return record_refusal(r, MUSTER_EDENIED,
                               "the key %s is for some queues only, and this concerns all (%s)",
                               key->name, msg_type_name(r->msg->type));
     return 0;
@@ -298,7 +298,7 @@ static int take(struct translation *r, enum side side, struct blob *frame, struc
         return error;
     const struct row *row = &rows[side][msg->type];
     if (!row->take)
-        return refuse_message(r, MUSTER_EUNKNOWN_TYPE, "%s is not allowed here: this is %s",
+        return record_refusal(r, MUSTER_EUNKNOWN_TYPE, "%s is not allowed here: this is %s",
                               msg_type_name(msg->type), side_names[side]);
     error = check_sender(r, row);
     if (error)

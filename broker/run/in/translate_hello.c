@@ -8,7 +8,7 @@ static int check_version(struct translation *r, const struct msg_hello *hello)
 {
     if (hello->version_min <= PROTOCOL_VERSION && hello->version_max >= PROTOCOL_VERSION)
         return 0;
-    return refuse_message(
+    return record_refusal(
         r, MUSTER_EVERSION, "this broker speaks version %d, the peer speaks %u to %u",
         PROTOCOL_VERSION, (unsigned)hello->version_min, (unsigned)hello->version_max);
 }
@@ -20,7 +20,7 @@ static int check_common(struct translation *r, const struct msg_hello *hello, ui
     if (error)
         return error;
     if (hello->role != role)
-        return refuse_message(r, MUSTER_EDENIED, "%s", hint);
+        return record_refusal(r, MUSTER_EDENIED, "%s", hint);
     return hello->name.len ? check_name(r, "name", hello->name) : 0;
 }
 
@@ -44,7 +44,7 @@ static int take_names(struct translation *r, const char *field, const struct str
     size_t cursor = 0;
     struct slice name;
     if (strs->count > max)
-        return refuse_message(r, MUSTER_ETOOBIG, "%s: %u exceeds the limit of %u", field,
+        return record_refusal(r, MUSTER_ETOOBIG, "%s: %u exceeds the limit of %u", field,
                               strs->count, max);
     for (uint32_t i = 0; strs_next(strs, &cursor, &name); i++) {
         if (!(star && slice_is(name, "*")) && check_name(r, field, name))
@@ -59,7 +59,7 @@ static int check_weights(struct translation *r, struct slice weights)
     for (size_t i = 0; i < weights.len / 4; i++) {
         uint32_t weight = slice_u32_at(weights, i);
         if (weight == 0 || weight > WEIGHT_MAX)
-            return refuse_message(r, MUSTER_EINVAL, "weights: a queue's weight is 1 to %d, not %u",
+            return record_refusal(r, MUSTER_EINVAL, "weights: a queue's weight is 1 to %d, not %u",
                                   WEIGHT_MAX, weight);
     }
     return 0;
@@ -74,7 +74,7 @@ static int check_queue_slots(struct translation *r, struct slice queue_slots)
         shares = shares || slice_u32_at(queue_slots, i) == 0;
     }
     if (own + shares > r->event->worker_hello.slots)
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "queue_slots: `slots` must include them, and at least one "
                               "more if a queue has none");
     return 0;
@@ -144,7 +144,7 @@ int take_worker_hello(struct translation *r)
     event->worker_hello.watches_stall = (hello->capabilities & WORKER_CAN_STALL) != 0;
     take_held(event, hello);
     if (hello->held_ids.len && !hello->held_ms.len)
-        return refuse_message(r, MUSTER_EINVAL, "held_ms: required with held_ids");
+        return record_refusal(r, MUSTER_EINVAL, "held_ms: required with held_ids");
     int error = check_common(r, hello, ROLE_WORKER,
                              "this is the backend, where workers connect; clients connect to the "
                              "frontend");

@@ -17,12 +17,12 @@ static int check_args(struct translation *r, const struct msg_submit *submit)
     for (uint32_t i = 0; i < submit->count; i++) {
         uint32_t len = slice_u32_at(submit->arg_lengths, i);
         if (len > max)
-            return refuse_message(
+            return record_refusal(
                 r, MUSTER_ETOOBIG,
                 "args: job %u of the message has %u bytes; the limit is %u (max-payload)", i, len,
                 max);
         if (wire_value_check(slice_of(at, len)))
-            return refuse_message(r, MUSTER_EINVAL,
+            return record_refusal(r, MUSTER_EINVAL,
                                   "args: job %u of the message is not exactly one msgpack value",
                                   i);
         at += len;
@@ -36,7 +36,7 @@ static int check_keys(struct translation *r, const char *field, struct slice len
     for (uint32_t i = 0; lengths.len; i++) {
         struct slice key = column_shift(&lengths, &keys);
         if (key.len && !utf8_is_text(key))
-            return refuse_message(r, MUSTER_EINVAL,
+            return record_refusal(r, MUSTER_EINVAL,
                                   "%s: the key of job %u is not UTF-8 without NUL", field, i);
     }
     return 0;
@@ -66,7 +66,7 @@ static int check_conflicts(struct translation *r, const struct msg_submit *m, st
         struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
         given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len);
         if (job_options_check_given(given, false, why))
-            return refuse_message(r, MUSTER_EINVAL, "%s", why);
+            return record_refusal(r, MUSTER_EINVAL, "%s", why);
     }
     return 0;
 }
@@ -87,14 +87,14 @@ static int take_batch_options(struct translation *r, const struct msg_submit *m)
     if (m->queues.count)
         narrow_access(r, &m->queues);
     if (m->batch.len && job_batch_name_check(m->batch, why))
-        return refuse_message(r, MUSTER_EINVAL, "batch: %s", why);
+        return record_refusal(r, MUSTER_EINVAL, "batch: %s", why);
     if (m->after.len && job_batch_names_check(m->after, why))
-        return refuse_message(r, MUSTER_EINVAL, "after: %s", why);
+        return record_refusal(r, MUSTER_EINVAL, "after: %s", why);
     if (m->source && !m->batch.len && job_batch_names_count(m->after) != 1)
-        return refuse_message(r, MUSTER_EINVAL, "source needs batch, or exactly one name in after");
+        return record_refusal(r, MUSTER_EINVAL, "source needs batch, or exactly one name in after");
     if (m->position && !m->source)
-        return refuse_message(r, MUSTER_EINVAL, "position needs source");
-    return m->seal && !m->batch.len ? refuse_message(r, MUSTER_EINVAL, "seal needs batch") : 0;
+        return record_refusal(r, MUSTER_EINVAL, "position needs source");
+    return m->seal && !m->batch.len ? record_refusal(r, MUSTER_EINVAL, "seal needs batch") : 0;
 }
 
 /* Groups, order and unique keys. */
@@ -118,9 +118,9 @@ static int take_flow(struct translation *r, const struct msg_submit *m)
 static int take_when(struct translation *r, const struct msg_submit *submit)
 {
     if (submit->delay_ms && submit->at_ms)
-        return refuse_message(r, MUSTER_EINVAL, "use either delay or at, not both");
+        return record_refusal(r, MUSTER_EINVAL, "use either delay or at, not both");
     if (submit->at_ms > AT_MAX_MS)
-        return refuse_message(r, MUSTER_EINVAL, "at: %" PRIu64 " is beyond the year 9999",
+        return record_refusal(r, MUSTER_EINVAL, "at: %" PRIu64 " is beyond the year 9999",
                               submit->at_ms);
     r->event->submit.at_ms = submit->at_ms;
     return 0;
@@ -129,9 +129,9 @@ static int take_when(struct translation *r, const struct msg_submit *submit)
 static int check_template(struct translation *r, const struct msg_submit *submit)
 {
     if (submit->number == 0)
-        return refuse_message(r, MUSTER_EINVAL, "number: must be at least 1");
+        return record_refusal(r, MUSTER_EINVAL, "number: must be at least 1");
     if (submit->group.len)
-        return refuse_message(r, MUSTER_EINVAL, "group: this field is reserved; use group_keys");
+        return record_refusal(r, MUSTER_EINVAL, "group: this field is reserved; use group_keys");
     int error = check_name(r, "queue", submit->queue);
     return error ? error : check_name(r, "kind", submit->kind);
 }
@@ -193,7 +193,7 @@ static int take_details(struct translation *r, const struct msg_results *results
         uint32_t len = slice_u32_at(results->detail_lengths, i);
         struct msg_detail detail = {0};
         if (len && wire_decode_detail(slice_of(at, len), &detail))
-            return refuse_message(r, MUSTER_EPROTO, "details: that of job %u is malformed", i);
+            return record_refusal(r, MUSTER_EPROTO, "details: that of job %u is malformed", i);
         take_detail(&detail, &details[i]);
         at += len;
     }
@@ -208,11 +208,11 @@ static int check_results(struct translation *r, const struct msg_results *result
     for (uint32_t i = 0; i < results->count; i++) {
         uint32_t len = slice_u32_at(results->result_lengths, i);
         if (len > max)
-            return refuse_message(
+            return record_refusal(
                 r, MUSTER_ETOOBIG,
                 "results: that of job %u has %u bytes; the limit is %u (max-payload)", i, len, max);
         if (len && wire_value_check(slice_of(at, len)))
-            return refuse_message(r, MUSTER_EINVAL,
+            return record_refusal(r, MUSTER_EINVAL,
                                   "results: that of job %u is not one msgpack value", i);
         at += len;
     }

@@ -13,8 +13,8 @@ static uint8_t fields_to_limit_parts(uint64_t fields)
            (fields & BIT(max_waiting) ? LIMIT_MAX_WAITING : 0);
 }
 
-static int parse_limit_scope(struct translation *r, const struct msg_limit_set *m,
-                             struct limit_row *to)
+static int parse_and_authorize_scope(struct translation *r, const struct msg_limit_set *m,
+                                     struct limit_row *to)
 {
     bool of_group = m->has & BIT(group_key);
     to->scope = m->kind.len     ? LIMIT_OF_KIND
@@ -28,22 +28,22 @@ static int parse_limit_scope(struct translation *r, const struct msg_limit_set *
     set_audit_text(r, "%s limit %s=%.*s%s%.*s", fields_to_limit_parts(m->has) ? "set" : "unset",
                    what, SLICE_FMT(to->name), part, SLICE_FMT(to->group));
     if (!m->kind.len == !m->queue.len)
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "a limit is for either a queue or a kind: name one");
     if (m->kind.len && (of_group || m->each_group))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "groups belong to a queue: name it instead of the kind");
     if (of_group && m->each_group)
-        return refuse_message(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
+        return record_refusal(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
     if (of_group && (!m->group_key.len || !utf8_is_text(m->group_key)))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "group_key: must be 1 to 256 bytes of UTF-8 without NUL");
     int error = check_name(r, what, to->name);
     if (error || access_is_whole(&r->sender->access))
         return error;
     if (m->queue.len)
         return check_queue_access(r, m->queue);
-    return refuse_message(
+    return record_refusal(
         r, MUSTER_EDENIED,
         "the key %s is for some queues only, and the limit of a kind concerns all",
         r->sender->name);
@@ -52,21 +52,21 @@ static int parse_limit_scope(struct translation *r, const struct msg_limit_set *
 static int check_limit_values(struct translation *r, const struct msg_limit_set *m)
 {
     if (!fields_to_limit_parts(m->has | m->unset))
-        return refuse_message(r, MUSTER_EINVAL, "nothing to set or unset");
+        return record_refusal(r, MUSTER_EINVAL, "nothing to set or unset");
     if (m->has & RATE_BITS && (!m->rate_count || !m->rate_period_ms))
-        return refuse_message(
+        return record_refusal(
             r, MUSTER_EINVAL,
             "rate: needs a count and a period, both above 0; to start nothing, set the "
             "concurrency to 0");
     if (m->has & BIT(burst) && !m->burst)
-        return refuse_message(r, MUSTER_EINVAL, "burst: must be at least 1");
+        return record_refusal(r, MUSTER_EINVAL, "burst: must be at least 1");
     if (m->has & BIT(max_waiting) && !m->max_waiting)
-        return refuse_message(r, MUSTER_EINVAL, "max_waiting: must be at least 1");
+        return record_refusal(r, MUSTER_EINVAL, "max_waiting: must be at least 1");
     if (m->max_waiting && r->event->limit_set.to.scope != LIMIT_OF_QUEUE)
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "max_waiting: is for a queue, not for kinds or groups");
     if (m->each_group && m->hold_ms)
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "hold: cannot be for each group; hold the queue instead");
     return 0;
 }
@@ -85,6 +85,6 @@ int translate_limit_set(struct translation *r)
                      .max_waiting = (uint32_t)m->max_waiting},
         .to.hold.until_ms = m->hold_ms,
     };
-    int error = parse_limit_scope(r, m, &change->to);
+    int error = parse_and_authorize_scope(r, m, &change->to);
     return error ? error : check_limit_values(r, m);
 }

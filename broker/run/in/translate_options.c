@@ -42,7 +42,7 @@ static int parse_number_option(struct translation *r, enum job_option option, ui
     const struct job_option_row *row = &job_option_rows[option];
     uint32_t small = (uint32_t)value;
     if (value < row->least)
-        return refuse_message(r, MUSTER_EINVAL, "%s: at least %" PRIu64 "%s", row->key, row->least,
+        return record_refusal(r, MUSTER_EINVAL, "%s: at least %" PRIu64 "%s", row->key, row->least,
                               row->kind == JOB_OPTION_IS_DURATION ? " ms" : "");
     if (members[option].bytes == sizeof small)
         memcpy(ret, &small, sizeof small);
@@ -56,7 +56,7 @@ static int parse_traceparent(struct translation *r, enum job_option option,
 {
     const char *fault = from->len ? traceparent_check(*from) : NULL;
     memcpy(ret, from, sizeof *from);
-    return fault ? refuse_message(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault)
+    return fault ? record_refusal(r, MUSTER_EINVAL, "%s: %s", job_option_rows[option].key, fault)
                  : 0;
 }
 
@@ -185,7 +185,7 @@ int translate_defaults_set(struct translation *r)
     struct slice name = of_kind ? m->kind : m->queue;
     set_audit_text(r, "%s defaults %s=%.*s", m->unset ? "unset" : "set", what, SLICE_FMT(name));
     if (m->kind.len && m->queue.len)
-        return refuse_message(r, MUSTER_EINVAL, "use either kind or queue, not both");
+        return record_refusal(r, MUSTER_EINVAL, "use either kind or queue, not both");
     int error = check_name(r, what, name);
     /* Every field that is present counts, even with the built-in value, because a kind's default
      * overrides the queue's. */
@@ -196,6 +196,6 @@ int translate_defaults_set(struct translation *r)
     set->of_kind = of_kind;
     r->event->defaults.unset = fields_to_option_bits(m->unset);
     if (!error && !set->asked.said && !r->event->defaults.unset)
-        error = refuse_message(r, MUSTER_EINVAL, "nothing to set or unset");
+        error = record_refusal(r, MUSTER_EINVAL, "nothing to set or unset");
     return error;
 }

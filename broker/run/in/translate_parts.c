@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-int refuse_message(struct translation *r, int error, const char *format, ...)
+int record_refusal(struct translation *r, int error, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -25,7 +25,7 @@ int check_name(struct translation *r, const char *field, struct slice name)
 {
     if (name_valid(name))
         return 0;
-    return refuse_message(
+    return record_refusal(
         r, MUSTER_EINVAL,
         "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
         "digit",
@@ -46,7 +46,7 @@ int check_queue_access(struct translation *r, struct slice queue)
 {
     if (access_covers(&r->sender->access, queue))
         return 0;
-    return refuse_message(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"",
+    return record_refusal(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"",
                           r->sender->name, SLICE_FMT(queue));
 }
 

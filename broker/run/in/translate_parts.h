@@ -17,7 +17,7 @@ struct translation {
 };
 
 /* Writes `why` and returns `error`, which refuses the frame. */
-int refuse_message(struct translation *r, int error, const char *format, ...)
+int record_refusal(struct translation *r, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 int check_name(struct translation *r, const char *field, struct slice name);
 
@@ -56,7 +56,7 @@ int set_answer_fn(struct translation *r, answer_fn *answer);
 struct op *set_answer_fn_and_op(struct translation *r, answer_fn *answer, enum op_type read,
                                 uint64_t read_cost);
 
-/* Each fills in the event for its message, and returns 0 or the result of refuse_message(). */
+/* Each fills in the event for its message, and returns 0 or the result of record_refusal(). */
 #define RECEIVED(side, message, take, event, worker, client, monitor, admin, whole, audited)       \
     int take(struct translation *r);
 #include "broker/run/in/received.def"

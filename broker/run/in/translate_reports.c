@@ -11,7 +11,7 @@ int translate_progress(struct translation *r)
     for (uint32_t i = 0; m->text_lengths.len && i < m->ids.len / 8; i++) {
         uint32_t len = slice_u32_at(m->text_lengths, i);
         if (len && !utf8_is_text(slice_of(at, len)))
-            return refuse_message(r, MUSTER_EINVAL,
+            return record_refusal(r, MUSTER_EINVAL,
                                   "texts: that of job %u is not UTF-8 without NUL", i);
         at += len;
     }
@@ -38,7 +38,7 @@ int translate_checkpoint(struct translation *r)
     for (uint32_t i = 0; i < m->ids.len / 8; i++) {
         uint32_t len = slice_u32_at(m->lengths, i);
         if (wire_value_check(slice_of(at, len)))
-            return refuse_message(r, MUSTER_EINVAL,
+            return record_refusal(r, MUSTER_EINVAL,
                                   "values: that of job %u is not one msgpack value", i);
         at += len;
     }

@@ -40,13 +40,13 @@ static int take_rule(struct translation *r, const struct msg_schedule *m, struct
     def->every_s = m->every_s;
     def->timezone = zone ? m->timezone : slice_str("UTC");
     if (cron == every)
-        return refuse_message(r, MUSTER_EINVAL, "use exactly one of cron and every");
+        return record_refusal(r, MUSTER_EINVAL, "use exactly one of cron and every");
     if (every && m->every_s == 0)
-        return refuse_message(r, MUSTER_EINVAL, "every: must be at least 1 s");
+        return record_refusal(r, MUSTER_EINVAL, "every: must be at least 1 s");
     if (cron && !printable(m->cron))
-        return refuse_message(r, MUSTER_EINVAL, "cron: must be printable ASCII characters");
+        return record_refusal(r, MUSTER_EINVAL, "cron: must be printable ASCII characters");
     if (!zone_sane(def->timezone))
-        return refuse_message(r, MUSTER_EINVAL, "timezone: must be an IANA time zone name");
+        return record_refusal(r, MUSTER_EINVAL, "timezone: must be an IANA time zone name");
     return 0;
 }
 
@@ -56,10 +56,10 @@ static int take_span(struct translation *r, const struct msg_schedule *m, struct
     def->start_ms = m->start_ms;
     def->end_ms = m->end_ms;
     if (m->start_ms > AT_MAX_MS || m->end_ms > AT_MAX_MS)
-        return refuse_message(r, MUSTER_EINVAL, "%s: must be before the year 10000",
+        return record_refusal(r, MUSTER_EINVAL, "%s: must be before the year 10000",
                               m->start_ms > AT_MAX_MS ? "start" : "end");
     if (end && m->end_ms <= m->start_ms)
-        return refuse_message(r, MUSTER_EINVAL, "end: must be after start");
+        return record_refusal(r, MUSTER_EINVAL, "end: must be after start");
     return 0;
 }
 
@@ -78,11 +78,11 @@ static int take_job(struct translation *r, const struct msg_schedule *m, uint32_
     if (error)
         return error;
     if (def->args.len > max_payload)
-        return refuse_message(r, MUSTER_ETOOBIG,
+        return record_refusal(r, MUSTER_ETOOBIG,
                               "args: %zu bytes, more than max-payload allows: %u", def->args.len,
                               max_payload);
     if (wire_value_check(def->args))
-        return refuse_message(r, MUSTER_EINVAL, "args: not exactly one msgpack value");
+        return record_refusal(r, MUSTER_EINVAL, "args: not exactly one msgpack value");
     return 0;
 }
 
@@ -95,7 +95,7 @@ static int take_policy(struct translation *r, const struct msg_schedule *m,
     def->jitter_ms = m->jitter_ms;
     def->paused = m->paused != 0;
     if (def->window_ms == 0)
-        return refuse_message(r, MUSTER_EINVAL, "catch_up_window: must be at least 1 ms");
+        return record_refusal(r, MUSTER_EINVAL, "catch_up_window: must be at least 1 ms");
     return 0;
 }
 
@@ -125,8 +125,8 @@ static int refuse_schedule(struct translation *r, uint32_t index, struct slice n
     char reason[WHY_BYTES];
     memcpy(reason, r->why, sizeof reason);
     if (name_valid(name))
-        return refuse_message(r, error, "schedule %.*s: %s", SLICE_FMT(name), reason);
-    return refuse_message(r, error, "schedule %u of the message: %s", index, reason);
+        return record_refusal(r, error, "schedule %.*s: %s", SLICE_FMT(name), reason);
+    return record_refusal(r, error, "schedule %u of the message: %s", index, reason);
 }
 
 /* A hash table of names, while a message is being read. */
@@ -163,7 +163,7 @@ int take_schedule_put(struct translation *r)
         if (!error)
             error = check_queue_access(r, defs[i].queue);
         if (!error && seen_before(&seen, defs, i))
-            error = refuse_message(r, MUSTER_EINVAL, "name: appears twice in the message");
+            error = record_refusal(r, MUSTER_EINVAL, "name: appears twice in the message");
         if (error)
             return refuse_schedule(r, i, defs[i].name, error);
         at += bytes.len;
@@ -197,7 +197,7 @@ int take_schedule_act(struct translation *r)
     r->event->schedule_act.source = act->source;
     static const char *const verbs[] = {"?", "pause", "resume", "delete"};
     if (act->names.count == 0)
-        return refuse_message(r, MUSTER_EINVAL, "names: at least one is required");
+        return record_refusal(r, MUSTER_EINVAL, "names: at least one is required");
     for (uint32_t i = 0; strs_next(&act->names, &cursor, &name); i++) {
         if (check_name(r, "names", name))
             return MUSTER_EINVAL;
@@ -232,7 +232,7 @@ int take_notice(struct translation *r)
     if (error)
         return error;
     if (m->text.len == 0 || has_control(m->text))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "text: one line without control characters, and not empty");
     return 0;
 }
@@ -270,12 +270,12 @@ static int check_item(struct translation *r, uint32_t i)
     uint32_t count = e->fire.counts.len ? slice_u32_at(e->fire.counts, i) : 0;
     uint8_t ask = e->fire.asks.len ? e->fire.asks.data[i] : FIRE_RUN;
     if (nominal_ms > AT_MAX_MS)
-        return refuse_message(r, MUSTER_EINVAL, "nominals_ms: %" PRIu64 " is beyond the year 9999",
+        return record_refusal(r, MUSTER_EINVAL, "nominals_ms: %" PRIu64 " is beyond the year 9999",
                               nominal_ms);
     if (first_ms > nominal_ms)
-        return refuse_message(r, MUSTER_EINVAL, "firsts_ms: entry %u is after its nominal time", i);
+        return record_refusal(r, MUSTER_EINVAL, "firsts_ms: entry %u is after its nominal time", i);
     if (!nominal_fits(e->fire.mode, ask, nominal_ms, first_ms || count))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "nominals_ms: entry %u, %" PRIu64
                               ", is no nominal time of what is asked",
                               i, nominal_ms);
@@ -297,7 +297,7 @@ int take_fire(struct translation *r)
     e->fire.firsts_ms = m->firsts_ms;
     e->fire.counts = m->counts;
     if ((m->mode == FIRE_DUE) != (m->previous_ms.len != 0))
-        return refuse_message(r, MUSTER_EINVAL, "previous_ms: %s",
+        return record_refusal(r, MUSTER_EINVAL, "previous_ms: %s",
                               m->mode == FIRE_DUE ? "missing" : "what has no order has none");
     for (uint32_t i = 0; i < m->count; i++) {
         int error = check_item(r, i);

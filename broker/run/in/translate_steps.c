@@ -15,25 +15,25 @@ static void fill_step_event(struct translation *r, const struct step_request *re
 
 static int check_run_number(struct translation *r, uint64_t run)
 {
-    return run > 0 ? 0 : refuse_message(r, MUSTER_EINVAL, "run: the number of a run is at least 1");
+    return run > 0 ? 0 : record_refusal(r, MUSTER_EINVAL, "run: the number of a run is at least 1");
 }
 
 static int check_step_content(struct translation *r, const struct step_request *step)
 {
     uint32_t max = r->translator->max_payload;
     if (!step_name_valid(step->name))
-        return refuse_message(r, MUSTER_EINVAL, "name: the name of a step has " STEP_NAME_RULE);
+        return record_refusal(r, MUSTER_EINVAL, "name: the name of a step has " STEP_NAME_RULE);
     if (step->value.len > max)
-        return refuse_message(r, MUSTER_ETOOBIG,
+        return record_refusal(r, MUSTER_ETOOBIG,
                               "step %.*s: its value has %zu bytes; the limit is %u (max-payload)",
                               SLICE_FMT(step->name), step->value.len, max);
     if (step->value.len && wire_value_check(step->value))
-        return refuse_message(r, MUSTER_EINVAL,
+        return record_refusal(r, MUSTER_EINVAL,
                               "step %.*s: its value is not exactly one msgpack value",
                               SLICE_FMT(step->name));
     bool has_error = step->code.len || step->message.len;
     if (step->state == STEP_DONE ? has_error : step->value.len > 0)
-        return refuse_message(
+        return record_refusal(
             r, MUSTER_EINVAL,
             "step %.*s: a step that is done has no error, and others have no value",
             SLICE_FMT(step->name));

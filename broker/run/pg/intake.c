@@ -99,7 +99,7 @@ static void mark_stopped(struct intake *x, uint64_t since_ms, const char *why)
 }
 
 /* Records and logs whether the intake works. `why` is NULL if it does. */
-static void set_stopped_or_working(struct intake *x, const char *why)
+static void record_working_or_stop_reason(struct intake *x, const char *why)
 {
     pthread_mutex_lock(&x->lock);
     x->query_since_ms = 0;
@@ -133,7 +133,7 @@ struct intake_status intake_status(struct intake *x)
     return s;
 }
 
-static int count_inbox_if_due(struct intake *x, uint64_t now_ms)
+static int purge_and_count_if_due(struct intake *x, uint64_t now_ms)
 {
     struct inbox_counts counts;
     if (now_ms < x->count_ms)
@@ -416,9 +416,10 @@ static bool mark_query_start_unless_stopping(struct intake *x)
     return !stop;
 }
 
-static void reset_after_error(struct intake *x, int error)
+static void record_error_and_restart_scan(struct intake *x, int error)
 {
-    set_stopped_or_working(x, error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox));
+    record_working_or_stop_reason(x,
+                                  error == MUSTER_ENOMEM ? err_text(error) : inbox_error(x->inbox));
     x->found = false;
     x->began_ms = x->full_scan_ms = 0;
 }
@@ -430,7 +431,7 @@ static void *intake_thread_main(void *arg)
         int wait_ms = RETRY_MS;
         int error = begin_full_scan_if_due(x, clock_ms());
         if (!error)
-            error = count_inbox_if_due(x, clock_ms());
+            error = purge_and_count_if_due(x, clock_ms());
         if (!error)
             error = read_inbox_and_submit(x);
         if (!error && !x->found)
@@ -438,9 +439,9 @@ static void *intake_thread_main(void *arg)
         if (!error)
             error = switch_polling_or_notify(x, clock_ms(), &wait_ms);
         if (error)
-            reset_after_error(x, error);
+            record_error_and_restart_scan(x, error);
         else
-            set_stopped_or_working(x, *x->held_why ? x->held_why : NULL);
+            record_working_or_stop_reason(x, *x->held_why ? x->held_why : NULL);
         if (wait_ms)
             inbox_wait(x->inbox, x->stop_fd, wait_ms);
     }

@@ -156,7 +156,7 @@ static bool append_to_column(struct buf *lengths, struct buf *values, struct sli
 }
 
 /* A column is left out if all of its values are empty. */
-static struct slice lengths_or_empty(const struct buf *lengths, const struct buf *values)
+static struct slice lengths_unless_values_empty(const struct buf *lengths, const struct buf *values)
 {
     return values->len ? buf_slice(lengths) : SLICE_EMPTY;
 }
@@ -248,9 +248,9 @@ struct blob *draft_encode_submit(struct draft *d)
     msg.submit.args = buf_slice(&d->args);
     msg.submit.key_lengths = buf_slice(&d->key_lengths);
     msg.submit.keys = buf_slice(&d->keys);
-    msg.submit.group_lengths = lengths_or_empty(&d->group_lengths, &d->group_keys);
+    msg.submit.group_lengths = lengths_unless_values_empty(&d->group_lengths, &d->group_keys);
     msg.submit.group_keys = buf_slice(&d->group_keys);
-    msg.submit.unique_lengths = lengths_or_empty(&d->unique_lengths, &d->unique_keys);
+    msg.submit.unique_lengths = lengths_unless_values_empty(&d->unique_lengths, &d->unique_keys);
     msg.submit.unique_keys = buf_slice(&d->unique_keys);
     struct blob *frame = wire_encode(&d->frame, &msg) ? NULL : blob_copy(buf_slice(&d->frame));
     draft_reset(d);

@@ -229,7 +229,7 @@ static void dequeue_fetched_changes(struct sql_views *s)
     s->asked = 0;
 }
 
-static void finish_changes_page(struct sql_views *s, uint64_t wall_ms)
+static void dequeue_changes_and_timestamp_page(struct sql_views *s, uint64_t wall_ms)
 {
     dequeue_fetched_changes(s);
     s->page.complete_ms = s->count ? s->changes[s->first].wall_ms - 1 : wall_ms;
@@ -274,7 +274,7 @@ void sql_views_on_answer(struct broker *b, const struct action *a)
     if (s->round.runs)
         advance_round(s, a, b->now_ms);
     else
-        finish_changes_page(s, b->wall_ms);
+        dequeue_changes_and_timestamp_page(s, b->wall_ms);
     if (a->reply.count)
         adjust_page_limit(s, a->reply.count, b->body.len);
     struct buf body = s->jobs;

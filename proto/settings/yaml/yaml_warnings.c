@@ -23,7 +23,7 @@ static size_t sign_length(const char *text)
 /* ---- texts that are something else in YAML 1.1 ---- */
 
 /* `in_yaml_1_1` is the value that YAML 1.1 would read. */
-static bool format_text_warning(const char *text, const char *in_yaml_1_1, char *ret)
+static bool format_read_as_text_warning(const char *text, const char *in_yaml_1_1, char *ret)
 {
     (void)snprintf(
         ret, TEXT_SIZE,
@@ -43,7 +43,7 @@ static bool warn_if_yaml11_boolean(const char *text, char *ret)
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++)
         for (size_t j = 0; j < 3; j++)
             if (strcmp(text, switches[i].words[j]) == 0)
-                return format_text_warning(text, switches[i].value, ret);
+                return format_read_as_text_warning(text, switches[i].value, ret);
     return false;
 }
 
@@ -54,7 +54,7 @@ static bool warn_if_yaml11_number(const char *text, char *ret)
     size_t len = 0, sign = sign_length(text);
     if (strncmp(text, "0b", 2) == 0 && text[2] && !text[2 + strspn(text + 2, "01")]) {
         (void)snprintf(plain, sizeof plain, "%llu", strtoull(text + 2, NULL, 2));
-        return format_text_warning(text, plain, ret);
+        return format_read_as_text_warning(text, plain, ret);
     }
     if (!memchr(DIGITS, text[sign], 10) || !strchr(text, '_') ||
         text[sign + strspn(text + sign, DIGITS "_")])
@@ -63,13 +63,14 @@ static bool warn_if_yaml11_number(const char *text, char *ret)
         if (*p != '_')
             plain[len++] = *p;
     plain[len] = '\0';
-    return format_text_warning(text, plain, ret);
+    return format_read_as_text_warning(text, plain, ret);
 }
 
 /* ---- numbers that lose part of what was written ---- */
 
 /* `note` names the number that YAML 1.1 would read, if that is another one. */
-static bool format_number_warning(const char *text, const char *value, const char *note, char *ret)
+static bool format_read_as_number_warning(const char *text, const char *value, const char *note,
+                                          char *ret)
 {
     (void)snprintf(ret, TEXT_SIZE,
                    "%s is the number %s here%s; write \"%s\" in quotes to keep it as it is", text,
@@ -92,7 +93,7 @@ static bool warn_if_lossy_integer(const char *text, char *ret)
     if (!first[strspn(first, "01234567")] && octal != strtoull(first, NULL, 10))
         (void)snprintf(note, sizeof note, ", not %s%llu as in YAML 1.1", *text == '-' ? "-" : "",
                        octal);
-    return format_number_warning(text, value, note, ret);
+    return format_read_as_number_warning(text, value, note, ret);
 }
 
 /* Checks for floats that will not look as they were written, such as 1.10, 08.5 and 12e4. */
@@ -107,7 +108,7 @@ static bool warn_if_lossy_float(const char *text, size_t whole, char *ret)
     if (*end || !(cut || exponent || (whole > 1 && *first == '0')))
         return false;
     (void)snprintf(value, sizeof value, "%.15g", number);
-    return format_number_warning(text, value, "", ret);
+    return format_read_as_number_warning(text, value, "", ret);
 }
 
 static bool warn_if_ambiguous_value(const char *text, char *ret)
