@@ -256,8 +256,8 @@ struct slice log_tail(struct slice log, size_t max);
 /* ---- checkpoints.c: where jobs can resume ---- */
 
 /* Reads a checkpoint into `page`; empty if the job has none. */
-int checkpoint_read(struct store *s, uint64_t id, struct page *page,
-                    struct slice *ret) MUSTER_MUSTCHECK;
+int checkpoint_copy_value(struct store *s, uint64_t id, struct page *page,
+                          struct slice *ret) MUSTER_MUSTCHECK;
 /* Whether this run has written the checkpoint. */
 int checkpoint_is_from_run(struct store *s, uint64_t id, uint32_t run, bool *ret) MUSTER_MUSTCHECK;
 int checkpoint_bytes(struct store *s, uint64_t id, uint64_t *ret) MUSTER_MUSTCHECK;

@@ -160,7 +160,7 @@ static int copy_record(struct copying *c, const struct cursor *at)
         return MUSTER_EDAMAGED;
     }
     note(&c->b->manifest, at->table, at->key, d);
-    struct slice value = wal_strip_stamp(at->table, at->key, at->value);
+    struct slice value = wal_value_without_stamp(at->table, at->key, at->value);
     int error = target_failed(c, engine_put(c->to, at->table, at->key, value, PUT_NEW));
     if (error)
         return error;
@@ -220,7 +220,7 @@ static int copy_from_reader(struct copying *c)
     int error = source_failed(c, engine_begin(c->from));
     if (error)
         return error;
-    error = source_failed(c, engine_lmdb_size(c->from, &records, &bytes));
+    error = source_failed(c, engine_lmdb_records_and_bytes(c->from, &records, &bytes));
     if (!error)
         error = check_target(c, bytes);
     if (!error) {

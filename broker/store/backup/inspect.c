@@ -94,7 +94,8 @@ static int read_format(struct engine *e, uint64_t *ret)
     struct dec d;
     struct slice key = slice_str(META_FORMAT), value;
     int error = engine_get(e, TABLE_META, key, &value);
-    bool good = !error && frame_open(TABLE_META, key, wal_strip_stamp(TABLE_META, key, value), &d);
+    bool good =
+        !error && frame_open(TABLE_META, key, wal_value_without_stamp(TABLE_META, key, value), &d);
     *ret = good ? dec_u64(&d) : 0;
     return error && error != MUSTER_ENOTFOUND ? error : 0;
 }

@@ -274,7 +274,7 @@ static int check_key(struct verify *v, struct slice key, struct slice value)
                 key_decode(&d, &r);
     if (!good)
         return verify_damaged(v, TABLE_KEY, key);
-    return key.data[0] == UNIQUE_KEY_MARK ? verify_unique_key(v, key, r.id) : 0;
+    return key.data[0] == UNIQUE_KEY_MARK ? verify_unique_key_matches_job(v, key, r.id) : 0;
 }
 
 static int check_checkpoint(struct verify *v, struct slice key, struct slice value)
@@ -318,10 +318,10 @@ static int (*const checks[TABLE_COUNT])(struct verify *, struct slice key, struc
     [TABLE_GROUP] = verify_group,
     [TABLE_LINE] = verify_line_row,
     [TABLE_TURN] = verify_flow_index_row,
-    [TABLE_STOPPING] = verify_stopping_row,
+    [TABLE_STOPPING] = verify_and_tally_stopping_run,
     [TABLE_BATCH] = verify_batch,
-    [TABLE_UNFINISHED] = verify_unfinished_row,
-    [TABLE_RESULT] = verify_result_row,
+    [TABLE_UNFINISHED] = tally_unfinished_row,
+    [TABLE_RESULT] = tally_result_row,
     [TABLE_STEP] = verify_step,
 };
 

@@ -118,10 +118,10 @@ int verify_limit(struct verify *v, struct slice key, struct slice value);
 int verify_group(struct verify *v, struct slice key, struct slice value);
 int verify_line_row(struct verify *v, struct slice key, struct slice value);
 int verify_flow_index_row(struct verify *v, struct slice key, struct slice value);
-int verify_stopping_row(struct verify *v, struct slice key, struct slice value);
+int verify_and_tally_stopping_run(struct verify *v, struct slice key, struct slice value);
 int verify_batch(struct verify *v, struct slice key, struct slice value);
-int verify_unfinished_row(struct verify *v, struct slice key, struct slice value);
-int verify_result_row(struct verify *v, struct slice key, struct slice value);
+int tally_unfinished_row(struct verify *v, struct slice key, struct slice value);
+int tally_result_row(struct verify *v, struct slice key, struct slice value);
 int verify_step(struct verify *v, struct slice key, struct slice value);
 /* The same for rows that are decoded already. */
 int verify_job_steps(struct verify *v, struct slice key, const struct job_head *job);
@@ -131,7 +131,7 @@ int tally_job_in_batches(struct verify *v, struct slice key, const struct record
                          struct queue_tally *q);
 int verify_waiter_in_line(struct verify *v, struct slice key);
 int verify_batch_on_agenda(struct verify *v, struct slice key);
-int verify_unique_key(struct verify *v, struct slice key, uint64_t id);
+int verify_unique_key_matches_job(struct verify *v, struct slice key, uint64_t id);
 /* After all rows. */
 void verify_batch_counts(struct verify *v);
 

@@ -70,7 +70,7 @@ int verify_batch_on_agenda(struct verify *v, struct slice key)
     struct job_batch job_batch;
     int error = job_batch_read(v->reader, agenda_key_batch_name(key), &job_batch);
     return verify_report_unless(v, TABLE_TURN, key, error,
-                                !error && job_batch.agenda_ms == agenda_ms(key),
+                                !error && job_batch.agenda_ms == agenda_key_time_ms(key),
                                 "no batch has this time");
 }
 
@@ -101,7 +101,7 @@ int verify_batch(struct verify *v, struct slice key, struct slice value)
     return verify_report_unless(v, TABLE_BATCH, key, error, !error, "it is not on the agenda");
 }
 
-int verify_unfinished_row(struct verify *v, struct slice key, struct slice value)
+int tally_unfinished_row(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     if (key.len != sizeof(uint64_t) || !frame_open(TABLE_UNFINISHED, key, value, &d))
@@ -116,7 +116,7 @@ int verify_unfinished_row(struct verify *v, struct slice key, struct slice value
     return d.bad ? verify_damaged(v, TABLE_UNFINISHED, key) : 0;
 }
 
-int verify_result_row(struct verify *v, struct slice key, struct slice value)
+int tally_result_row(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     struct kept_result r;

@@ -155,7 +155,7 @@ int verify_flow_index_row(struct verify *v, struct slice key, struct slice value
     bool good = key.len > KEY_AGENDA_BYTES && frame_open(TABLE_TURN, key, value, &d);
     if (good && key_u32_at(key, 0) == 0 && agenda_key_batch_name(key).len)
         return verify_batch_on_agenda(v, key);
-    if (good && key_u32_at(key, 0) == 0 && agenda_ms(key) != AGENDA_SWEEP_MS)
+    if (good && key_u32_at(key, 0) == 0 && agenda_key_time_ms(key) != AGENDA_SWEEP_MS)
         r.group = agenda_key_group(key);
     else if (!good || !flow_index_decode(&d, &r))
         return verify_damaged(v, TABLE_TURN, key);
@@ -166,7 +166,7 @@ int verify_flow_index_row(struct verify *v, struct slice key, struct slice value
     return verify_report_unless(v, TABLE_TURN, key, error, good, "no group has this turn");
 }
 
-int verify_stopping_row(struct verify *v, struct slice key, struct slice value)
+int verify_and_tally_stopping_run(struct verify *v, struct slice key, struct slice value)
 {
     struct dec d;
     struct stopping_record r;
@@ -192,7 +192,7 @@ int verify_limit(struct verify *v, struct slice key, struct slice value)
 }
 
 /* The row of a unique key may outlive its job, so a missing job is no problem. */
-int verify_unique_key(struct verify *v, struct slice key, uint64_t id)
+int verify_unique_key_matches_job(struct verify *v, struct slice key, uint64_t id)
 {
     struct key k;
     struct record job;

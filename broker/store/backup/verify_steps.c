@@ -36,7 +36,7 @@ static int check_steps(struct verify *v, struct slice key, const struct job_head
     if (error || !totals_match(&totals, &list))
         return verify_report_unless(v, TABLE_JOB, key, error, false,
                                     "its steps do not match their totals");
-    if (job->flags & JOB_ASLEEP && !steps_allow_sleep(job, awaited))
+    if (job->flags & JOB_ASLEEP && !is_scheduled_with_open_wait(job, awaited))
         verify_problem(v, TABLE_JOB, key, "it is asleep, but does not wait for an open step");
     return job->state == JOB_PARKED ? check_parked_bytes_cover_steps(v, key, &totals) : 0;
 }

@@ -51,7 +51,7 @@ int recorder_get_for_delete(struct engine *e, enum table table, struct slice key
     return recorder_forward_error(e, error);
 }
 
-int recorder_delete_picked(struct engine *e, enum table table)
+int recorder_delete_last_fetched(struct engine *e, enum table table)
 {
     struct recorder *r = recorder_of(e);
     const struct picked *picked = &r->picked[table];

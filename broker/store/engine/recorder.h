@@ -28,7 +28,7 @@ int recorder_put(struct engine *e, enum table table, struct slice key, struct sl
                  enum put_mode mode);
 int recorder_get_for_delete(struct engine *e, enum table table, struct slice key,
                             struct slice *ret_value);
-int recorder_delete_picked(struct engine *e, enum table table);
+int recorder_delete_last_fetched(struct engine *e, enum table table);
 int recorder_open_cursor(struct cursor *c);
 uint64_t recorder_estimate_write_bytes(struct engine *e, uint64_t places);
 

@@ -184,13 +184,13 @@ int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority, u
 /* ---- for the core ---- */
 
 /* The caller has allocated ret->bands with room for all noted bands. */
-static int fill_flow_report(struct store *s, struct flow_report *ret)
+static int report_agenda_and_changed_bands(struct store *s, struct flow_report *ret)
 {
     struct key k;
     struct dec d;
     struct flow_index_record row;
     int error = agenda_seek(s, 0, &k, &d);
-    ret->agenda_ms = error ? UINT64_MAX : agenda_ms(key_slice(&k));
+    ret->agenda_ms = error ? UINT64_MAX : agenda_key_time_ms(key_slice(&k));
     if (s->mixed.surveying)
         ret->agenda_ms = 0;
     ret->wants_runs = !list_empty(&s->mixed.counting);
@@ -216,7 +216,7 @@ int flow_index_report(struct store *s, struct batch *b)
     int error = s->mixed.surveying ? flow_index_mark_band_changed(s, 0) : 0;
     if (error || !s->flow.bands.count)
         return error;
-    error = mixed_enqueue_sublines(s);
+    error = mixed_enqueue_all_startable_sublines(s);
     if (error)
         return error;
     struct flow_report *r = batch_alloc(b, sizeof(*r));
@@ -225,7 +225,7 @@ int flow_index_report(struct store *s, struct batch *b)
     if (!r || !r->bands)
         return store_nomem(s);
     b->flow = r;
-    return fill_flow_report(s, r);
+    return report_agenda_and_changed_bands(s, r);
 }
 
 /* Skips from band to band, so that the time does not depend on the number of groups. */
@@ -259,7 +259,7 @@ int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
     if (error)
         return error;
     boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
-    error = boot->flow.bands ? fill_flow_report(s, &boot->flow) : store_nomem(s);
+    error = boot->flow.bands ? report_agenda_and_changed_bands(s, &boot->flow) : store_nomem(s);
     flow_discard_edits(s);
     return error;
 }

@@ -121,7 +121,7 @@ static inline struct slice key_queue_sweep(struct key *k, struct slice queue)
 }
 
 /* The time in a key on the agenda. */
-static inline uint64_t agenda_ms(struct slice key)
+static inline uint64_t agenda_key_time_ms(struct slice key)
 {
     return key_u64_at(key, 4);
 }

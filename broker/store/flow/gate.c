@@ -40,7 +40,7 @@ static int add_to_group(struct store *s, struct group_edit *g, const struct job_
     struct line_record job = line_record_of(head, ordered);
     bool blocked = head->flags & JOB_BLOCKED;
     bool ready = head->state == JOB_READY;
-    int error = blocked || ready ? mixed_track_job(s, g, &job, blocked) : 0;
+    int error = blocked || ready ? mixed_detect_and_extend_sublines(s, g, &job, blocked) : 0;
     if (ready)
         r->state.active++;
     if (head->flags & JOB_RESERVED)
@@ -356,7 +356,7 @@ int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on)
     return goes_on ? stopping_put(s, id, &r) : release_stopping_run(s, key_slice(&k), &r);
 }
 
-int gate_release_old_stopping_runs(struct store *s, uint32_t most, bool *ret_more)
+int gate_release_unreported_stopping_runs(struct store *s, uint32_t most, bool *ret_more)
 {
     struct key from = {0}, k;
     struct dec d;

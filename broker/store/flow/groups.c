@@ -23,7 +23,7 @@ int group_effective_limit(struct store *s, struct slice queue, const struct grou
                           struct limit *ret)
 {
     struct limit each_group;
-    int error = limit_read_for_each_group(s, queue, &each_group);
+    int error = limit_read_group_default(s, queue, &each_group);
     *ret = group_limit(state, &each_group);
     return error;
 }
@@ -55,7 +55,7 @@ static int load_group(struct store *s, struct group_edit *g)
     int error = group_read(s, g->key, &g->record);
     g->stored = error == 0;
     if (!error || error == MUSTER_ENOTFOUND)
-        error = limit_read_for_each_group(s, queue, &g->each_group);
+        error = limit_read_group_default(s, queue, &g->each_group);
     if (!error)
         expire_hold_and_clamp_rate(s, g);
     return error;

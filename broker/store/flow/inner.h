@@ -45,7 +45,8 @@ int gate_recheck_waiter(struct store *s, const struct lane *lane, const struct j
                         struct job_head *head) MUSTER_MUSTCHECK;
 /* Releases up to `most` cancelled runs that no worker has reported since the broker started.
  * *ret_more says whether more are left. */
-int gate_release_old_stopping_runs(struct store *s, uint32_t most, bool *ret_more) MUSTER_MUSTCHECK;
+int gate_release_unreported_stopping_runs(struct store *s, uint32_t most,
+                                          bool *ret_more) MUSTER_MUSTCHECK;
 
 static inline uint64_t pack_lane_and_priority(uint32_t lane, uint8_t priority)
 {
@@ -79,8 +80,8 @@ int agenda_put_queue_sweep(struct store *s, struct slice queue,
 struct subline;
 /* Notices whether a job gives its group a second kind, and adds a blocked job to its subline. Call
  * before the job is counted as ready or blocked. */
-int mixed_track_job(struct store *s, struct group_edit *g, const struct line_record *job,
-                    bool blocked) MUSTER_MUSTCHECK;
+int mixed_detect_and_extend_sublines(struct store *s, struct group_edit *g,
+                                     const struct line_record *job, bool blocked) MUSTER_MUSTCHECK;
 /* Call when a blocked job of the group has become ready. */
 void mixed_count_newly_ready_job(const struct store *s, const struct group_edit *g);
 /* Call when a job of the group changes or ends. `ran` says whether a worker had the job. */
@@ -93,12 +94,12 @@ int mixed_update_sublines(struct store *s, const struct group_edit *g,
                           enum group_obstacle obstacle) MUSTER_MUSTCHECK;
 /* Lets the sublines of groups that no limit blocks wait for their bands. Call at the end of a
  * transaction. */
-int mixed_enqueue_sublines(struct store *s) MUSTER_MUSTCHECK;
+int mixed_enqueue_all_startable_sublines(struct store *s) MUSTER_MUSTCHECK;
 /* Recounts the idle jobs of groups from the list of running jobs in an OP_UNBLOCK. Call
  * flow_flush() before and afterwards. */
 int mixed_recount_idle_jobs(struct store *s, struct op *op) MUSTER_MUSTCHECK;
 /* Rebuilds some more sublines from the stored lines after a start. Call flow_flush() afterwards. */
-int mixed_load_sublines(struct store *s) MUSTER_MUSTCHECK;
+int mixed_rebuild_more_sublines(struct store *s) MUSTER_MUSTCHECK;
 /* Returns the first subline that waits for the band, or NULL. *ret_key is the key that it would
  * have in the flow index. */
 struct subline *subline_first(const struct store *s, uint32_t lane, uint8_t priority,

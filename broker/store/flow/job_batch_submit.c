@@ -84,8 +84,8 @@ static int find_or_create_batch(struct store *s, const struct lane *lane, struct
     return job_batch_open_for_edit(s, name, &fresh, ret);
 }
 
-static int add_awaited_batch(struct store *s, struct job_batch_edit *own,
-                             const struct job_batch_edit *awaited)
+static int record_batch_dependency(struct store *s, struct job_batch_edit *own,
+                                   const struct job_batch_edit *awaited)
 {
     struct job_batch *job_batch = &own->record;
     uint32_t count = job_batch_names_count(job_batch->after);
@@ -114,7 +114,7 @@ int job_batches_seal_awaited(struct store *s, const struct op *op, const struct 
         if (!error)
             job_batch_seal(s, &e->record);
         if (!error && own)
-            error = add_awaited_batch(s, own, e);
+            error = record_batch_dependency(s, own, e);
     }
     return error;
 }

@@ -115,7 +115,7 @@ static int write_state_totals(struct store *s, const struct job_batch_totals *to
                : row_drop(s, TABLE_UNFINISHED, key_u64(&k, 0));
 }
 
-static int write_unfinished_row(struct store *s, const struct job_batch_edit *edit)
+static int insert_unfinished_row(struct store *s, const struct job_batch_edit *edit)
 {
     struct key k;
     struct enc e;
@@ -129,8 +129,8 @@ static int write_unfinished_row(struct store *s, const struct job_batch_edit *ed
 
 /* Updates the totals and table UNFINISHED. `from` is JOB_BATCH_STATE_COUNT for a new job batch, and
  * `to` is for a deleted one. */
-static int record_state_change(struct store *s, struct job_batch_edit *e, enum job_batch_state from,
-                               enum job_batch_state to)
+static int update_totals_and_unfinished_index(struct store *s, struct job_batch_edit *e,
+                                              enum job_batch_state from, enum job_batch_state to)
 {
     struct key k;
     struct job_batch_totals totals;
@@ -145,7 +145,7 @@ static int record_state_change(struct store *s, struct job_batch_edit *e, enum j
     if (from < JOB_BATCH_FAILED && to >= JOB_BATCH_FAILED)
         error = row_drop(s, TABLE_UNFINISHED, key_u64(&k, e->record.number));
     else if (from >= JOB_BATCH_FAILED && to < JOB_BATCH_FAILED)
-        error = write_unfinished_row(s, e);
+        error = insert_unfinished_row(s, e);
     return error ? error : write_state_totals(s, &totals);
 }
 
@@ -154,8 +154,9 @@ static int write_job_batch(struct store *s, struct job_batch_edit *edit)
     struct enc e;
     struct job_batch *job_batch = &edit->record;
     enum job_batch_state state = edit->deleted ? JOB_BATCH_STATE_COUNT : job_batch_state(job_batch);
-    int error =
-        state != edit->stored_state ? record_state_change(s, edit, edit->stored_state, state) : 0;
+    int error = state != edit->stored_state
+                    ? update_totals_and_unfinished_index(s, edit, edit->stored_state, state)
+                    : 0;
     if (!error)
         error = update_agenda_row(s, edit);
     if (error || edit->deleted)
@@ -326,7 +327,7 @@ int job_batch_delete_expired(struct store *s, struct slice row, uint32_t *steps_
     if (error)
         return error;
     struct job_batch *job_batch = &e->record;
-    if (job_batch->agenda_ms != agenda_ms(row) || !job_batch_is_unreferenced(job_batch))
+    if (job_batch->agenda_ms != agenda_key_time_ms(row) || !job_batch_is_unreferenced(job_batch))
         return store_damaged(s, TABLE_TURN, row);
     for (--*steps_left; !error; --*steps_left) {
         error = job_batch_next_result(s, job_batch, r.id, &r);

@@ -142,7 +142,7 @@ static int extend_or_create_subline(struct store *s, const struct group_edit *g,
 
 /* Creates the sublines of a group that is getting a second kind. So far, all jobs in its line have
  * the same lane, so only the first job of each priority has to be read. */
-static int add_sublines_for_line(struct store *s, const struct group_edit *g)
+static int create_initial_sublines(struct store *s, const struct group_edit *g)
 {
     int error = 0;
     for (struct line_record at = {0}; g->record.state.blocked && !error; at.priority++) {
@@ -155,8 +155,8 @@ static int add_sublines_for_line(struct store *s, const struct group_edit *g)
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
-int mixed_track_job(struct store *s, struct group_edit *g, const struct line_record *job,
-                    bool blocked)
+int mixed_detect_and_extend_sublines(struct store *s, struct group_edit *g,
+                                     const struct line_record *job, bool blocked)
 {
     struct group_record *r = &g->record;
     int error = 0;
@@ -164,7 +164,7 @@ int mixed_track_job(struct store *s, struct group_edit *g, const struct line_rec
         r->lane = job->lane;
     } else if (r->lane && r->lane != job->lane) {
         r->lane = 0;
-        error = add_sublines_for_line(s, g);
+        error = create_initial_sublines(s, g);
     }
     bool needs_subline = !r->lane && blocked && !job->ordered;
     return !error && needs_subline ? extend_or_create_subline(s, g, job, job->id) : error;
@@ -184,8 +184,8 @@ static void free_group(struct mixed_group *m)
 
 /* A group's idle jobs are counted twice, because the first count leaves out fresh jobs and starts
  * that the store has just refused. */
-static void schedule_idle_recount(struct store *s, const struct group_edit *g,
-                                  struct mixed_group *m, bool wanted)
+static void schedule_or_cancel_idle_recount(struct store *s, const struct group_edit *g,
+                                            struct mixed_group *m, bool wanted)
 {
     if (!wanted)
         m->counts_due = 0;
@@ -225,13 +225,13 @@ int mixed_update_sublines(struct store *s, const struct group_edit *g, enum grou
         (obstacle == GROUP_FULL && state->active) || (obstacle == GROUP_RATE && state->reserved);
     /* An idle job's start would be refused for a ready one that has not been counted yet. */
     bool partly_idle = state->idle && state->idle < state->active;
-    schedule_idle_recount(s, g, m, ready_jobs_hinder || partly_idle);
+    schedule_or_cancel_idle_recount(s, g, m, ready_jobs_hinder || partly_idle);
     if (list_empty(&m->sublines) && !m->idle)
         free_group(strmap_remove(&s->mixed.by_key, m->key));
     return error;
 }
 
-int mixed_enqueue_sublines(struct store *s)
+int mixed_enqueue_all_startable_sublines(struct store *s)
 {
     int error = 0;
     LIST_FOREACH_SAFE (at, &s->mixed.opening) {
@@ -384,7 +384,7 @@ static int build_sublines_from_line(struct store *s, const struct group_record *
     return error;
 }
 
-int mixed_load_sublines(struct store *s)
+int mixed_rebuild_more_sublines(struct store *s)
 {
     struct mixed_groups *all = &s->mixed;
     struct key k;

@@ -35,7 +35,7 @@ static int add_job_to_answer(struct unblocking *u, const struct record *job)
         return 0;
     op->unblock.with_args++;
     r->args = page_copy(u->page, job->args);
-    return checkpoint_read(u->s, job->head.id, u->page, &r->checkpoint);
+    return checkpoint_copy_value(u->s, job->head.id, u->page, &r->checkpoint);
 }
 
 static const struct record *last_unblocked_record(const struct unblocking *u)
@@ -43,7 +43,7 @@ static const struct record *last_unblocked_record(const struct unblocking *u)
     return &u->op->unblock.records[u->op->unblock.count - 1];
 }
 
-static uint64_t next_seq(const struct unblocking *u)
+static uint64_t seq_of_next_unblocked(const struct unblocking *u)
 {
     return u->op->unblock.first_seq + (uint64_t)u->op->unblock.count * ID_STEP;
 }
@@ -70,7 +70,7 @@ static int recheck_waiter(struct unblocking *u, const struct job_batch *job_batc
     if (error || job_waits_for_batches(&job.head))
         return error;
     if (job.head.state == JOB_READY)
-        job.head.seq = next_seq(u);
+        job.head.seq = seq_of_next_unblocked(u);
     error = job.head.flags & JOB_BLOCKED ? 0 : add_job_to_answer(u, &job);
     if (!error)
         error = job_put(s, &job.head, &job.spec, job.args);
@@ -144,7 +144,7 @@ static int unblock_job(struct unblocking *u, struct group_edit *g, const struct 
     struct job_head blocked = job.head;
     gate_mark_ready(g, &job.head, first->ordered);
     mixed_count_newly_ready_job(s, g);
-    job.head.seq = next_seq(u);
+    job.head.seq = seq_of_next_unblocked(u);
     job.head.due_ms = group_waiting_since(g, first);
     error = add_job_to_answer(u, &job);
     if (!error)
@@ -212,14 +212,14 @@ static int unblock_subline(struct unblocking *u, struct subline *sub, struct sli
     return error && error != MUSTER_ENOTFOUND ? error : group_reindex(u->s, g);
 }
 
-static int process_agenda(struct unblocking *u)
+static int unblock_due_and_delete_expired(struct unblocking *u)
 {
     struct key k;
     struct dec d;
     int error = 0;
     while (!error) {
         error = agenda_seek(u->s, AGENDA_WAITERS_MS + 1, &k, &d);
-        if (error || agenda_ms(key_slice(&k)) > u->s->smooth_ms)
+        if (error || agenda_key_time_ms(key_slice(&k)) > u->s->smooth_ms)
             break;
         if (u->steps_left == 0) {
             u->op->unblock.more = true;
@@ -293,7 +293,7 @@ struct ranked_band {
     uint64_t first_id; /* the ID of the band's next job */
 };
 
-static int compare_urgency(const void *a, const void *b)
+static int compare_priority_then_first_id(const void *a, const void *b)
 {
     const struct ranked_band *x = a, *y = b;
     int order = x->band->priority - y->band->priority;
@@ -322,7 +322,7 @@ static int unblock_bands(struct unblocking *u)
         error = error == MUSTER_ENOTFOUND ? 0 : error;
     }
     if (!error && compete)
-        qsort(all, count, sizeof *all, compare_urgency);
+        qsort(all, count, sizeof *all, compare_priority_then_first_id);
     for (uint32_t i = 0; i < count && !error; i++)
         error = unblock_band(u, all[i].band, early);
     return error;
@@ -337,7 +337,7 @@ static int reindex_queue_groups(struct unblocking *u)
     struct flow_index_record position;
     struct group_edit *g;
     int error = agenda_seek(s, AGENDA_SWEEP_MS, &row, &d);
-    if (error || agenda_ms(key_slice(&row)) != AGENDA_SWEEP_MS)
+    if (error || agenda_key_time_ms(key_slice(&row)) != AGENDA_SWEEP_MS)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     struct slice all = agenda_key_group(key_slice(&row)); /* the prefix of the queue's group keys */
     if (!flow_index_decode(&d, &position) || !key_starts(position.group, all.data, all.len))
@@ -357,15 +357,15 @@ static int reindex_queue_groups(struct unblocking *u)
 static int run_unblock_phases(struct unblocking *u)
 {
     struct op *op = u->op;
-    int error = op->unblock.settle
-                    ? gate_release_old_stopping_runs(u->s, op->unblock.most, &op->unblock.unsettled)
-                    : 0;
+    int error = op->unblock.settle ? gate_release_unreported_stopping_runs(u->s, op->unblock.most,
+                                                                           &op->unblock.unsettled)
+                                   : 0;
     if (!error)
         error = flow_flush(u->s);
     if (!error && op->unblock.runs && !op->unblock.unsettled)
         error = mixed_recount_idle_jobs(u->s, op);
     if (!error && u->s->mixed.surveying)
-        error = mixed_load_sublines(u->s);
+        error = mixed_rebuild_more_sublines(u->s);
     if (!error)
         error = flow_flush(u->s);
     if (!error)
@@ -375,7 +375,7 @@ static int run_unblock_phases(struct unblocking *u)
     if (!error)
         error = flow_flush(u->s);
     if (!error)
-        error = process_agenda(u);
+        error = unblock_due_and_delete_expired(u);
     return error ? error : unblock_bands(u);
 }
 

@@ -34,8 +34,8 @@ static bool should_own_group(const struct job_head *head, const struct job_spec 
     return spec->ordered && !skipped && (head->state == JOB_READY || job_has_failed(head));
 }
 
-static int add_job_to_group(struct store *s, const struct lane *lane, struct job_head *head,
-                            const struct job_spec *spec)
+static int join_group_blocking_if_needed(struct store *s, const struct lane *lane,
+                                         struct job_head *head, const struct job_spec *spec)
 {
     static const struct job_head outside = {.state = JOB_PARKED};
     struct key k;
@@ -61,5 +61,5 @@ int gate_on_salvaged_job(struct store *s, const struct lane *lane, struct job_he
         return gate_on_submit(s, lane, head, spec);
     }
     bool in_group = spec->group_key.len && !(head->flags & JOB_AWAITS);
-    return in_group ? add_job_to_group(s, lane, head, spec) : 0;
+    return in_group ? join_group_blocking_if_needed(s, lane, head, spec) : 0;
 }

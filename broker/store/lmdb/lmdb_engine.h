@@ -26,7 +26,8 @@ int engine_lmdb_sync(struct engine *e) MUSTER_MUSTCHECK;
 int engine_lmdb_reader(struct engine **ret, struct engine *of, char *why,
                        size_t why_size) MUSTER_MUSTCHECK;
 /* Returns the number of records and the size of their pages in bytes. Call within a transaction. */
-int engine_lmdb_size(struct engine *e, uint64_t *ret_records, uint64_t *ret_bytes) MUSTER_MUSTCHECK;
+int engine_lmdb_records_and_bytes(struct engine *e, uint64_t *ret_records,
+                                  uint64_t *ret_bytes) MUSTER_MUSTCHECK;
 /* Returns the size of the file in bytes up to its last page, without the preallocated space. */
 int engine_lmdb_used_bytes(struct engine *e, uint64_t *ret) MUSTER_MUSTCHECK;
 /* Returns the bytes available for new pages, which are exact if below the reserve plus `wanted`,

@@ -121,8 +121,8 @@ int engine_lmdb_used_bytes(struct engine *e, uint64_t *ret)
 
 /* Returns the bytes that are available for new pages. Counting free pages is slow, so it is done
  * only from time to time, or if less than `wanted` is available without them. */
-static uint64_t available_bytes(struct lmdb_engine *l, uint64_t used, uint64_t size,
-                                uint64_t on_disk, uint64_t wanted)
+static uint64_t sum_file_and_disk_room(struct lmdb_engine *l, uint64_t used, uint64_t size,
+                                       uint64_t on_disk, uint64_t wanted)
 {
     uint64_t room = (size > used ? size - used : 0) + on_disk;
     uint64_t map_left = l->map_bytes > used ? l->map_bytes - used : 0;
@@ -153,10 +153,11 @@ int lmdb_grow_and_measure_room(struct engine *e, uint64_t need, struct room *ret
         size = lmdb_file_grow(l->data_fd, ahead < l->map_bytes ? ahead : wanted, &disk);
     if (grow && size < wanted)
         size = lmdb_file_grow(l->data_fd, wanted, &disk);
-    *ret = (struct room){.used = used,
-                         .free = available_bytes(l, used, size, disk.free, need + l->reserve),
-                         .disk = disk.bytes,
-                         .disk_free = disk.free};
+    *ret =
+        (struct room){.used = used,
+                      .free = sum_file_and_disk_room(l, used, size, disk.free, need + l->reserve),
+                      .disk = disk.bytes,
+                      .disk_free = disk.free};
     return 0;
 }
 
@@ -174,7 +175,7 @@ bool lmdb_truncate_unused_end(struct engine *e)
     return ftruncate(l->data_fd, (off_t)kept) == 0;
 }
 
-int engine_lmdb_size(struct engine *e, uint64_t *ret_records, uint64_t *ret_bytes)
+int engine_lmdb_records_and_bytes(struct engine *e, uint64_t *ret_records, uint64_t *ret_bytes)
 {
     struct lmdb_engine *l = lmdb_of(e);
     struct extent all = {0};
@@ -194,7 +195,7 @@ int engine_lmdb_available_bytes(struct engine *e, uint64_t wanted, uint64_t *ret
     if (error)
         return error;
     uint64_t size = lmdb_file_size(l->data_fd, &disk);
-    *ret_bytes = available_bytes(l, used, size, disk.free, wanted + l->reserve);
+    *ret_bytes = sum_file_and_disk_room(l, used, size, disk.free, wanted + l->reserve);
     *ret_reserve = l->reserve;
     return 0;
 }

@@ -11,8 +11,8 @@ struct member {
     struct job_view *view;
 };
 
-static int null_kept_result(struct store *s, const struct op *op, struct slice key, struct dec *d,
-                            struct job_view *view)
+static int erase_kept_result(struct store *s, const struct op *op, struct slice key, struct dec *d,
+                             struct job_view *view)
 {
     struct kept_result r;
     struct enc e;
@@ -31,8 +31,8 @@ static int null_kept_result(struct store *s, const struct op *op, struct slice k
 /* A kept result may outlast its job in the history, and then nothing says which job batch has it.
  * So this searches every job batch that keeps results, by merging the sorted IDs with the batch's
  * rows. */
-static int null_kept_results(struct store *s, const struct op *op, struct member *members,
-                             uint32_t count)
+static int erase_results_kept_by_batches(struct store *s, const struct op *op,
+                                         struct member *members, uint32_t count)
 {
     struct key from, k;
     struct dec d;
@@ -51,7 +51,7 @@ static int null_kept_results(struct store *s, const struct op *op, struct member
         while (at < count && members[at].id < id)
             at++;
         if (at < count && members[at].id == id)
-            error = null_kept_result(s, op, key_slice(&k), &d, members[at++].view);
+            error = erase_kept_result(s, op, key_slice(&k), &d, members[at++].view);
         if (error)
             return error;
         if (at == count) {
@@ -97,5 +97,6 @@ int op_delete(struct store *s, struct batch *b, struct op *op)
         if (forgotten || (!view->error && view->spec.keep_result))
             members[member_count++] = (struct member){view->id, view};
     }
-    return error || !member_count ? error : null_kept_results(s, op, members, member_count);
+    return error || !member_count ? error
+                                  : erase_results_kept_by_batches(s, op, members, member_count);
 }

@@ -126,8 +126,8 @@ static int read_batch_or_refuse(struct store *s, struct op *op, struct slice nam
 
 /* Adds the members that are in `state` (as in OP_LIST) to the answer. The job batch has `count` of
  * them. */
-static int add_unfinished_members(struct store *s, struct op *op, struct page *page, int state,
-                                  uint64_t count)
+static int add_members_in_state(struct store *s, struct op *op, struct page *page, int state,
+                                uint64_t count)
 {
     struct op found = {.type = OP_LIST, .access = op->access};
     found.list.state = state;
@@ -160,8 +160,8 @@ static int describe_one_batch(struct store *s, struct op *op, struct page *page)
     if (!op->batches.holders)
         return store_nomem(s);
     fill_view(page, op->batches.name, &batch, &op->batches.views[op->batches.count++]);
-    error = add_unfinished_members(s, op, page, JOB_PARKED, batch.parked);
-    return error ? error : add_unfinished_members(s, op, page, LIST_PENDING, batch.pending);
+    error = add_members_in_state(s, op, page, JOB_PARKED, batch.parked);
+    return error ? error : add_members_in_state(s, op, page, LIST_PENDING, batch.pending);
 }
 
 /* ---- a list of batches ---- */

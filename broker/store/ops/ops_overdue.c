@@ -28,7 +28,7 @@ struct span {
     bool grows;      /* the span has not been read yet, and may be lengthened */
 };
 
-static bool is_before(struct position a, struct position b)
+static bool position_is_before(struct position a, struct position b)
 {
     return a.band != b.band ? a.band < b.band : a.id < b.id;
 }
@@ -79,7 +79,7 @@ static size_t count_spans_up_to(const struct deadlines *d, struct position p)
     size_t low = 0, high = d->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (is_before(p, d->spans[middle].first))
+        if (position_is_before(p, d->spans[middle].first))
             high = middle;
         else
             low = middle + 1;
@@ -91,7 +91,7 @@ static size_t count_spans_up_to(const struct deadlines *d, struct position p)
  * that it does not have to wait until many rows are read. */
 static bool can_merge_spans(const struct span *old, const struct span *added)
 {
-    if (!is_before(old->last, added->first))
+    if (!position_is_before(old->last, added->first))
         return true;
     bool is_near = old->last.band == added->first.band &&
                    job_id_time(added->first.id - old->last.id) <= GAP_MS;
@@ -111,7 +111,7 @@ static int add_to_spans(struct store *s, uint64_t band, uint64_t first_id, uint6
         return span_insert(s, at, added);
     struct span *old = &d->spans[at - 1];
     old->due_ms = min_u64(old->due_ms, added.due_ms);
-    if (is_before(old->last, added.last))
+    if (position_is_before(old->last, added.last))
         old->last = added.last;
     return 0;
 }
@@ -159,7 +159,7 @@ struct search {
 /* Decodes a row that may have a deadline. A plain row without options has none, and a reference's
  * job is found in table JOB. A damaged row is skipped, so that it does not stop the others; whoever
  * needs that job reports it. */
-static bool decode_if_job_has_spec(const struct cursor *c, struct record *ret)
+static bool try_decode_job_with_options(const struct cursor *c, struct record *ret)
 {
     struct dec d;
     return row_kind(c->value) == ROW_JOB_SPEC && frame_open(c->table, c->key, c->value, &d) &&
@@ -173,7 +173,8 @@ static void collect_row_if_overdue(struct search *x, const struct cursor *c, str
 {
     struct record r;
     uint64_t now_ms = x->s->now_ms;
-    uint64_t ms = decode_if_job_has_spec(c, &r) ? deadline_of(x->s, &r.head, &r.spec) : UINT64_MAX;
+    uint64_t ms =
+        try_decode_job_with_options(c, &r) ? deadline_of(x->s, &r.head, &r.spec) : UINT64_MAX;
     if (ms == UINT64_MAX || !lane_row_find(x->s, r.head.lane))
         return;
     if (ms <= now_ms) {
@@ -209,7 +210,7 @@ static int scan_span_piece(struct search *x, struct cursor *c, struct span *span
             continue;
         at.band = by_id ? BY_ID : (uint64_t)key_u32_at(c->key, 0) << 8 | c->key.data[4];
         at.id = key_u64_at(c->key, from.len - sizeof at.id);
-        if (is_before(span->last, at))
+        if (position_is_before(span->last, at))
             return MUSTER_ENOTFOUND;
         span->first = at;
         if (x->rows >= most_rows || is_answer_full(x))

@@ -26,7 +26,7 @@ static int rows_add(struct store *s, struct rows *rows, struct page *page, const
     struct record *to = &rows->items[rows->count];
     *to = *r;
     to->args = args ? page_copy(page, r->args) : SLICE_EMPTY;
-    int error = args ? checkpoint_read(s, r->head.id, page, &to->checkpoint) : 0;
+    int error = args ? checkpoint_copy_value(s, r->head.id, page, &to->checkpoint) : 0;
     if (error)
         return error;
     page_spec(page, &to->spec);

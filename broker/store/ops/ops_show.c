@@ -37,7 +37,7 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
     ret->queue = page_copy(page, lane->queue_name);
     ret->kind = page_copy(page, lane->kind);
     page_spec(page, &ret->spec);
-    error = checkpoint_read(s, r->head.id, page, &ret->checkpoint);
+    error = checkpoint_copy_value(s, r->head.id, page, &ret->checkpoint);
     if (!error && r->head.flags & JOB_HAS_ROW)
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);
     if (!error && r->head.flags & JOB_ASLEEP)

@@ -134,8 +134,8 @@ static int update_job_after_step(struct step_edit *x)
     return error || !wakes ? error : add_woken_job_to_answer(x, &head);
 }
 
-int steps_on_job_update(struct store *s, struct op *op, const struct job_head *old,
-                        struct job_head *head)
+int steps_apply_snooze_or_restart(struct store *s, struct op *op, const struct job_head *old,
+                                  struct job_head *head)
 {
     const struct attempt *attempt = op->update.attempt;
     head->flags &= ~(uint32_t)(JOB_STEPS | JOB_ASLEEP);
@@ -329,7 +329,7 @@ static bool is_array(struct slice value)
 }
 
 /* After a retry from the start, the results of an earlier call must not close the new one. */
-static bool origin_matches(const struct step_edit *x)
+static bool signal_origin_matches_step(const struct step_edit *x)
 {
     char origin[STEP_ORIGIN_BYTES];
     step_origin_format(x->step->first_run, x->step->number, origin);
@@ -346,7 +346,7 @@ static int apply_signal(struct step_edit *x)
         return answer_signal_for_ended_job(x, hash);
     if (!error)
         error = load_or_init_step(x);
-    if (!error && !origin_matches(x))
+    if (!error && !signal_origin_matches_step(x))
         return refuse_step_request(x, MUSTER_ECONFLICT,
                                    "the job has no step of this name with that origin");
     if (!error && has_timed_out(x)) {
@@ -372,7 +372,7 @@ static int apply_signal(struct step_edit *x)
 
 /* ---- the operations ---- */
 
-static struct step_edit step_edit_begin(struct store *s, struct op *op)
+static struct step_edit reset_answer_and_init_edit(struct store *s, struct op *op)
 {
     op->step.list = (struct step_list){0};
     op->step.why = NULL;
@@ -384,7 +384,7 @@ static struct step_edit step_edit_begin(struct store *s, struct op *op)
 int op_step(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct step_edit x = step_edit_begin(s, op);
+    struct step_edit x = reset_answer_and_init_edit(s, op);
     x.step = x.page ? page_alloc(x.page, sizeof *x.step) : NULL;
     if (!x.step)
         return page_answer(x.page, op, store_nomem(s));
@@ -395,7 +395,7 @@ int op_step(struct store *s, struct batch *b, struct op *op)
 int op_steps(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct step_edit x = step_edit_begin(s, op);
+    struct step_edit x = reset_answer_and_init_edit(s, op);
     int error = x.page ? find_running_job_or_refuse(&x) : store_nomem(s);
     if (!error && !op->result)
         error = steps_read(s, &x.job.head, SIZE_MAX, x.page, &op->step.list);

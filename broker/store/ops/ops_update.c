@@ -37,7 +37,7 @@ static int give_back(struct store *s, struct op *op, const struct job_head *head
     r->args = page_copy(page, present->args);
     op->update.record = r;
     page_spec(page, &r->spec);
-    return page_answer(page, op, checkpoint_read(s, head->id, page, &r->checkpoint));
+    return page_answer(page, op, checkpoint_copy_value(s, head->id, page, &r->checkpoint));
 }
 
 static void count_cause(struct queue *queue, const struct op *op, const struct job_head *old,
@@ -139,7 +139,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
     if (!error)
-        error = steps_on_job_update(s, op, &present.head, &head);
+        error = steps_apply_snooze_or_restart(s, op, &present.head, &head);
     if (!error && job_is_gated(&present.spec))
         error = update_gated(s, lane, op, &present, &head);
     if (!error)

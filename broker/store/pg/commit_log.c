@@ -25,7 +25,7 @@ static int send_commit(struct commit_log *l, struct slice changes)
 /* The timeout makes a commit fail instead of waiting silently for another session's lock. A custom
  * plan would contain a copy of all changes, and a plan that was made while the tables were small
  * would scan them completely. */
-int commit_log_configure_session(struct commit_log *l)
+int commit_log_set_session_options(struct commit_log *l)
 {
     return db_run(&l->db, "SET lock_timeout = '1s'; SET plan_cache_mode = force_generic_plan;"
                           " SET enable_seqscan = off");
@@ -40,7 +40,7 @@ static int reconnect_and_read_last_commit(struct commit_log *l, uint64_t *ret)
     uint64_t epoch;
     int error = db_reopen(&l->db);
     if (!error)
-        error = commit_log_configure_session(l);
+        error = commit_log_set_session_options(l);
     if (!error)
         error = db_query_numbers(&l->db, &epoch, 1,
                                  "SELECT epoch FROM muster.shard WHERE shard = %u FOR UPDATE",

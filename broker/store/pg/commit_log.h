@@ -19,7 +19,7 @@ struct commit_log {
 };
 
 /* Call once for each new connection. */
-int commit_log_configure_session(struct commit_log *l) MUSTER_MUSTCHECK;
+int commit_log_set_session_options(struct commit_log *l) MUSTER_MUSTCHECK;
 /* Returns 0 once the commit is durable, also on a synchronous replica. Waits for an unavailable
  * database until the broker shuts down. After MUSTER_EINUSE, MUSTER_EGONE, MUSTER_ENOSPACE or
  * MUSTER_EDENIED, nothing was committed. After MUSTER_ECLOSED (no database), the commit may have

@@ -162,12 +162,13 @@ static const char ask_pid[] = "SELECT pg_backend_pid()";
 
 /* Returns the ID of the server process that answers `other`, or 0 while a pooler keeps it waiting
  * for one. */
-static uint64_t poll_backend_pid(struct db *other)
+static uint64_t try_query_backend_pid(struct db *other)
 {
     uint64_t pid = 0;
     if (PQtransactionStatus(other->conn) == PQTRANS_IDLE)
         (void)PQsendQuery(other->conn, ask_pid);
-    for (PGresult *r; db_await(other, PROBE_WAIT_MS) && (r = PQgetResult(other->conn)); PQclear(r))
+    for (PGresult *r; db_await_result_ready(other, PROBE_WAIT_MS) && (r = PQgetResult(other->conn));
+         PQclear(r))
         if (PQntuples(r))
             pid = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
     return pid;
@@ -186,7 +187,7 @@ static int refuse_transaction_pooler(struct db *db)
     for (int i = 0; i < 2 * PROBE_ROUNDS && !error && !shared; i++) {
         uint64_t pid;
         error = db_query_numbers(db, &pid, 1, ask_pid);
-        shared = !error && (pid != db->pid || (i % 2 && poll_backend_pid(&other) == db->pid));
+        shared = !error && (pid != db->pid || (i % 2 && try_query_backend_pid(&other) == db->pid));
     }
     db_close(&other);
     if (!shared)

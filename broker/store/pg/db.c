@@ -83,7 +83,7 @@ static int check_result(struct db *db, PGresult *result)
 
 /* poll() does not see data that TLS has decrypted but libpq has not read yet. So libpq reads even
  * when poll() finds nothing, and after poll() has found data, the next poll() does not wait. */
-bool db_await(struct db *db, uint64_t limit_ms)
+bool db_await_result_ready(struct db *db, uint64_t limit_ms)
 {
     uint64_t asked_ms = clock_ms();
     for (bool buffered = PQsslInUse(db->conn); clock_ms() - asked_ms < limit_ms;) {
@@ -106,7 +106,7 @@ bool db_await(struct db *db, uint64_t limit_ms)
 /* Waits for the next result. Returns NULL if there are no more, or if the broker shuts down. */
 static PGresult *await_next_result(struct db *db)
 {
-    return db_await(db, UINT64_MAX) ? PQgetResult(db->conn) : NULL;
+    return db_await_result_ready(db, UINT64_MAX) ? PQgetResult(db->conn) : NULL;
 }
 
 /* Returns the last result, like PQexec(). */

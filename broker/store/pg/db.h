@@ -54,7 +54,7 @@ void db_close(struct db *db);
 void db_note_unreplicated_commit(void *arg, const PGresult *notice);
 /* Waits until PQgetResult() would not block. Returns false if `limit_ms` pass or the broker shuts
  * down first. */
-bool db_await(struct db *db, uint64_t limit_ms);
+bool db_await_result_ready(struct db *db, uint64_t limit_ms);
 
 /* Runs statements that return no rows. `sql` is not a format string, and may be of any length. */
 int db_run_script(struct db *db, const char *sql) MUSTER_MUSTCHECK;

@@ -42,7 +42,7 @@ static int set_error(struct engine *e, int error, const char *why)
     return error;
 }
 
-static int set_buffer_error(struct engine *e, int error)
+static int set_too_large_error(struct engine *e, int error)
 {
     return set_error(e, error, "more than PostgreSQL takes, or than there is memory for");
 }
@@ -81,7 +81,7 @@ static int append_changes_to_log(struct pg_engine *p)
 static int pg_commit(struct engine *e)
 {
     struct pg_engine *p = pg_of(e);
-    int error = set_buffer_error(e, p->recorder.changes.error);
+    int error = set_too_large_error(e, p->recorder.changes.error);
     if (!error && (p->recorder.changes.len || p->log.taken.len))
         error = append_changes_to_log(p);
     if (error) {
@@ -136,7 +136,7 @@ static bool pg_free_space_or_wait(struct engine *e)
 
 static int pg_queue_inbox_delete(struct engine *e, uint64_t row)
 {
-    return set_buffer_error(e, buf_printf(&pg_of(e)->log.taken, "%" PRIu64 ",", row));
+    return set_too_large_error(e, buf_printf(&pg_of(e)->log.taken, "%" PRIu64 ",", row));
 }
 
 /* Releases the lock last, so that the next broker finds everything that was committed. */
@@ -161,7 +161,7 @@ static const struct engine_type pg_type = {
     .get = recorder_get,
     .put = recorder_put,
     .pick = recorder_get_for_delete,
-    .drop = recorder_delete_picked,
+    .drop = recorder_delete_last_fetched,
     .open = recorder_open_cursor,
     .spread = recorder_estimate_write_bytes,
     .room = pg_measure_room,
@@ -200,7 +200,7 @@ static int catch_up_local_copy(struct pg_engine *p, const struct pg_options *opt
     return set_error(&p->recorder.base, error, p->copy.why);
 }
 
-static int start_serving(struct pg_engine *p, const struct pg_options *options)
+static int start_heartbeat_and_catch_up(struct pg_engine *p, const struct pg_options *options)
 {
     snprintf(p->name, sizeof p->name, SERVING_NAME, options->shard);
     p->log.db.part = SERVING_COMMIT; /* until now, both connections reported as SERVING_BEAT */
@@ -218,7 +218,7 @@ static int start_serving(struct pg_engine *p, const struct pg_options *options)
         error = heartbeat_start(&p->beat);
     if (error)
         return set_error(&p->recorder.base, MUSTER_EIO, p->beat.db.error);
-    error = commit_log_configure_session(&p->log);
+    error = commit_log_set_session_options(&p->log);
     return error ? set_error(&p->recorder.base, error, p->log.db.error)
                  : catch_up_local_copy(p, options);
 }
@@ -252,7 +252,7 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
         error = takeover_wait_for_shard(&p->copy, &p->log.db, &p->beat.db, pg, &p->beat.epoch);
     if (error)
         return set_error(&p->recorder.base, error, p->copy.why);
-    error = start_serving(p, pg);
+    error = start_heartbeat_and_catch_up(p, pg);
     return error ? error : begin_snapshots(p, pg);
 }
 

@@ -51,7 +51,7 @@ static int regain_lock(struct heartbeat *b)
 
 /* Returns MUSTER_ENOTFOUND if the epoch has changed, or if a pooler has given us a different
  * session from the one that holds the lock. */
-static int send_beat(struct heartbeat *b)
+static int increment_stored_beat(struct heartbeat *b)
 {
     uint64_t beat;
     int error =
@@ -121,7 +121,7 @@ static void *heartbeat_thread(void *arg)
         int error = locked ? 0 : regain_lock(b);
         uint64_t sent_ms = serving_clock_ms();
         if (!error)
-            error = send_beat(b);
+            error = increment_stored_beat(b);
         locked = !error;
         serving_set_problem(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
         b->serving->until_ms = locked ? sent_ms + LEASE_MS : 0;
@@ -135,7 +135,7 @@ static void *heartbeat_thread(void *arg)
 int heartbeat_start(struct heartbeat *b)
 {
     uint64_t sent_ms = serving_clock_ms();
-    int error = send_beat(b);
+    int error = increment_stored_beat(b);
     if (error)
         return error;
     check_settings_and_standbys(b);

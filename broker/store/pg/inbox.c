@@ -73,7 +73,7 @@ const char *inbox_error(const struct inbox *i)
     return i->db.error;
 }
 
-static int ensure_connected(struct inbox *i)
+static int ensure_connected_and_listening(struct inbox *i)
 {
     char name[32];
     snprintf(name, sizeof name, "musterd inbox of shard %u", i->shard);
@@ -99,7 +99,7 @@ static int set_snapshot_text(struct buf *snapshot, const char *text)
 
 int inbox_begin_full_scan(struct inbox *i)
 {
-    int error = ensure_connected(i);
+    int error = ensure_connected_and_listening(i);
     i->in_pass = false;
     return error ? error : set_snapshot_text(&i->done, NOTHING_SEEN);
 }

@@ -139,7 +139,7 @@ static int check_no_brokers(struct db *db)
 
 /* Makes sure that no broker runs. An older broker checks the version only when it starts, and would
  * drop the job options that it does not know. The new epoch stops a broker that is only cut off. */
-static int lock_out_brokers(struct db *db)
+static int require_no_brokers_and_fence(struct db *db)
 {
     int error = db_run(db, "LOCK muster.version");
     if (!error)
@@ -164,7 +164,7 @@ static int apply_migrations(struct db *db, struct buf *ret_text)
     if (from == 0)
         error = create_version_table(db, ret_text);
     else if (from < VERSION_SERVED)
-        error = lock_out_brokers(db);
+        error = require_no_brokers_and_fence(db);
     for (uint64_t i = from; i < VERSION && !error; i++)
         error = db_run_script(db, migrations[i].sql);
     if (!error)

@@ -116,7 +116,7 @@ static int take_over_or_catch_up(struct standby *s, uint64_t *ret_epoch)
 }
 
 /* Tries until both connections are back. */
-static void reconnect(struct standby *s)
+static void reconnect_until_success(struct standby *s)
 {
     while (db_reopen(s->log) || db_reopen(s->lock))
         poll(NULL, 0, RETRY_MS);
@@ -137,7 +137,7 @@ int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *loc
             return error;
         options->standby(options->user);
         if (error)
-            reconnect(&s);
+            reconnect_until_success(&s);
         else
             poll(NULL, 0, POLL_MS);
     }

@@ -51,7 +51,7 @@ const char *view_rows_error(const struct view_rows *r)
 
 /* Terminates any earlier connection, perhaps of another broker, because it may still be about to
  * write an old page. Commits need no sync, because everything can be written again. */
-static int ensure_connected(struct view_rows *r)
+static int ensure_sole_connection(struct view_rows *r)
 {
     char name[DB_NAME_BYTES];
     snprintf(name, sizeof name, "musterd views of shard %u", r->shard);
@@ -90,7 +90,7 @@ static int delete_oldest_rows(struct view_rows *r)
 int view_rows_replace(struct view_rows *r, const struct view_rows_page *page)
 {
     char low[JOB_ID_TEXT_BYTES], high[JOB_ID_TEXT_BYTES];
-    int error = ensure_connected(r);
+    int error = ensure_sole_connection(r);
     if (!error && format_id_array(r, page->ids))
         error = MUSTER_ENOMEM;
     if (error)

@@ -146,7 +146,7 @@ static bool read_bytes(const struct lmdb_salvage *x, uint8_t *to, size_t bytes, 
     return pread(x->fd, to, bytes, (off_t)offset) == (ssize_t)bytes;
 }
 
-static bool read_page(const struct lmdb_salvage *x, uint64_t number, uint8_t *to)
+static bool read_raw_page(const struct lmdb_salvage *x, uint64_t number, uint8_t *to)
 {
     return read_bytes(x, to, x->page_bytes, number * x->page_bytes);
 }
@@ -234,7 +234,7 @@ static void walk_page(struct lmdb_salvage *x, struct walk *w, uint64_t number, u
 {
     uint8_t *page = x->stack + (size_t)depth * x->page_bytes;
     if (number < 2 || number >= x->pages || x->uses[number] != PAGE_UNKNOWN || depth == DEPTH_MAX ||
-        !read_page(x, number, page)) {
+        !read_raw_page(x, number, page)) {
         x->free_known &= number >= x->pages || x->uses[number] != PAGE_FREE;
         open_gap(w);
     } else if (page_header_matches(page, number, PAGE_BRANCH)) {
@@ -266,7 +266,7 @@ static void scan_unvisited_leaves(struct lmdb_salvage *x, struct walk *w, uint64
 {
     for (uint64_t number = 2; number < end && !x->error; number++) {
         bool wanted = x->uses[number] == PAGE_UNKNOWN || (free_too && x->uses[number] == PAGE_FREE);
-        if (!wanted || !read_page(x, number, x->stack) ||
+        if (!wanted || !read_raw_page(x, number, x->stack) ||
             !page_header_matches(x->stack, number, PAGE_LEAF))
             continue;
         x->uses[number] = PAGE_READ;
@@ -354,7 +354,8 @@ static void read_tree(struct lmdb_salvage *x, uint64_t tables, struct db root)
 
 /* A root knows how many rows its tree has. If all were found, the gaps have been filled. If some
  * are missing and the gaps do not say where, they may be anywhere. */
-static void finalize_gaps(struct lmdb_salvage *x, uint64_t tables, const struct db *root)
+static void reconcile_gaps_with_row_count(struct lmdb_salvage *x, uint64_t tables,
+                                          const struct db *root)
 {
     uint64_t found = 0;
     bool has_gaps = false;
@@ -374,7 +375,7 @@ static void finalize_gaps(struct lmdb_salvage *x, uint64_t tables, const struct 
 
 /* Returns a bit for each table in this table's tree, if this table is the first of them; otherwise
  * 0. A loop over all tables thus handles each tree once. */
-static uint64_t tree_tables_if_first(int table)
+static uint64_t table_bits_once_per_tree(int table)
 {
     uint64_t tables = table_bits_of_tree(slice_str(table_tree_name((enum table)table)));
     return tables & ((1ull << table) - 1) ? 0 : tables;
@@ -395,15 +396,16 @@ int lmdb_salvage_read_current_rows(struct lmdb_salvage *x, row_reader *on_curren
         walk_tree(x, &roots, x->meta.main_db);
     }
     for (int t = 0; t < TABLE_COUNT; t++)
-        if (tree_tables_if_first(t) && x->tables[t].has_root)
-            read_tree(x, tree_tables_if_first(t), x->tables[t].root);
+        if (table_bits_once_per_tree(t) && x->tables[t].has_root)
+            read_tree(x, table_bits_once_per_tree(t), x->tables[t].root);
     if (x->free_known && !free_lists.damaged)
         scan_unvisited_leaves(x, &rest, min_u64(x->meta.last_page + 1, x->pages), false);
     for (int t = 0; t < TABLE_COUNT; t++) {
         bool known = x->tables[t].has_root ||
                      (has_meta && !roots.damaged); /* or the file has no such tree */
-        if (tree_tables_if_first(t))
-            finalize_gaps(x, tree_tables_if_first(t), known ? &x->tables[t].root : NULL);
+        if (table_bits_once_per_tree(t))
+            reconcile_gaps_with_row_count(x, table_bits_once_per_tree(t),
+                                          known ? &x->tables[t].root : NULL);
     }
     return x->error;
 }

@@ -44,7 +44,7 @@ static int report_lost_job(struct rebuild *r, uint64_t id, uint32_t lane_number)
     const struct lane *lane = idmap_get(&r->lanes, lane_number);
     job_id_format(id, text);
     if (lane) {
-        rebuild_find_queue_balance(r, lane)->named++;
+        rebuild_find_queue_job_counts(r, lane)->named++;
         rebuild_report_note(r, NOTE_LOST_JOB, "lost: job %s of kind %.*s in queue %.*s", text,
                             SLICE_FMT(lane->kind), SLICE_FMT(lane->queue_name));
     } else {
@@ -169,7 +169,7 @@ static void report_ready_gaps(struct rebuild *r)
     const struct gap *gaps = lmdb_salvage_gaps(r->remains->file, TABLE_READY, &count);
     for (const struct lane *lane; (lane = idmap_next(&r->to->lanes, &at, NULL)) != NULL;)
         for (size_t i = 0;
-             i < count && may_have_unidentified_losses(rebuild_find_queue_balance(r, lane)); i++)
+             i < count && may_have_unidentified_losses(rebuild_find_queue_job_counts(r, lane)); i++)
             report_gap_in_lane(r, &gaps[i], lane);
 }
 

@@ -23,7 +23,7 @@ void rebuild_report_note(struct rebuild *r, enum note note, const char *format, 
     r->settings->on_note(r->settings->user, note, line);
 }
 
-uint64_t rebuild_new_id(struct rebuild *r)
+uint64_t rebuild_advance_id_counter(struct rebuild *r)
 {
     return r->id_high += ID_STEP;
 }
@@ -61,7 +61,8 @@ int rebuild_for_each_row(struct rebuild *r, enum table table, row_visitor *visit
 }
 
 /* Returns MUSTER_ENOTFOUND if --verify would object to this row in the new store. */
-static int check_row(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int verify_row_or_mark_dropped(struct rebuild *r, enum table table, struct slice key,
+                                      struct slice value)
 {
     r->filter.problems = 0;
     r->filter.client.known = false;
@@ -73,7 +74,7 @@ static int check_row(struct rebuild *r, enum table table, struct slice key, stru
 int rebuild_copy_row_if_valid(struct rebuild *r, enum table table, struct slice key,
                               struct slice value)
 {
-    int error = check_row(r, table, key, value);
+    int error = verify_row_or_mark_dropped(r, table, key, value);
     if (!error)
         error = engine_put(r->to->engine, table, key, value, PUT_SET);
     return error == MUSTER_ENOTFOUND ? 0 : error;
@@ -81,7 +82,8 @@ int rebuild_copy_row_if_valid(struct rebuild *r, enum table table, struct slice 
 
 /* ---- tables that need more than a copy ---- */
 
-static int copy_history(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int copy_history_row_noting_ids(struct rebuild *r, enum table table, struct slice key,
+                                       struct slice value)
 {
     struct key k;
     struct enc e;
@@ -137,8 +139,8 @@ static int copy_mark(struct rebuild *r, enum table table, struct slice key, stru
 
 /* A scheduler skips a file whose hash the broker has. So the hashes are copied only if no schedule
  * is lost. */
-static int copy_schedule_file_hashes(struct rebuild *r, enum table table, struct slice key,
-                                     struct slice value)
+static int copy_if_schedule_file_hash(struct rebuild *r, enum table table, struct slice key,
+                                      struct slice value)
 {
     bool complete =
         !r->dropped[TABLE_SCHEDULE] && !remains_table_has_gaps(r->remains, TABLE_SCHEDULE);
@@ -170,7 +172,7 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
         state = (struct schedule_state){.paused = true, .through_ms = r->to->now_ms};
     int error = put_schedule_state(r->to, key, &state);
     if (!error)
-        error = check_row(r, table, key, value);
+        error = verify_row_or_mark_dropped(r, table, key, value);
     if (error)
         return error == MUSTER_ENOTFOUND ? row_drop(r->to, TABLE_SCHEDULE_STATE, key) : error;
     if (!has_state)
@@ -181,7 +183,8 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
 
 /* A schedule's state repeats the last row of its ledger. The two may be from different commits, so
  * the state's version is used. The rows of dropped schedules are left out. */
-static int copy_ledger(struct rebuild *r, enum table table, struct slice key, struct slice value)
+static int copy_ledger_row(struct rebuild *r, enum table table, struct slice key,
+                           struct slice value)
 {
     struct schedule_state state;
     if (key.len != KEY_LEDGER_BYTES || schedule_state_get(r->to, key_u32_at(key, 0), &state) != 0)
@@ -195,7 +198,7 @@ static int copy_ledger(struct rebuild *r, enum table table, struct slice key, st
 
 static int copy_history_and_settings(struct rebuild *r)
 {
-    int error = rebuild_for_each_row(r, TABLE_HISTORY, copy_history);
+    int error = rebuild_for_each_row(r, TABLE_HISTORY, copy_history_row_noting_ids);
     if (!error)
         error = rebuild_for_each_row(r, TABLE_DEFAULTS, rebuild_copy_row_if_valid);
     return error ? error : rebuild_for_each_row(r, TABLE_LIMIT, rebuild_copy_row_if_valid);
@@ -215,8 +218,8 @@ static int copy_remaining_tables(struct rebuild *r)
         {TABLE_SUBMITTED, rebuild_copy_row_if_valid},
         {TABLE_DONE, rebuild_copy_row_if_valid},
         {TABLE_SCHEDULE, copy_schedule},
-        {TABLE_LEDGER, copy_ledger},
-        {TABLE_META, copy_schedule_file_hashes},
+        {TABLE_LEDGER, copy_ledger_row},
+        {TABLE_META, copy_if_schedule_file_hash},
     };
     int error = 0;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)

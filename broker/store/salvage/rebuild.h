@@ -62,7 +62,7 @@ int rebuild_for_each_row(struct rebuild *r, enum table table, row_visitor *visit
 /* Copies the row, unless --verify would object to it. */
 int rebuild_copy_row_if_valid(struct rebuild *r, enum table table, struct slice key,
                               struct slice value) MUSTER_MUSTCHECK;
-uint64_t rebuild_new_id(struct rebuild *r);
+uint64_t rebuild_advance_id_counter(struct rebuild *r);
 void rebuild_report_note(struct rebuild *r, enum note note, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -75,7 +75,7 @@ int rebuild_lanes(struct rebuild *r) MUSTER_MUSTCHECK;
 int rebuild_find_or_add_lane(struct rebuild *r, uint32_t number,
                              struct lane **ret) MUSTER_MUSTCHECK;
 int rebuild_pause_queue(struct rebuild *r, const struct lane *lane) MUSTER_MUSTCHECK;
-struct queue_balance *rebuild_find_queue_balance(struct rebuild *r, const struct lane *lane);
+struct queue_balance *rebuild_find_queue_job_counts(struct rebuild *r, const struct lane *lane);
 
 /* ---- rebuild_jobs.c ---- */
 

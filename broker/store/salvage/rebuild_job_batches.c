@@ -110,7 +110,7 @@ static int ensure_unique_number(struct rebuild *r, struct job_batch *job_batch)
         job_batch_state(job_batch) == JOB_BATCH_COMPLETED)
         return 0;
     if (!job_batch->number || idmap_get(&r->job_batch_numbers, job_batch->number))
-        job_batch->number = job_batch->low = rebuild_new_id(r);
+        job_batch->number = job_batch->low = rebuild_advance_id_counter(r);
     return idmap_put(&r->job_batch_numbers, job_batch->number, r);
 }
 

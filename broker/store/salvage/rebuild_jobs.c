@@ -96,7 +96,7 @@ static int park_job(struct rebuild *r, struct found_job *job, const char *reason
 
 static int pause_queue_for_strays(struct rebuild *r, const struct lane *lane)
 {
-    struct queue_balance *balance = rebuild_find_queue_balance(r, lane);
+    struct queue_balance *balance = rebuild_find_queue_job_counts(r, lane);
     if (balance->held_back)
         return 0;
     balance->held_back = true;
@@ -195,8 +195,8 @@ static int add_to_state_index(struct rebuild *r, struct lane *lane, const struct
     return error;
 }
 
-static int write_job_with_row(struct rebuild *r, struct lane *lane, struct found_job *found,
-                              bool was_parked)
+static int write_job_and_index_rows(struct rebuild *r, struct lane *lane, struct found_job *found,
+                                    bool was_parked)
 {
     struct record *job = &found->record;
     struct job_head *head = &job->head;
@@ -241,7 +241,7 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
         error = rebuild_find_or_add_lane(r, head->lane, &lane);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    struct queue_balance *balance = rebuild_find_queue_balance(r, lane);
+    struct queue_balance *balance = rebuild_find_queue_job_counts(r, lane);
     if (job.origin == ORIGIN_CURRENT)
         balance->current++;
     else
@@ -260,7 +260,7 @@ static int copy_job(struct rebuild *r, enum table table, struct slice key, struc
         error = gate_on_salvaged_job(r->to, lane, head, &job.record.spec);
     if (error)
         return error;
-    return job.has_row ? write_job_with_row(r, lane, &job, was_parked)
+    return job.has_row ? write_job_and_index_rows(r, lane, &job, was_parked)
                        : write_inline_ready_job(r->to, lane, &job.record);
 }
 

@@ -13,7 +13,7 @@ struct named_lane {
     struct key name;
 };
 
-struct queue_balance *rebuild_find_queue_balance(struct rebuild *r, const struct lane *lane)
+struct queue_balance *rebuild_find_queue_job_counts(struct rebuild *r, const struct lane *lane)
 {
     return strmap_get(&r->balances, lane->queue_name);
 }

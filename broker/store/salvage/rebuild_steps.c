@@ -15,7 +15,8 @@ struct census {
     bool has_number[STEPS_MAX + 1];
 };
 
-static int copy_step(struct rebuild *r, struct census *c, struct slice key, struct slice value)
+static int copy_step_or_read_totals(struct rebuild *r, struct census *c, struct slice key,
+                                    struct slice value)
 {
     struct dec d;
     struct step step;
@@ -50,7 +51,7 @@ static int copy_steps(struct rebuild *r, struct census *c)
     if (!error)
         error = cursor_seek(&rows, id);
     while (!error && key_starts(rows.key, id.data, id.len)) {
-        error = copy_step(r, c, rows.key, rows.value);
+        error = copy_step_or_read_totals(r, c, rows.key, rows.value);
         if (!error)
             error = cursor_next(&rows);
     }
@@ -81,7 +82,7 @@ static bool has_all_steps(const struct census *c, const struct job_head *head)
 {
     return c->copied > 0 && c->copied == c->stored.count && c->copied == c->totals.count &&
            (!(head->flags & JOB_ASLEEP) ||
-            steps_allow_sleep(head, c->awaited.number ? &c->awaited : NULL));
+            is_scheduled_with_open_wait(head, c->awaited.number ? &c->awaited : NULL));
 }
 
 int rebuild_steps(struct rebuild *r, struct found_job *job)

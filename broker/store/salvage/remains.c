@@ -172,7 +172,7 @@ struct log {
 
 /* If the row with the stamp is lost, nothing says whether the data file needs a log, so commits may
  * be lost. */
-static int read_log(struct remains *r, const char *directory, struct log *ret)
+static int read_or_salvage_log(struct remains *r, const char *directory, struct log *ret)
 {
     char why[256];
     bool torn;
@@ -212,7 +212,7 @@ static int gather_rows(struct remains *r, const char *directory)
     buf_init(&log.changes, WAL_BYTES);
     int error = lmdb_salvage_read_current_rows(r->file, add_current_row, record_damaged_job_id, &g);
     if (!error)
-        error = read_log(r, directory, &log);
+        error = read_or_salvage_log(r, directory, &log);
     if (!error)
         error = gather_strays(&g);
     if (!error)

@@ -117,7 +117,7 @@ static void remove_work_folder(const char *work)
 
 /* Sets x->aside to the folder damaged-N, where N is the last existing number plus `ahead`. Leaves
  * it empty if N is 0. */
-static int choose_aside_folder_path(struct salvaging *s, unsigned ahead)
+static int choose_last_or_next_aside(struct salvaging *s, unsigned ahead)
 {
     char name[32];
     unsigned count = 0;
@@ -151,7 +151,7 @@ static int link_into_aside_folder(struct salvaging *s, const char *folder, const
 static int preserve_damaged_files(struct salvaging *s)
 {
     bool made;
-    int error = choose_aside_folder_path(s, 1);
+    int error = choose_last_or_next_aside(s, 1);
     if (!error)
         error = folder_for_new(s->x->aside, NULL, &made, s->why, s->why_size);
     if (!error)
@@ -189,7 +189,7 @@ static int salvage_under_lock(struct salvaging *s)
     bool made;
     remove_work_folder(s->work); /* left by an interrupted run */
     if (!s->x->damaged.verify.problems)
-        return choose_aside_folder_path(s, 0);
+        return choose_last_or_next_aside(s, 0);
     int error = folder_for_new(s->work, NULL, &made, s->why, s->why_size);
     if (!error)
         error = build_store_with_report(s);

@@ -22,7 +22,7 @@ static int checkpoint_get(struct store *s, uint64_t id, struct saved *ret)
     return d.bad ? store_damaged(s, TABLE_CHECKPOINT, key) : 0;
 }
 
-int checkpoint_read(struct store *s, uint64_t id, struct page *page, struct slice *ret)
+int checkpoint_copy_value(struct store *s, uint64_t id, struct page *page, struct slice *ret)
 {
     struct saved saved;
     int error = checkpoint_get(s, id, &saved);

@@ -49,7 +49,7 @@ bool limit_row_decode(struct slice key, struct slice value, struct limit_row *re
     return !d.bad;
 }
 
-int limit_read_for_each_group(struct store *s, struct slice queue, struct limit *ret)
+int limit_read_group_default(struct store *s, struct slice queue, struct limit *ret)
 {
     struct dec d;
     struct key k;

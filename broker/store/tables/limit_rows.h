@@ -15,7 +15,7 @@ void limit_decode(struct dec *d, struct limit *ret, struct hold *ret_hold);
 bool limit_row_decode(struct slice key, struct slice value, struct limit_row *ret);
 /* Reads the queue's limit for each group, which is all 0 if there is none. Returns 0 or a fatal
  * error. */
-int limit_read_for_each_group(struct store *s, struct slice queue, struct limit *ret);
+int limit_read_group_default(struct store *s, struct slice queue, struct limit *ret);
 /* Writes the row, or deletes it if it has neither a limit nor a hold. */
 int limit_row_put_or_drop(struct store *s, const struct limit_row *row);
 

@@ -3,15 +3,16 @@
 
 #include "proto/base/compare.h"
 
-#define STEP_BOUND            128  /* bytes of a step's numbers and lengths */
-#define PACKED_MESSAGES_BYTES 8192 /* of error messages that the history keeps for one job */
-#define TOTALS_BOUND          (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define STEP_NUMBERS_BYTES_MAX 128  /* upper bound for a step's encoded numbers and lengths */
+#define PACKED_MESSAGES_BYTES  8192 /* of error messages that the history keeps for one job */
+#define TOTALS_BOUND           (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
 
 /* ---- records ---- */
 
 static size_t step_max_encoded_size(const struct step *step)
 {
-    return STEP_BOUND + step->name.len + step->value.len + step->code.len + step->message.len;
+    return STEP_NUMBERS_BYTES_MAX + step->name.len + step->value.len + step->code.len +
+           step->message.len;
 }
 
 static void step_encode(struct enc *e, const struct step *step)
@@ -148,7 +149,7 @@ int step_totals_put(struct store *s, uint64_t id, const struct step_totals *t)
 
 uint64_t step_totals_bytes(const struct step_totals *t)
 {
-    return t->value_bytes + (uint64_t)t->count * STEP_BOUND;
+    return t->value_bytes + (uint64_t)t->count * STEP_NUMBERS_BYTES_MAX;
 }
 
 int step_read_awaited(struct store *s, const struct job_head *job, struct page *page,

@@ -19,7 +19,8 @@ bool step_totals_decode(struct dec *d, struct step_totals *ret);
 bool step_row_decode(struct slice key, struct slice value, struct step *ret);
 
 /* Whether the job may have JOB_ASLEEP. `awaited` is as from step_read_awaited(). */
-static inline bool steps_allow_sleep(const struct job_head *job, const struct step *awaited)
+static inline bool is_scheduled_with_open_wait(const struct job_head *job,
+                                               const struct step *awaited)
 {
     return job->state == JOB_SCHEDULED && !(job->flags & JOB_BLOCKED) && awaited &&
            step_is_open_wait(awaited);
@@ -62,7 +63,7 @@ int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct 
 /* For op_update(): keeps the flags of steps in the job's new head, which the core does not know.
  * Puts the job to sleep if it snoozes for a step, and drops the steps for a retry from the start.
  */
-int steps_on_job_update(struct store *s, struct op *op, const struct job_head *old,
-                        struct job_head *head) MUSTER_MUSTCHECK;
+int steps_apply_snooze_or_restart(struct store *s, struct op *op, const struct job_head *old,
+                                  struct job_head *head) MUSTER_MUSTCHECK;
 
 #endif

@@ -43,7 +43,7 @@ bool wal_stamp_decode(struct slice value, struct wal_round *ret_round, struct sl
     return !d.bad;
 }
 
-struct slice wal_strip_stamp(enum table table, struct slice key, struct slice value)
+struct slice wal_value_without_stamp(enum table table, struct slice key, struct slice value)
 {
     struct wal_round round;
     struct slice plain;

@@ -16,7 +16,7 @@ int wal_stamp_write(struct engine *e, struct wal_round round,
  * value. */
 bool wal_stamp_decode(struct slice value, struct wal_round *ret_round, struct slice *ret_plain);
 /* Returns the original value if the row holds the stamp, and otherwise `value` itself. */
-struct slice wal_strip_stamp(enum table table, struct slice key, struct slice value);
+struct slice wal_value_without_stamp(enum table table, struct slice key, struct slice value);
 /* Reads the logged changes that the data in the engine's transaction lacks. `ret` gets them as a
  * write set that also removes the stamp, and is empty if there is no stamp. The caller frees `ret`,
  * even after an error. `ret_torn` and the errors are as in wal_file_read(). */

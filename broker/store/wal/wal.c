@@ -190,7 +190,7 @@ static int wal_measure_room(struct engine *e, uint64_t need, struct room *ret)
     return error ? error : recorder_forward_error(e, engine_room(e->copy, need, ret));
 }
 
-static bool wal_release_space(struct engine *e)
+static bool wal_mark_full_and_release(struct engine *e)
 {
     wal_of(e)->disk_has_room = false;
     return engine_release(e->copy);
@@ -224,11 +224,11 @@ static const struct engine_type wal_type = {
     .get = recorder_get,
     .put = recorder_put,
     .pick = recorder_get_for_delete,
-    .drop = recorder_delete_picked,
+    .drop = recorder_delete_last_fetched,
     .open = recorder_open_cursor,
     .spread = recorder_estimate_write_bytes,
     .room = wal_measure_room,
-    .release = wal_release_space,
+    .release = wal_mark_full_and_release,
     .destroy = wal_destroy,
 };
 

@@ -36,7 +36,7 @@ static uint32_t checksum(const uint8_t *record, size_t changes)
 /* ---- writing ---- */
 
 /* Some filesystems accept O_DIRECT, but refuse the writes. A short write means a full disk. */
-static int write_blocks(const struct wal_file *f, size_t bytes, size_t at)
+static int write_blocks_unsynced(const struct wal_file *f, size_t bytes, size_t at)
 {
     ssize_t n = pwrite(f->fd, f->blocks, bytes, (off_t)at);
     if (n < 0 && errno == EINVAL && fcntl(f->fd, F_SETFL, 0) == 0)
@@ -66,7 +66,7 @@ int wal_file_append(struct wal_file *f, struct slice changes)
     enc_u64(&e, f->round.number);
     enc_raw(&e, changes);
     enc_u32(&sum, checksum(f->blocks, changes.len));
-    int error = write_blocks(f, bytes, f->end);
+    int error = write_blocks_unsynced(f, bytes, f->end);
     if (error) {
         /* End the round: another record that is torn on top of this partial one would look
          * damaged. */
@@ -85,13 +85,13 @@ void wal_file_next_round(struct wal_file *f)
 
 /* Writes every block once. With blocks that are only allocated, each sync would also have to write
  * metadata. */
-static int prefill_file(struct wal_file *f)
+static int write_filler_and_first_record(struct wal_file *f)
 {
     int error = 0;
     (void)fcntl(f->fd, F_SETFL, O_DIRECT); /* faster, if the filesystem supports it */
     memset(f->blocks, FILLER, RECORD_MAX);
     for (size_t at = 0; at < WAL_BYTES && !error; at += RECORD_MAX)
-        error = write_blocks(f, RECORD_MAX, at);
+        error = write_blocks_unsynced(f, RECORD_MAX, at);
     return error ? error : wal_file_append(f, SLICE_EMPTY);
 }
 
@@ -107,7 +107,7 @@ int wal_file_create(struct wal_file *f, const char *directory, char *why, size_t
         f->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (f->fd >= 0)
         lmdb_file_hand_over(directory);
-    if (f->fd < 0 || !f->blocks || prefill_file(f) != 0)
+    if (f->fd < 0 || !f->blocks || write_filler_and_first_record(f) != 0)
         error = file_failed(why, why_size, "create", path);
     else
         error = file_sync(directory, why, why_size);
@@ -163,7 +163,7 @@ static bool is_record_intact(const uint8_t *log, size_t at, struct wal_round rou
 }
 
 /* How many bytes from `at` on have this value. */
-static size_t count_repeated_bytes(const uint8_t *log, size_t at, uint8_t value)
+static size_t count_consecutive_matching_bytes(const uint8_t *log, size_t at, uint8_t value)
 {
     size_t end = at;
     while (end < WAL_BYTES && log[end] == value)
@@ -184,14 +184,15 @@ static enum tail classify_tail_with_head(const uint8_t *log, size_t end, struct 
     if (!record_fits_in_log(h, end))
         return TAIL_DAMAGED;
     for (size_t at = SECTOR_BYTES; at < bytes; at += SECTOR_BYTES)
-        if (h.round.number > 1 || count_repeated_bytes(log, end + at, blank) >= SECTOR_BYTES)
+        if (h.round.number > 1 ||
+            count_consecutive_matching_bytes(log, end + at, blank) >= SECTOR_BYTES)
             return TAIL_TORN;
     return TAIL_DAMAGED;
 }
 
 static enum tail classify_first_round_tail(const uint8_t *log, size_t end, uint8_t blank)
 {
-    size_t blanks = count_repeated_bytes(log, end, blank);
+    size_t blanks = count_consecutive_matching_bytes(log, end, blank);
     if (blanks < SECTOR_BYTES)
         return TAIL_DAMAGED;
     return blanks < RECORD_MAX && end + blanks < WAL_BYTES ? TAIL_TORN : TAIL_CLEAN;
@@ -201,7 +202,7 @@ static enum tail classify_first_round_tail(const uint8_t *log, size_t end, uint8
  * damage. */
 static enum tail classify_later_round_tail(const uint8_t *log, size_t end, uint8_t blank)
 {
-    size_t zeros = count_repeated_bytes(log, end, 0);
+    size_t zeros = count_consecutive_matching_bytes(log, end, 0);
     if (zeros < SECTOR_BYTES || (blank == 0 && end + zeros == WAL_BYTES))
         return TAIL_CLEAN;
     return zeros < 2 * RECORD_MAX ? TAIL_TORN : TAIL_DAMAGED;
