@@ -64,8 +64,7 @@ static void count_down_pending_change(struct core *core, struct job *job, uint32
                "a queue has counted fewer ended runs than were stored");
 }
 
-/* Counts a job's change as stored. After its last pending change, the job is placed or forgotten.
- */
+/* Counts a job's change as stored. After the last one, the job is placed or forgotten. */
 void on_stored_update(struct core *core, struct op *op)
 {
     struct job *job = op->update.job;
