@@ -16,7 +16,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
 
-def read_inputs(name: str) -> Iterator[tuple[str, bytes]]:
+def read_inputs_of_fuzzer(name: str) -> Iterator[tuple[str, bytes]]:
     """Each input, with a file name that tells where it comes from."""
     for path in sorted((HERE / "corpus" / name).glob("*")):
         if path.suffix != ".lines":
@@ -32,24 +32,24 @@ def read_inputs(name: str) -> Iterator[tuple[str, bytes]]:
                 yield f"{path.name}.{number}", bytes.fromhex("".join(json.loads(line)["frames"]))
 
 
-def unpack(name: str, folder: Path) -> list[Path]:
+def write_inputs_to_folder(name: str, folder: Path) -> list[Path]:
     """Writes each input to a file of its own."""
     folder.mkdir(parents=True, exist_ok=True)
     paths = []
-    for file_name, content in read_inputs(name):
+    for file_name, content in read_inputs_of_fuzzer(name):
         paths.append(folder / file_name)
         paths[-1].write_bytes(content)
     return paths
 
 
-def replay(program: Path) -> int:
+def run_program_on_corpus(program: Path) -> int:
     name = program.name.removeprefix("fuzz_")
     with tempfile.TemporaryDirectory() as folder:
-        paths = unpack(name, Path(folder))
+        paths = write_inputs_to_folder(name, Path(folder))
         if not paths:
             sys.exit(f"tests/fuzz/corpus/{name}/ has no input")
         return subprocess.run([program, *paths]).returncode
 
 
 if __name__ == "__main__":
-    sys.exit(replay(Path(sys.argv[1])))
+    sys.exit(run_program_on_corpus(Path(sys.argv[1])))

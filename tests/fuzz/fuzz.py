@@ -58,7 +58,7 @@ def build_fuzzers(names: list[str]) -> None:
 
 def run_fuzzer(name: str, seconds: int) -> Result:
     learned, findings = BUILD / "corpus" / name, BUILD / "findings"
-    corpus.unpack(name, learned)
+    corpus.write_inputs_to_folder(name, learned)
     findings.mkdir(exist_ok=True)
     dictionary = corpus.HERE / "corpus" / f"{name}.dict"
     command = [str(program_path(name)), *LIMITS, f"-max_total_time={seconds}", "-close_fd_mask=3",

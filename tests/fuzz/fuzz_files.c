@@ -84,7 +84,7 @@ static void fuzz_wal(struct slice input)
     buf_fini(&changes);
 }
 
-static void fuzz_calendar(struct slice content)
+static void fuzz_verdict_calendar_file(struct slice content)
 {
     struct calendar calendar, again;
     uint32_t check = crc32c(0, content.data, content.len);
@@ -177,7 +177,7 @@ void fuzz(struct slice input)
     else if (which == 'w')
         fuzz_wal(input);
     else if (which == 'c')
-        fuzz_calendar(input);
+        fuzz_verdict_calendar_file(input);
     else if (which == 'h')
         fuzz_history(input);
 }

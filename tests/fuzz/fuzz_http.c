@@ -88,7 +88,7 @@ static void set_up_tokens_and_rules(void)
     CHECK(tokens_new_anonymous(NULL, &open_rules.tokens) == 0);
 }
 
-static void ignore_hurry(struct web *w, uint64_t until_ms)
+static void ignore_faster_polling_request(struct web *w, uint64_t until_ms)
 {
     (void)w;
     (void)until_ms;
@@ -103,7 +103,7 @@ static void start_web(void)
         .brokers = (const char *[]){endpoint}, .broker_count = 1, .own_loop = true};
     web.options = (struct options){
         .base_path = base_path, .timeout_ms = 5000, .max_body = MAX_BYTES, .events_bytes = 65536};
-    web.hurry = ignore_hurry;
+    web.hurry = ignore_faster_polling_request;
     list_init(&web.pending);
     list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)
@@ -118,7 +118,7 @@ static void start_web(void)
 /* ---- requests ---- */
 
 /* Removes a line, and returns it with its variables replaced; the caller frees it. */
-static char *read_expanded_line(struct slice *input)
+static char *read_line_substituting_tokens(struct slice *input)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
@@ -190,10 +190,11 @@ static void finish_request(struct exchange *e)
 
 static void parse_and_serve_request(struct slice input)
 {
-    char *lines[1 + EXCHANGE_HEADERS] = {read_expanded_line(&input)}, *address = lines[0];
+    char *lines[1 + EXCHANGE_HEADERS] = {read_line_substituting_tokens(&input)},
+                    *address = lines[0];
     struct exchange e = {.request = {.web = &web, .method = strsep(&address, " "), .name = ""}};
     for (size_t i = 0; i < EXCHANGE_HEADERS && input.len && *input.data != '\n'; i++)
-        e.headers[i] = lines[1 + i] = read_expanded_line(&input);
+        e.headers[i] = lines[1 + i] = read_line_substituting_tokens(&input);
     (void)fuzz_read_byte(&input);
     if (address) {
         route_request(&e, address, input);

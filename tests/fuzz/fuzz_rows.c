@@ -50,7 +50,7 @@ int __wrap_decoder_read_more(struct decoder *d)
 }
 
 /* Returns the memory of the withheld text, which the caller frees. */
-static char *withhold_unread_text(struct decoder *d)
+static char *move_decoder_text_aside(struct decoder *d)
 {
     char *copy = slice_dup(decoder_unread_text(d));
     withheld = slice_of(copy, decoder_unread_text(d).len);
@@ -72,7 +72,7 @@ static void parse_and_log_rows(int fd, struct rows_options options, struct buf *
     options.say = append_log_line;
     options.user = log;
     int error = rows_open(&rows, fd, &options);
-    char *text = !error && piece && rows.in.end ? withhold_unread_text(&rows.in) : NULL;
+    char *text = !error && piece && rows.in.end ? move_decoder_text_aside(&rows.in) : NULL;
     for (int i = 0; i < ROWS_MAX && !error; i++) {
         struct row row;
         error = rows_next(&rows, &row);

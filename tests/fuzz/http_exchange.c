@@ -60,11 +60,13 @@ void http_add_header(struct request *r, const char *name, const char *value)
     CHECK(http_response_status(r) && *name && !strpbrk(value, "\r\n"));
 }
 
+/* Only checks that the request has been answered. */
 void http_cache_forever(struct request *r)
 {
     CHECK(http_response_status(r));
 }
 
+/* Does nothing: without a connection, no request is ever suspended. */
 void http_resume_request(struct request *r)
 {
     (void)r;

@@ -87,13 +87,14 @@ static void add_step_request_op(struct batch *b, enum op_type type, uint64_t id,
 
 /* An error must come with a message, and must not be lack of memory: that would mean that a damaged
  * length in the store was trusted. */
-static bool check_error_and_is_ok(int error, const char *why)
+static bool is_ok_else_check_error(int error, const char *why)
 {
     CHECK(!error || (error != MUSTER_ENOMEM && *why));
     return !error;
 }
 
-static void check_job_states(const struct record *jobs, uint32_t count, enum job_state state)
+static void check_all_jobs_have_state(const struct record *jobs, uint32_t count,
+                                      enum job_state state)
 {
     for (uint32_t i = 0; i < count; i++)
         CHECK(jobs[i].head.state == state);
@@ -104,13 +105,13 @@ static void check_job_states(const struct record *jobs, uint32_t count, enum job
 static bool commit_and_check_job_states(struct store *store, struct batch *batch)
 {
     char why[STORE_WHY_BYTES] = "";
-    if (!check_error_and_is_ok(store_commit(store, &batch, 1, why, sizeof why), why))
+    if (!is_ok_else_check_error(store_commit(store, &batch, 1, why, sizeof why), why))
         return false;
     for (const struct op *op = batch->ops; op && op < batch->ops + batch->op_count; op++) {
         if (op->type == OP_PAGE)
-            check_job_states(op->page.records, op->page.count, JOB_READY);
+            check_all_jobs_have_state(op->page.records, op->page.count, JOB_READY);
         else if (op->type == OP_DUE)
-            check_job_states(op->due.records, op->due.count, JOB_SCHEDULED);
+            check_all_jobs_have_state(op->due.records, op->due.count, JOB_SCHEDULED);
     }
     return true;
 }
@@ -237,13 +238,13 @@ bool store_exercise(struct engine *engine, const struct store_options *options)
     struct boot boot = {0};
     struct schedule_def *defs = NULL;
     char why[STORE_WHY_BYTES] = "";
-    if (!check_error_and_is_ok(store_open_engine(&store, engine, options, why, sizeof why), why))
+    if (!is_ok_else_check_error(store_open_engine(&store, engine, options, why, sizeof why), why))
         return false;
     struct batch *reads = batch_new();
     reads->wall_ms = options->now_ms;
     add_various_read_ops(reads);
-    bool worked = check_error_and_is_ok(store_boot(store, &boot, why, sizeof why), why) &&
-                  check_error_and_is_ok(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
+    bool worked = is_ok_else_check_error(store_boot(store, &boot, why, sizeof why), why) &&
+                  is_ok_else_check_error(boot_schedules_read(&boot, &defs, why, sizeof why), why) &&
                   commit_and_check_job_states(store, reads) && exercise_steps(store, reads) &&
                   exercise_core_for_two_days(store, &boot, options->now_ms);
     batch_free(reads);

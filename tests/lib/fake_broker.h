@@ -41,6 +41,7 @@ bool fake_broker_try_send(struct fake_broker *b, const struct msg *m);
  * and CREDIT is ignored; any other message fails the test. */
 const struct msg *fake_broker_expect(struct fake_broker *b, enum msg_type type);
 void fake_broker_send(struct fake_broker *b, const struct msg *m);
+/* Sends the bytes as they are. With `more`, sends them twice, as two frames of one message. */
 void fake_broker_send_raw(struct fake_broker *b, const void *bytes, size_t len, bool more);
 
 /* Receives HELLO and sends WELCOME. */

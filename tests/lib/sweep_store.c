@@ -17,7 +17,7 @@ static uint32_t commits;
 static const struct sweep *rehearsal;
 static struct sweep *reading; /* while rows are damaged, the sweep that counts their reads */
 
-_Noreturn static void abort_rehearsal(const char *what)
+_Noreturn static void print_failed_call_and_abort(const char *what)
 {
     fprintf(stderr, "rehearsal: call %u has failed%s, and %s\n", rehearsal->failing,
             rehearsal->lasting ? " with all later ones" : "", what);
@@ -66,7 +66,7 @@ static int swept_begin(struct engine *e)
 static int swept_commit(struct engine *e)
 {
     if (rehearsal && rehearsal->failed && harm == HARM_ERROR)
-        abort_rehearsal("the store commits");
+        print_failed_call_and_abort("the store commits");
     bool fails = sweep_should_fail();
     if (fails || rehearsal) {
         real->abort(e);
@@ -157,11 +157,11 @@ static int run_on_second_store(const struct store *like, int (*work)(struct stor
     second->epoch = like->epoch;
     error = work(second, arg);
     if (!store_detach(&second))
-        abort_rehearsal("the store crashes");
+        print_failed_call_and_abort("the store crashes");
     return error;
 }
 
-static void sweep_work_with_current_harm(struct store *store, int (*work)(struct store *, void *),
+static void rerun_work_harming_each_call(struct store *store, int (*work)(struct store *, void *),
                                          void *arg)
 {
     struct sweep s = {.new_stacks_only = true};
@@ -171,7 +171,7 @@ static void sweep_work_with_current_harm(struct store *store, int (*work)(struct
         int error = run_on_second_store(store, work, arg);
         sweep_arm(NULL);
         if (harm == HARM_ERROR && s.failed && !error)
-            abort_rehearsal("the store reports success");
+            print_failed_call_and_abort("the store reports success");
     }
     rehearsal = reading = NULL;
 }
@@ -182,7 +182,7 @@ void rehearse_with_faults(struct store *store, int (*work)(struct store *, void 
     memset(engine->faults, 0, sizeof engine->faults);
     sweep_wrap_engine(engine);
     for (harm = HARM_ERROR; harm < HARM_COUNT; harm++)
-        sweep_work_with_current_harm(store, work, arg);
+        rerun_work_harming_each_call(store, work, arg);
     *engine = before;
 }
 
@@ -195,7 +195,7 @@ int rehearse_commit(struct store *store, void *batch)
     sweep_arm(armed);
     int error = store_commit(store, &b, 1, why, sizeof why);
     if (error && !why[0])
-        abort_rehearsal("the store does not say why");
+        print_failed_call_and_abort("the store does not say why");
     for (uint32_t i = 0; i < b->op_count; i++) {
         blob_unref(b->ops[i].memory);
         memcpy(&b->ops[i], ops.data + i * sizeof *b->ops, sizeof *b->ops);

@@ -49,7 +49,7 @@ struct model_time broker_time(void)
     return (struct model_time){process_now_ms(world.broker), process_wall_ms(world.broker)};
 }
 
-void broker_tally_expired_jobs(const struct batch *b)
+void tally_expired_jobs_in_batch(const struct batch *b)
 {
     for (const struct op *op = b->ops; op < b->ops + b->op_count; op++)
         for (uint32_t i = 0; op->type == OP_END && i < op->end.count; i++)
@@ -83,7 +83,7 @@ void loop_step(struct broker *b, struct event *event)
         apply[a.type](b, &a);
     }
     if (model)
-        model_after_event(model, event, world.checks.recounts);
+        model_check_core_after_event(model, event, world.checks.recounts);
 }
 
 void REAL(core_sent)(struct core *core, const struct action *a, bool sent);
@@ -117,13 +117,13 @@ static void try_renew_serving_lease(struct host *h)
 
 /* Stands in for poll() while the fence waits for the serving lease. The other processes run
  * meanwhile. */
-static void run_world_while_fenced(uint64_t ms)
+static void run_others_during_lease_wait(uint64_t ms)
 {
     struct process *p = world.running;
     world_run_until(world.now_ms + ms);
     while (process_is_paused(p))
         world_run_until(p->paused_until_ms);
-    system_wait = run_world_while_fenced;
+    system_wait = run_others_during_lease_wait;
     try_renew_serving_lease(host_of(p));
 }
 
@@ -215,7 +215,7 @@ static uint64_t run_turn(struct process *p)
     struct broker *b = h->broker;
     if (h->renews_lease)
         try_renew_serving_lease(h);
-    system_wait = run_world_while_fenced;
+    system_wait = run_others_during_lease_wait;
     broker_read_clocks(b);
     if (b->exit_code == EXIT_NOT_YET && fence_wait_for_lease(b) && b->exit_code == EXIT_NOT_YET)
         handle_events(h);
@@ -261,7 +261,7 @@ static void boot_core(struct broker *b)
     if (b->epoch > 1 && world.oracle)
         oracle_broker_restarted(world.oracle);
     if (b->epoch > 1)
-        MODEL(on_restart, store_engine(disk.store), broker_time());
+        MODEL(reset_and_verify_store, store_engine(disk.store), broker_time());
     loop_step(b, &(struct event){.type = EV_BOOT, .boot = {.boot = &boot}});
     boot_free(&boot);
     free(defs);

@@ -17,7 +17,7 @@ const struct core *broker_core(void);
 struct model_time broker_time(void);
 /* Counts the jobs that expire in this batch for the summary, since no peer may ever see them
  * end. */
-void broker_tally_expired_jobs(const struct batch *b);
+void tally_expired_jobs_in_batch(const struct batch *b);
 
 /* Crashes the broker, which restarts a little later. */
 void broker_crash(void);

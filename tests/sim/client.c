@@ -196,7 +196,7 @@ static void stop_client(struct process *p)
     struct host *h = host_of(p);
     handle_finished_requests(h, true);
     (void)muster_client_destroy(&h->library.handle);
-    ORACLE(process_ended, p->number);
+    ORACLE(record_process_end, p->number);
     LIST_FOREACH_SAFE (it, &h->submissions) {
         struct submission *s = CONTAINER_OF(it, struct submission, link);
         buf_fini(&s->args);

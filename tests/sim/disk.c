@@ -50,7 +50,7 @@ static bool should_crash_after_signal(struct batch *const *batches, uint32_t cou
     return wakes && !world.calm && world.plan.faults >> FAULT_broker_crash & 1 && chance(20);
 }
 
-static void commit_pending_with_mishap(void)
+static void commit_batches_maybe_failing(void)
 {
     struct batch **batches = disk.batches + disk.durable;
     enum mishap mishap = world.calm ? MISHAP_NONE : disk.mishap;
@@ -65,10 +65,10 @@ static void commit_pending_with_mishap(void)
             mishap = MISHAP_CRASH;
         for (uint32_t i = 0; i < disk.committing; i++)
             batches[i]->commit_us = (world.now_ms - disk.begun_ms) * 1000;
-        MODEL(on_transaction, batches, disk.committing, engine, broker_time());
+        MODEL(apply_and_check_commit, batches, disk.committing, engine, broker_time());
         for (uint32_t i = 0; i < disk.committing; i++) {
             trace_batch(&disk.process, batches[i]);
-            broker_tally_expired_jobs(batches[i]);
+            tally_expired_jobs_in_batch(batches[i]);
             cases_count_batch(batches[i], mishap == MISHAP_CRASH);
         }
         disk.durable += disk.committing;
@@ -95,7 +95,7 @@ static uint64_t run_turn(struct process *p)
     if (world.now_ms < broker_unavailable_until_ms())
         return broker_unavailable_until_ms();
     if (disk.committing && world.now_ms >= disk.done_ms)
-        commit_pending_with_mishap();
+        commit_batches_maybe_failing();
     if (!disk.committing && disk.count > disk.durable) {
         disk.committing = disk.count - disk.durable;
         disk.begun_ms = world.now_ms;

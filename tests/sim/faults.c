@@ -97,7 +97,7 @@ static void apply_suspend_to_clocks(struct process *p, uint64_t ms)
 
 /* Peers read only their monotonic clock. That clock either leaps ahead, as when a virtual machine
  * is moved, or stands still during a suspend. */
-static bool jump_peer_clock(struct process *p, uint64_t ms)
+static bool jump_monotonic_clock_or_suspend(struct process *p, uint64_t ms)
 {
     if (process_is_paused(p))
         return false;
@@ -119,7 +119,7 @@ static bool make_job_starts_fail(struct process *p, uint64_t ms)
 
 /* The worker stays cut off while the workers that take over its jobs crash. So it comes back with
  * results for jobs whose later runs have been lost, too. */
-static bool cut_worker_and_crash_successors(struct process *p, uint64_t ms)
+static bool isolate_worker_and_crash_successors(struct process *p, uint64_t ms)
 {
     ms += MAX_LOSSES * (world.plan.lease_ms + world.plan.pace_ms);
     for (unsigned i = 0; i < world.plan.workers; i++)
@@ -148,7 +148,7 @@ static bool pause_broker(struct process *p, uint64_t ms)
     return true;
 }
 
-void shift_wall_clock(int64_t by_ms)
+void shift_broker_wall_clock(int64_t by_ms)
 {
     world.broker->clocks.wall_ms += by_ms;
     world.wall_ms = process_wall_ms(world.broker);
@@ -158,15 +158,15 @@ void shift_wall_clock(int64_t by_ms)
         world.model->clock_set = true;
 }
 
-static bool jump_broker_clock(struct process *p, uint64_t ms)
+static bool jump_wall_clock_or_suspend(struct process *p, uint64_t ms)
 {
     if (chance(70) || process_is_paused(p) || !broker_unused_standby()) {
-        shift_wall_clock((int64_t)random_ms(HOUR_MS) * (chance(50) ? 1 : -1));
+        shift_broker_wall_clock((int64_t)random_ms(HOUR_MS) * (chance(50) ? 1 : -1));
         return true;
     }
     broker_pause(ms);
     apply_suspend_to_clocks(p, ms);
-    shift_wall_clock(0); /* tells the judges that the two clocks have moved apart */
+    shift_broker_wall_clock(0); /* tells the judges that the two clocks have moved apart */
     return true;
 }
 

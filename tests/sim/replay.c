@@ -42,7 +42,7 @@ struct coded_step replay_step_definition(uint64_t id, unsigned index)
 
 /* ---- a run ---- */
 
-static bool roll_mishap(unsigned percent)
+static bool chance_unless_calm(unsigned percent)
 {
     return !world.calm && chance(percent);
 }
@@ -101,7 +101,7 @@ static bool on_step_answer(void *replay, int error, struct slice row)
     } else if (replay_step_definition(r->id, r->at).type == STEP_RUN) {
         COUNT_CASE(failed_try, true);
         end_replay(r, OUTCOME_FAILED, 0);
-    } else if (roll_mishap(10)) { /* its backoff is no snooze for the step */
+    } else if (chance_unless_calm(10)) { /* its backoff is no snooze for the step */
         end_replay(r, OUTCOME_FAILED, 0);
     } else {
         end_replay(r, OUTCOME_SNOOZED, field_number(row, "left_ms"));
@@ -113,8 +113,8 @@ static bool on_step_answer(void *replay, int error, struct slice row)
 static void choose_step_outcome(const struct replay *r, struct msg_step *m, char *text)
 {
     int length = snprintf(text + 1, NAME_BYTES - 1, "run%" PRIu32, r->run);
-    m->took_ms = random_ms(roll_mishap(5) ? 2 * world.plan.lease_ms : world.plan.job_ms);
-    if (roll_mishap(20)) {
+    m->took_ms = random_ms(chance_unless_calm(5) ? 2 * world.plan.lease_ms : world.plan.job_ms);
+    if (chance_unless_calm(20)) {
         m->state = r->tries[r->at] + 1 >= ATTEMPTS ? STEP_FAILED : STEP_OPEN;
         m->code = m->message = slice_str(text + 1);
         return;
@@ -136,7 +136,7 @@ static void send_step_request(struct replay *r)
     else
         signals_schedule_for_step(r->id, step);
     http_send(&m, m.step.took_ms, on_step_answer, r);
-    if (roll_mishap(10)) /* a copy that was held up */
+    if (chance_unless_calm(10)) /* a copy that was held up */
         http_send(&m, m.step.took_ms + random_ms(3 * world.plan.pace_ms), NULL, NULL);
 }
 
@@ -144,11 +144,11 @@ static void send_step_request(struct replay *r)
 static void continue_replay(struct replay *r)
 {
     unsigned count = count_steps_of_job(r->id);
-    while (r->at < count && (r->closed[r->at] || roll_mishap(4)))
+    while (r->at < count && (r->closed[r->at] || chance_unless_calm(4)))
         r->at++;
     if (r->at == count)
         end_replay(r, OUTCOME_COMPLETED, 0);
-    else if (roll_mishap(12)) /* code between the steps */
+    else if (chance_unless_calm(12)) /* code between the steps */
         end_replay(r, chance(60) ? OUTCOME_SNOOZED : OUTCOME_FAILED,
                    random_ms(3 * world.plan.pace_ms));
     else
@@ -192,7 +192,7 @@ struct replay *replay_begin(struct process *worker, uint64_t id, uint32_t run)
     return r;
 }
 
-void replay_release(struct replay *r)
+void replay_detach_from_worker(struct replay *r)
 {
     if (!r)
         return;

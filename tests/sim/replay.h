@@ -33,9 +33,9 @@ struct replay {
     uint64_t tries[JOB_STEPS_MOST];
 };
 
-/* NULL: the job has no steps. The caller owns it until replay_release(). */
+/* NULL: the job has no steps. The caller owns it until replay_detach_from_worker(). */
 struct replay *replay_begin(struct process *worker, uint64_t id, uint32_t run);
 /* Its run has ended, or its worker has. `r` may be NULL. */
-void replay_release(struct replay *r);
+void replay_detach_from_worker(struct replay *r);
 
 #endif

@@ -117,14 +117,14 @@ static const struct happening {
     {1, 0, false, restart_client},
     {2, 0, true, worker_resize_randomly},
     {16, FEATURE_BIT(orders), false, send_random_order},
-    {5, FEATURE_BIT(drains), false, send_random_pause},
+    {5, FEATURE_BIT(drains), false, send_random_pause_or_drain},
     {3, FEATURE_BIT(drains), true, worker_drain},
     {12, FEATURE_BIT(limits) | FEATURE_BIT(group_limits), false, send_random_limit},
     {17, FEATURE_BIT(schedules), false, send_random_schedule_request},
     {20, FEATURE_BIT(steps), false, send_random_signal},
 };
 
-static const struct happening *choose_happening(void)
+static const struct happening *choose_workload_action(void)
 {
     unsigned weights = 0;
     for (size_t i = 0; i < COUNT_OF(happenings); i++)
@@ -138,9 +138,9 @@ static const struct happening *choose_happening(void)
     }
 }
 
-static void run_random_happening(void)
+static void run_random_workload_action(void)
 {
-    const struct happening *h = choose_happening();
+    const struct happening *h = choose_workload_action();
     struct process *p = h->to_worker ? world.workers[random_index(world.plan.workers)]
                                      : world.clients[random_index(world.plan.clients)];
     if (!process_is_awake(p))
@@ -173,7 +173,7 @@ static uint64_t inject_fault_or_work(struct process *driver)
     if (chance(world.plan.fault_percent))
         inject_fault();
     else
-        run_random_happening();
+        run_random_workload_action();
     if (world.plan.happenings % 16 == 0)
         check_broker_memory();
     return world.now_ms +
@@ -248,7 +248,8 @@ static bool unblock_and_run_until_idle(void)
             process_switch_to(before);
         }
         world_run_until(world.now_ms + round_ms);
-        quiet_rounds = fired && is_cluster_idle() && requests_no_jobs_left() ? quiet_rounds + 1 : 0;
+        quiet_rounds =
+            fired && is_cluster_idle() && last_reply_showed_no_jobs() ? quiet_rounds + 1 : 0;
     }
     return true;
 }
@@ -262,13 +263,14 @@ static void run_until_faults_end(void)
 
 /* Waits for the faults to end. If the wall clock has jumped, sets it past the latest time it has
  * shown, so that all jobs come due, and restarts the broker, which resets holds and rates. */
-static void await_calm_and_fix_clock(uint64_t latest_wall_ms)
+static void await_calm_and_advance_clock(uint64_t latest_wall_ms)
 {
     run_until_faults_end();
     TRACE(world.broker, "--- the faults are over ---");
     if (!world.tally.faults[FAULT_broker_clock])
         return;
-    shift_wall_clock((int64_t)(latest_wall_ms - min_u64(world.wall_ms, latest_wall_ms) + HOUR_MS));
+    shift_broker_wall_clock(
+        (int64_t)(latest_wall_ms - min_u64(world.wall_ms, latest_wall_ms) + HOUR_MS));
     broker_crash();
     world_run_until(world.now_ms + 1);
     run_until_faults_end();
@@ -300,7 +302,7 @@ static void check_batches_expire(void)
     if (world.model)
         world.model->batches_may_go = true;
     world.broker->clocks.monotonic_ms += (int64_t)(25 * HOUR_MS);
-    shift_wall_clock((int64_t)(25 * HOUR_MS));
+    shift_broker_wall_clock((int64_t)(25 * HOUR_MS));
     process_wake(world.broker, world.now_ms);
     run_then_await_commits(ALL_TIMES_MS);
     if (world.model)
@@ -367,7 +369,7 @@ void seed_run(uint64_t seed, struct checks checks)
     submits_init();
     requests_init();
     schedules_work_init();
-    await_calm_and_fix_clock(run_fault_phase());
+    await_calm_and_advance_clock(run_fault_phase());
     check_final_state(unblock_and_run_until_idle());
     check_batches_expire();
     world.tally.seeds = 1;

@@ -89,7 +89,7 @@ const char *trace_outcome_name(uint8_t outcome)
     return names[outcome];
 }
 
-static const char *job_name_for_trace(void *ctx, uint64_t id)
+static const char *job_name_callback(void *ctx, uint64_t id)
 {
     (void)ctx;
     return trace_job_name(id);
@@ -107,7 +107,7 @@ static const char *format_route_name(void *ctx, route_t route)
     return name;
 }
 
-static const char *format_session_name(void *ctx, const uint8_t *id)
+static const char *format_session_id_prefix(void *ctx, const uint8_t *id)
 {
     char *name = next_name_buffer();
     (void)ctx;
@@ -170,7 +170,7 @@ static void print_field(const struct wire_desc *message, const struct wire_field
     else if (f->kind == FIELD_STRS)
         print_legible_bytes(((const struct strs *)at)->raw);
     else if (strcmp(f->name, "session") == 0)
-        printf("%s", format_session_name(NULL, bytes->data));
+        printf("%s", format_session_id_prefix(NULL, bytes->data));
     else if (f->kind == FIELD_BIN)
         print_legible_bytes(*bytes);
     else
@@ -204,8 +204,8 @@ void trace_frame(const struct process *who, const char *verb, const struct conne
 static void print_batch_or_ignored(const struct process *who, const struct batch *b,
                                    const struct ignored *ignored)
 {
-    const struct namer namer = {NULL, broker_core(), job_name_for_trace, format_route_name,
-                                format_session_name};
+    const struct namer namer = {NULL, broker_core(), job_name_callback, format_route_name,
+                                format_session_id_prefix};
     struct buf line;
     buf_init(&line, LINE_BYTES);
     if (b)

@@ -19,20 +19,20 @@ void submits_on_ack(uint64_t id, int batch);
 uint64_t submits_random_job_id(void);
 /* Returns the name of a recent batch, a pattern for several, or an empty slice. It is valid until
  * the next call. */
-struct slice submits_random_batch(void);
+struct slice submits_random_batch_filter(void);
 
 /* work_requests.c */
 void requests_init(void);
 void send_random_question(struct process *client);
 void send_random_order(struct process *client);
-void send_random_pause(struct process *client);
+void send_random_pause_or_drain(struct process *client);
 void send_random_limit(struct process *client);
 /* In the calm: ends pauses, drains and limits of 0, retries or deletes parked jobs that may hold up
  * others, and asks what is left. */
 void requests_unblock_jobs(struct process *client);
 /* Whether the last answer that requests_unblock_jobs() got shows no jobs, apart from parked ones
  * that hold up no others. */
-bool requests_no_jobs_left(void);
+bool last_reply_showed_no_jobs(void);
 
 /* work_signals.c */
 void send_random_signal(struct process *client);

@@ -79,7 +79,7 @@ static void choose_cancel_filter(struct msg_cancel *m)
 {
     m->all = 1;
     m->cursor = slice_of(known.cursor, known.cursor_bytes);
-    m->batch = submits_random_batch();
+    m->batch = submits_random_batch_filter();
     if (m->batch.len)
         return;
     m->queue = random_name(queue_names);
@@ -105,7 +105,7 @@ void send_random_order(struct process *client)
         m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions) - 1)],
                                        .all = 1,
                                        .queue = random_name(queue_names),
-                                       .batch = submits_random_batch()};
+                                       .batch = submits_random_batch_filter()};
     else
         m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions))],
                                        .ids = random_job_id_column(ids)};
@@ -247,7 +247,7 @@ void requests_unblock_jobs(struct process *client)
     client_send_request(client, &(struct msg){.type = MSG_QUEUES}, 0, record_whether_jobs_remain);
 }
 
-bool requests_no_jobs_left(void)
+bool last_reply_showed_no_jobs(void)
 {
     return known.no_jobs_left;
 }

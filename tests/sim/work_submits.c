@@ -156,7 +156,7 @@ static int pick_batch_of_running_job(void)
     return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : pick_batch_with_members();
 }
 
-struct slice submits_random_batch(void)
+struct slice submits_random_batch_filter(void)
 {
     static char name[BATCH_NAME_BYTES];
     if (!USES(batches) || chance(30))

@@ -101,7 +101,7 @@ static void choose_outcome(const struct host *h, struct job *job)
 }
 
 /* If the handler has ended before its last step, gives the job that outcome and returns true. */
-static bool adopt_early_replay_outcome(const struct replay *r, struct job *job)
+static bool use_outcome_of_unfinished_steps(const struct replay *r, struct job *job)
 {
     if (!r || !r->ended || r->outcome == OUTCOME_COMPLETED)
         return false;
@@ -153,9 +153,9 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
 {
     struct job *job = slot->job;
-    if (!adopt_early_replay_outcome(slot->replay, job))
+    if (!use_outcome_of_unfinished_steps(slot->replay, job))
         choose_outcome(h, job);
-    replay_release(slot->replay);
+    replay_detach_from_worker(slot->replay);
     *slot = (struct slot){0};
     run_conclude(job);
     job->run_us = (uint32_t)min_u64(now_ms * 1000 - job->started_us, UINT32_MAX);
@@ -188,7 +188,7 @@ static void hasten_handler_end(struct pool *pool, struct job *job)
         s->end_ms = s->job == job ? min_u64(s->end_ms, end_ms) : s->end_ms;
 }
 
-static void on_report(struct pool *pool, struct report *r)
+static void pass_report_to_core(struct pool *pool, struct report *r)
 {
     worker_core_reported(&CONTAINER_OF(pool, struct host, pool)->link.core, r);
 }
@@ -322,7 +322,7 @@ static void choose_queues_kinds_and_slots(struct host *h, struct worker_identity
 static void start_worker(struct process *p)
 {
     static const struct pool_ops ops = {
-        .submit = queue_bundle, .stop = hasten_handler_end, .reported = on_report};
+        .submit = queue_bundle, .stop = hasten_handler_end, .reported = pass_report_to_core};
     static char endpoint[] = "the broker", *endpoints[] = {endpoint};
     struct host *h = host_of(p);
     *h =
@@ -340,9 +340,9 @@ static void stop_worker(struct process *p)
 {
     struct host *h = host_of(p);
     for (struct slot *s = h->slots; s < h->slots + SLOTS_MOST; s++)
-        replay_release(s->replay);
+        replay_detach_from_worker(s->replay);
     link_fini(&h->link);
-    ORACLE(process_ended, p->number);
+    ORACLE(record_process_end, p->number);
     world.known_workers[h - hosts].runs = false;
 }
 

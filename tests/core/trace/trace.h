@@ -96,7 +96,7 @@ void trace_run_script(struct trace *t, FILE *file, trace_check_fn *check);
 unsigned trace_sweep_failures(struct trace *t, FILE *file);
 /* The harness calls this when the broker stops with an error. Only injected failures are
  * allowed. */
-void trace_on_broker_failure(void *ctx, int error, const char *why);
+void trace_fail_unless_injected(void *ctx, int error, const char *why);
 
 /* trace_words.c */
 void command_parse(struct trace *t, struct command *c, const char *line);

@@ -70,18 +70,19 @@ static void record_and_print_batch(void *ctx, struct batch *b)
     print_action_batch_or_ignored(t, NULL, b, NULL);
 }
 
-static uint8_t *refusal_flag_of(struct op *op)
+/* Returns the field of the operation that can carry the bit REFUSED, or NULL. */
+static uint8_t *byte_for_refusal_mark(struct op *op)
 {
     if (op->type == OP_SUBMIT)
         return &op->submit.priority;
     return op->type == OP_VERDICT ? (uint8_t *)&op->verdict.verdict->row.verdict : NULL;
 }
 
-static void mark_refused_ops(void *ctx, struct batch *b)
+static void invalidate_ops_to_refuse(void *ctx, struct batch *b)
 {
     struct trace *t = ctx;
     for (uint32_t i = 0; t->refuse > 0 && i < b->op_count; i++) {
-        uint8_t *flag = refusal_flag_of(&b->ops[i]);
+        uint8_t *flag = byte_for_refusal_mark(&b->ops[i]);
         if (flag) {
             *flag |= REFUSED;
             t->refuse--;
@@ -93,7 +94,7 @@ static void apply_refusals_and_confirm_ids(void *ctx, struct batch *b)
 {
     for (uint32_t i = 0; i < b->op_count; i++) {
         struct op *op = &b->ops[i];
-        uint8_t *flag = refusal_flag_of(op);
+        uint8_t *flag = byte_for_refusal_mark(op);
         if (!flag || !(*flag & REFUSED))
             continue;
         *flag &= (uint8_t)~REFUSED;
@@ -112,22 +113,22 @@ static void check_core_invariants(void *ctx, const struct event *e)
         trace_fail(t, "after event %d the core's inside does not agree: %s", (int)e->type, why);
 }
 
-static void override_parked_bytes(void *ctx, struct store_options *options)
+static void set_parked_bytes_limit(void *ctx, struct store_options *options)
 {
     const struct trace *t = ctx;
     if (t->parked_bytes)
         options->parked_bytes = t->parked_bytes;
 }
 
-const struct harness_hooks trace_hooks = {.store = override_parked_bytes,
+const struct harness_hooks trace_hooks = {.store = set_parked_bytes_limit,
                                           .jobs = peer_accepts_frame,
                                           .action = record_and_print_action,
                                           .ignored = print_ignored,
                                           .sealed = record_and_print_batch,
-                                          .committing = mark_refused_ops,
+                                          .committing = invalidate_ops_to_refuse,
                                           .committed = apply_refusals_and_confirm_ids,
                                           .stepped = check_core_invariants,
-                                          .failed = trace_on_broker_failure};
+                                          .failed = trace_fail_unless_injected};
 
 void trace_boot(struct trace *t, const struct core_options *options)
 {
@@ -154,7 +155,7 @@ static void cmd_restart_with_options(struct trace *t, const struct command *c)
     trace_boot(t, &o);
 }
 
-static void cmd_commit_and_deliver(struct trace *t, const struct command *c)
+static void cmd_commit_and_deliver_all(struct trace *t, const struct command *c)
 {
     (void)c;
     harness_turn(&t->h);
@@ -163,7 +164,7 @@ static void cmd_commit_and_deliver(struct trace *t, const struct command *c)
         ;
 }
 
-static void cmd_commit(struct trace *t, const struct command *c)
+static void cmd_commit_without_delivery(struct trace *t, const struct command *c)
 {
     uint32_t most = command_argument_count(c)
                         ? (uint32_t)trace_parse_number(t, command_argument(t, c, 0))
@@ -190,7 +191,7 @@ static void cmd_auto_settle(struct trace *t, const struct command *c)
     t->settles = strcmp(command_argument(t, c, 0), "on") == 0;
 }
 
-static void send_heartbeats(struct trace *t, char *text)
+static void send_heartbeats_of_named_peers(struct trace *t, char *text)
 {
     char *names[TRACE_PEERS];
     uint32_t count = trace_split_list(text, names, TRACE_PEERS);
@@ -213,7 +214,7 @@ static void cmd_advance_time_with_heartbeats(struct trace *t, const struct comma
         ms -= slice;
         char names[256];
         snprintf(names, sizeof names, "%s", who ? who : "");
-        send_heartbeats(t, names);
+        send_heartbeats_of_named_peers(t, names);
     }
 }
 
@@ -284,7 +285,7 @@ static void cmd_do_nothing(struct trace *t, const struct command *c)
 }
 
 /* Prints the core's counters, such as the jobs that are out, in doubt, and in memory. */
-static void cmd_print_counts(struct trace *t, const struct command *c)
+static void cmd_print_core_stats(struct trace *t, const struct command *c)
 {
     struct core_stats s;
     (void)c;
@@ -311,8 +312,8 @@ bool trace_run_broker_command(struct trace *t, const struct command *c)
         void (*run)(struct trace *, const struct command *);
     } table[] = {
         {"options", cmd_restart_with_options},
-        {"store", cmd_commit_and_deliver},
-        {"commit", cmd_commit},
+        {"store", cmd_commit_and_deliver_all},
+        {"commit", cmd_commit_without_delivery},
         {"deliver", cmd_deliver_committed_batch},
         {"settle", cmd_settle},
         {"auto", cmd_auto_settle},
@@ -326,7 +327,7 @@ bool trace_run_broker_command(struct trace *t, const struct command *c)
         {"watch", cmd_watch_topics},
         {"tick", cmd_tick},
         {"turn", cmd_do_nothing},
-        {"counts", cmd_print_counts},
+        {"counts", cmd_print_core_stats},
         {"empty", cmd_assert_empty},
         {"restored", cmd_simulate_restore},
     };

@@ -36,7 +36,7 @@ static uint64_t hash_all_rows(struct engine *e)
 
 /* Call this after anything that may have committed. Even a start that fails may have stored its
  * epoch. */
-static void record_store_digest(struct store *s)
+static void count_commits_and_record_digest(struct store *s)
 {
     uint32_t before = commits;
     commits += sweep_engine_take_commit_count();
@@ -88,7 +88,7 @@ WRAP(int, store_boot, (struct store * s, struct boot *ret, char *why, size_t why
     sweep_arm(sweep);
     int error = __real_store_boot(s, ret, why, why_size);
     sweep_arm(NULL);
-    record_store_digest(s);
+    count_commits_and_record_digest(s);
     return error;
 }
 
@@ -97,7 +97,7 @@ WRAP(int, store_commit, (struct store * s, struct batch **all, size_t n, char *w
     sweep_arm(sweep);
     int error = __real_store_commit(s, all, n, why, size);
     sweep_arm(NULL);
-    record_store_digest(s);
+    count_commits_and_record_digest(s);
     return error;
 }
 
@@ -110,7 +110,7 @@ static void report_mismatch(struct trace *t, const char *what)
     t->wrong++;
 }
 
-void trace_on_broker_failure(void *ctx, int error, const char *why)
+void trace_fail_unless_injected(void *ctx, int error, const char *why)
 {
     if (!sweep || !sweep->failed || (error != MUSTER_ENOMEM && error != MUSTER_EIO) || !why[0])
         trace_fail(ctx, "the broker has failed: %s: %s", err_code(error), why);

@@ -14,7 +14,7 @@ static void send_event(struct trace *t, struct event *e)
     event_release(e);
 }
 
-static struct peer *connect_command_peer(struct trace *t, const struct command *c)
+static struct peer *find_and_connect_named_peer(struct trace *t, const struct command *c)
 {
     struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, 0));
     const char *on = command_option(c, "on"); /* another peer's connection */
@@ -36,7 +36,7 @@ static uint32_t split_list_into_slices(char *text, struct slice *to, uint32_t ma
     return count;
 }
 
-static void copy_text(const struct trace *t, char *to, size_t size, const char *from)
+static void copy_text_if_given(const struct trace *t, char *to, size_t size, const char *from)
 {
     if (!from)
         return;
@@ -51,7 +51,7 @@ static void copy_text(const struct trace *t, char *to, size_t size, const char *
 static void cmd_set_peer_key(struct trace *t, const struct command *c)
 {
     struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, 0));
-    copy_text(t, p->patterns, sizeof p->patterns, command_option(c, "queues"));
+    copy_text_if_given(t, p->patterns, sizeof p->patterns, command_option(c, "queues"));
     p->access = (struct access){
         .owner = trace_parse_number(t, command_argument(t, c, 1)),
         .patterns = p->pattern_slices,
@@ -87,7 +87,7 @@ static uint32_t parse_held_jobs(struct trace *t, char *text, struct held_text *t
 static const uint32_t *parse_numbers(struct trace *t, const char *list, uint32_t *room)
 {
     char text[64], *items[ITEMS_MAX];
-    copy_text(t, text, sizeof text, list);
+    copy_text_if_given(t, text, sizeof text, list);
     uint32_t count = trace_split_list(text, items, ITEMS_MAX);
     for (uint32_t i = 0; i < count; i++)
         room[i] = (uint32_t)trace_parse_number(t, items[i]);
@@ -99,14 +99,14 @@ static void cmd_worker_hello(struct trace *t, const struct command *c)
     static struct held_text held[ITEMS_MAX];
     static struct slice queues[ITEMS_MAX], kinds[ITEMS_MAX];
     static uint32_t weights[ITEMS_MAX], queue_slots[ITEMS_MAX];
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     const char *part = command_option(c, "part"), *list = command_option(c, "held");
     char text[4096] = "", queue_text[256], kind_text[256];
-    copy_text(t, p->queues, sizeof p->queues, command_option(c, "queues"));
-    copy_text(t, p->kinds, sizeof p->kinds, command_option(c, "kinds"));
-    copy_text(t, p->weights, sizeof p->weights, command_option(c, "weights"));
-    copy_text(t, p->queue_slots, sizeof p->queue_slots, command_option(c, "queue_slots"));
-    copy_text(t, text, sizeof text, list);
+    copy_text_if_given(t, p->queues, sizeof p->queues, command_option(c, "queues"));
+    copy_text_if_given(t, p->kinds, sizeof p->kinds, command_option(c, "kinds"));
+    copy_text_if_given(t, p->weights, sizeof p->weights, command_option(c, "weights"));
+    copy_text_if_given(t, p->queue_slots, sizeof p->queue_slots, command_option(c, "queue_slots"));
+    copy_text_if_given(t, text, sizeof text, list);
     memcpy(queue_text, p->queues, sizeof queue_text);
     memcpy(kind_text, p->kinds, sizeof kind_text);
     p->slots = (uint32_t)command_number_option(t, c, "slots", p->slots);
@@ -139,7 +139,7 @@ static void cmd_worker_hello(struct trace *t, const struct command *c)
 
 static void cmd_credit(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_CREDIT, .route = p->route};
     e.credit.hello = command_number_option(t, c, "hello", p->hello);
     e.credit.credit = (uint32_t)trace_parse_number(t, command_argument(t, c, 1));
@@ -187,7 +187,7 @@ static void cmd_results(struct trace *t, const struct command *c)
 {
     struct result_text texts[TRACE_WORDS];
     uint32_t count = 0;
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     uint64_t number = command_number_option(t, c, "number", p->number + 1);
     uint64_t output = command_number_option(t, c, "hello", p->hello);
     for (uint32_t i = 2; i < c->count; i++) {
@@ -209,7 +209,7 @@ static void cmd_results(struct trace *t, const struct command *c)
 /* progress w1 A 3/10 [text]; checkpoint w1 A VALUE [number=N] */
 static void cmd_progress_or_checkpoint(struct trace *t, const struct command *c)
 {
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     bool progress = c->words[0][0] == 'p';
     char *word = c->words[3], *total = strchr(word, '/');
     struct report_text r = {
@@ -230,7 +230,7 @@ static void cmd_progress_or_checkpoint(struct trace *t, const struct command *c)
 /* shows w1 NUMBER TEXT [from=N]: the worker's answer to request NUMBER for a job's log. */
 static void cmd_send_log_part(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_LOG_PART, .route = p->route};
     e.request = trace_parse_number(t, command_argument(t, c, 1));
     e.log_part.offset = command_number_option(t, c, "from", 0);
@@ -251,7 +251,7 @@ static void cmd_heartbeat(struct trace *t, const struct command *c)
 
 static void cmd_goodbye(struct trace *t, const struct command *c)
 {
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = p->name[0] == 'w' ? EV_WORKER_GOODBYE : EV_CLIENT_GOODBYE,
                       .route = p->route};
     send_event(t, &e);
@@ -261,7 +261,7 @@ static void cmd_goodbye(struct trace *t, const struct command *c)
 
 static void cmd_client_hello(struct trace *t, const struct command *c)
 {
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_CLIENT_HELLO, .route = p->route};
     p->hello = command_number_option(t, c, "number", p->hello + 1);
     e.client_hello.session = p->session;
@@ -294,7 +294,7 @@ static uint32_t parse_and_register_jobs(struct trace *t, char *text, char *keys,
             if (star)
                 snprintf(names[made], NAME_BYTES, "%.16s%u", items[i], (unsigned)n);
             else
-                copy_text(t, names[made], NAME_BYTES, items[i]);
+                copy_text_if_given(t, names[made], NAME_BYTES, items[i]);
             trace_find_or_add_job(t, names[made]);
             to[made] = (struct job_text){.args = names[made]};
             if (i < key_count && strcmp(key_items[i], "-") != 0)
@@ -321,7 +321,7 @@ static void cmd_submit(struct trace *t, const struct command *c)
 {
     static struct job_text jobs[BATCH_JOBS_MAX];
     char text[4096] = "", keys[4096] = "";
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     struct submit_text s = {.number = command_number_option(t, c, "number", p->number + 1),
                             .confirmed = command_number_option(t, c, "confirmed", 0),
                             .queue = command_option(c, "queue"),
@@ -348,8 +348,8 @@ static void cmd_submit(struct trace *t, const struct command *c)
     parse_batch_options(t, c, &s);
     if (s.number > p->number)
         p->number = s.number;
-    copy_text(t, text, sizeof text, command_argument(t, c, 1));
-    copy_text(t, keys, sizeof keys, command_option(c, "keys"));
+    copy_text_if_given(t, text, sizeof text, command_argument(t, c, 1));
+    copy_text_if_given(t, keys, sizeof keys, command_option(c, "keys"));
     s.count = parse_and_register_jobs(t, text, keys, jobs);
     struct event e = event_submit(p->route, &s);
     send_event(t, &e);
@@ -367,7 +367,7 @@ static uint32_t resolve_job_names(struct trace *t, const struct command *c, uint
  * stay. */
 static void cmd_cancel_all(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     const char *state = command_option(c, "state");
     struct event e = {.type = EV_CANCEL_ALL, .route = p->route};
     enum job_state parsed;
@@ -383,7 +383,7 @@ static void cmd_cancel_all(struct trace *t, const struct command *c)
 static void cmd_get_wait_or_cancel(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     char first = c->words[0][0];
     enum event_type type = first == 'g' ? EV_GET : first == 'w' ? EV_WAIT : EV_CANCEL;
     uint32_t count = resolve_job_names(t, c, ids);
@@ -396,7 +396,7 @@ static void cmd_get_wait_or_cancel(struct trace *t, const struct command *c)
 static void cmd_request_log(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     (void)resolve_job_names(t, c, ids);
     struct event e = {.type = EV_LOG, .route = p->route};
     e.log.id = ids[0];
@@ -406,10 +406,10 @@ static void cmd_request_log(struct trace *t, const struct command *c)
     send_event(t, &e);
 }
 
-static void cmd_parked_order(struct trace *t, const struct command *c)
+static void cmd_retry_delete_or_hurry(struct trace *t, const struct command *c)
 {
     uint64_t ids[TRACE_WORDS];
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     char first = c->words[0][0];
     enum parked_action action = first == 'd'   ? PARKED_DELETE
                                 : first == 'n' ? PARKED_RUN_NOW
@@ -426,7 +426,7 @@ static void cmd_parked_order(struct trace *t, const struct command *c)
 
 static void cmd_pause_or_resume(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_PAUSE, .route = p->route};
     e.pause.queue = slice_str(command_argument(t, c, 1));
     e.pause.paused = c->words[0][0] == 'p';
@@ -437,7 +437,7 @@ static void cmd_pause_or_resume(struct trace *t, const struct command *c)
  * name they are listed. */
 static void cmd_set_or_list_defaults(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     const char *kind = command_option(c, "kind"), *queue = command_option(c, "queue");
     struct event e = {.type = kind || queue ? EV_DEFAULTS_SET : EV_DEFAULTS, .route = p->route};
     struct defaults *set = &e.defaults.set;
@@ -456,7 +456,7 @@ static void cmd_set_or_list_defaults(struct trace *t, const struct command *c)
 
 static void cmd_set_drained(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_DRAIN, .route = p->route};
     e.drain.who = slice_str(command_argument(t, c, 1));
     e.drain.drained = c->words[0][0] == 'd';
@@ -465,7 +465,7 @@ static void cmd_set_drained(struct trace *t, const struct command *c)
 
 static void cmd_list_jobs(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     const char *state = command_option(c, "state");
     struct event e = {.type = EV_LIST, .route = p->route};
     enum job_state parsed;
@@ -487,7 +487,7 @@ static void cmd_send_status_question(struct trace *t, const struct command *c)
                  {"workers", EV_WORKERS},
                  {"stats", EV_STATS},
                  {"snapshot", EV_SNAPSHOT}};
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(c->words[0], kinds[i].name) == 0) {
             struct event e = {.type = kinds[i].type, .route = p->route};
@@ -500,12 +500,12 @@ static void cmd_get_batch_results(struct trace *t, const struct command *c)
     struct op read = {.type = OP_BATCH_RESULTS};
     read.batch_results.name = slice_str(command_argument(t, c, 1));
     read.batch_results.limit = 100;
-    harness_ask(&t->h, connect_command_peer(t, c)->route, 0, &read);
+    harness_ask(&t->h, find_and_connect_named_peer(t, c)->route, 0, &read);
 }
 
 static void cmd_done_ack(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_DONE_ACK, .route = p->route};
     e.done_ack.number = trace_parse_number(t, command_argument(t, c, 1));
     send_event(t, &e);
@@ -532,11 +532,11 @@ bool trace_run_peer_command(struct trace *t, const struct command *c)
         {"wait", cmd_get_wait_or_cancel},
         {"cancel", cmd_get_wait_or_cancel},
         {"cancel_all", cmd_cancel_all},
-        {"retry", cmd_parked_order},
-        {"delete", cmd_parked_order},
-        {"now", cmd_parked_order},
-        {"hurry", cmd_parked_order},
-        {"from_start", cmd_parked_order},
+        {"retry", cmd_retry_delete_or_hurry},
+        {"delete", cmd_retry_delete_or_hurry},
+        {"now", cmd_retry_delete_or_hurry},
+        {"hurry", cmd_retry_delete_or_hurry},
+        {"from_start", cmd_retry_delete_or_hurry},
         {"list", cmd_list_jobs},
         {"pause", cmd_pause_or_resume},
         {"resume", cmd_pause_or_resume},

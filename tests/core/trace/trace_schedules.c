@@ -11,7 +11,7 @@
 #define PUT_MOST  512
 #define ITEM_MOST TRACE_FIRED
 
-static struct peer *connect_command_peer(struct trace *t, const struct command *c)
+static struct peer *find_and_connect_named_peer(struct trace *t, const struct command *c)
 {
     struct peer *p = trace_find_or_add_peer(t, command_argument(t, c, 0));
     if (!p->route)
@@ -62,7 +62,7 @@ static uint8_t parse_overlap_option(const struct trace *t, const struct command 
 
 /* ---- SCHEDULE_PUT, SCHEDULE_ACT ---- */
 
-static void copy_text(const struct trace *t, char *to, size_t size, const char *value)
+static void copy_text_if_given(const struct trace *t, char *to, size_t size, const char *value)
 {
     if (!value)
         return;
@@ -79,9 +79,9 @@ static void parse_schedule_options(const struct trace *t, const struct command *
     enum catch_up parsed = CATCH_UP_LATEST;
     if (catch_up && catch_up_parse(slice_str(catch_up), &parsed) != 0)
         trace_fail(t, "%s is no catch_up", catch_up);
-    copy_text(t, to->cron, sizeof to->cron, command_option(c, "cron"));
-    copy_text(t, to->queue, sizeof to->queue, command_option(c, "queue"));
-    copy_text(t, to->kind, sizeof to->kind, command_option(c, "kind"));
+    copy_text_if_given(t, to->cron, sizeof to->cron, command_option(c, "cron"));
+    copy_text_if_given(t, to->queue, sizeof to->queue, command_option(c, "queue"));
+    copy_text_if_given(t, to->kind, sizeof to->kind, command_option(c, "kind"));
     to->delay_ms = command_duration_option(t, c, "delay", 0);
     to->expires_in_ms = command_duration_option(t, c, "expires", 0);
     to->window_ms = command_duration_option(t, c, "window", to->window_ms);
@@ -114,7 +114,7 @@ static void cmd_put_schedules(struct trace *t, const struct command *c)
 {
     static char names[PUT_MOST][NAME_BYTES];
     struct schedule_def defs[PUT_MOST];
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     const char *source = command_option(c, "source");
     uint64_t size = command_number_option(t, c, "size", sizeof(struct schedule_text));
     uint32_t count = expand_numbered_names(t, command_argument(t, c, 1), names, PUT_MOST);
@@ -142,7 +142,7 @@ static void cmd_pause_resume_or_delete(struct trace *t, const struct command *c)
     static const char *const actions[] = {
         [SCHEDULE_PAUSE] = "pause", [SCHEDULE_RESUME] = "resume", [SCHEDULE_DELETE] = "delete"};
     struct slice names[PUT_MOST];
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     const char *action = command_argument(t, c, 1), *source = command_option(c, "source");
     uint32_t count = expand_numbered_names(t, command_argument(t, c, 2), texts, PUT_MOST);
     struct event e = {.type = EV_SCHEDULE_ACT, .route = p->route};
@@ -164,7 +164,7 @@ static void cmd_pause_resume_or_delete(struct trace *t, const struct command *c)
 /* "schedules" lists all schedules; "poll" asks only for changes since the peer's last reply. */
 static void cmd_list_or_poll(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     bool goes_on = c->words[0][0] == 'p';
     struct event e = {.type = EV_SCHEDULES, .route = p->route};
     e.schedules.name = slice_str(command_option(c, "name"));
@@ -177,7 +177,7 @@ static void cmd_list_or_poll(struct trace *t, const struct command *c)
 
 static void cmd_read_ledger(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct op read = {.type = OP_LEDGER};
     read.ledger.name = slice_str(command_argument(t, c, 1));
     read.ledger.before_ms = parse_time_option(t, c, "before", UINT64_MAX);
@@ -186,9 +186,9 @@ static void cmd_read_ledger(struct trace *t, const struct command *c)
     harness_ask(&t->h, p->route, 0, &read);
 }
 
-static void cmd_notice(struct trace *t, const struct command *c)
+static void cmd_send_scheduler_notice(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     struct event e = {.type = EV_NOTICE, .route = p->route};
     e.notice.source = slice_str(command_argument(t, c, 1));
     e.notice.code = slice_str(command_argument(t, c, 2));
@@ -199,7 +199,7 @@ static void cmd_notice(struct trace *t, const struct command *c)
 /* "file a 1f": the scheduler "a" announces that it runs with the file whose hash is 1f. */
 static void cmd_announce_file(struct trace *t, const struct command *c)
 {
-    const struct peer *p = connect_command_peer(t, c);
+    const struct peer *p = find_and_connect_named_peer(t, c);
     const char *source = command_option(c, "source");
     const struct access *access = p->access.owner ? &p->access : NULL;
     struct event e = {.type = EV_SCHEDULE_FILE, .route = p->route, .access = access};
@@ -258,7 +258,7 @@ static uint64_t previous_nominal_ms(struct trace *t, const struct peer *p, const
     return x ? x->ms : s ? s->through_ms : 0;
 }
 
-static uint8_t parse_fire_ask(const struct trace *t, const char *text)
+static uint8_t parse_run_missed_or_gap(const struct trace *t, const char *text)
 {
     static const char *const asks[FIRE_ASK_COUNT] = {"run", "missed", "gap"};
     for (int i = 0; i < FIRE_ASK_COUNT; i++)
@@ -290,7 +290,7 @@ static void parse_fire_item(struct trace *t, const struct peer *p, char *text, s
     const struct schedule *s = find_schedule(t, text);
     items->revisions[at] = s ? s->revision : 0;
     items->nominals_ms[at] = nominal ? parse_wall_time(t, nominal) : 0;
-    items->asks[at] = ask ? parse_fire_ask(t, ask) : FIRE_RUN;
+    items->asks[at] = ask ? parse_run_missed_or_gap(t, ask) : FIRE_RUN;
     items->previous_ms[at] =
         previous ? parse_wall_time(t, previous) : previous_nominal_ms(t, p, f, items, text);
     if (many) {
@@ -309,7 +309,7 @@ static void parse_fire_item(struct trace *t, const struct peer *p, char *text, s
 static void cmd_fire(struct trace *t, const struct command *c)
 {
     static struct items items;
-    struct peer *p = connect_command_peer(t, c);
+    struct peer *p = find_and_connect_named_peer(t, c);
     struct fired *f = &t->fires[++t->last_request % TRACE_FIRES];
     f->request = t->last_request;
     f->peer = p;
@@ -380,7 +380,7 @@ bool trace_run_schedule_command(struct trace *t, const struct command *c)
         {"trigger", cmd_fire},
         {"backfill", cmd_fire},
         {"ledger", cmd_read_ledger},
-        {"notice", cmd_notice},
+        {"notice", cmd_send_scheduler_notice},
         {"file", cmd_announce_file},
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)

@@ -157,7 +157,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
 
 static void on_schedule_run_committed(struct model *m, const struct op *op)
 {
-    model_on_run_verdict_committed(m, op);
+    model_on_fired_verdict_committed(m, op);
     if (op->result == 0)
         model_link_job_to_schedule(m, op, add_job(m, op, 0, op->submit.args));
 }
@@ -237,7 +237,7 @@ static void on_update_committed(struct model *m, const struct op *op)
     if (op->update.attempt && op->update.attempt->outcome == ATTEMPT_TIMEOUT)
         j->timeout_ms = 0; /* a clock may have jumped; the oracle judges whether it is too early */
     if ((j->state == JOB_PARKED) != (h->state == JOB_PARKED))
-        model_update_overlap_membership(m, j, h->state == JOB_PARKED);
+        model_set_overlap_by_parking(m, j, h->state == JOB_PARKED);
     model_failures_on_update(m, j, h);
     model_flow_on_update(m, j, op);
     model_steps_on_update(j, op);
@@ -270,7 +270,7 @@ static void on_end_committed(struct model *m, const struct end_row *row)
         model_fail("job %s completes in run %u; granted %u, reported %u", j->args, row->run,
                    j->granted_run, j->reported_run);
     model_failures_on_end(m, j, row);
-    model_flow_on_end(m, j, row);
+    model_check_and_unlist_ended(m, j, row);
     model_batches_on_end(m, j, row);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;
@@ -284,11 +284,11 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
     m->disk_full = b->refuse != 0;
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
-        model_batches_before_op(m, op);
+        model_update_stopping_and_releasable(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
             on_schedule_run_committed(m, op);
         else if (op->type == OP_SUBMIT && op->submit.failed.id)
-            model_failures_on_handler(m, op, add_job(m, op, 0, SLICE_EMPTY));
+            model_check_and_record_handler(m, op, add_job(m, op, 0, SLICE_EMPTY));
         else if (op->type == OP_SUBMIT)
             on_submit_committed(m, op);
         else if (op->type == OP_SCHEDULE && op->schedule.schedule)
@@ -302,7 +302,7 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
         else if (op->type == OP_STEP)
             model_steps_on_write(m, op);
         else if (op->type == OP_LANE)
-            model_on_lane_committed(m, op);
+            model_record_lane_names(m, op);
         else if (op->type == OP_UNBLOCK)
             model_flow_on_unblock(m, op);
         else if (op->type == OP_BATCH_CANCEL)
@@ -319,7 +319,7 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
         }
     }
     model_failures_check_commit(m);
-    model_flow_on_commit(m, b);
+    model_flow_finish_batch(m, b);
 }
 
 /* ---- what the core sends ---- */

@@ -177,12 +177,12 @@ struct known_job *model_find_job(const struct model *m, uint64_t id);
 void model_before_event(struct model *m, const struct core *core, const struct event *e,
                         uint64_t peer);
 void model_before_action(struct model *m, const struct action *a, uint64_t peer);
-void model_after_event(struct model *m, const struct event *e, bool recounts);
+void model_check_core_after_event(struct model *m, const struct event *e, bool recounts);
 /* The socket has taken an ACT_JOBS. */
 void model_on_jobs_sent(struct model *m, const struct action *a, uint64_t peer);
-void model_on_transaction(struct model *m, struct batch *const *batches, uint32_t count,
-                          struct engine *e, struct model_time time);
-void model_on_restart(struct model *m, struct engine *e, struct model_time time);
+void model_apply_and_check_commit(struct model *m, struct batch *const *batches, uint32_t count,
+                                  struct engine *e, struct model_time time);
+void model_reset_and_verify_store(struct model *m, struct engine *e, struct model_time time);
 /* Checks that nothing is left in the core or the store. Call it when all jobs have ended and all
  * timers have run out. */
 void model_check_nothing_left(const struct model *m, struct engine *e);
@@ -194,7 +194,7 @@ void model_free_requests(struct model *m);
 void model_update_leases(struct model *m);
 void model_on_abandon(struct model *m, const struct action *a);
 /* Call the first for every ACT_JOBS, and the second only for one that the socket has accepted. */
-void model_on_jobs_offered(struct model *m, const struct action *a);
+void model_charge_rates_for_jobs(struct model *m, const struct action *a);
 void model_on_jobs_started(struct model *m, const struct action *a);
 /* Checks that no job waits that could go on. Call it when no batch is on its way to the store. */
 void model_check_no_job_stuck(struct model *m);

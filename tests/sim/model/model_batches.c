@@ -31,7 +31,7 @@ static uint64_t parse_batch_set(struct slice names)
 
 /* ---- the rules ---- */
 
-static bool is_batch_lost_or_cancelled(const struct known_batch *b)
+static bool batch_can_never_complete(const struct known_batch *b)
 {
     return b->lost || b->cancelled;
 }
@@ -41,14 +41,14 @@ static bool is_sealed_and_idle(const struct known_batch *b)
     return b->sealed && !b->alive.pending;
 }
 
-static bool is_completed(const struct known_batch *b)
+static bool batch_is_completed(const struct known_batch *b)
 {
     return is_sealed_and_idle(b) && !b->cancelled && b->completed == b->members;
 }
 
-static bool has_ended(const struct known_batch *b)
+static bool batch_has_ended(const struct known_batch *b)
 {
-    return is_completed(b) || (is_sealed_and_idle(b) && is_batch_lost_or_cancelled(b));
+    return batch_is_completed(b) || (is_sealed_and_idle(b) && batch_can_never_complete(b));
 }
 
 enum fate { WAITS, GOES, IS_CANCELLED };
@@ -58,9 +58,9 @@ static enum fate waiter_fate(const struct model *m, const struct known_job *j)
     bool completed = true, still = true, spoilt = false, parked = false;
     for (uint64_t rest = j->after; rest; rest &= rest - 1) {
         const struct known_batch *b = &m->batches[lowest_bit(rest)];
-        completed &= is_completed(b);
+        completed &= batch_is_completed(b);
         still &= is_sealed_and_idle(b);
-        spoilt |= is_batch_lost_or_cancelled(b);
+        spoilt |= batch_can_never_complete(b);
         parked |= b->alive.parked > 0;
     }
     if (j->run_if == RUN_IF_ENDED)
@@ -104,11 +104,11 @@ static uint64_t add_transitively_awaited_batches(const struct model *m, uint64_t
 
 /* ---- submits ---- */
 
-static bool waits_for_older_batch(const struct model *m, int own, uint64_t after)
+static bool may_form_batch_cycle(const struct model *m, int own, uint64_t after)
 {
     bool older = set_has(after, own);
     for (uint64_t rest = m->batches[own].sealed ? after : 0; rest; rest &= rest - 1) {
-        uint64_t all = is_completed(&m->batches[lowest_bit(rest)])
+        uint64_t all = batch_is_completed(&m->batches[lowest_bit(rest)])
                            ? 0
                            : add_transitively_awaited_batches(m, 1ull << lowest_bit(rest), false);
         for (; all; all &= all - 1)
@@ -119,7 +119,7 @@ static bool waits_for_older_batch(const struct model *m, int own, uint64_t after
 }
 
 /* Returns the batch that records which file an imported job came from. */
-static int import_batch_number(const struct job_spec *spec)
+static int batch_number_of_import(const struct job_spec *spec)
 {
     return lowest_bit(parse_batch_set(spec->batch.len ? spec->batch : spec->after));
 }
@@ -148,14 +148,14 @@ static unsigned allowed_outcomes(const struct model *m, const struct op *op, uin
     int own = parse_batch_number(spec->batch);
     unsigned must = required_refusals(m, op), may = 0;
     if (source) {
-        const struct known_batch *b = &m->batches[import_batch_number(spec)];
+        const struct known_batch *b = &m->batches[batch_number_of_import(spec)];
         uint64_t position = op->submit.terms.position + at;
         if ((b->age && b->source != source) || position > b->position)
             must |= 1u << SUBMIT_BATCH_CONFLICT;
         else if (position < b->position)
             return 1u << SUBMIT_DUPLICATE;
     }
-    if (own != NO_NAME && waits_for_older_batch(m, own, parse_batch_set(spec->after)))
+    if (own != NO_NAME && may_form_batch_cycle(m, own, parse_batch_set(spec->after)))
         may = 1u << SUBMIT_BATCH_CYCLE;
     return may | (must ? must : 1u << SUBMIT_NEW);
 }
@@ -179,8 +179,8 @@ static void record_new_member_or_waiter(struct model *m, const struct op *op)
     for (uint64_t rest = after; rest; rest &= rest - 1)
         get_or_begin_batch(m, lowest_bit(rest))->sealed = true;
     if (op->submit.terms.source) {
-        m->batches[import_batch_number(spec)].source = op->submit.terms.source;
-        m->batches[import_batch_number(spec)].position++;
+        m->batches[batch_number_of_import(spec)].source = op->submit.terms.source;
+        m->batches[batch_number_of_import(spec)].position++;
     }
 }
 
@@ -278,12 +278,12 @@ void model_batches_on_cancel(struct model *m, struct slice pattern)
     for (int n = 0; n < JOB_BATCHES; n++) {
         struct known_batch *b = &m->batches[n];
         bool named = prefix ? n / 10 == pattern.data[1] - '0' : n == parse_batch_number(pattern);
-        if (named && b->age && !(prefix ? has_ended(b) : is_completed(b)))
+        if (named && b->age && !(prefix ? batch_has_ended(b) : batch_is_completed(b)))
             b->cancelled = b->sealed = true;
     }
 }
 
-void model_batches_before_op(struct model *m, const struct op *op)
+void model_update_stopping_and_releasable(struct model *m, const struct op *op)
 {
     LIST_FOREACH_SAFE (it, &m->stopping) {
         struct known_job *j = CONTAINER_OF(it, struct known_job, link);
@@ -337,7 +337,7 @@ static void check_batch_row_matches_model(int n, const struct known_batch *b,
     } counts[] = {{"row", row->number != 0, b->age != 0},
                   {"sealed", row->sealed_ms != 0, b->sealed},
                   {"cancelled", row->cancelled, b->cancelled},
-                  {"ended", row->ended_ms != 0, has_ended(b)},
+                  {"ended", row->ended_ms != 0, batch_has_ended(b)},
                   {"members", row->members, b->members},
                   {"pending", row->pending, b->alive.pending},
                   {"parked", row->parked, b->alive.parked},
@@ -356,7 +356,8 @@ static void check_batch_row_matches_model(int n, const struct known_batch *b,
 
 /* Returns the number of rows in the table. If `rows` is not NULL, decodes them into it as
  * batches. */
-static uint64_t count_and_decode_rows(struct engine *e, enum table table, struct job_batch *rows)
+static uint64_t count_rows_and_decode_batches(struct engine *e, enum table table,
+                                              struct job_batch *rows)
 {
     struct cursor c;
     struct dec d;
@@ -384,13 +385,13 @@ void model_batches_sync_and_check(struct model *m, struct engine *e)
             sync_waiter_from_store(m, e, j);
     }
     mark_releasable_waiters(m, true);
-    (void)count_and_decode_rows(e, TABLE_BATCH, rows);
+    (void)count_rows_and_decode_batches(e, TABLE_BATCH, rows);
     for (int n = 0; n < JOB_BATCHES; n++) {
         if (m->batches[n].age || rows[n].number)
             check_batch_row_matches_model(n, &m->batches[n], &rows[n]);
         results += m->batches[n].results;
     }
-    if (count_and_decode_rows(e, TABLE_RESULT, NULL) != results)
+    if (count_rows_and_decode_batches(e, TABLE_RESULT, NULL) != results)
         model_fail("the store does not have the %llu results that were kept", ull(results));
 }
 
@@ -398,8 +399,8 @@ void model_batches_check_gone(struct engine *e)
 {
     static const enum table tables[] = {TABLE_BATCH, TABLE_RESULT, TABLE_LINE, TABLE_TURN};
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
-        if (count_and_decode_rows(e, tables[i], NULL) > 0)
+        if (count_rows_and_decode_batches(e, tables[i], NULL) > 0)
             model_fail("table %s has rows a day after the last job", table_name(tables[i]));
-    if (count_and_decode_rows(e, TABLE_UNFINISHED, NULL) > 1) /* the totals */
+    if (count_rows_and_decode_batches(e, TABLE_UNFINISHED, NULL) > 1) /* the totals */
         model_fail("a batch is unfinished a day after the last job");
 }

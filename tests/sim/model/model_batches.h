@@ -23,7 +23,7 @@ void model_batches_set_state(struct model *m, struct known_job *j, uint8_t state
 void model_batches_on_end(struct model *m, struct known_job *j, const struct end_row *row);
 /* Call it before each operation of a commit. It updates which members are stopping and which
  * waiters may be released. */
-void model_batches_before_op(struct model *m, const struct op *op);
+void model_update_stopping_and_releasable(struct model *m, const struct op *op);
 /* Notes the cancel of batches. `pattern` is a name, or the first two bytes of one and a star. */
 void model_batches_on_cancel(struct model *m, struct slice pattern);
 void model_batches_on_crash(struct model *m);

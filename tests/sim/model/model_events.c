@@ -218,7 +218,7 @@ void model_before_action(struct model *m, const struct action *a, uint64_t peer)
         model_on_batch_sealed(m, a->batch);
         break;
     case ACT_JOBS:
-        model_on_jobs_offered(m, a);
+        model_charge_rates_for_jobs(m, a);
         break;
     case ACT_ABANDON:
         model_on_abandon(m, a);
@@ -263,7 +263,7 @@ void model_on_jobs_sent(struct model *m, const struct action *a, uint64_t peer)
 
 /* Most events are ticks and heartbeats. To save time, their effects are checked only after the next
  * event of another type, unless `recounts` is set. */
-void model_after_event(struct model *m, const struct event *e, bool recounts)
+void model_check_core_after_event(struct model *m, const struct event *e, bool recounts)
 {
     char why[256];
     if (recounts && !core_check(m->core, why))
@@ -281,8 +281,8 @@ void model_after_event(struct model *m, const struct event *e, bool recounts)
 
 /* ---- the store ---- */
 
-void model_on_transaction(struct model *m, struct batch *const *batches, uint32_t count,
-                          struct engine *e, struct model_time time)
+void model_apply_and_check_commit(struct model *m, struct batch *const *batches, uint32_t count,
+                                  struct engine *e, struct model_time time)
 {
     bool writes = false;
     m->now_ms = time.now_ms;
@@ -300,7 +300,7 @@ void model_on_transaction(struct model *m, struct batch *const *batches, uint32_
     model_steps_check_store(m, e);
 }
 
-void model_on_restart(struct model *m, struct engine *e, struct model_time time)
+void model_reset_and_verify_store(struct model *m, struct engine *e, struct model_time time)
 {
     m->now_ms = time.now_ms;
     model_free_requests(m);
@@ -313,6 +313,6 @@ void model_check_nothing_left(const struct model *m, struct engine *e)
     char why[256];
     if (!core_check_empty(m->core, why))
         model_fail("at rest: %s", why);
-    model_schedules_check_at_rest(m);
-    model_flow_check_at_rest(m, e);
+    model_check_no_run_waits(m);
+    model_check_group_tables_empty(m, e);
 }

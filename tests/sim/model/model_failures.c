@@ -16,7 +16,7 @@ void model_failures_init_job(struct known_job *j, const struct job_spec *spec)
     j->discards = spec->discard_failed;
 }
 
-void model_failures_on_handler(struct model *m, const struct op *op, struct known_job *handler)
+void model_check_and_record_handler(struct model *m, const struct op *op, struct known_job *handler)
 {
     char id[JOB_ID_TEXT_BYTES];
     struct known_job *j = model_find_job(m, op->submit.failed.id);

@@ -5,7 +5,8 @@
 #include "tests/sim/model/model.h"
 
 void model_failures_init_job(struct known_job *j, const struct job_spec *spec);
-void model_failures_on_handler(struct model *m, const struct op *op, struct known_job *handler);
+void model_check_and_record_handler(struct model *m, const struct op *op,
+                                    struct known_job *handler);
 /* Call it before the change is applied to `j`. */
 void model_failures_on_update(struct model *m, struct known_job *j, const struct job_head *head);
 void model_failures_on_end(struct model *m, struct known_job *j, const struct end_row *row);

@@ -26,7 +26,7 @@ static int find_name_index(struct slice name, const char *const *names, int coun
     return NO_NAME;
 }
 
-void model_on_lane_committed(struct model *m, const struct op *op)
+void model_record_lane_names(struct model *m, const struct op *op)
 {
     if (op->lane.drop)
         return;
@@ -96,7 +96,7 @@ static void check_and_record_job_state(struct model *m, struct known_job *j, uin
 
 /* ---- submits ---- */
 
-static int name_index_of_job_key(struct slice lengths, struct slice keys, uint32_t at)
+static int find_key_among_group_names(struct slice lengths, struct slice keys, uint32_t at)
 {
     struct slice key = column_shift(&lengths, &keys);
     for (uint32_t i = 0; i < at; i++)
@@ -106,8 +106,8 @@ static int name_index_of_job_key(struct slice lengths, struct slice keys, uint32
 
 static int name_index_of_unique_key(const struct op *op, uint32_t at)
 {
-    int name = name_index_of_job_key(op->submit.job_keys.unique_lengths,
-                                     op->submit.job_keys.unique_keys, at);
+    int name = find_key_among_group_names(op->submit.job_keys.unique_lengths,
+                                          op->submit.job_keys.unique_keys, at);
     return name == NO_NAME ? NO_NAME : name - NAMES;
 }
 
@@ -133,8 +133,8 @@ void model_flow_add_job(struct model *m, struct known_job *j, const struct op *o
     list_push_back(&m->alive, &j->link);
     j->queue = m->lanes[j->lane].queue;
     j->kind = m->lanes[j->lane].kind;
-    j->group = name_index_of_job_key(op->submit.job_keys.group_lengths,
-                                     op->submit.job_keys.group_keys, at);
+    j->group = find_key_among_group_names(op->submit.job_keys.group_lengths,
+                                          op->submit.job_keys.group_keys, at);
     j->unique = name_index_of_unique_key(op, at);
     j->ordered = spec->ordered;
     j->skip_parked = spec->skip_parked;
@@ -234,7 +234,8 @@ void model_flow_on_unblock(struct model *m, const struct op *op)
     }
 }
 
-void model_flow_on_end(const struct model *m, struct known_job *j, const struct end_row *row)
+void model_check_and_unlist_ended(const struct model *m, struct known_job *j,
+                                  const struct end_row *row)
 {
     if (row->state == JOB_EXPIRED && !m->clock_set && !has_expired(m, j))
         model_fail("job %s expires before its time, or that of a submit merged into it", j->args);
@@ -243,7 +244,7 @@ void model_flow_on_end(const struct model *m, struct known_job *j, const struct 
     list_remove(&j->link);
 }
 
-void model_flow_on_commit(struct model *m, const struct batch *b)
+void model_flow_finish_batch(struct model *m, const struct batch *b)
 {
     bool fruitless = true;
     if (b->miscount.len)
@@ -300,8 +301,8 @@ static void tally_stopping_job(struct counts *c, const struct known_job *j)
 }
 
 /* Returns the number of rows. */
-static uint32_t tally_group_rows(const struct model *m, struct engine *e, enum table table,
-                                 struct counts all[NAMES][GROUP_NAMES])
+static uint32_t read_and_count_group_rows(const struct model *m, struct engine *e, enum table table,
+                                          struct counts all[NAMES][GROUP_NAMES])
 {
     struct cursor c;
     uint32_t rows = 0;
@@ -328,8 +329,8 @@ static uint32_t tally_group_rows(const struct model *m, struct engine *e, enum t
 void model_flow_check_group_counts(struct model *m, struct engine *e)
 {
     struct counts all[NAMES][GROUP_NAMES] = {0};
-    (void)tally_group_rows(m, e, TABLE_GROUP, all);
-    (void)tally_group_rows(m, e, TABLE_STOPPING, all);
+    (void)read_and_count_group_rows(m, e, TABLE_GROUP, all);
+    (void)read_and_count_group_rows(m, e, TABLE_STOPPING, all);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         struct counts *c = j->group == NO_NAME ? NULL : &all[j->queue][j->group];
@@ -359,7 +360,7 @@ void model_verify_store(struct engine *e)
         model_fail("the store does not verify: %s", v.first);
 }
 
-void model_flow_check_at_rest(const struct model *m, struct engine *e)
+void model_check_group_tables_empty(const struct model *m, struct engine *e)
 {
     static const enum table tables[] = {TABLE_GROUP, TABLE_LINE, TABLE_TURN, TABLE_STOPPING};
     struct counts all[NAMES][GROUP_NAMES] = {0};
@@ -367,7 +368,8 @@ void model_flow_check_at_rest(const struct model *m, struct engine *e)
     for (int i = 0; i < NAMES * GROUP_NAMES; i++)
         limited += limit_is_set(&m->limits.groups[i / GROUP_NAMES][i % GROUP_NAMES].stored);
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        uint32_t rows = tally_group_rows(m, e, tables[i], all), expected = i == 0 ? limited : 0;
+        uint32_t rows = read_and_count_group_rows(m, e, tables[i], all),
+                 expected = i == 0 ? limited : 0;
         if (tables[i] == TABLE_TURN) /* when each batch is to be deleted */
             expected = (uint32_t)m->batches_begun;
         if (rows != expected)

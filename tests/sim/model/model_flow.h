@@ -12,17 +12,19 @@ enum { UNIQUE_STARTED, UNIQUE_DEBOUNCED, UNIQUE_ENDED };
 #define DEBOUNCE_MS     700
 #define DEBOUNCE_MAX_MS 2000
 
-void model_on_lane_committed(struct model *m, const struct op *op);
+void model_record_lane_names(struct model *m, const struct op *op);
 /* Job `at` of an OP_SUBMIT is new, or was merged into `j`. */
 void model_flow_add_job(struct model *m, struct known_job *j, const struct op *op, uint32_t at);
 void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *op, uint32_t at,
                          struct slice args);
 /* Call these before `j` is changed. */
 void model_flow_on_update(struct model *m, struct known_job *j, const struct op *op);
-void model_flow_on_end(const struct model *m, struct known_job *j, const struct end_row *row);
+void model_check_and_unlist_ended(const struct model *m, struct known_job *j,
+                                  const struct end_row *row);
 void model_flow_on_unblock(struct model *m, const struct op *op);
-/* Call it after the last operation of a committed batch. */
-void model_flow_on_commit(struct model *m, const struct batch *b);
+/* Checks that the store has not miscounted and the broker is not polling, and notes the batch's
+ * changes of limits as stored. Call it after the last operation of a committed batch. */
+void model_flow_finish_batch(struct model *m, const struct batch *b);
 
 /* Reads the job's head from the store. Returns false if TABLE_JOB has no row for the ID. */
 bool model_read_job_head(struct engine *e, uint64_t id, struct job_head *ret);
@@ -32,7 +34,7 @@ void model_flow_check_group_counts(struct model *m, struct engine *e);
 void model_verify_store(struct engine *e);
 /* Checks that the tables of groups are empty, except for groups with limits of their own. Call it
  * when all jobs have ended and all timers have run out. */
-void model_flow_check_at_rest(const struct model *m, struct engine *e);
+void model_check_group_tables_empty(const struct model *m, struct engine *e);
 
 static inline struct known_scope *model_group_scope(struct model *m, const struct known_job *j)
 {

@@ -61,7 +61,7 @@ static uint32_t concurrency_cap_of(const struct limit *limit)
 }
 
 /* A scope that has no rate or concurrency of its own gets that of `usual`. */
-static void update_effective_limit(struct known_scope *s, const struct limit *usual)
+static void apply_own_or_inherited_limit(struct known_scope *s, const struct limit *usual)
 {
     struct limit to = s->asked.rate_count ? s->asked : *usual;
     const struct limit *cap = s->asked.capped ? &s->asked : usual;
@@ -80,10 +80,10 @@ static void update_effective_limits(struct known_limits *l)
 {
     static const struct limit none;
     for (int i = 0; i < NAMES; i++) {
-        update_effective_limit(&l->queues[i], &none);
-        update_effective_limit(&l->kinds[i], &none);
+        apply_own_or_inherited_limit(&l->queues[i], &none);
+        apply_own_or_inherited_limit(&l->kinds[i], &none);
         for (int g = 0; g < GROUP_NAMES; g++)
-            update_effective_limit(&l->groups[i][g], &l->each_group[i].asked);
+            apply_own_or_inherited_limit(&l->groups[i][g], &l->each_group[i].asked);
     }
     l->unsettled = true;
 }
@@ -137,7 +137,7 @@ static void timestamp_pending_scope_changes(struct known_scope *s, uint64_t now_
         s->held_since_ms = now_ms;
 }
 
-void known_limits_settle(struct known_limits *l, uint64_t now_ms)
+void known_limits_mark_in_force(struct known_limits *l, uint64_t now_ms)
 {
     known_limits_commit(l, UINT64_MAX, now_ms); /* changes without effect are never committed */
     if (l->unsettled)

@@ -48,7 +48,8 @@ void known_limits_init(struct known_limits *l);
 void known_limits_add_change(struct known_limits *l, const struct asked_change *change);
 /* Call this after known_scope_hold() for the handlers' holds in the batch. */
 void known_limits_commit(struct known_limits *l, uint64_t batch, uint64_t now_ms);
-void known_limits_settle(struct known_limits *l, uint64_t now_ms);
+/* Notes that all requested changes must apply from now on. Call it when the store is idle. */
+void known_limits_mark_in_force(struct known_limits *l, uint64_t now_ms);
 void known_limits_on_crash(struct known_limits *l, uint64_t now_ms);
 
 /* A handler's hold is committed. */

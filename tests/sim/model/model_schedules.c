@@ -176,7 +176,7 @@ void model_on_verdict_committed(struct model *m, const struct op *op)
     check_and_record_verdict(m, v, op->result);
 }
 
-void model_on_run_verdict_committed(struct model *m, const struct op *op)
+void model_on_fired_verdict_committed(struct model *m, const struct op *op)
 {
     const struct verdict_op *v = op->submit.verdict;
     const struct known_schedule *s = find_live_schedule(m, v->schedule);
@@ -199,7 +199,7 @@ void model_link_job_to_schedule(struct model *m, const struct op *op, struct kno
 }
 
 /* A parked run that is retried counts for whichever schedule has the name now. */
-void model_update_overlap_membership(const struct model *m, struct known_job *j, bool parked)
+void model_set_overlap_by_parking(const struct model *m, struct known_job *j, bool parked)
 {
     size_t at = 0;
     size_t name = strcspn(j->args, "@");
@@ -370,7 +370,7 @@ void model_schedules_compare_with_core(const struct model *m, const struct core 
                    core->schedules.by_number.count);
 }
 
-void model_schedules_check_at_rest(const struct model *m)
+void model_check_no_run_waits(const struct model *m)
 {
     size_t at = 0;
     for (const struct known_schedule *s; (s = idmap_next(&m->schedules, &at, NULL));)

@@ -27,15 +27,15 @@ void model_schedules_fini(struct model *m);
 struct known_schedule *model_find_schedule(const struct model *m, uint32_t number);
 
 /* Call these for operations in the order of their commits. For an OP_SUBMIT, call
- * model_on_run_verdict_committed() before its job is added to the model, and
+ * model_on_fired_verdict_committed() before its job is added to the model, and
  * model_link_job_to_schedule() after. */
 void model_on_schedule_committed(struct model *m, const struct op *op);
 void model_on_schedule_state_committed(struct model *m, const struct op *op);
 void model_on_verdict_committed(struct model *m, const struct op *op);
-void model_on_run_verdict_committed(struct model *m, const struct op *op);
+void model_on_fired_verdict_committed(struct model *m, const struct op *op);
 void model_link_job_to_schedule(struct model *m, const struct op *op, struct known_job *j);
 /* Notes that a job was parked, or that it is no longer parked. */
-void model_update_overlap_membership(const struct model *m, struct known_job *j, bool parked);
+void model_set_overlap_by_parking(const struct model *m, struct known_job *j, bool parked);
 
 /* The reply to a FIRE for one of its nominal times. */
 struct fire_reply {
@@ -53,6 +53,6 @@ void model_check_schedule_event(const struct model *m, const struct action *a);
 /* Checks that the core's schedules equal the stored ones. Call it when no batch is on its way to
  * the store. */
 void model_schedules_compare_with_core(const struct model *m, const struct core *core);
-void model_schedules_check_at_rest(const struct model *m);
+void model_check_no_run_waits(const struct model *m);
 
 #endif

@@ -132,7 +132,7 @@ void model_on_jobs_started(struct model *m, const struct action *a)
         check_start_within_limits(m, a->jobs.jobs[i]);
 }
 
-void model_on_jobs_offered(struct model *m, const struct action *a)
+void model_charge_rates_for_jobs(struct model *m, const struct action *a)
 {
     for (uint32_t i = 0; i < a->jobs.count; i++) {
         const struct known_job *j = model_find_job(m, a->jobs.jobs[i]->head.id);
@@ -180,7 +180,7 @@ static bool scope_certainly_allows_start(const struct model *m, const struct kno
            known_scope_allows_start(s, used, m->now_ms);
 }
 
-static void close_limited_lanes(const struct model *m, struct openings *o)
+static void exclude_paused_or_limited_lanes(const struct model *m, struct openings *o)
 {
     uint64_t in_queue[NAMES] = {0}, of_kind[NAMES] = {0};
     LIST_FOREACH (it, &m->core->sessions) {
@@ -249,7 +249,7 @@ static void check_and_tally_waiting_job(const struct model *m, const struct know
 
 /* Wherever a job waits, it ends soon after it expires, and is parked soon after its total_timeout.
  */
-static void check_not_overdue(const struct model *m, struct known_job *j)
+static void check_expiry_and_timeout_enforced(const struct model *m, struct known_job *j)
 {
     const struct job *job = job_find(m->core, j->id);
     bool waits = j->state != JOB_PARKED && !(job && (job->session || job->place == PLACE_DOUBT));
@@ -271,18 +271,18 @@ void model_check_no_job_stuck(struct model *m)
     const struct core *core = m->core;
     struct openings o = {0};
     struct line lines[NAMES][GROUP_NAMES] = {0}, no_group = {0};
-    known_limits_settle(&m->limits, m->now_ms);
+    known_limits_mark_in_force(&m->limits, m->now_ms);
     if (core_wants_turn(core) || m->now_ms >= core_next_deadline(core))
         return;
     model_batches_check_idle(m);
     model_steps_check_idle(m);
     LIST_FOREACH (it, &m->alive) {
-        check_not_overdue(m, CONTAINER_OF(it, struct known_job, link));
+        check_expiry_and_timeout_enforced(m, CONTAINER_OF(it, struct known_job, link));
     }
     mark_lanes_with_free_slots(m, &o);
     if (!o.any || core->out >= core->options.out_max)
         return;
-    close_limited_lanes(m, &o);
+    exclude_paused_or_limited_lanes(m, &o);
     LIST_FOREACH (it, &m->alive) {
         const struct known_job *j = CONTAINER_OF(it, const struct known_job, link);
         check_and_tally_waiting_job(m, j, &o,

@@ -43,7 +43,7 @@ struct origin {
     uint64_t acked_id;
     bool acked, ordered, skip_parked;
     bool repeated;   /* another one has the same args and idempotency key */
-    unsigned orders; /* orders whose filter may have matched this job */
+    unsigned orders; /* a bit of enum order for each sort whose filter may have matched it */
 };
 
 /* A job as a program has given it to the library. */
@@ -96,7 +96,7 @@ struct seen_job {
     uint64_t acked_checkpoint; /* the rank of the newest acknowledged checkpoint */
     uint64_t done_number;      /* 0: no DONE has named it */
     uint8_t done_state;
-    unsigned orders; /* orders that named the job's ID */
+    unsigned orders; /* a bit of enum order for each sort of order that named the job's ID */
     bool told, in_store;
     /* handled: a failure handler for the job was seen. needs_handler: the job is parked at the end,
      * and has asked for one. */
@@ -179,7 +179,7 @@ void check_and_bind_origin(struct oracle *o, const struct start *start);
 
 void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m);
 void on_abandon(struct oracle *o, const struct msg_abandon *m);
-void lease_renew(struct oracle *o, struct seen_session *s);
+void renew_session_lease(struct oracle *o, struct seen_session *s);
 void end_session_leases(struct oracle *o, const struct seen_session *s);
 bool lease_holds(const struct oracle *o, const struct seen_run *r);
 void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
@@ -199,8 +199,8 @@ bool has_reported(const struct seen_job *j, enum outcome outcome);
 
 /* Whether the job may have been parked since its newest run began. */
 bool may_be_parked(const struct seen_job *j);
-void check_retry(const struct oracle *o, const struct start *start);
-void check_attempts_and_delay(const struct oracle *o, const struct start *start);
+void check_retry_is_allowed(const struct oracle *o, const struct start *start);
+void check_attempts_and_start_time(const struct oracle *o, const struct start *start);
 
 void on_checkpoint(struct oracle *o, const struct msg_checkpoint *m);
 void on_checkpoint_ack(struct oracle *o, const struct msg_checkpoint_ack *m);
@@ -212,14 +212,15 @@ void on_limit_reply(struct oracle *o, uint64_t connection, const struct msg *m);
 void check_limits(struct oracle *o, const struct start *start);
 
 void record_slots(struct oracle *o, struct seen_session *s, const struct msg_hello *m);
-void check_slots(const struct oracle *o, const struct start *start);
+void check_queue_slots_not_exceeded(const struct oracle *o, const struct start *start);
 
 void check_group_order(const struct oracle *o, const struct seen_job *j);
 void check_awaited_batches(const struct oracle *o, const struct seen_job *j);
 
-void on_schedule_act(struct oracle *o, const struct msg_schedule_act *m);
-void on_schedules_reply(struct oracle *o, struct slice body);
-void on_fire(struct oracle *o, const struct seen_session *s, const struct msg_fire *m);
+void count_schedule_deletions(struct oracle *o, const struct msg_schedule_act *m);
+void record_interval_schedules(struct oracle *o, struct slice body);
+void count_fires_and_check_gaps(struct oracle *o, const struct seen_session *s,
+                                const struct msg_fire *m);
 void check_nominal_time(struct oracle *o, const struct start *start);
 
 /* If `meta` is that of a failure handler, marks the failed job that it names as handled, and

@@ -30,18 +30,18 @@ void end_session_leases(struct oracle *o, const struct seen_session *s)
     }
 }
 
-static void lease_extend(struct oracle *o, struct seen_session *s, uint64_t ms)
+static void set_session_lease_end(struct oracle *o, struct seen_session *s, uint64_t ms)
 {
     if (now_ms(o) >= s->lease_ends_ms)
         end_session_leases(o, s);
     s->lease_ends_ms = now_ms(o) + ms;
 }
 
-void lease_renew(struct oracle *o, struct seen_session *s)
+void renew_session_lease(struct oracle *o, struct seen_session *s)
 {
     s->lapses += now_ms(o) - s->heard_ms >= o->lease_ms;
     s->heard_ms = now_ms(o);
-    lease_extend(o, s, o->lease_ms);
+    set_session_lease_end(o, s, o->lease_ms);
 }
 
 /* A new lease does not cover a run that the broker has given up since the old one ended. */
@@ -61,7 +61,7 @@ void oracle_broker_restarted(struct oracle *o)
     size_t at = 0;
     for (struct seen_session *s; (s = strmap_next(&o->sessions, &at));) {
         s->connection = s->hello = s->hello_begun = 0;
-        lease_extend(o, s, o->options.restart_grace_ms);
+        set_session_lease_end(o, s, o->options.restart_grace_ms);
     }
     /* A stored total_timeout counts from before the commit that the JOBS frame waited for. That
      * commit may have been slow, so the run's deadline is unknown from now on. */
@@ -123,7 +123,7 @@ void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
     s->connection = connection;
     record_slots(o, s, m);
     assert_allocated(o, idmap_put(&o->connections, connection, s) == 0);
-    lease_renew(o, s);
+    renew_session_lease(o, s);
     end_leases_of_unlisted_runs(o, s);
 }
 

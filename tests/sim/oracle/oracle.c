@@ -121,7 +121,7 @@ static void on_request(struct oracle *o, uint64_t connection, const struct msg *
     else if (m->type == MSG_PAUSE)
         on_pause(o, connection, m);
     else if (m->type == MSG_SCHEDULE_ACT)
-        on_schedule_act(o, &m->schedule_act);
+        count_schedule_deletions(o, &m->schedule_act);
     else if (m->type == MSG_STEPS || m->type == MSG_STEP || m->type == MSG_SIGNAL)
         on_step_request(o, connection, m);
     else if (m->type == MSG_DEFAULTS_SET)
@@ -137,7 +137,7 @@ void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
         return; /* the broker answers UNKNOWN */
     switch (m->type) {
     case MSG_HEARTBEAT:
-        lease_renew(o, s);
+        renew_session_lease(o, s);
         break;
     case MSG_GOODBYE:
         end_session_leases(o, s);
@@ -147,18 +147,18 @@ void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
         break;
     case MSG_RESULTS:
         if (m->results.hello == s->hello)
-            lease_renew(o, s);
+            renew_session_lease(o, s);
         on_results(o, s, &m->results);
         break;
     case MSG_CHECKPOINT:
-        lease_renew(o, s);
+        renew_session_lease(o, s);
         on_checkpoint(o, &m->checkpoint);
         break;
     case MSG_SCHEDULES:
         s->poll = m->schedules.hold_ms || s->poll ? m->request : 0;
         break;
     case MSG_FIRE:
-        on_fire(o, s, &m->fire);
+        count_fires_and_check_gaps(o, s, &m->fire);
         break;
     case MSG_SUBMIT:
         on_submit(o, s, &m->submit);
@@ -203,7 +203,7 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
         on_step_reply(o, connection, m);
         check_shown_jobs_awake(o, m->reply.body);
         if (m->request == s->poll && !m->reply.code.len)
-            on_schedules_reply(o, m->reply.body);
+            record_interval_schedules(o, m->reply.body);
         break;
     default:
         break;
@@ -212,7 +212,7 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
 
 /* ---- faults and bounds ---- */
 
-void oracle_process_ended(struct oracle *o, uint64_t process)
+void oracle_record_process_end(struct oracle *o, uint64_t process)
 {
     assert_allocated(o, idmap_put(&o->ended, process, o) == 0);
 }

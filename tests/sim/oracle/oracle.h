@@ -57,7 +57,7 @@ void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outco
 /* ---- faults ---- */
 
 /* A client's or worker's process has ended, in whatever way. */
-void oracle_process_ended(struct oracle *o, uint64_t process);
+void oracle_record_process_end(struct oracle *o, uint64_t process);
 /* The broker has started again, or a standby has taken over. */
 void oracle_broker_restarted(struct oracle *o);
 /* The broker's wall clock has jumped. */

@@ -69,7 +69,7 @@ void check_retry_is_allowed(const struct oracle *o, const struct start *start)
                      waited_ms, least_retry_delay_ms(start));
 }
 
-void check_attempts_and_delay(const struct oracle *o, const struct start *start)
+void check_attempts_and_start_time(const struct oracle *o, const struct start *start)
 {
     const struct seen_job *j = start->job;
     const struct msg_submit *m = j->origin ? j->origin->options : NULL;

@@ -23,7 +23,7 @@ static void check_run_may_follow(const struct oracle *o, const struct start *sta
         fail_promise(o, PROMISE_LEASE, j->id, "gets run %u beside run %u", start->run,
                      j->run->number);
     if (j->run->counted || lease_holds(o, j->run)) /* so its report has been acted on */
-        check_retry(o, start);
+        check_retry_is_allowed(o, start);
 }
 
 static void record_granted_run(struct oracle *o, const struct start *start)
@@ -60,11 +60,11 @@ static void check_and_record_start(struct oracle *o, const struct start *start)
     else
         check_and_bind_origin(o, start);
     check_run_may_follow(o, start);
-    check_attempts_and_delay(o, start);
+    check_attempts_and_start_time(o, start);
     check_start_checkpoint(o, start);
     record_granted_run(o, start);
     check_limits(o, start);
-    check_slots(o, start);
+    check_queue_slots_not_exceeded(o, start);
     check_group_order(o, start->job);
     check_awaited_batches(o, start->job);
 }

@@ -9,7 +9,7 @@ static uint64_t *deletion_counter_of(struct oracle *o, struct slice name)
     return find_or_add_entry(o, &o->nominals, name, SLICE_EMPTY, sizeof(uint64_t));
 }
 
-void on_schedule_act(struct oracle *o, const struct msg_schedule_act *m)
+void count_schedule_deletions(struct oracle *o, const struct msg_schedule_act *m)
 {
     struct slice name;
     for (size_t at = 0; m->action == SCHEDULE_DELETE && strs_next(&m->names, &at, &name);)
@@ -22,7 +22,7 @@ static uint64_t pack_epoch_and_revision(uint64_t epoch, uint64_t revision)
     return epoch << 32 | revision;
 }
 
-void on_schedules_reply(struct oracle *o, struct slice body)
+void record_interval_schedules(struct oracle *o, struct slice body)
 {
     struct schedules_answer answer;
     struct told_schedule told;
@@ -38,7 +38,8 @@ void on_schedules_reply(struct oracle *o, struct slice body)
 
 /* Checks that the scheduler skips no nominal time. The broker does not evaluate a schedule's rule,
  * and would not notice. */
-void on_fire(struct oracle *o, const struct seen_session *scheduler, const struct msg_fire *m)
+void count_fires_and_check_gaps(struct oracle *o, const struct seen_session *scheduler,
+                                const struct msg_fire *m)
 {
     o->fired += m->count;
     for (uint32_t i = 0; scheduler->poll && m->mode == FIRE_DUE && i < m->count; i++) {

@@ -37,7 +37,7 @@ static const struct seen_slots *slots_serving_queue(const struct seen_session *s
     return slots;
 }
 
-void check_slots(const struct oracle *o, const struct start *start)
+void check_queue_slots_not_exceeded(const struct oracle *o, const struct start *start)
 {
     const struct seen_session *s = start->worker;
     if (!s->slots || start->hello != s->hello) /* the worker drops JOBS for an earlier HELLO */

@@ -35,7 +35,7 @@ struct seen_request {
     struct seen_step *step; /* NULL: STEPS */
     struct offer *offer;    /* NULL: it closes nothing */
     uint32_t run;
-    uint64_t arrived_at, arrived_wall_ms; /* for the first time */
+    uint64_t arrived_at, arrived_wall_ms; /* when it first arrived: step_frames, wall clock */
     bool outdated;                        /* its run was over by then */
 };
 
@@ -55,7 +55,8 @@ static struct seen_step *find_or_add_step(struct oracle *o, struct seen_job *j, 
     return j->steps = s;
 }
 
-static struct offer *find_or_add_offer(struct oracle *o, struct seen_step *s, struct offer like)
+static struct offer *find_or_add_proposed_outcome(struct oracle *o, struct seen_step *s,
+                                                  struct offer like)
 {
     for (struct offer *offer = s->offers; offer; offer = offer->next)
         if (offer->by_signal == like.by_signal && offer->state == like.state &&
@@ -127,8 +128,8 @@ static void record_step_write(struct oracle *o, struct seen_request *q, const st
     struct seen_run *r = find_run_by_number(q->job, q->run);
     struct slice bytes = m->state == STEP_DONE ? m->value : m->code;
     if (m->state != STEP_OPEN)
-        q->offer =
-            find_or_add_offer(o, s, (struct offer){.state = (uint8_t)m->state, .bytes = bytes});
+        q->offer = find_or_add_proposed_outcome(
+            o, s, (struct offer){.state = (uint8_t)m->state, .bytes = bytes});
     if (q->outdated)
         return;
     r->advanced |= m->type != STEP_RUN || m->state != STEP_OPEN;
@@ -152,7 +153,7 @@ static void record_signal(struct oracle *o, struct seen_request *q, const struct
     }
     q->step = find_or_add_step(o, q->job, m->name);
     q->step->signalled = true;
-    q->offer = find_or_add_offer(o, q->step, like);
+    q->offer = find_or_add_proposed_outcome(o, q->step, like);
 }
 
 void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m)

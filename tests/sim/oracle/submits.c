@@ -24,7 +24,7 @@ void oracle_on_submit_answer(struct oracle *o, uint64_t process, struct slice ar
 
 /* ---- SUBMIT ---- */
 
-static void add_origin(struct oracle *o, struct origin *from)
+static void register_submitted_job(struct oracle *o, struct origin *from)
 {
     struct origin *twin = strmap_get(&o->by_args, from->args);
     list_push_back(&o->origins, &from->link);
@@ -61,7 +61,7 @@ void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit
                             .arrived_ms = now_ms(o),
                             .ordered = m->ordered || own_group,
                             .skip_parked = m->skip_parked || own_group};
-        add_origin(o, &all[i]);
+        register_submitted_job(o, &all[i]);
     }
 }
 
