@@ -208,7 +208,7 @@ def measure_callback_commits(broker, jobs):
     return max(counts), f"{min(counts)} to {max(counts)} commits"
 
 
-def measure_waiter_release(broker, jobs):
+def measure_waiter_release_rate(broker, jobs):
     """How fast the waiters of one batch become ready. No commit is longer than the longest gap."""
     started = broker.start_gated_worker("member")
     member = broker.muster("submit", "member", f"--batch={BATCH}")["id"]

@@ -48,7 +48,7 @@ def new_cluster() -> Iterator[Cluster]:
         cluster.remove()
 
 
-def measure_intake_cpu_s(statement: str) -> float:
+def measure_postgres_intake_cpu_s(statement: str) -> float:
     """PostgreSQL's processor time for a broker that starts and takes these jobs."""
     with contextlib.closing(Postgres(autovacuum="off")) as server, new_cluster() as cluster:
         cluster.settings["store"] = server.address
@@ -109,7 +109,7 @@ def print_alert_delay(cluster: Cluster, trigger: str, outcome: int, **rule: int)
     print(f"  {trigger}: the first failure is alerted after {delay_s:.1f} s")
 
 
-def measure_beside_scheduled(jobs: int) -> None:
+def time_searches_beside_scheduled(jobs: int) -> None:
     print(f"beside {jobs:,} scheduled jobs:")
     with running_broker_and_web() as (cluster, url):
         submit_and_fail_jobs(cluster, 3, wire.FAILED)
@@ -121,7 +121,7 @@ def measure_beside_scheduled(jobs: int) -> None:
         print_alert_delay(cluster, "job.failing", wire.FAILED, failures=1)
 
 
-def measure_beside_parked(jobs: int) -> None:
+def time_searches_beside_parked(jobs: int) -> None:
     print(f"beside {jobs:,} parked jobs:")
     with running_broker_and_web() as (cluster, url):
         submit_and_fail_jobs(cluster, jobs, wire.PARKED)
@@ -142,13 +142,13 @@ def main() -> None:
     os.environ["MUSTER_BIN"] = os.path.abspath(args.programs)
     for steps in args.steps:
         print(f"an SQL chain of {steps:,} steps over two queues: "
-              f"{measure_intake_cpu_s(CHAIN.format(steps)):.2f} s of PostgreSQL")
+              f"{measure_postgres_intake_cpu_s(CHAIN.format(steps)):.2f} s of PostgreSQL")
     if args.steps:
         print(f"{BULK_ROWS:,} plain jobs from SQL: "
-              f"{measure_intake_cpu_s(BULK.format(BULK_ROWS)):.2f} s of PostgreSQL")
+              f"{measure_postgres_intake_cpu_s(BULK.format(BULK_ROWS)):.2f} s of PostgreSQL")
     if args.jobs:
-        measure_beside_scheduled(args.jobs)
-        measure_beside_parked(args.jobs)
+        time_searches_beside_scheduled(args.jobs)
+        time_searches_beside_parked(args.jobs)
 
 
 if __name__ == "__main__":

@@ -16,8 +16,8 @@ def write_rows(path: pathlib.Path, rows: int) -> None:
     os.sync()
 
 
-def measure_import(broker: flow.Broker, rows: int,
-                   words: tuple[str, ...] = ()) -> tuple[float, str]:
+def measure_import_rows_per_s(broker: flow.Broker, rows: int,
+                              words: tuple[str, ...] = ()) -> tuple[float, str]:
     """Returns the rows a second of `muster import` with these arguments, or of Miller if there are
     none."""
     path, bench = broker.folder / "rows.csv", broker.bench

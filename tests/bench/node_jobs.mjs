@@ -70,7 +70,7 @@ function printAndAwaitReply(line) {
     readSync(0, Buffer.alloc(1));
 }
 
-async function submit(system) {
+async function timeJobsToCompletion(system) {
     await submitAndWait(system, 0, warmUp);
     printAndAwaitReply("warm");
     const began = performance.now();
@@ -79,7 +79,7 @@ async function submit(system) {
     process.exit();
 }
 
-async function work(system) {
+async function workAndSaveTally(system) {
     const runs = new Uint8Array(warmUp + jobs);
     let running = 0;
     let atOnce = 0;
@@ -97,4 +97,4 @@ async function work(system) {
 }
 
 const makeDriver = { muster: makeMusterDriver, bullmq: makeBullmqDriver }[settings.system];
-await { submit, work }[role](await makeDriver());
+await { submit: timeJobsToCompletion, work: workAndSaveTally }[role](await makeDriver());

@@ -88,7 +88,7 @@ def build_typescript(sdk: pathlib.Path, folder: pathlib.Path) -> str:
     return str(folder / "esm")
 
 
-def thread_cpu_ns(schedstat: pathlib.Path) -> int:
+def read_schedstat_cpu_ns(schedstat: pathlib.Path) -> int:
     with contextlib.suppress(OSError):  # the thread has ended
         return int(schedstat.read_text().split()[0])
     return 0
@@ -118,7 +118,7 @@ class Stage(contextlib.ExitStack):
 
     def processor_ns(self) -> dict[str, int]:
         """How long the threads of each process have run."""
-        return {name: sum(thread_cpu_ns(path) for pid in pids
+        return {name: sum(read_schedstat_cpu_ns(path) for pid in pids
                           for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
                 for name, pids in self.pids.items()}
 
@@ -252,8 +252,8 @@ def run_submitter_and_measure_cpu(stage: Stage, language: Language) -> tuple[str
     return result, {name: after[name] - before[name] for name in PROCESSES if name in after}
 
 
-def measure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
-            payload: int) -> float:
+def measure_rate_or_memory(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
+                           payload: int) -> float:
     """Jobs a second, or megabytes if that is the run's unit."""
     load, jobs = run.on_library, bench.jobs(run)
     language = LANGUAGES[load.language]

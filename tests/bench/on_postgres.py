@@ -59,7 +59,7 @@ QUEUES: dict[str, Callable[[Any, Any, str, pathlib.Path], float]] = {
     "graphile-worker": measure_npm_queue, "pg-boss": measure_npm_queue}
 
 
-def measure(bench: Any, run: Any, folder: pathlib.Path) -> float:
+def measure_queue_jobs_per_s(bench: Any, run: Any, folder: pathlib.Path) -> float:
     """Jobs a second."""
     with running_postgres(folder) as server:
         return QUEUES[run.on_postgres[0]](bench, run, server.address, folder)

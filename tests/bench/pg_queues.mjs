@@ -9,7 +9,7 @@ const jobs = Number(count);
 const BATCH = 1000;
 
 /** @param {(done: () => void) => Promise<(first: number, last: number) => Promise<unknown>>} start */
-async function measure(start) {
+async function timeJobsAndExit(start) {
     let left = jobs;
     let finish = () => {};
     const finished = new Promise((resolve) => { finish = () => resolve(undefined); });
@@ -29,7 +29,7 @@ const text = "x".repeat(90);
 
 /** @type {Record<string, () => Promise<void>>} */
 const queues = {
-    "graphile-worker": () => measure(async (done) => {
+    "graphile-worker": () => timeJobsAndExit(async (done) => {
         const { run, makeWorkerUtils } = load("graphile-worker");
         const utils = await makeWorkerUtils({ connectionString });
         await utils.migrate();
@@ -41,7 +41,7 @@ const queues = {
         return (first, last) => utils.addJobs(range(first, last).map((index) => (
             { identifier: "work", payload: { index, text } })));
     }),
-    "pg-boss": () => measure(async (done) => {
+    "pg-boss": () => timeJobsAndExit(async (done) => {
         const found = load("pg-boss");
         const PgBoss = found.PgBoss ?? found.default ?? found;
         const boss = new PgBoss({ connectionString });

@@ -15,7 +15,7 @@ module Tally
   @runs = Array.new(SETTINGS[:warmUp] + SETTINGS[:jobs], 0)
   @running = @at_once = 0
 
-  def self.run(number)
+  def self.simulate_and_count_run(number)
     @runs[number] += 1
     @at_once = [@at_once, @running += 1].max
     sleep SETTINGS[:sleepMs] / 1000.0 if SETTINGS[:sleepMs].positive?
@@ -85,7 +85,7 @@ if SETTINGS[:rails]
   # The work, as an Active Job.
   class EmptyJob < ActiveJob::Base
     def self.perform_bulk(lists) = lists.each { perform_later(*_1) }
-    def perform(number, _data) = Tally.run(number)
+    def perform(number, _data) = Tally.simulate_and_count_run(number)
   end
 else
   # The work, as a plain job.
@@ -95,7 +95,7 @@ else
     GROUPS = SETTINGS[:groups]
     muster_options group_key: ->(number, _data) { "tenant-#{number % GROUPS}" } if GROUPS.positive?
 
-    def perform(number, _data) = Tally.run(number)
+    def perform(number, _data) = Tally.simulate_and_count_run(number)
   end
 end
 

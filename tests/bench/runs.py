@@ -193,18 +193,21 @@ FLOW_RUNS = (
     flow_run("batch-callback", 20, "from the last result to the callback",
              flow.measure_callback_commits, unit="commits"),
     flow_run("batch-waiters", 1_000_000, "waiters of one batch become ready",
-             flow.measure_waiter_release),
+             flow.measure_waiter_release_rate),
     flow_run("disk", 1_000_000, "plain jobs that wait", flow.measure_disk_use, "disk" + OLDER,
              unit="MB"),
     flow_run("disk" + OLDER, 1_000_000, "the same with the broker of --older",
              flow.measure_disk_use, unit="MB"),
 )
 IMPORT_RUNS = (
-    flow_run("import", 10_000_000, "muster import, until all is on disk", imports.measure_import,
-             "mlr", "rows/s", words=("--kind=x", "--timeout=1m")),
-    flow_run("import-dry", 10_000_000, "the same with --dry-run, to JSON", imports.measure_import,
-             "mlr", "rows/s", words=("--kind=x", "--dry-run")),
-    flow_run("mlr", 10_000_000, "Miller, to JSON", imports.measure_import, unit="rows/s"),
+    flow_run("import", 10_000_000, "muster import, until all is on disk",
+             imports.measure_import_rows_per_s, "mlr", "rows/s",
+             words=("--kind=x", "--timeout=1m")),
+    flow_run("import-dry", 10_000_000, "the same with --dry-run, to JSON",
+             imports.measure_import_rows_per_s, "mlr", "rows/s",
+             words=("--kind=x", "--dry-run")),
+    flow_run("mlr", 10_000_000, "Miller, to JSON", imports.measure_import_rows_per_s,
+             unit="rows/s"),
 )
 
 
@@ -212,7 +215,7 @@ def library_step_runs(language):
     def run(name, what, beside=""):
         return Run(f"{language}-{name}", steps.STEPS_MAX, "synced", what, unit="µs",
                    beside=beside and f"{language}-{beside}",
-                   steps=steps.Figure(steps.measure_library, language, name))
+                   steps=steps.Figure(steps.measure_library_latencies, language, name))
     return (run("submit", "a single submit from a handler"), run("step", "a step", "submit"),
             run("first", "one of a job's first 5 % of steps"),
             run("last", "one of its last 5 %", "first"),
@@ -269,13 +272,14 @@ class Bench:
         """The figure, in the run's unit. Raises servers.Failed or packages.Unavailable."""
         with servers.data_folder(self.data) as folder:
             if run.on_library:
-                return on_library.measure(self, self.programs_of(run), run, folder, PAYLOAD)
+                return on_library.measure_rate_or_memory(self, self.programs_of(run), run, folder,
+                                                         PAYLOAD)
             if run.steps:
                 return steps.get_or_measure_figure(self, run, folder, PAYLOAD)
             if run.flow:
                 return flow.measure_on_new_broker(self, self.programs_of(run), run, folder, PAYLOAD)
             if run.on_postgres:
-                return on_postgres.measure(self, run, folder)
+                return on_postgres.measure_queue_jobs_per_s(self, run, folder)
             if run.bench is not None:
                 return self.muster(run, folder)
             if run.command:

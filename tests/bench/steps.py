@@ -88,8 +88,8 @@ def time_submits_and_steps(web: Web, steps: int) -> Figures:
     return {name: statistics.median(times) * 1e6 for name, times in seconds.items()}
 
 
-def measure_library(bench: Any, name: str, folder: pathlib.Path, steps: int,
-                    _payload: int) -> Figures:
+def measure_library_latencies(bench: Any, name: str, folder: pathlib.Path, steps: int,
+                              _payload: int) -> Figures:
     usual = on_library.LANGUAGES[name]
     language = dataclasses.replace(usual, script=(*usual.script[:-1], str(HERE / SCRIPTS[name])))
     if not shutil.which(language.script[0]):

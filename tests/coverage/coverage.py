@@ -44,7 +44,7 @@ class Share:
         return f"{self.percent():5.1f} % {f'({self.covered}/{self.total})':>13}"
 
 
-def run(*command: object, **environment: str) -> bool:
+def try_command(*command: object, **environment: str) -> bool:
     """Runs the command, and returns whether it succeeded. If not, prints the end of its output."""
     done = subprocess.run([str(word) for word in command], cwd=TOP, text=True, errors="replace",
                           env={**os.environ, **environment}, stdout=subprocess.PIPE,
@@ -55,9 +55,9 @@ def run(*command: object, **environment: str) -> bool:
 
 
 def configure() -> bool:
-    return run("cmake", "-S", TOP, "-B", BUILD, "-G", "Ninja", "-DCMAKE_C_COMPILER=gcc",
-               "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0",
-               f"-DCMAKE_PROJECT_muster_INCLUDE={TOP}/tests/coverage/instrument.cmake")
+    return try_command("cmake", "-S", TOP, "-B", BUILD, "-G", "Ninja", "-DCMAKE_C_COMPILER=gcc",
+                       "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0",
+                       f"-DCMAKE_PROJECT_muster_INCLUDE={TOP}/tests/coverage/instrument.cmake")
 
 
 def targets_needed_by_tests(tests: str) -> set[str]:
@@ -82,14 +82,14 @@ def run_tests(tests: str, jobs: int) -> bool:
     """Runs the matching tests, except the store's unit tests on PostgreSQL, which each start a
     server and add little coverage."""
     UNSAVED.mkdir(exist_ok=True)
-    return run("ctest", "--test-dir", BUILD, "-R", tests, "-j", jobs, "--output-on-failure",
-               MUSTER_UNSAVED=str(UNSAVED), MUSTER_SKIP="*(postgresql)")
+    return try_command("ctest", "--test-dir", BUILD, "-R", tests, "-j", jobs, "--output-on-failure",
+                       MUSTER_UNSAVED=str(UNSAVED), MUSTER_SKIP="*(postgresql)")
 
 
-def run_gcovr(summary: pathlib.Path) -> bool:
+def write_gcovr_reports(summary: pathlib.Path) -> bool:
     PAGE.parent.mkdir(exist_ok=True)
-    return run("gcovr", "--root", TOP, *(f"--filter={part}/" for part in PARTS),
-               "--html-details", PAGE, "--json-summary", summary, BUILD)
+    return try_command("gcovr", "--root", TOP, *(f"--filter={part}/" for part in PARTS),
+                       "--html-details", PAGE, "--json-summary", summary, BUILD)
 
 
 def line_and_branch_shares(files: list[dict]) -> tuple[Share, Share]:
@@ -137,13 +137,13 @@ def main() -> int:
     if not targets:
         parser.error(f"no test matches {tests}; expected a name such as unit.proto.wire.wire")
     print("building", flush=True)
-    if not run("ninja", "-C", BUILD, *sorted(targets)):
+    if not try_command("ninja", "-C", BUILD, *sorted(targets)):
         return 1
     if not args.add:
         delete_counts()
     print("running the tests", flush=True)
     passed = run_tests(tests, jobs)
-    if not run_gcovr(summary):
+    if not write_gcovr_reports(summary):
         return 1
     enough = print_and_check_coverage(json.loads(summary.read_text())["files"])
     return 0 if passed and enough else 1

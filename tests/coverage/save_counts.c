@@ -21,7 +21,7 @@ __attribute__((destructor)) static void remove_pipe(void)
     (void)unlink(path);
 }
 
-static void *save_and_die(void *unused)
+static void *await_pipe_save_and_die(void *unused)
 {
     char byte;
     if (read(pipe_fd, &byte, 1) == 1) {
@@ -44,7 +44,7 @@ __attribute__((constructor)) static void start_saver_thread(void)
     pipe_fd = open(path, O_RDWR | O_CLOEXEC);
     sigfillset(&all); /* signals are for the broker's own threads */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&thread, NULL, save_and_die, NULL) != 0)
+    if (pthread_create(&thread, NULL, await_pipe_save_and_die, NULL) != 0)
         abort();
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

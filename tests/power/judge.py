@@ -55,7 +55,7 @@ class Judge(Host):
                                if name.startswith(path)))
             key = files, promise.acknowledged < cut.moment
             if key not in self.good_backups:
-                self.check_backup(cut, path, promise)
+                self.check_backup_restores(cut, path, promise)
                 self.good_backups.add(key)
 
     @contextlib.contextmanager
@@ -93,7 +93,7 @@ class Judge(Host):
             cut.past.promises.check_state_allowed(state, cut.moment, cut.moment)
         self.run_musterd("--verify")
 
-    def check_backup(self, cut: Cut, path: str, promise: Promise) -> None:
+    def check_backup_restores(self, cut: Cut, path: str, promise: Promise) -> None:
         """Restoring a backup may be refused only if the backup was not yet reported as done. If it
         is accepted, it must be complete."""
         try:

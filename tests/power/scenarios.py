@@ -63,7 +63,7 @@ def drive_log_wraparound(session: Session) -> None:
     data = session.disk / DATA / "data.mdb"
     with session.serving():
         workload = Workload(session)
-        workload.submit_few()
+        workload.submit_few_pipelined()
         for _ in range(60):
             workload.submit([60_000], queue="idle")
         session.allow_cuts_from_now()
@@ -93,7 +93,7 @@ def drive_upgrade(level: int, session: Session) -> None:
     session.restart_recording()
     with session.serving():
         workload = Workload(session)
-        workload.submit_few()
+        workload.submit_few_pipelined()
         workload.force_format_upgrade()
         workload.do_random_actions(2)
 
@@ -103,7 +103,7 @@ def drive_backup(session: Session) -> None:
         workload = Workload(session)
         workload.do_random_actions(8)
         session.allow_cuts_from_now()
-        workload.back_up(BACKUP, meanwhile=workload.submit_few)
+        workload.back_up(BACKUP, meanwhile=workload.submit_few_pipelined)
         workload.submit_job_only_in_wal()
 
 

@@ -35,11 +35,12 @@ class Workload:
     def do_random_actions(self, count: int) -> None:
         """Does `count` random actions. Each sort comes once before any comes again."""
         steps: list[Callable[[], None]] = [
-            self.submit_few, self.submit_few, self.submit_many, self.submit_large,
-            self.complete_jobs, self.complete_jobs, self.park_delete_and_retry,
-            self.submit_and_cancel, self.toggle_pause, self.put_schedule]
-        steps += {3: [self.set_defaults], 4: [self.set_defaults, self.send_checkpoint],
-                  5: [self.set_defaults, self.send_checkpoint, self.set_limit,
+            self.submit_few_pipelined, self.submit_few_pipelined, self.submit_many,
+            self.submit_large, self.run_jobs_to_completion, self.run_jobs_to_completion,
+            self.park_delete_and_retry, self.submit_and_cancel, self.toggle_pause,
+            self.put_schedule]
+        steps += {3: [self.set_defaults], 4: [self.set_defaults, self.start_job_and_checkpoint],
+                  5: [self.set_defaults, self.start_job_and_checkpoint, self.set_limit,
                       self.submit_ordered_batch]
                   }.get(self.level, [])
         self.rng.shuffle(steps)
@@ -48,7 +49,7 @@ class Workload:
 
     def force_format_upgrade(self) -> None:
         """Stores what needs the format `level`."""
-        {2: self.put_schedule, 3: self.set_defaults, 4: self.send_checkpoint,
+        {2: self.put_schedule, 3: self.set_defaults, 4: self.start_job_and_checkpoint,
          5: self.submit_ordered_batch}[self.level]()
 
     def promise_shown_state(self) -> None:
@@ -82,7 +83,7 @@ class Workload:
     def submit(self, sizes: list[int], **options: Any) -> list[int]:
         return self.await_submit_ack(self.send_jobs(sizes, **options))
 
-    def submit_few(self) -> None:
+    def submit_few_pipelined(self) -> None:
         """Sends several submits at once, so that their commits overlap with later messages."""
         sent = [self.send_jobs([self.rng.randrange(100)], queue="idle")
                 for _ in range(self.rng.randint(1, 4))]
@@ -93,7 +94,7 @@ class Workload:
         """Afterwards, an acknowledged job is only in data.wal. That takes a commit of its own,
         behind another one: the first after a backup goes to data.mdb, and timing decides how many
         of the messages that are under way share it."""
-        self.submit_few()
+        self.submit_few_pipelined()
         self.submit([10], queue="idle")
 
     def submit_many(self) -> None:
@@ -117,7 +118,7 @@ class Workload:
             self.jobs[job_id] = number, job._replace(**fields)
         return {("job", self.jobs[job_id][0]): self.jobs[job_id][1] for job_id in ids}
 
-    def start_jobs(self, count: int) -> dict[int, int]:
+    def submit_and_start_jobs(self, count: int) -> dict[int, int]:
         self.submit([self.rng.randrange(2000) for _ in range(count)])
         self.worker.credit(512)
         return self.worker.jobs(count, PATIENCE)
@@ -128,8 +129,8 @@ class Workload:
         self.worker.results(next(self.results), runs, outcome, **fields)
         self.session.await_ack(promise, self.worker, "RESULTS_ACK")
 
-    def complete_jobs(self) -> None:
-        runs = {**self.running, **self.start_jobs(self.rng.randint(1, 8))}
+    def run_jobs_to_completion(self) -> None:
+        runs = {**self.running, **self.submit_and_start_jobs(self.rng.randint(1, 8))}
         self.running = {}
         result = self.rng.randbytes(self.rng.choice((5, 5000)))
         packed = msgpack.packb(result)
@@ -139,7 +140,7 @@ class Workload:
                           result_lengths=[len(packed)] * len(runs), results=packed * len(runs))
 
     def park_delete_and_retry(self) -> None:
-        runs = self.start_jobs(3)
+        runs = self.submit_and_start_jobs(3)
         retried, deleted, _ = runs
         self.send_results(runs, wire.FAILED, self.update_expected(list(runs), state="parked"))
         number = self.jobs[deleted][0]
@@ -150,8 +151,8 @@ class Workload:
                                        action=RETRY, ids=[retried])
         self.running.update(self.worker.jobs(1, PATIENCE))
 
-    def send_checkpoint(self) -> None:
-        self.running.update(self.start_jobs(1))
+    def start_job_and_checkpoint(self) -> None:
+        self.running.update(self.submit_and_start_jobs(1))
         job_id, run = self.rng.choice(list(self.running.items()))
         value = self.rng.randbytes(self.rng.choice((5, 5000)))
         packed = msgpack.packb(value)

@@ -259,8 +259,8 @@ if [ -t 1 ]; then
     [ "${width:-0}" -ge 40 ] || width=80
 fi
 
-# update_feed: adds the new events, with the package instead of the kind, which all jobs share
-update_feed() {
+# append_events_to_feed: shows the package instead of the kind, which all jobs share
+append_events_to_feed() {
     lines=$(wc -l <"$work/events")
     sed -n "$((seen + 1)),${lines}p" "$work/events" | awk -v names="$work/names" -v queue="$QUEUE" \
         -v schedule="$SCHEDULE" '
@@ -278,7 +278,7 @@ update_feed() {
 }
 
 show_progress() {
-    update_feed
+    append_events_to_feed
     if [ -t 1 ]; then
         erase_progress
         note=", limit $RATE"
@@ -405,19 +405,20 @@ echo
 
 muster show "$report" --json >"$work/report" || fail "muster show failed"
 list_all_pages parked list --queue "$QUEUE" >"$work/parked"
-# report_figure NAME: prints this figure of the report
-report_figure() {
+# read_report_figure NAME: prints this figure of the report
+read_report_figure() {
     grep -o "\"$1\": *[0-9]*" "$work/report" | tr -cd 0-9
 }
 grep -q "\"root\": *\"$planted\"" "$work/parked" || fail "the planted change was not detected"
 
 echo "the report of job $report, which waited for the whole import:"
-echo "$(report_figure verified) packages verified, $(report_figure files) files," \
-    "$(report_figure bytes) bytes," \
+echo "$(read_report_figure verified) packages verified, $(read_report_figure files) files," \
+    "$(read_report_figure bytes) bytes," \
     "$(awk -v ms=$((ended - began)) 'BEGIN { printf "%.1f", ms / 1000 }') s"
-echo "$(report_figure excluded) files excluded, $(report_figure unreadable) not readable"
-[ "$(report_figure stripped)" -eq 0 ] ||
-    echo "$(report_figure stripped) files in doc, info, locale and man were removed from this image"
+echo "$(read_report_figure excluded) files excluded, $(read_report_figure unreadable) not readable"
+[ "$(read_report_figure stripped)" -eq 0 ] ||
+    echo "$(read_report_figure stripped) files in doc, info, locale and man" \
+        "were removed from this image"
 echo
 echo "jobs that ran again after worker-2 was killed: $again"
 echo "$(wc -l <"$work/parked") parked"

@@ -86,16 +86,16 @@ diverted_path() {
     fi
 }
 
-# is_in_closed_folder PATH: true if this user may not enter a folder above it
-is_in_closed_folder() {
+# is_in_inaccessible_folder PATH: true if this user may not enter a folder above it
+is_in_inaccessible_folder() {
     folder=${1%/*}
     until [ -d "${folder:-/}" ]; do folder=${folder%/*}; done
     [ ! -x "${folder:-/}" ]
 }
 
-# is_folder_emptied FOLDER: true if usr/share/FOLDER was emptied to make an image smaller. Then
-# most of the base system's files there are missing.
-is_folder_emptied() {
+# is_share_folder_stripped FOLDER: true if usr/share/FOLDER was emptied to make an image smaller.
+# Then most of the base system's files there are missing.
+is_share_folder_stripped() {
     for base in bash coreutils dpkg sed util-linux; do
         [ -r "$database/info/$base.md5sums" ] && cat "$database/info/$base.md5sums"
     done | sed -n "/\/copyright\$/d; s|^[0-9a-f]*  \(usr/share/$1/.*\)|\1|p" >"$work/base"
@@ -131,7 +131,7 @@ while read -r sum path || [ -n "$path" ]; do
         record_bad_file "$file" 'is not a regular file'
     elif is_excluded "/$path"; then
         excluded=$((excluded + 1))
-    elif is_in_closed_folder "$root$file"; then
+    elif is_in_inaccessible_folder "$root$file"; then
         unreadable=$((unreadable + 1))
     else
         case $file in
@@ -147,7 +147,7 @@ done <"$sums" >"$work/check"
 
 for folder in doc info lintian locale man; do
     [ -s "$work/$folder" ] || continue
-    if is_folder_emptied "$folder"; then
+    if is_share_folder_stripped "$folder"; then
         stripped=$((stripped + $(wc -l <"$work/$folder")))
     else
         while read -r file; do record_bad_file "$file" 'is missing'; done <"$work/$folder"

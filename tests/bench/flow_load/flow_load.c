@@ -31,7 +31,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
 }
 
 /* Ends the word at its equals sign, and returns the rest. */
-static const char *split_value(char *word)
+static const char *split_at_equals_sign(char *word)
 {
     char *equals = strchr(word, '=');
     exit_on_error(equals ? 0 : MUSTER_EINVAL, word);
@@ -44,12 +44,13 @@ static void submit_jobs(muster_client_t *client, uint64_t jobs, char **words, in
     muster_job_t *job;
     size_t payload = strtoul(words[0], NULL, 10);
     uint8_t *args = bench_args(payload);
-    uint64_t keys = count > 1 ? strtoull(split_value(words[1]), NULL, 10) : 0;
+    uint64_t keys = count > 1 ? strtoull(split_at_equals_sign(words[1]), NULL, 10) : 0;
     exit_on_error(muster_job_new(BENCH_KIND, &job), "kind");
     exit_on_error(muster_job_set_args(job, args, payload), "args");
     exit_on_error(muster_job_set_callbacks(job, on_ack, NULL, NULL), "callbacks");
     if (count > 2)
-        exit_on_error(muster_job_set(job, words[2], split_value(words[2]), NULL, 0), words[2]);
+        exit_on_error(muster_job_set(job, words[2], split_at_equals_sign(words[2]), NULL, 0),
+                      words[2]);
     for (uint64_t i = 0; i < jobs; i++) {
         char key[24];
         if (keys > 1 || i < keys) { /* scattered, as the names of users are */
@@ -63,7 +64,7 @@ static void submit_jobs(muster_client_t *client, uint64_t jobs, char **words, in
     free(args);
 }
 
-static void wait_for_count(muster_client_t *client, const char *state, uint64_t jobs)
+static void wait_for_jobs_in_state(muster_client_t *client, const char *state, uint64_t jobs)
 {
     for (uint64_t count = 0; count != jobs;) {
         muster_reply_t *reply;
@@ -90,7 +91,7 @@ int main(int argc, char **argv)
     if (submits)
         submit_jobs(client, strtoull(argv[3], NULL, 10), argv + 4, argc - 4);
     else
-        wait_for_count(client, argv[2], strtoull(argv[3], NULL, 10));
+        wait_for_jobs_in_state(client, argv[2], strtoull(argv[3], NULL, 10));
     muster_client_destroy(&client);
     return 0;
 }

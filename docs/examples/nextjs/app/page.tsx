@@ -3,14 +3,14 @@ import { Export } from "@/app/export";
 import { Import } from "@/app/import";
 import { JobForm } from "@/app/job-form";
 import { Order } from "@/app/order";
-import { customerTotals, latestReports } from "@/lib/db";
+import { customerCountAndSpending, latestReports } from "@/lib/db";
 
 export const dynamic = "force-dynamic";
 
 export default function Page() {
   return (
     <main>
-      <h1>Shop: {customerTotals().customers} customers</h1>
+      <h1>Shop: {customerCountAndSpending().customers} customers</h1>
       <section>
         <h2>Sync</h2>
         <p>Fetches the customers from a CRM that often fails, then sends a mail.</p>

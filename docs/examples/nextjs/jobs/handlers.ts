@@ -9,8 +9,8 @@ import { z } from "zod";
 import * as jobs from "@/jobs";
 import {
   addNewCustomers,
+  customerCountAndSpending,
   customerPages,
-  customerTotals,
   db,
   runForEachRow,
   totalsOfImport,
@@ -52,7 +52,7 @@ export const dailyReport = jobs.dailyReport.handle(async (_, { nominalTime }) =>
   const day = (nominalTime ?? new Date()).toLocaleDateString("sv", { timeZone: "Asia/Tokyo" });
   db()
     .prepare("INSERT OR REPLACE INTO reports VALUES (:day, :customers, :spent)")
-    .run({ day, ...customerTotals() });
+    .run({ day, ...customerCountAndSpending() });
   return { day };
 });
 
@@ -61,7 +61,7 @@ const cursor = z.object({ after: z.int(), done: z.int() }).default({ after: 0, d
 export const updateTiers = jobs.updateTiers.handle(async (_, run) => {
   // After a crash or a deployment, the next attempt gets the last checkpoint.
   const resumed = cursor.parse(run.checkpoint);
-  const total = customerTotals().customers;
+  const total = customerCountAndSpending().customers;
   let done = resumed.done;
   for (const rows of customerPages(resumed.after)) {
     const tiers = rows.map(({ id, spent }) => ({ id, tier: spent >= 500 ? "gold" : "basic" }));
@@ -80,7 +80,7 @@ export const exportCustomers = jobs.exportCustomers.handle(async (_, { progress,
   const columns = ["id", "name", "spent", "tier"];
   await mkdir("data/exports", { recursive: true });
   await writeFile(`data/exports/${name}`, stringify([columns]));
-  const total = customerTotals().customers;
+  const total = customerCountAndSpending().customers;
   let done = 0;
   for (const rows of customerPages()) {
     await appendFile(`data/exports/${name}`, stringify(rows, { columns, escape_formulas: true }));

@@ -20,7 +20,7 @@ export function db(): Database.Database {
   return open;
 }
 
-export function customerTotals(): Omit<Report, "day"> {
+export function customerCountAndSpending(): Omit<Report, "day"> {
   const sql = "SELECT count(*) AS customers, coalesce(sum(spent), 0) AS spent FROM customers";
   const { customers, spent } = db().prepare(sql).get() as Report;
   return { customers, spent };

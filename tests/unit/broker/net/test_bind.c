@@ -157,7 +157,7 @@ static void leave_a_dead_socket(void)
     assert_false(path_is_listening());
 }
 
-static void *listen_on_path(void *ret)
+static void *race_to_listen_on_path(void *ret)
 {
     struct ipc_file *file = ret;
     int fd = -1;
@@ -176,7 +176,8 @@ static void only_one_of_many_racing_listeners_gets_the_path(void **state)
         int winners = 0, descriptor = -1;
         leave_a_dead_socket();
         for (int i = 0; i < MANY; i++)
-            assert_int_equal(pthread_create(&threads[i], NULL, listen_on_path, &files[i]), 0);
+            assert_int_equal(pthread_create(&threads[i], NULL, race_to_listen_on_path, &files[i]),
+                             0);
         for (int i = 0; i < MANY; i++) {
             void *got;
             assert_int_equal(pthread_join(threads[i], &got), 0);

@@ -89,7 +89,7 @@ int fixture_lmdb(void **state)
 
 int fixture_pg(void **state)
 {
-    return up(state, true, pg_server_address());
+    return up(state, true, pg_server_start_once());
 }
 
 static void remove_directory(const char *path)

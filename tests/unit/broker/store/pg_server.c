@@ -39,7 +39,7 @@ static int start_server(char *address, int size)
     return ready ? 0 : -1;
 }
 
-const char *pg_server_address(void)
+const char *pg_server_start_once(void)
 {
     static char address[256];
     struct buf output;

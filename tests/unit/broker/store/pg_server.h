@@ -4,6 +4,6 @@
 
 /* Returns the address of a database with muster's schema. The first call starts the server, which
  * ends with this process. */
-const char *pg_server_address(void);
+const char *pg_server_start_once(void);
 
 #endif

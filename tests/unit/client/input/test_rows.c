@@ -175,7 +175,7 @@ static void put_random_row(const struct form *f)
     buf_fini(&value);
 }
 
-static void put_csv_header(const struct form *f, bool titled)
+static void put_csv_preamble_and_header(const struct form *f, bool titled)
 {
     char name[16];
     if (one_in(5)) {
@@ -193,7 +193,7 @@ static void put_csv_header(const struct form *f, bool titled)
     }
 }
 
-static void make_random_file(uint64_t rows)
+static void make_random_file_and_expectation(uint64_t rows)
 {
     static const char *const line_ends[] = {"\n", "\r\n", "\r"};
     struct form f = {one_in(2)   ? CSV
@@ -209,7 +209,7 @@ static void make_random_file(uint64_t rows)
     line = 1;
     bool titled = rows > 20 && one_in(2);
     if (f.format == CSV)
-        put_csv_header(&f, titled);
+        put_csv_preamble_and_header(&f, titled);
     buf_append(&file, "[", f.format == ARRAY);
     for (uint64_t i = 0; i < rows; i++) {
         buf_append(&file, ",", f.format == ARRAY && i);
@@ -244,7 +244,7 @@ static void test_any_form_gives_the_same_rows(void **state)
     static const char *const encodings[] = {"UTF-8", "UTF-16LE", "UTF-16BE"};
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         rng.state = seed;
-        make_random_file(seed % 50 ? 1 + rng_below(&rng, 40) : 6000);
+        make_random_file_and_expectation(seed % 50 ? 1 + rng_below(&rng, 40) : 6000);
         if (one_in(2))
             encode_with_bom(PICK(encodings));
         read_and_record_rows(buf_slice(&file), (struct rows_options){0});
@@ -263,7 +263,7 @@ static void test_damaged_files_give_only_valid_rows(void **state)
     static const uint8_t bytes[] = {'"', '\r', '\n', ',', 0, 0xff, '[', ']', '{', '}', '\\'};
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         rng.state = seed;
-        make_random_file(1 + rng_below(&rng, 8));
+        make_random_file_and_expectation(1 + rng_below(&rng, 8));
         if (one_in(4))
             encode_with_bom("UTF-16LE");
         for (uint64_t left = rng_below(&rng, 6); left; left--)

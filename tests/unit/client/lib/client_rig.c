@@ -115,7 +115,7 @@ void receive_busy(struct world *w, uint64_t number, uint32_t retry_ms, const cha
     receive_message(w, &m);
 }
 
-void receive_plain(struct world *w, enum msg_type type)
+void receive_empty_message(struct world *w, enum msg_type type)
 {
     struct msg m = {.type = type};
     receive_message(w, &m);
@@ -154,7 +154,7 @@ int client_rig_setup(void **state)
     return 0;
 }
 
-struct world *connected_world(void **state)
+struct world *connect_and_welcome_client(void **state)
 {
     struct world *w = *state;
     advance_to(w, 1000);

@@ -27,14 +27,14 @@ void receive_message(struct world *w, const struct msg *m);
 void receive_welcome(struct world *w, uint64_t hello, uint32_t window);
 void receive_ack(struct world *w, uint64_t number);
 void receive_busy(struct world *w, uint64_t number, uint32_t retry_ms, const char *reason);
-void receive_plain(struct world *w, enum msg_type type);
+void receive_empty_message(struct world *w, enum msg_type type);
 void receive_done(struct world *w, uint64_t last, uint32_t count);
 void submit(struct world *w, unsigned n);
 void send_request(struct world *w, unsigned n);
 int client_rig_setup(void **state);
 
 /* Returns the test's world after its client has connected and been welcomed with a window of 64. */
-struct world *connected_world(void **state);
+struct world *connect_and_welcome_client(void **state);
 
 /* Checks all actions since the last check, and clears the trace. */
 #define assert_trace(w, expected)                                                                  \

@@ -86,7 +86,7 @@ static void test_tries_to_connect_until_it_can(void **state)
 
 static void test_a_connection_that_breaks_is_made_anew_at_once(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     w->trace[0] = '\0';
     client_core_lost(&w->core, w->now_ms);
@@ -99,7 +99,7 @@ static void test_a_connection_that_breaks_is_made_anew_at_once(void **state)
 
 static void test_confirmed_is_what_all_below_are_acknowledged(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     submit(w, 2);
     submit(w, 3);
@@ -136,7 +136,7 @@ static void test_window_counts_from_the_first_unconfirmed(void **state)
 
 static void test_window_counts_bytes_but_one_frame_always_may(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     assert_true(client_core_has_room(&w->core, 5000));
     submit(w, 1);
     assert_true(client_core_has_room(&w->core, 990));
@@ -145,15 +145,15 @@ static void test_window_counts_bytes_but_one_frame_always_may(void **state)
 
 static void test_resends_all_in_order_after_unknown(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     for (unsigned i = 1; i <= 4; i++)
         submit(w, i);
     send_request(w, 0);
     receive_ack(w, 1);
     receive_ack(w, 3);
     w->trace[0] = '\0';
-    receive_plain(w, MSG_UNKNOWN);
-    receive_plain(w, MSG_UNKNOWN); /* one for each message of the old route */
+    receive_empty_message(w, MSG_UNKNOWN);
+    receive_empty_message(w, MSG_UNKNOWN); /* one for each message of the old route */
     assert_trace(w, "HELLO#2(1,0) ");
     submit(w, 5);
     assert_trace(w, "");
@@ -163,7 +163,7 @@ static void test_resends_all_in_order_after_unknown(void **state)
 
 static void test_silence_with_something_outstanding_reconnects(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     advance_to(w, 100000);
     assert_trace(w, ""); /* idle: silence means nothing */
     submit(w, 1);
@@ -172,7 +172,7 @@ static void test_silence_with_something_outstanding_reconnects(void **state)
     advance_to(w, 102000);
     assert_trace(w, "HEARTBEAT HEARTBEAT ");
     advance_to(w, 102500);
-    receive_plain(w, MSG_HEARTBEAT); /* a sign of life */
+    receive_empty_message(w, MSG_HEARTBEAT); /* a sign of life */
     advance_to(w, 107499);
     assert_trace(w, "HEARTBEAT ");
     advance_to(w, 107500);
@@ -184,7 +184,7 @@ static void test_silence_with_something_outstanding_reconnects(void **state)
 /* Who asks again and again, and never waits for long, learns it too. */
 static void test_silence_over_requests_that_were_given_up(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     for (uint64_t t = 1000; t < 6000; t += 500) {
         advance_to(w, t);
         send_request(w, 0);
@@ -212,18 +212,18 @@ static void test_a_rare_heartbeat_is_no_silence(void **state)
     for (uint64_t t = 2000; t < 20000; t += 1000) {
         advance_to(w, t);
         assert_trace(w, "HEARTBEAT ");
-        receive_plain(w, MSG_HEARTBEAT);
+        receive_empty_message(w, MSG_HEARTBEAT);
     }
 }
 
 static void test_lost_answer_is_asked_for_again(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     w->trace[0] = '\0';
     for (uint64_t t = 2000; t < 31000; t += 1000) {
         advance_to(w, t);
-        receive_plain(w, MSG_HEARTBEAT);
+        receive_empty_message(w, MSG_HEARTBEAT);
     }
     w->trace[0] = '\0';
     advance_to(w, 31000);
@@ -232,7 +232,7 @@ static void test_lost_answer_is_asked_for_again(void **state)
 
 static void test_busy_is_tried_again_after_its_time(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     submit(w, 2);
     receive_busy(w, 1, 500, "disk_reserve");
@@ -251,7 +251,7 @@ static void test_busy_is_tried_again_after_its_time(void **state)
 
 static void test_busy_without_a_time_is_final(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     receive_busy(w, 1, 0, "too_big");
     assert_trace(w, "SUBMIT#1(0) refused#1:too_big ");
@@ -260,11 +260,11 @@ static void test_busy_without_a_time_is_final(void **state)
 
 static void test_deferred_stays_deferred_over_a_reconnect(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     receive_busy(w, 1, 3000, "busy");
     w->trace[0] = '\0';
-    receive_plain(w, MSG_UNKNOWN);
+    receive_empty_message(w, MSG_UNKNOWN);
     receive_welcome(w, 2, 64);
     assert_trace(w, "HELLO#2(0,0) welcomed ");
     advance_to(w, 4000);
@@ -273,7 +273,7 @@ static void test_deferred_stays_deferred_over_a_reconnect(void **state)
 
 static void test_ends_are_taken_once_and_acknowledged(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     w->core.ends_awaited = true;
     receive_done(w, 3, 3);
     assert_trace(w, "ended#3-0 DONE_ACK#3 ");
@@ -285,23 +285,23 @@ static void test_ends_are_taken_once_and_acknowledged(void **state)
     assert_trace(w, "DONE_ACK#5 ");
     receive_done(w, 1, 2); /* nonsense */
     assert_trace(w, "");
-    receive_plain(w, MSG_UNKNOWN);
+    receive_empty_message(w, MSG_UNKNOWN);
     assert_trace(w, "HELLO#2(0,5) ");
 }
 
 static void test_who_waits_for_an_end_notices_a_new_broker(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     w->core.ends_awaited = true;
     advance_to(w, 2000);
     assert_trace(w, "HEARTBEAT ");
-    receive_plain(w, MSG_UNKNOWN);
+    receive_empty_message(w, MSG_UNKNOWN);
     assert_trace(w, "HELLO#2(0,0) ");
 }
 
 static void test_reply_and_error_answer_a_request(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     send_request(w, 0);
     send_request(w, 1);
     struct msg m = {.type = MSG_REPLY, .request = 501};
@@ -326,7 +326,7 @@ static void test_a_request_needs_a_capability(void **state)
     receive_message(w, &m);
     assert_trace(w, "connect HELLO#1(0,0) welcomed dropped#500:unknown_type ");
     client_core_request(&w->core, &w->requests[1], w->now_ms);
-    receive_plain(w, MSG_UNKNOWN);
+    receive_empty_message(w, MSG_UNKNOWN);
     assert_trace(w, "HELLO#2(0,0) ");
     m.welcome.hello = 2;
     m.welcome.capabilities = UINT64_MAX;
@@ -336,7 +336,7 @@ static void test_a_request_needs_a_capability(void **state)
 
 static void test_error_refuses_a_submit(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     struct msg e = {.type = MSG_ERROR, .request = 101};
     e.error.code = slice_str("malformed");
@@ -346,10 +346,10 @@ static void test_error_refuses_a_submit(void **state)
 
 static void test_cancelled_request_is_not_sent_again(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     send_request(w, 0);
     client_core_cancel(&w->core, &w->requests[0]);
-    receive_plain(w, MSG_UNKNOWN);
+    receive_empty_message(w, MSG_UNKNOWN);
     receive_welcome(w, 2, 64);
     assert_true(client_core_deadline(&w->core) == UINT64_MAX);
     assert_trace(w, "REQUEST#500 HELLO#2(0,0) welcomed ");
@@ -380,14 +380,14 @@ static void test_stopping_broker_is_waited_for(void **state)
     advance_to(w, client_core_deadline(&w->core));
     assert_trace(w, "connect HELLO#2(0,0) ");
     receive_welcome(w, 2, 64);
-    receive_plain(w, MSG_GOODBYE);
+    receive_empty_message(w, MSG_GOODBYE);
     advance_to(w, client_core_deadline(&w->core));
     assert_trace(w, "welcomed connect HELLO#3(0,0) ");
 }
 
 static void test_close_says_goodbye_and_gives_everything_back(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     send_request(w, 0);
     w->trace[0] = '\0';
@@ -400,7 +400,7 @@ static void test_close_says_goodbye_and_gives_everything_back(void **state)
 
 static void test_wrong_count_in_an_acknowledgement_is_an_error(void **state)
 {
-    struct world *w = connected_world(state);
+    struct world *w = connect_and_welcome_client(state);
     submit(w, 1);
     struct msg m = {.type = MSG_SUBMIT_ACK};
     m.submit_ack = (struct msg_submit_ack){.number = 1, .count = 2};

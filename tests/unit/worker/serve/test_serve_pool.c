@@ -32,6 +32,7 @@ static pthread_t tester;
 static atomic_int refused; /* how many calls of poll() failed with EINVAL */
 static atomic_bool broken; /* poll() only works for a single descriptor, and no time passes */
 
+/* Holds up the first call until the test's thread waits for a child. */
 void __wrap_serve_child_tend(struct serve_child *c, const struct pollfd items[SERVE_FDS],
                              uint64_t now_ms)
 {
@@ -45,6 +46,7 @@ void __wrap_serve_child_tend(struct serve_child *c, const struct pollfd items[SE
     __real_serve_child_tend(c, items, now_ms);
 }
 
+/* Signals that the test's thread is about to wait. */
 int __wrap_pthread_cond_wait(pthread_cond_t *condition, pthread_mutex_t *lock)
 {
     if (pthread_equal(pthread_self(), tester))

@@ -1,8 +1,8 @@
-import { currentAdmin, signIn } from "@/app/admin/session";
+import { currentAdmin, setAdminCookie } from "@/app/admin/session";
 
 async function submit(form: FormData) {
   "use server";
-  await signIn(String(form.get("name")), String(form.get("password")));
+  await setAdminCookie(String(form.get("name")), String(form.get("password")));
 }
 
 export default async function Admin() {

@@ -6,7 +6,7 @@ const sign = (name: string, password: string) =>
   createHmac("sha256", password).update(name).digest("hex");
 
 /** The cookie is valid only if the password was right. */
-export async function signIn(name: string, password: string): Promise<void> {
+export async function setAdminCookie(name: string, password: string): Promise<void> {
   const options = { httpOnly: true, sameSite: "lax" } as const;
   (await cookies()).set("admin", `${sign(name, password)}${name}`, options);
 }

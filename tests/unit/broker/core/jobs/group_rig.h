@@ -166,7 +166,7 @@ static inline void send_order(enum parked_action action, uint64_t id)
     step_and_settle(event_parked(CLIENT, action, &id, 1));
 }
 
-static inline uint32_t count_held_from(uint64_t first_id)
+static inline uint32_t count_held_from_id(uint64_t first_id)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < crowd.held_count; i++)

@@ -28,7 +28,7 @@ static void assert_mails_overtake_calls(void)
     submit_calls(50);
     uint32_t before = crowd.held_count;
     uint64_t first = submit_mails(3);
-    assert_int_equal(count_held_from(first), 3);
+    assert_int_equal(count_held_from_id(first), 3);
     assert_int_equal(crowd.held_count, before + 3);
 }
 
@@ -58,7 +58,7 @@ static void test_mails_that_waited_are_not_stopped_by_more_urgent_calls(void **s
     uint64_t first = submit_mails(3);
     submit((struct jobs){.group = "g", .kind = "call", .count = 3, .urgent = true});
     connect_worker("mail", 8);
-    assert_int_equal(count_held_from(first), 3);
+    assert_int_equal(count_held_from_id(first), 3);
 }
 
 static void test_ordered_jobs_keep_their_order(void **state)
@@ -109,7 +109,7 @@ static void test_calls_whose_worker_has_left_give_their_slots_back(void **state)
     crowd.held_count = 0;
     connect_worker("mail", 8);
     advance_ms(SOON_MS);
-    assert_int_equal(count_held_from(first), 3);
+    assert_int_equal(count_held_from_id(first), 3);
 }
 
 static void test_a_ready_call_reserves_no_start_of_the_groups_rate(void **state)
@@ -140,7 +140,7 @@ static void test_ready_jobs_do_not_keep_each_other_from_starting(void **state)
     crowd.held_count = 0;
     set_limit_and_hold(LIMIT_OF_KIND, "mail", concurrency_limit(0), 0);
     connect_worker("call", 8);
-    assert_int_equal(count_held_from(call), 1);
+    assert_int_equal(count_held_from_id(call), 1);
 }
 
 /* The kind that frees a slot of the group must not keep it. */
@@ -169,7 +169,7 @@ static void test_a_tenant_with_calls_gets_its_share_beside_one_without(void **st
     uint64_t first = submit_calls(100);
     submit_mails(100);
     connect_worker("mail", 10);
-    assert_in_range(count_held_from(first), 4, 6);
+    assert_in_range(count_held_from_id(first), 4, 6);
 }
 
 /* To read the calls between two mails takes one commit more. */

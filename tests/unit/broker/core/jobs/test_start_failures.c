@@ -43,7 +43,7 @@ static void report_all_held(enum outcome outcome, const char *code)
     harness_settle(&crowd.h);
 }
 
-static void assert_healthy(void)
+static void assert_no_health_problems(void)
 {
     struct health health;
     core_get_health(crowd.h.core, &health);
@@ -60,7 +60,7 @@ static void pauses_after_start_failures_double_up_to_a_minute(void **unused)
     for (size_t i = 0; i < sizeof seconds / sizeof seconds[0]; i++) {
         harness_advance(&crowd.h, seconds[i] * 1000 - 1, true);
         assert_int_equal(crowd.held_count, 0);
-        assert_healthy();
+        assert_no_health_problems();
         harness_advance(&crowd.h, 1, true);
         assert_int_equal(crowd.held_count, 1);
         report_all_held(OUTCOME_FAILED, "cannot_start");

@@ -22,10 +22,10 @@ static void test_a_newcomer_takes_the_second_free_slot_and_soon_half_of_them(voi
     crowd_hello(&crowd, 10, 10);
     uint64_t newcomer = submit((struct jobs){.group = "new", .count = 100});
     crowd_complete(&crowd, 2);
-    assert_int_equal(count_held_from(newcomer), 1);
+    assert_int_equal(count_held_from_id(newcomer), 1);
     for (int i = 0; i < 20; i++)
         crowd_complete(&crowd, 1);
-    assert_in_range(count_held_from(newcomer), 4, 6);
+    assert_in_range(count_held_from_id(newcomer), 4, 6);
 }
 
 static void test_a_limit_of_the_queue_does_not_make_a_newcomer_wait(void **state)
@@ -38,7 +38,7 @@ static void test_a_limit_of_the_queue_does_not_make_a_newcomer_wait(void **state
     submit((struct jobs){.group = "big", .count = 200});
     uint64_t newcomer = submit((struct jobs){.group = "new"});
     crowd_complete(&crowd, 2);
-    assert_int_equal(count_held_from(newcomer), 1);
+    assert_int_equal(count_held_from_id(newcomer), 1);
 }
 
 static void test_blocked_jobs_go_before_less_urgent_ones(void **state)
@@ -47,9 +47,9 @@ static void test_blocked_jobs_go_before_less_urgent_ones(void **state)
     crowd_submit(&crowd, "a", 50, 1, 0);
     uint64_t urgent = submit((struct jobs){.group = "g", .count = 12, .urgent = true});
     crowd_hello(&crowd, 10, 10);
-    assert_int_equal(count_held_from(urgent), 10);
+    assert_int_equal(count_held_from_id(urgent), 10);
     crowd_complete(&crowd, 10);
-    assert_int_equal(count_held_from(urgent), 2);
+    assert_int_equal(count_held_from_id(urgent), 2);
     assert_int_equal(crowd.held_count, 10);
 }
 
@@ -66,7 +66,7 @@ static void test_limits_apply_to_jobs_that_wait_and_outlast_a_restart(void **sta
     set_group_limit(NULL, concurrency_limit(2));
     assert_int_equal(crowd.given, 4);
     set_group_limit("two", concurrency_limit(5));
-    assert_int_equal(count_held_from(two), 5);
+    assert_int_equal(count_held_from_id(two), 5);
     crash_and_restart();
     crowd_return(&crowd, 20, 40);
     assert_int_equal(crowd.given, 7);

@@ -77,7 +77,7 @@ static void expect_verify_problem(struct fixture *fx, const char *words)
 }
 
 /* Replaces the store by what is salvaged of it, in a transaction again. */
-static void salvage_store_with(struct fixture *fx, struct remains *remains)
+static void salvage_store_from_remains(struct fixture *fx, struct remains *remains)
 {
     struct engine *engine;
     struct store *to;
@@ -99,7 +99,7 @@ static void salvage_store_with(struct fixture *fx, struct remains *remains)
 
 static void salvage_store(struct fixture *fx)
 {
-    salvage_store_with(fx, &(struct remains){0});
+    salvage_store_from_remains(fx, &(struct remains){0});
 }
 
 static struct record read_job(struct fixture *fx, uint64_t id)
@@ -110,8 +110,8 @@ static struct record read_job(struct fixture *fx, uint64_t id)
 }
 
 /* Checks the job's state and steps. `names` lists the steps by number, each followed by a space. */
-static void expect_state_and_steps(struct fixture *fx, uint64_t id, uint8_t state,
-                                   const char *names)
+static void expect_state_and_step_names(struct fixture *fx, uint64_t id, uint8_t state,
+                                        const char *names)
 {
     char found[256] = "";
     struct step_list list;
@@ -157,9 +157,9 @@ static void salvage_keeps_intact_steps_silently(void **state)
     struct fixture *fx = *state;
     salvage_store(fx);
     assert_string_equal(lines, "");
-    expect_state_and_steps(fx, ids.asleep, JOB_SCHEDULED, "a b c ");
-    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
-    expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b c ");
+    expect_state_and_step_names(fx, ids.asleep, JOB_SCHEDULED, "a b c ");
+    expect_state_and_step_names(fx, ids.running, JOB_READY, "a b c ");
+    expect_state_and_step_names(fx, ids.parked, JOB_PARKED, "a b c ");
     assert_true(read_job(fx, ids.asleep).head.flags & JOB_ASLEEP);
 }
 
@@ -173,9 +173,9 @@ static void a_lost_step_parks_its_job_and_the_others_keep_their_numbers(void **s
     expect_reported_text("parked: job");
     expect_reported_text("still parked: job");
     expect_reported_text("steps or signals may be lost");
-    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "(lost step 1) b c ");
-    expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b (lost step 3) ");
-    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
+    expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "(lost step 1) b c ");
+    expect_state_and_step_names(fx, ids.parked, JOB_PARKED, "a b (lost step 3) ");
+    expect_state_and_step_names(fx, ids.running, JOB_READY, "a b c ");
 }
 
 static void missing_totals_are_reported_and_park_the_job(void **state)
@@ -187,8 +187,8 @@ static void missing_totals_are_reported_and_park_the_job(void **state)
     for (const char *const *name = (const char *[]){"", "a", "b", "c", NULL}; *name; name++)
         delete_step(fx, ids.asleep, *name);
     salvage_store(fx);
-    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c ");
-    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "");
+    expect_state_and_step_names(fx, ids.running, JOB_PARKED, "a b c ");
+    expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "");
 }
 
 static void an_unreadable_step_is_reported_as_a_loss(void **state)
@@ -200,7 +200,7 @@ static void an_unreadable_step_is_reported_as_a_loss(void **state)
     expect_verify_problem(fx, "the record is damaged");
     salvage_store(fx);
     expect_reported_text("may be lost: steps and signals");
-    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a (lost step 2) c ");
+    expect_state_and_step_names(fx, ids.running, JOB_PARKED, "a (lost step 2) c ");
 }
 
 static void uncounted_steps_are_reported_and_park_the_job(void **state)
@@ -211,8 +211,8 @@ static void uncounted_steps_are_reported_and_park_the_job(void **state)
     put_done_step(fx, ids.asleep, "b", 1);
     expect_verify_problem(fx, "its steps do not match their totals");
     salvage_store(fx);
-    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c d ");
-    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a (lost step 2) c ");
+    expect_state_and_step_names(fx, ids.running, JOB_PARKED, "a b c d ");
+    expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "a (lost step 2) c ");
 }
 
 static void wrong_totals_are_derived_again(void **state)
@@ -224,7 +224,7 @@ static void wrong_totals_are_derived_again(void **state)
     expect_verify_problem(fx, "its steps do not match their totals");
     put_step_totals(fx, ids.running, 3, "unknown");
     salvage_store(fx);
-    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
+    expect_state_and_step_names(fx, ids.running, JOB_READY, "a b c ");
 }
 
 static void a_job_must_not_sleep_without_an_open_step(void **state)
@@ -233,7 +233,7 @@ static void a_job_must_not_sleep_without_an_open_step(void **state)
     put_done_step(fx, ids.asleep, "c", 3);
     expect_verify_problem(fx, "it is asleep, but");
     salvage_store(fx);
-    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a b c ");
+    expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "a b c ");
     toggle_stored_job_flag(fx, ids.running, JOB_ASLEEP);
     expect_verify_problem(fx, "it is asleep, but");
 }
@@ -252,8 +252,8 @@ static void a_job_whose_row_is_older_than_its_steps_keeps_them(void **state)
     assert_int_equal(row_del(fx->store, TABLE_JOB, key_u64(&k, ids.running)), 0);
     expect_verify_problem(fx, "a job with steps that has no row by id");
     salvage_store(fx);
-    expect_state_and_steps(fx, ids.parked, JOB_PARKED, "a b c ");
-    expect_state_and_steps(fx, ids.running, JOB_READY, "a b c ");
+    expect_state_and_step_names(fx, ids.parked, JOB_PARKED, "a b c ");
+    expect_state_and_step_names(fx, ids.running, JOB_READY, "a b c ");
 }
 
 static void the_steps_of_a_lost_job_are_dropped(void **state)
@@ -295,10 +295,10 @@ static void lost_commits_park_all_jobs_with_steps_that_have_run(void **state)
     fx_signal(fx, delayed, "a", "1");
     fx_commit(fx);
     assert_int_equal(engine_begin(fx->engine), 0);
-    salvage_store_with(fx, &(struct remains){.commits_lost = true});
-    expect_state_and_steps(fx, ids.asleep, JOB_PARKED, "a b c ");
-    expect_state_and_steps(fx, ids.running, JOB_PARKED, "a b c ");
-    expect_state_and_steps(fx, delayed, JOB_SCHEDULED, "a ");
+    salvage_store_from_remains(fx, &(struct remains){.commits_lost = true});
+    expect_state_and_step_names(fx, ids.asleep, JOB_PARKED, "a b c ");
+    expect_state_and_step_names(fx, ids.running, JOB_PARKED, "a b c ");
+    expect_state_and_step_names(fx, delayed, JOB_SCHEDULED, "a ");
     expect_reported_text("still scheduled: job");
     struct record job;
     assert_int_equal(job_get(fx->store, plain, &job), MUSTER_ENOTFOUND); /* it is in its lane */

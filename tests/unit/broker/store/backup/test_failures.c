@@ -73,7 +73,7 @@ static void remove_tree(const char *path)
     (void)nftw(path, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
 }
 
-static bool has_all_jobs(const char *directory)
+static bool verifies_with_all_jobs(const char *directory)
 {
     struct inspection x = {0};
     char text[STORE_WHY_BYTES];
@@ -122,7 +122,7 @@ static void check_and_remove_copy(struct fixture *fx, int error)
     if (error)
         assert_true(rmdir(target) == 0 || errno == ENOENT);
     else
-        assert_true(has_all_jobs(target));
+        assert_true(verifies_with_all_jobs(target));
     remove_tree(target);
 }
 
@@ -130,7 +130,7 @@ static void check_jobs_kept(struct fixture *fx, int error)
 {
     (void)fx;
     (void)error;
-    assert_true(has_all_jobs(target));
+    assert_true(verifies_with_all_jobs(target));
 }
 
 static void check_store_opens_and_remove(struct fixture *fx, int error)
@@ -279,7 +279,7 @@ static void fail_each_call_alone(struct fixture *fx, int (*work)(struct fixture 
 
 static void a_failed_move_to_or_from_pg_can_be_repeated(void **state)
 {
-    assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
+    assert_int_equal(db_open(&db, pg_server_start_once(), "test"), 0);
     assert_int_equal(restore_backup(*state), 0);
     fail_each_call_alone(*state, import_shard_into_pg, check_import_whole_or_absent);
     assert_int_equal(import_shard_into_pg(*state), 0);
@@ -322,14 +322,14 @@ static void check_copy_set_aside(struct fixture *fx, int error)
         0);
     snprintf(aside, sizeof aside, "%s/aside-%llu-2", target, (unsigned long long)epoch);
     snprintf(copy, sizeof copy, "%s/postgresql", target);
-    assert_true(has_all_jobs(aside) || (error && has_all_jobs(copy)));
+    assert_true(verifies_with_all_jobs(aside) || (error && verifies_with_all_jobs(copy)));
     remove_tree(target);
     assert_int_equal(catch_up_local_copy(fx, shard), 0);
 }
 
 static void a_copy_that_is_ahead_is_never_lost(void **state)
 {
-    assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
+    assert_int_equal(db_open(&db, pg_server_start_once(), "test"), 0);
     assert_int_equal(restore_backup(*state), 0);
     assert_int_equal(import_shard_into_pg(*state), 0);
     remove_tree(target);
@@ -368,7 +368,7 @@ static void check_and_undo_migration(struct fixture *fx, int error)
 
 static void a_migration_is_whole_or_undone(void **state)
 {
-    assert_int_equal(db_open(&db, pg_server_address(), "test"), 0);
+    assert_int_equal(db_open(&db, pg_server_start_once(), "test"), 0);
     assert_int_equal(db_run(&db, UNDO_MIGRATION), 0);
     fail_each_call_alone(*state, migrate_schema, check_and_undo_migration);
     assert_int_equal(migrate_schema(*state), 0);

@@ -49,7 +49,7 @@ static void fill_store_with_groups(struct fixture *fx)
     fx_verify(fx);
 }
 
-static void add_problem(void *user, const char *text)
+static void record_problem_line(void *user, const char *text)
 {
     (void)user;
     size_t len = strlen(problems);
@@ -59,7 +59,7 @@ static void add_problem(void *user, const char *text)
 /* Verifies what the open transaction has done, and undoes it. */
 static void expect_problem_and_abort(struct fixture *fx, const char *words)
 {
-    struct verify v = {.engine = fx->engine, .on_problem = add_problem};
+    struct verify v = {.engine = fx->engine, .on_problem = record_problem_line};
     problems[0] = '\0';
     assert_int_equal(verify_records(&v), 0);
     engine_abort(fx->engine);
@@ -150,7 +150,8 @@ static void delete_turn_row(struct fixture *fx, struct group_record *g, const ch
 
 /* Moves one from a group's count of active jobs to another's, so that the queue's sum stays
  * right. */
-static void move_active_count(struct fixture *fx, struct group_record *to, const char *from)
+static void move_active_between_groups(struct fixture *fx, struct group_record *to,
+                                       const char *from)
 {
     struct group_record g = get_group(fx, from);
     g.state.active--;
@@ -163,7 +164,7 @@ static void inconsistent_groups_are_reported(void **state)
     struct fixture *fx = *state;
     fill_store_with_groups(fx);
     GROUP_WITH("o", g.state.active++, "miscounts");
-    GROUP_WITH("o", move_active_count(fx, &g, "s"), "miscounts");
+    GROUP_WITH("o", move_active_between_groups(fx, &g, "s"), "miscounts");
     GROUP_WITH("o", g.state.blocked--, "miscounts");
     GROUP_WITH("o", g.state.reserved++, "miscounts");
     GROUP_WITH("o", g.state.owner = 0, "does not own its group");

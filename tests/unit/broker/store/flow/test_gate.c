@@ -39,13 +39,13 @@ static struct op *add_unblock_op(struct fixture *fx, uint32_t most, uint32_t wan
     return op;
 }
 
-static void limit_each_group(struct fixture *fx, struct limit limit)
+static void add_each_group_limit_op(struct fixture *fx, struct limit limit)
 {
     fx_op(fx, OP_LIMIT)->limit.row =
         (struct limit_row){LIMIT_OF_EACH_GROUP, slice_str("default"), .limit = limit};
 }
 
-static void complete_job(struct fixture *fx, uint64_t id)
+static void add_completion_op(struct fixture *fx, uint64_t id)
 {
     fx_end(fx, id, 1, JOB_COMPLETED)->flags = JOB_HAS_ROW | JOB_GROUPED;
 }
@@ -75,7 +75,7 @@ static void test_the_format_rises_with_the_first_group_and_no_row_is_left(void *
     boot_free(&boot);
     fx_verify(fx);
     for (uint64_t i = 0; i < 4; i++)
-        complete_job(fx, first + i * 256);
+        add_completion_op(fx, first + i * 256);
     fx_commit(fx);
     assert_false(fx->b->flow->bands[0].waiting);
     assert_int_equal(count_flow_rows(fx), 0);
@@ -88,7 +88,7 @@ static void test_a_full_disk_still_unblocks_each_job_once(void **state)
     uint64_t first = submit_to_groups(fx, 10, 1, 5)->submit.first_id;
     fx_commit(fx);
     submit_to_groups(fx, 10, 1, 5);
-    complete_job(fx, first);
+    add_completion_op(fx, first);
     struct op *op = add_unblock_op(fx, 8, 3);
     engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
     fx_commit(fx);
@@ -137,10 +137,10 @@ static void test_a_new_limit_reaches_many_groups_in_slices(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
-    limit_each_group(fx, (struct limit){.capped = true});
+    add_each_group_limit_op(fx, (struct limit){.capped = true});
     submit_to_groups(fx, MANY, MANY, KEY_MAX_BYTES);
     commit_and_check_growth(fx);
-    limit_each_group(fx, (struct limit){0});
+    add_each_group_limit_op(fx, (struct limit){0});
     uint32_t ready = 0;
     for (bool more = true; more;) {
         struct op *op = add_unblock_op(fx, 2000, 0);
@@ -157,11 +157,11 @@ static void test_an_empty_groups_row_stays_until_its_rate_period_ends(void **sta
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
-    limit_each_group(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
+    add_each_group_limit_op(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
     struct job_head head =
         fx_failed_head(fx, submit_to_groups(fx, 1, 1, 5)->submit.first_id, JOB_READY);
     fx_update(fx, &head)->update.starts = true;
-    complete_job(fx, head.id);
+    add_completion_op(fx, head.id);
     add_unblock_op(fx, 8, 0);
     fx_commit(fx);
     assert_int_equal(fx->b->flow->agenda_ms, fx->wall_ms + 1000);
@@ -221,11 +221,11 @@ static void test_a_wrong_count_is_reported_and_stops_nothing(void **state)
         fixture_again(state);
         struct fixture *fx = *state;
         fx_lane(fx, 1, "default", "k");
-        limit_each_group(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
+        add_each_group_limit_op(fx, (struct limit){.rate_count = 1, .rate_period_ms = 1000});
         uint64_t first = submit_to_groups(fx, 2, 1, 5)->submit.first_id;
         fx_commit(fx);
         overwrite_group_row(fx, (struct group_record){.state = cases[i].stored});
-        complete_job(fx, first + cases[i].ends * 256);
+        add_completion_op(fx, first + cases[i].ends * 256);
         assert_int_equal(fx_try_commit(fx), 0);
         assert_true(slice_is(fx->b->miscount, cases[i].report));
         submit_to_groups(fx, 1, 1, 6);
@@ -255,11 +255,11 @@ static void test_a_wrong_count_of_a_queue_is_reported(void **state)
         fx_update(fx, &head);
     }
     fx_commit(fx);
-    complete_job(fx, id);
+    add_completion_op(fx, id);
     zero_counter_and_expect_miscount(fx, &q->counters.failing, "failing jobs of queue default");
-    complete_job(fx, id + 256);
+    add_completion_op(fx, id + 256);
     zero_counter_and_expect_miscount(fx, &lane->rows, "jobs in a lane of queue default");
-    complete_job(fx, id + 2 * 256);
+    add_completion_op(fx, id + 2 * 256);
     zero_counter_and_expect_miscount(fx, &q->counters.parked, "parked jobs of queue default");
     fx_end(fx, id + 3 * 256, 1, JOB_COMPLETED);
     zero_counter_and_expect_miscount(fx, &q->counters.ready, "ready jobs of queue default");
@@ -297,7 +297,7 @@ static void test_a_job_in_line_for_another_lane_is_damage(void **state)
     key_line(&k, second.id, &second);
     assert_int_equal(row_put(fx->store, &e, TABLE_LINE, key_slice(&k), PUT_SET), 0);
     assert_int_equal(engine_commit(fx->engine), 0);
-    complete_job(fx, first);
+    add_completion_op(fx, first);
     add_unblock_op(fx, 8, 0);
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
 }
@@ -316,7 +316,7 @@ static void test_groups_are_listed_in_pages_and_shown_with_their_jobs(void **sta
     };
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "k");
-    limit_each_group(fx, (struct limit){.capped = true, .concurrency = 1});
+    add_each_group_limit_op(fx, (struct limit){.capped = true, .concurrency = 1});
     uint64_t last = submit_to_groups(fx, 6, 3, 4)->submit.first_id + 5 * ID_STEP;
     fx_commit(fx);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

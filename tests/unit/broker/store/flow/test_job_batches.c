@@ -301,8 +301,8 @@ static void test_a_sealed_batch_waits_only_for_younger_ones(void **state)
     assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CYCLE);
 }
 
-static void submit_import(struct fixture *fx, const char *batch, struct job_batch_terms terms,
-                          uint32_t count)
+static void submit_with_batch_terms(struct fixture *fx, const char *batch,
+                                    struct job_batch_terms terms, uint32_t count)
 {
     submit_to_batch(fx, batch, *batch ? "" : "b", count)->submit.terms = terms;
 }
@@ -310,19 +310,20 @@ static void submit_import(struct fixture *fx, const char *batch, struct job_batc
 static void test_an_import_adds_what_is_missing_and_nothing_twice(void **state)
 {
     struct fixture *fx = *state;
-    submit_import(fx, "b", (struct job_batch_terms){.source = 7, .position = 1}, 1);
+    submit_with_batch_terms(fx, "b", (struct job_batch_terms){.source = 7, .position = 1}, 1);
     assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    submit_import(fx, "b", (struct job_batch_terms){.source = 7}, 2);
-    submit_import(fx, "b", (struct job_batch_terms){.source = 8}, 1);
+    submit_with_batch_terms(fx, "b", (struct job_batch_terms){.source = 7}, 2);
+    submit_with_batch_terms(fx, "b", (struct job_batch_terms){.source = 8}, 1);
     assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
-    submit_import(fx, "b", (struct job_batch_terms){.source = 7, .position = 3, .seal = true}, 1);
+    submit_with_batch_terms(fx, "b",
+                            (struct job_batch_terms){.source = 7, .position = 3, .seal = true}, 1);
     assert_int_equal(commit_and_get_outcome(fx, 0), SUBMIT_BATCH_CONFLICT);
     assert_int_equal(batch_state_of(fx, "b"), JOB_BATCH_OPEN);
     for (int again = 0; again < 2; again++) {
-        submit_import(fx, "b", (struct job_batch_terms){.source = 7, .seal = true}, 3);
+        submit_with_batch_terms(fx, "b", (struct job_batch_terms){.source = 7, .seal = true}, 3);
         assert_int_equal(commit_and_get_outcome(fx, 2), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
         assert_int_equal(batch_state_of(fx, "b"), JOB_BATCH_RUNNING);
-        submit_import(fx, "", (struct job_batch_terms){.source = 7, .position = 3}, 1);
+        submit_with_batch_terms(fx, "", (struct job_batch_terms){.source = 7, .position = 3}, 1);
         assert_int_equal(commit_and_get_outcome(fx, 0), again ? SUBMIT_DUPLICATE : SUBMIT_NEW);
     }
     assert_int_equal(fx_counters(fx, "q").submitted, 4);

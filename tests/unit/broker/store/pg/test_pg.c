@@ -20,7 +20,7 @@ static struct db db;
 static int set_up(void **state)
 {
     int error = fixture_pg(state);
-    return error ? error : db_open(&db, pg_server_address(), "test");
+    return error ? error : db_open(&db, pg_server_start_once(), "test");
 }
 
 static int tear_down(void **state)
@@ -312,7 +312,7 @@ static int migrate_schema(void)
 {
     struct buf output;
     buf_init(&output, 4096);
-    int error = pg_migrate(pg_server_address(), &output);
+    int error = pg_migrate(pg_server_start_once(), &output);
     buf_fini(&output);
     return error;
 }

@@ -31,7 +31,7 @@ static struct op *submit_debounced(struct fixture *fx, const char *prefix, uint6
 }
 
 /* Commits the submit, and returns the ID that its submitter gets. */
-static uint64_t commit_and_get_id(struct fixture *fx, const struct op *op)
+static uint64_t commit_and_get_acked_id(struct fixture *fx, const struct op *op)
 {
     fx_commit(fx);
     assert_int_equal(op->result, 0);
@@ -68,11 +68,11 @@ static void a_waiting_job_absorbs_submits_of_its_lane(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
     fx_lane(fx, 2, "q", "other");
-    uint64_t id = commit_and_get_id(fx, submit_unique(fx, 1, "first"));
+    uint64_t id = commit_and_get_acked_id(fx, submit_unique(fx, 1, "first"));
     fx_reopen(fx);
-    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "second")), id);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_unique(fx, 1, "second")), id);
     (void)check_args_and_get_head(fx, id, "first0");
-    assert_int_not_equal(commit_and_get_id(fx, submit_unique(fx, 2, "third")), id);
+    assert_int_not_equal(commit_and_get_acked_id(fx, submit_unique(fx, 2, "third")), id);
     assert_int_equal(fx_counters(fx, "q").submitted, 2);
     fx_verify(fx);
 }
@@ -83,22 +83,22 @@ static void an_expired_job_absorbs_no_submit(void **state)
     fx_lane(fx, 1, "q", "k");
     struct op *op = submit_unique(fx, 1, "a");
     op->submit.spec->expires_ms = fx->wall_ms + 10;
-    uint64_t id = commit_and_get_id(fx, op);
+    uint64_t id = commit_and_get_acked_id(fx, op);
     fx->wall_ms += 9;
-    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), id);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_unique(fx, 1, "a")), id);
     fx->wall_ms += 1;
-    uint64_t next = commit_and_get_id(fx, submit_unique(fx, 1, "a"));
+    uint64_t next = commit_and_get_acked_id(fx, submit_unique(fx, 1, "a"));
     assert_int_not_equal(next, id);
-    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), next);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_unique(fx, 1, "a")), next);
 }
 
 static void a_unique_key_lasts_exactly_as_long_as_its_job(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = commit_and_get_id(fx, submit_unique(fx, 1, "a"));
+    uint64_t id = commit_and_get_acked_id(fx, submit_unique(fx, 1, "a"));
     fx->wall_ms += 2 * fx->options.key_age_ms;
-    assert_int_equal(commit_and_get_id(fx, submit_unique(fx, 1, "a")), id);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_unique(fx, 1, "a")), id);
     assert_int_equal(fx_rows(fx, TABLE_KEY), 1);
     fx_end(fx, id, 1, JOB_COMPLETED)->flags = JOB_HAS_ROW;
     fx_commit(fx);
@@ -110,23 +110,23 @@ static void debounce_postpones_up_to_the_first_maximum(void **state)
     struct fixture *fx = *state;
     uint64_t began_ms = fx->wall_ms;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 2000));
+    uint64_t id = commit_and_get_acked_id(fx, submit_debounced(fx, "a", 2000));
     struct job_head head = check_args_and_get_head(fx, id, "a0");
     fx->wall_ms += 600;
-    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "longer", 9000)), id);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_debounced(fx, "longer", 9000)), id);
     fx_reopen(fx);
     fx->wall_ms = head.due_ms;
     head = commit_ready_and_read_head(fx, head, "longer0");
     assert_int_equal(head.state, JOB_SCHEDULED);
     assert_int_equal(head.due_ms, began_ms + 1600);
     fx->wall_ms += 500;
-    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "c", 9000)), id);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_debounced(fx, "c", 9000)), id);
     fx->wall_ms = head.due_ms;
     head = commit_ready_and_read_head(fx, head, "c0");
     assert_int_equal(head.due_ms, began_ms + 2000);
     fx->wall_ms = head.due_ms;
     assert_int_equal(commit_ready_and_read_head(fx, head, "c0").state, JOB_READY);
-    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "d", 9000)),
+    assert_int_equal(commit_and_get_acked_id(fx, submit_debounced(fx, "d", 9000)),
                      id); /* it is due: only the args change */
     assert_int_equal(check_args_and_get_head(fx, id, "d0").state, JOB_READY);
     fx_verify(fx);
@@ -136,10 +136,10 @@ static void a_debounced_job_gets_ready_after_the_clock_is_set_back(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 9000));
+    uint64_t id = commit_and_get_acked_id(fx, submit_debounced(fx, "a", 9000));
     struct job_head head = check_args_and_get_head(fx, id, "a0");
     fx->wall_ms += 600;
-    assert_int_equal(commit_and_get_id(fx, submit_debounced(fx, "b", 9000)), id);
+    assert_int_equal(commit_and_get_acked_id(fx, submit_debounced(fx, "b", 9000)), id);
     head.due_ms = fx->wall_ms -= 3600000; /* the clock was corrected */
     assert_int_equal(commit_ready_and_read_head(fx, head, "b0").state, JOB_READY);
 }
@@ -148,7 +148,7 @@ static void nothing_is_merged_within_the_disk_reserve(void **state)
 {
     struct fixture *fx = *state;
     fx_lane(fx, 1, "q", "k");
-    uint64_t id = commit_and_get_id(fx, submit_debounced(fx, "a", 9000));
+    uint64_t id = commit_and_get_acked_id(fx, submit_debounced(fx, "a", 9000));
     fx->store->options.disk_reserve = UINT64_MAX;
     struct op *op = submit_debounced(fx, "b", 9000);
     fx_commit(fx);

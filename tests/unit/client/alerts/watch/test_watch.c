@@ -96,7 +96,7 @@ static void report_conditions(struct world *x, size_t broker)
     }
 }
 
-static void scan_broker(struct world *x, size_t broker)
+static void simulate_scan_if_due(struct world *x, size_t broker)
 {
     char name[16];
     /* With faults, the counter may miss events. */
@@ -134,7 +134,7 @@ static void check_and_record_message(struct world *x, const struct message *m)
     }
 }
 
-static void finish_delivery(struct world *x)
+static void simulate_delivery_with_faults(struct world *x)
 {
     bool arrives = !should_inject_fault(x, 4), over = x->sending->over;
     if (arrives)
@@ -178,7 +178,7 @@ static void simulate_step(struct world *x)
     maybe_change_event_or_condition(x);
     for (size_t broker = 0; broker < BROKERS; broker++)
         if (!should_inject_fault(x, 5))
-            scan_broker(x, broker);
+            simulate_scan_if_due(x, broker);
     const struct message *m = watch_claim_due_message(&x->watch, x->now_ms);
     assert_true(m || !at_once);
     assert_true(!m || (!x->sending && x->now_ms >= x->failed_ms + WATCH_RETRY_MS));
@@ -186,7 +186,7 @@ static void simulate_step(struct world *x)
     if (x->watch.unsaved || one_in_chance(x, 4)) /* another rule may cause a save */
         save_watch(x);
     if (x->sending && one_in_chance(x, 2))
-        finish_delivery(x);
+        simulate_delivery_with_faults(x);
     if (x->watch.unsaved)
         save_watch(x);
     maybe_change_event_or_condition(x);

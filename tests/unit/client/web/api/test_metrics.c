@@ -59,7 +59,7 @@ static void put_failing_worker(struct buf *out, const char *name, uint64_t slots
     wire_cstr(out, retry_at);
 }
 
-static struct metrics_broker make_broker(const struct fixture *f, const char *name)
+static struct metrics_broker make_metrics_broker(const struct fixture *f, const char *name)
 {
     struct metrics_broker b = {.name = name};
     for (size_t i = 0; i < METRICS_ASKS; i++)
@@ -75,7 +75,7 @@ static void test_names_are_escaped(void **state)
     put_uint_field(&f->bodies[METRICS_QUEUES], "ready", 3);
     wire_cstr(&f->bodies[METRICS_QUEUES], "queue");
     wire_cstr(&f->bodies[METRICS_QUEUES], "a\"b\\c\nd");
-    struct metrics_broker b = make_broker(f, "ipc://\"x\"");
+    struct metrics_broker b = make_metrics_broker(f, "ipc://\"x\"");
     assert_line(
         render_metrics(f, &b, 1),
         "muster_jobs{broker=\"ipc://\\\"x\\\"\",queue=\"a\\\"b\\\\c\\nd\",state=\"ready\"} 3");
@@ -97,7 +97,7 @@ static void test_oldest_waiting_falls_back_to_oldest_ready(void **state)
         put_uint_field(queues, "oldest_ready_s", 600);
         put_uint_field(queues, i == 2 ? "oldest_waiting_s" : "ready", 2);
     }
-    struct metrics_broker b = make_broker(f, "b");
+    struct metrics_broker b = make_metrics_broker(f, "b");
     const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"old\"} 600");
     assert_line(page, "muster_queue_oldest_waiting_seconds{broker=\"b\",queue=\"paused\"} 0");
@@ -129,7 +129,7 @@ static void test_only_histograms_with_measurements_are_rendered(void **state)
     wire_cstr(queues, "q");
     put_histogram(queues, "wait_histogram", 5);
     put_histogram(queues, "run_histogram", 0);
-    struct metrics_broker b = make_broker(f, "b");
+    struct metrics_broker b = make_metrics_broker(f, "b");
     const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_job_wait_seconds_bucket{broker=\"b\",queue=\"q\",le=\"0.005\"} 2\n"
                       "muster_job_wait_seconds_bucket{broker=\"b\",queue=\"q\",le=\"+Inf\"} 5\n"
@@ -147,7 +147,7 @@ static void test_workers_with_the_same_name_are_summed(void **state)
     put_failing_worker(workers, "w", 4, 6, "2026-01-01T00:00:00.000Z"); /* 2 of 6 are prefetched */
     put_failing_worker(workers, "other", 1, 0, NULL);
     put_failing_worker(workers, "w", 2, 1, NULL);
-    struct metrics_broker b = make_broker(f, "b");
+    struct metrics_broker b = make_metrics_broker(f, "b");
     const char *page = render_metrics(f, &b, 1);
     assert_line(page, "muster_worker_slots{broker=\"b\",worker=\"w\"} 6");
     assert_line(page, "muster_worker_busy_slots{broker=\"b\",worker=\"w\"} 5");
@@ -167,7 +167,7 @@ static void test_unknown_values_have_no_line(void **state)
     put_uint_field(stats, "clients", 2);
     wire_cstr(stats, "uptime_s");
     wire_float(stats, 1.25);
-    struct metrics_broker both[] = {make_broker(f, "here"), {.name = "away"}};
+    struct metrics_broker both[] = {make_metrics_broker(f, "here"), {.name = "away"}};
     const char *page = render_metrics(f, both, 2);
     assert_line(page, "muster_up{broker=\"here\"} 1\nmuster_up{broker=\"away\"} 0");
     assert_line(page, "muster_clients{broker=\"here\"} 2");

@@ -38,8 +38,8 @@ static int teardown(void **state)
 
 /* Counts one row of a ledger. A row for `count` nominal times begins at `first`. All times are
  * seconds from MIDNIGHT. */
-static void add_ledger_row(const char *verdict, const char *reason, int64_t at, int64_t first,
-                           int count)
+static void count_ledger_row(const char *verdict, const char *reason, int64_t at, int64_t first,
+                             int count)
 {
     struct buf one;
     buf_init(&one, 1024);
@@ -57,7 +57,7 @@ static void add_ledger_row(const char *verdict, const char *reason, int64_t at, 
 }
 
 /* Compares the verdicts; returns the number of completed runs. */
-static json_int_t assert_days(const char *days, const char *due)
+static json_int_t assert_days_and_count_completed(const char *days, const char *due)
 {
     json_t *shown = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000), *day;
     json_int_t completed = 0;
@@ -78,33 +78,37 @@ static json_int_t assert_days(const char *days, const char *due)
 static void test_a_row_for_many_times_is_spread_over_their_days(void **state)
 {
     (void)state;
-    add_ledger_row("missed", "superseded", 36 * HOUR, 0, 4);
-    assert_days("[{\"date\":\"2026-03-28\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0},"
-                "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
-                "2026-03-28");
+    count_ledger_row("missed", "superseded", 36 * HOUR, 0, 4);
+    assert_days_and_count_completed(
+        "[{\"date\":\"2026-03-28\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0},"
+        "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
+        "2026-03-28");
     /* one of them runs after all: the row for many stays in the ledger */
-    add_ledger_row("fired", "backfill", 12 * HOUR, 0, 0);
-    assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":1,\"waiting\":0},"
-                "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
-                "2026-03-28");
+    count_ledger_row("fired", "backfill", 12 * HOUR, 0, 0);
+    assert_days_and_count_completed(
+        "[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":1,\"waiting\":0},"
+        "{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
+        "2026-03-28");
 }
 
 static void test_cleared_days_are_recounted_and_old_ones_trimmed(void **state)
 {
     (void)state;
-    add_ledger_row("fired", "due", 12 * HOUR, 0, 0);
-    add_ledger_row("waiting", "due", 24 * HOUR, 0, 0);
+    count_ledger_row("fired", "due", 12 * HOUR, 0, 0);
+    count_ledger_row("waiting", "due", 24 * HOUR, 0, 0);
     entry->read_ms = UINT64_MAX; /* those rows were there */
     entry->begin_ms = (uint64_t)(MIDNIGHT + 24 * HOUR) * 1000;
     calendar_clear_verdicts_from(entry, entry->begin_ms);
-    add_ledger_row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
-    add_ledger_row("fired", "due", 24 * HOUR, 0, 0);
-    assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
-                "{\"date\":\"2026-03-29\",\"fired\":1,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
-                "2026-03-28");
+    count_ledger_row("missed", "window", 36 * HOUR, 0, 4); /* the earlier two have been counted */
+    count_ledger_row("fired", "due", 24 * HOUR, 0, 0);
+    assert_days_and_count_completed(
+        "[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0},"
+        "{\"date\":\"2026-03-29\",\"fired\":1,\"skipped\":0,\"missed\":2,\"waiting\":0}]",
+        "2026-03-28");
     calendar_drop_old_cells(entry, (uint64_t)(MIDNIGHT + (CALENDAR_DAYS * 24 + 30) * HOUR) * 1000);
-    assert_days("[{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":1,\"waiting\":0}]",
-                "2026-03-28");
+    assert_days_and_count_completed(
+        "[{\"date\":\"2026-03-29\",\"fired\":0,\"skipped\":0,\"missed\":1,\"waiting\":0}]",
+        "2026-03-28");
 }
 
 static void test_completed_runs_outlast_their_jobs(void **state)
@@ -120,9 +124,9 @@ static void test_completed_runs_outlast_their_jobs(void **state)
         calendar_clear_verdicts_from(entry, (uint64_t)MIDNIGHT * 1000);
         for (int run = 0; run < 2; run++) {
             job_state = readings[i][run];
-            add_ledger_row("fired", "due", 12 * HOUR + 1 - run, 0, 0);
+            count_ledger_row("fired", "due", 12 * HOUR + 1 - run, 0, 0);
         }
-        assert_int_equal(assert_days(days, "2026-03-28"), i ? 2 : 1);
+        assert_int_equal(assert_days_and_count_completed(days, "2026-03-28"), i ? 2 : 1);
     }
 }
 
@@ -133,7 +137,7 @@ static void test_the_calendar_is_saved_and_loaded(void **state)
     (void)state;
     assert_true(fd >= 0);
     (void)close(fd);
-    add_ledger_row("fired", "due", 12 * HOUR, 0, 0);
+    count_ledger_row("fired", "due", 12 * HOUR, 0, 0);
     entry->since_ms = 5;
     entry->read_ms = 7;
     calendar_save(&calendar, path);
@@ -142,8 +146,9 @@ static void test_the_calendar_is_saved_and_loaded(void **state)
     calendar_load(&calendar, path);
     assert_int_equal(entry->since_ms, 5);
     assert_int_equal(entry->read_ms, 7);
-    assert_days("[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0}]",
-                "2026-03-28");
+    assert_days_and_count_completed(
+        "[{\"date\":\"2026-03-28\",\"fired\":1,\"skipped\":0,\"missed\":0,\"waiting\":0}]",
+        "2026-03-28");
     /* A damaged file is ignored. */
     FILE *file = fopen(path, "r+");
     assert_int_equal(fseek(file, 40, SEEK_SET), 0);

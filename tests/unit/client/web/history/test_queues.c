@@ -68,19 +68,21 @@ static void record_sample(struct queue_history *h, uint64_t unix_s, const char *
     queue_history_update_coarse_row(h);
 }
 
-static uint32_t column_of(const struct queue_history *h, const char *queue)
+static uint32_t column_index_of_queue(const struct queue_history *h, const char *queue)
 {
     const struct queue_history_column *column = strmap_get(&h->names, slice_str(queue));
     return column ? (uint32_t)(column - h->columns) : QUEUE_HISTORY_OTHERS;
 }
 
 /* Returns the queue's figure at the point that covers this time. */
-static float value_at(const struct queue_history *h, const struct queue_history_view *view,
-                      const char *queue, uint64_t unix_s, enum queue_history_figure figure)
+static float queue_figure_at_time(const struct queue_history *h,
+                                  const struct queue_history_view *view, const char *queue,
+                                  uint64_t unix_s, enum queue_history_figure figure)
 {
     uint64_t point = (unix_s - view->begin_s) / view->span->step_s / view->merged;
     assert_true(unix_s >= view->begin_s && point < view->points);
-    return queue_history_value_at(h, view, (uint32_t)point, column_of(h, queue), figure);
+    return queue_history_value_at(h, view, (uint32_t)point, column_index_of_queue(h, queue),
+                                  figure);
 }
 
 /* ---- in memory ---- */
@@ -96,24 +98,30 @@ static void test_samples_are_aggregated_for_each_span(void **state)
     struct queue_history_view hour = queue_history_view_of(h, fine, end, UINT32_MAX);
     assert_int_equal(hour.points, 360);
     assert_int_equal(hour.begin_s, end - HOUR + 10);
-    assert_float_equal(value_at(h, &hour, "mail", end, QUEUE_HISTORY_ready), 240, 0);
-    assert_float_equal(value_at(h, &hour, "mail", hour.begin_s, QUEUE_HISTORY_ready), 180, 0);
+    assert_float_equal(queue_figure_at_time(h, &hour, "mail", end, QUEUE_HISTORY_ready), 240, 0);
+    assert_float_equal(queue_figure_at_time(h, &hour, "mail", hour.begin_s, QUEUE_HISTORY_ready),
+                       180, 0);
 
     struct queue_history_view days = queue_history_view_of(h, coarse, end, UINT32_MAX);
     assert_int_equal(days.points, 432);
     /* ten minutes: the most that was ready, the mean rate, the median, the longest */
-    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_ready), 69, 0);
-    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_completed), 2, 0.001);
-    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p50), 300, 0);
-    assert_float_equal(value_at(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p95), 590, 0);
-    assert_true(isnan(value_at(h, &days, "mail", BEGIN - HOUR, QUEUE_HISTORY_ready)));
+    assert_float_equal(queue_figure_at_time(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_ready),
+                       69, 0);
+    assert_float_equal(
+        queue_figure_at_time(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_completed), 2, 0.001);
+    assert_float_equal(queue_figure_at_time(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p50),
+                       300, 0);
+    assert_float_equal(queue_figure_at_time(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_wait_p95),
+                       590, 0);
+    assert_true(isnan(queue_figure_at_time(h, &days, "mail", BEGIN - HOUR, QUEUE_HISTORY_ready)));
 
     /* fewer points: each begins at a round time, so they stay while time goes on */
     for (uint64_t t = end; t < end + 50; t += 10) {
         struct queue_history_view few = queue_history_view_of(h, fine, t, 60);
         assert_int_equal(few.points, 60);
         assert_int_equal(few.begin_s % 60, 0);
-        assert_float_equal(value_at(h, &few, "mail", end - 60, QUEUE_HISTORY_ready), 239, 0);
+        assert_float_equal(queue_figure_at_time(h, &few, "mail", end - 60, QUEUE_HISTORY_ready),
+                           239, 0);
     }
 }
 
@@ -124,9 +132,10 @@ static void test_missing_samples_leave_gaps(void **state)
     record_sample(h, BEGIN, "mail", 1, 0, 0);
     record_sample(h, BEGIN + 30, "mail", 4, 0, 0);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 30, UINT32_MAX);
-    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 1, 0);
-    assert_true(isnan(value_at(h, &view, "mail", BEGIN + 10, QUEUE_HISTORY_ready)));
-    assert_float_equal(value_at(h, &view, "mail", BEGIN + 30, QUEUE_HISTORY_ready), 4, 0);
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 1, 0);
+    assert_true(isnan(queue_figure_at_time(h, &view, "mail", BEGIN + 10, QUEUE_HISTORY_ready)));
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN + 30, QUEUE_HISTORY_ready), 4,
+                       0);
     /* the step that runs has no sample yet, and is no point */
     view = queue_history_view_of(h, fine, BEGIN + 41, UINT32_MAX);
     assert_int_equal(view.begin_s + HOUR, BEGIN + 40);
@@ -134,8 +143,9 @@ static void test_missing_samples_leave_gaps(void **state)
     record_sample(h, BEGIN + 30 * DAY, "mail", 7, 0, 0);
     record_sample(h, BEGIN + 60, "mail", 5, 0, 0);
     view = queue_history_view_of(h, fine, BEGIN + 60, UINT32_MAX);
-    assert_float_equal(value_at(h, &view, "mail", BEGIN + 60, QUEUE_HISTORY_ready), 5, 0);
-    assert_true(isnan(value_at(h, &view, "mail", BEGIN + 50, QUEUE_HISTORY_ready)));
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN + 60, QUEUE_HISTORY_ready), 5,
+                       0);
+    assert_true(isnan(queue_figure_at_time(h, &view, "mail", BEGIN + 50, QUEUE_HISTORY_ready)));
 }
 
 /* The figures of two brokers for the same queue are combined. */
@@ -147,10 +157,13 @@ static void test_the_figures_of_two_brokers_are_combined(void **state)
     add_queue_figures(h, "mail", 5, 1, 500);
     queue_history_update_coarse_row(h);
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
-    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
-    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4, 0);
-    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p50), 200, 0);
-    assert_float_equal(value_at(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p95), 500, 0);
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4,
+                       0);
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p50), 200,
+                       0);
+    assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_wait_p95), 500,
+                       0);
 }
 
 /* Queues beyond the limit are summed in one column, until a queue that was unused for three days
@@ -173,15 +186,17 @@ static void test_queues_beyond_the_limit_share_one_column(void **state)
         assert_float_equal(queue_history_value_at(h, &view, view.points - 1, QUEUE_HISTORY_OTHERS,
                                                   QUEUE_HISTORY_ready),
                            room ? 198 : 200, 0);
-        assert_int_equal(column_of(h, "idle"), QUEUE_HISTORY_OTHERS);
-        assert_int_equal(column_of(h, "q7") == QUEUE_HISTORY_OTHERS, room);
-        assert_int_equal(column_of(h, "q500") != QUEUE_HISTORY_OTHERS, room);
+        assert_int_equal(column_index_of_queue(h, "idle"), QUEUE_HISTORY_OTHERS);
+        assert_int_equal(column_index_of_queue(h, "q7") == QUEUE_HISTORY_OTHERS, room);
+        assert_int_equal(column_index_of_queue(h, "q500") != QUEUE_HISTORY_OTHERS, room);
     }
     /* The new queue has not inherited the figures of its column's last queue. */
     struct queue_history_view days =
         queue_history_view_of(h, coarse, BEGIN + 3 * DAY + HOUR, UINT32_MAX);
-    assert_true(isnan(value_at(h, &days, "q500", BEGIN + 2 * DAY, QUEUE_HISTORY_ready)));
-    assert_float_equal(value_at(h, &days, "q8", BEGIN + 2 * DAY, QUEUE_HISTORY_ready), 2, 0);
+    assert_true(
+        isnan(queue_figure_at_time(h, &days, "q500", BEGIN + 2 * DAY, QUEUE_HISTORY_ready)));
+    assert_float_equal(queue_figure_at_time(h, &days, "q8", BEGIN + 2 * DAY, QUEUE_HISTORY_ready),
+                       2, 0);
 }
 
 /* ---- in the file ---- */
@@ -206,13 +221,14 @@ static void write_sample_history(struct fixture *f, struct queue_history_file *f
     queue_history_file_fini(file);
 }
 
-static size_t count_points_with_sample_value(struct queue_history *h, const char *queue)
+static size_t count_points_with_three_ready(struct queue_history *h, const char *queue)
 {
     struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 600, UINT32_MAX);
     size_t count = 0;
     for (uint32_t i = 0; i < view.points; i++)
-        count += column_of(h, queue) &&
-                 queue_history_value_at(h, &view, i, column_of(h, queue), QUEUE_HISTORY_ready) == 3;
+        count += column_index_of_queue(h, queue) &&
+                 queue_history_value_at(h, &view, i, column_index_of_queue(h, queue),
+                                        QUEUE_HISTORY_ready) == 3;
     return count;
 }
 
@@ -222,11 +238,12 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     struct queue_history_file file, other;
     write_sample_history(f, &file);
     reload_history(f, &file);
-    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 30);
-    assert_int_equal(count_points_with_sample_value(&f->history, "web"), 30);
+    assert_int_equal(count_points_with_three_ready(&f->history, "mail"), 30);
+    assert_int_equal(count_points_with_three_ready(&f->history, "web"), 30);
     struct queue_history_view days =
         queue_history_view_of(&f->history, coarse, BEGIN + 600, UINT32_MAX);
-    assert_float_equal(value_at(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
+    assert_float_equal(
+        queue_figure_at_time(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
 
     /* A second process cannot open the file until the first has closed it. */
     struct queue_history second;
@@ -236,12 +253,12 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     queue_history_file_fini(&file);
     assert_true(queue_history_file_load(&other, &second));
     assert_int_equal(queue_history_rebuild_index(&second), 0);
-    assert_int_equal(count_points_with_sample_value(&second, "mail"), 30);
+    assert_int_equal(count_points_with_three_ready(&second, "mail"), 30);
     queue_history_file_fini(&other);
     queue_history_fini(&second);
 }
 
-static void write_into_file(const struct fixture *f, const char *text, off_t at)
+static void overwrite_file_at_offset(const struct fixture *f, const char *text, off_t at)
 {
     int fd = open(f->file, O_RDWR | O_CREAT, 0600);
     assert_true(fd >= 0);
@@ -254,15 +271,15 @@ static void test_a_foreign_file_is_moved_aside(void **state)
 {
     struct fixture *f = *state;
     struct queue_history_file file;
-    write_into_file(f, "#!/bin/sh\necho somebody's script", 0);
+    overwrite_file_at_offset(f, "#!/bin/sh\necho somebody's script", 0);
     write_sample_history(f, &file);
     assert_int_equal(access(f->aside, F_OK), 0);
     reload_history(f, &file);
-    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 30);
+    assert_int_equal(count_points_with_three_ready(&f->history, "mail"), 30);
     queue_history_file_fini(&file);
-    write_into_file(f, "9", 16); /* the version */
+    overwrite_file_at_offset(f, "9", 16); /* the version */
     reload_history(f, &file);
-    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 0);
+    assert_int_equal(count_points_with_three_ready(&f->history, "mail"), 0);
     queue_history_file_fini(&file);
 }
 
@@ -286,10 +303,10 @@ static void test_damage_loses_only_its_row(void **state)
     struct fixture *f = *state;
     struct queue_history_file file;
     write_sample_history(f, &file);
-    write_into_file(f, "damaged", find_row_offset(f, (BEGIN + 20) / 10) + 20);
+    overwrite_file_at_offset(f, "damaged", find_row_offset(f, (BEGIN + 20) / 10) + 20);
     reload_history(f, &file);
-    assert_int_equal(count_points_with_sample_value(&f->history, "mail"), 29);
-    assert_int_equal(count_points_with_sample_value(&f->history, "web"), 30);
+    assert_int_equal(count_points_with_three_ready(&f->history, "mail"), 29);
+    assert_int_equal(count_points_with_three_ready(&f->history, "web"), 30);
     queue_history_file_fini(&file);
 }
 
@@ -300,10 +317,10 @@ static void test_a_truncated_file_is_read_without_a_crash(void **state)
     struct queue_history_file file;
     write_sample_history(f, &file);
     for (off_t size = 1 << 20; size > 0; size = size * 2 / 3) {
-        write_into_file(f, "\xff\xff\xff\xff\xff", size);
+        overwrite_file_at_offset(f, "\xff\xff\xff\xff\xff", size);
         assert_int_equal(truncate(f->file, size + 3), 0);
         reload_history(f, &file);
-        assert_true(count_points_with_sample_value(&f->history, "mail") <= 30);
+        assert_true(count_points_with_three_ready(&f->history, "mail") <= 30);
         queue_history_file_fini(&file);
     }
 }

@@ -25,7 +25,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void add_worker(const char *session, uint32_t running)
+static void add_worker_sample(const char *session, uint32_t running)
 {
     worker_history_add_sample(&history, slice_str(session), slice_str("worker"), slice_str("host"),
                               4, &(struct worker_history_jobs){.running = running});
@@ -41,11 +41,11 @@ static void test_running_jobs_are_kept_per_step_until_they_age_out(void **state)
 {
     (void)state;
     worker_history_begin_sample(&history, 100);
-    add_worker("a", 1);
+    add_worker_sample("a", 1);
     worker_history_begin_sample(&history, 101);
     worker_history_begin_sample(&history, 103); /* no sample at 102 */
-    add_worker("a", 3);
-    add_worker("b", 0);
+    add_worker_sample("a", 3);
+    add_worker_sample("b", 0);
     assert_int_equal(worker_history_oldest_step(&history), 100);
     const uint32_t expected[] = {1, WORKER_HISTORY_ABSENT, WORKER_HISTORY_ABSENT, 3,
                                  WORKER_HISTORY_ABSENT};
@@ -63,13 +63,13 @@ static void test_a_clock_set_back_drops_later_samples(void **state)
 {
     (void)state;
     worker_history_begin_sample(&history, 500);
-    add_worker("a", 1);
+    add_worker_sample("a", 1);
     worker_history_begin_sample(&history, 400);
-    add_worker("a", 2);
+    add_worker_sample("a", 2);
     assert_int_equal(running_at("a", 400), 2);
     assert_int_equal(running_at("a", 500), WORKER_HISTORY_ABSENT);
     worker_history_begin_sample(&history, 401);
-    add_worker("a", 3);
+    add_worker_sample("a", 3);
     assert_int_equal(running_at("a", 400), 2);
 }
 
@@ -82,14 +82,14 @@ static void test_the_worker_gone_longest_is_evicted_at_the_limit(void **state)
         worker_history_begin_sample(&history, step);
         for (unsigned i = 0; i < WORKER_HISTORY_WORKERS / 2 + 10; i++) {
             (void)snprintf(session, sizeof session, "%u-%u", step, i);
-            add_worker(session, i);
+            add_worker_sample(session, i);
         }
     }
     assert_int_equal(history.workers.count, WORKER_HISTORY_WORKERS);
     assert_int_equal(running_at("2-1009", 2), 1009);
     for (unsigned i = 0; i < WORKER_HISTORY_WORKERS; i++) {
         (void)snprintf(session, sizeof session, "x%u", i);
-        add_worker(session, i);
+        add_worker_sample(session, i);
     }
     assert_int_equal(history.workers.count, WORKER_HISTORY_WORKERS);
     assert_int_equal(running_at("2-0", 2), 0);

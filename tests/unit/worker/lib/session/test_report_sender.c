@@ -23,7 +23,7 @@ static int setup(void **state)
     return error;
 }
 
-static struct job *find_job(uint64_t number)
+static struct job *get_job_or_fail(uint64_t number)
 {
     for (size_t i = 0; i < rig.job_count; i++)
         if (rig.jobs[i]->id == ID(number))
@@ -37,13 +37,13 @@ static void set_progress(uint64_t number, uint64_t done, const char *text)
     struct progress p = {.done = done, .total = 100, .text_len = (uint32_t)strlen(text)};
 
     memcpy(p.text, text, p.text_len);
-    assert_int_equal(report_store_progress(find_job(number), &p), 0);
+    assert_int_equal(report_store_progress(get_job_or_fail(number), &p), 0);
 }
 
 /* A checkpoint of one byte. */
 static void set_checkpoint(uint64_t number, uint8_t value)
 {
-    assert_int_equal(report_store_checkpoint(find_job(number), slice_of(&value, 1)), 0);
+    assert_int_equal(report_store_checkpoint(get_job_or_fail(number), slice_of(&value, 1)), 0);
 }
 
 static void acknowledge_checkpoint(uint64_t id_number, uint32_t run, uint32_t number)
@@ -268,9 +268,9 @@ static void a_broker_that_takes_no_counts_gets_none(void **state)
 {
     (void)state;
     start_with_running_jobs();
-    assert_int_equal(
-        report_store_progress(find_job(1), &(struct progress){.done = 7, .total = PROGRESS_COUNT}),
-        0);
+    assert_int_equal(report_store_progress(get_job_or_fail(1),
+                                           &(struct progress){.done = 7, .total = PROGRESS_COUNT}),
+                     0);
     set_progress(2, 5, "");
     rig_tick(&rig);
     rig_expect(&rig, "PROGRESS 2:1:5/100\n");
@@ -301,8 +301,8 @@ static void large_checkpoints_go_one_by_one(void **state)
 
     (void)state;
     start_with_running_jobs();
-    assert_int_equal(report_store_checkpoint(find_job(1), slice_of(large, sizeof large)), 0);
-    assert_int_equal(report_store_checkpoint(find_job(2), slice_of(large, sizeof large)), 0);
+    assert_int_equal(report_store_checkpoint(get_job_or_fail(1), slice_of(large, sizeof large)), 0);
+    assert_int_equal(report_store_checkpoint(get_job_or_fail(2), slice_of(large, sizeof large)), 0);
     rig_tick(&rig);
     rig_expect(&rig, "CHECKPOINT 1:1:1\nCHECKPOINT 2:1:1\n");
 }
