@@ -86,7 +86,7 @@ static int take_queue(struct config *c, const char *value, char *why, size_t why
         return refuse(why, why_size, value, "the weight must be a number from 1 to 1000000");
     if (!name_valid(slice_of(value, len)))
         return refuse(why, why_size, value, "a name is " NAME_RULE);
-    if (queue_list_find(l, slice_of(value, len)) < l->count)
+    if (queue_list_index_of(l, slice_of(value, len)) < l->count)
         return refuse(why, why_size, value, "the queue is listed twice");
     if (!(name = strndup(value, len)))
         return MUSTER_ENOMEM;
@@ -111,7 +111,7 @@ static const char *add_queue_slots(struct queue_list *l, char *pair)
         return "a name is " NAME_RULE;
     if (*end || slots < 1 || slots > SLOTS_MAX)
         return "a queue's slots are a number from 1 to 65536";
-    if (queue_list_find(l, slice_str(pair)) < l->count)
+    if (queue_list_index_of(l, slice_str(pair)) < l->count)
         return "a queue is listed twice";
     return queue_list_put(l, slice_str(pair), (uint32_t)slots) ? NULL : TOO_MANY_QUEUES;
 }

@@ -351,7 +351,8 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     atomic_store(&the_worker, NULL);
     if (err == MUSTER_ETIMEOUT)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
-    while (runners.app && !err && !got_second_signal() && !app_shut_down(runners.app))
+    while (runners.app && !err && !got_second_signal() &&
+           !app_close_and_await_processes(runners.app))
         continue;
     muster_worker_destroy(&worker);
     handlers_fini(&runners.handlers, err || got_second_signal() ? 0 : LEAVE_MS);

@@ -8,7 +8,8 @@
 #include "client/alerts/send/sender.h"
 #include "client/lib/question.h"
 
-/* A question to a broker that has no answer yet. Times in this file are those of alerts_now(). */
+/* A question to a broker that has no answer yet. Times in this file are those of
+ * monotonic_unix_ms(). */
 struct open_question {
     struct question *question; /* NULL: none is open */
     uint64_t asked_ms;

@@ -27,7 +27,7 @@
 #define DRAIN_MS 5000
 
 /* Returns a time that equals Unix time at the start, and is monotonic from then on. */
-static uint64_t alerts_now(const struct alerts *a)
+static uint64_t monotonic_unix_ms(const struct alerts *a)
 {
     return clock_ms() + a->clock_offset_ms;
 }
@@ -36,7 +36,7 @@ static int send_question(struct alerts *a, struct open_question *open_question, 
                          const struct msg *request, question_fn *on_answer, void *user)
 {
     const struct ask question = {.request = *request, .whom = ASK_ROUTE, .route = broker};
-    open_question->asked_ms = alerts_now(a);
+    open_question->asked_ms = monotonic_unix_ms(a);
     return client_ask_async(a->client, &question, on_answer, user, &open_question->question);
 }
 
@@ -108,7 +108,7 @@ static void poll_broker_stats(struct broker *b, uint64_t now_ms)
 
 static question_fn on_scan_answer;
 
-static void on_scan_failed(struct runner *r, int error, const char *text)
+static void log_and_mark_scan_failed(struct runner *r, int error, const char *text)
 {
     if (error != r->logged)
         log_line("warn", "rule %s: cannot read broker %s: %s", r->watch.rule->name,
@@ -131,9 +131,9 @@ static bool send_request_or_end_scan(struct runner *r, int error, const char *te
     if (!error && scan->on_reply)
         return true;
     if (error)
-        on_scan_failed(r, error, text);
+        log_and_mark_scan_failed(r, error, text);
     else
-        watch_end_scan(scan->watch, scan->broker, alerts_now(r->alerts));
+        watch_end_scan(scan->watch, scan->broker, monotonic_unix_ms(r->alerts));
     scan_end(scan);
     return false;
 }
@@ -144,7 +144,7 @@ static void scan_remaining_brokers(struct runner *r, size_t broker)
 {
     struct alerts *a = r->alerts;
     struct scan *scan = &r->scan;
-    uint64_t now_ms = alerts_now(a);
+    uint64_t now_ms = monotonic_unix_ms(a);
     for (scan->broker = broker; scan->broker < a->broker_count; scan->broker++) {
         const struct broker *b = &a->brokers[scan->broker];
         const struct broker_status broker_status = {
@@ -185,7 +185,7 @@ static void on_delivery_end(void *user, const struct delivery_result *result)
     struct runner *r = user;
     const char *why = result->why;
     struct watch *w = &r->watch;
-    uint64_t now_ms = alerts_now(r->alerts), count = w->message.count;
+    uint64_t now_ms = monotonic_unix_ms(r->alerts), count = w->message.count;
     watch_on_delivery_end(w, result, now_ms);
     if (why)
         log_line("warn", "rule %s: %s was not delivered: %s; next attempt in %" PRIu64 " s%s",
@@ -213,7 +213,7 @@ static void runner_tick(struct runner *r, uint64_t now_ms)
     if (error)
         on_delivery_end(r, &(struct delivery_result){.why = err_text(error)});
     if (!r->open_question.question && now_ms >= r->next_ms) {
-        r->began_ms = alerts_now(a);
+        r->began_ms = monotonic_unix_ms(a);
         r->failed = false;
         scan_remaining_brokers(r, 0);
     }
@@ -247,7 +247,7 @@ static struct runner *runner_new(struct alerts *a, const struct rule *rule)
         return NULL;
     r->alerts = a;
     r->scan = (struct scan){.rules = a->rules, .zones = a->zones, .watch = &r->watch};
-    if (watch_init(&r->watch, rule, a->broker_count, alerts_now(a))) {
+    if (watch_init(&r->watch, rule, a->broker_count, monotonic_unix_ms(a))) {
         runner_free(r);
         return NULL;
     }
@@ -262,7 +262,7 @@ static struct runner *runner_new(struct alerts *a, const struct rule *rule)
 
 /* Returns the index of the rule with the same name and trigger, or rules->count if there is
  * none. */
-static size_t find_rule_index(const struct rules *rules, const struct rule *rule)
+static size_t index_of_matching_rule(const struct rules *rules, const struct rule *rule)
 {
     size_t i = 0;
     while (i < rules->count &&
@@ -277,7 +277,7 @@ static bool swap_rules(struct alerts *a, struct rules *other)
     struct runner *runners[RULES_MAX] = {0};
     const struct rules old = *a->rules;
     for (size_t i = 0; i < other->count; i++) {
-        if (find_rule_index(&old, &other->list[i]) < old.count)
+        if (index_of_matching_rule(&old, &other->list[i]) < old.count)
             continue;
         runners[i] = runner_new(a, &other->list[i]);
         if (runners[i])
@@ -288,9 +288,9 @@ static bool swap_rules(struct alerts *a, struct rules *other)
     }
     for (size_t i = 0; i < old.count; i++) {
         struct runner *r = a->runners[i];
-        size_t at = find_rule_index(other, &old.list[i]);
+        size_t at = index_of_matching_rule(other, &old.list[i]);
         if (at < other->count) {
-            watch_set_rule(&r->watch, &other->list[at], alerts_now(a));
+            watch_apply_reloaded_rule(&r->watch, &other->list[at], monotonic_unix_ms(a));
             runners[at] = r;
             continue;
         }
@@ -312,7 +312,7 @@ static void reload_rules(struct alerts *a)
         log_line("error", "%s was not reloaded; the old rules stay in force", a->options->file);
     } else {
         state_save(a);
-        metrics_save(a, alerts_now(a));
+        metrics_save(a, monotonic_unix_ms(a));
         log_if_certificates_missing(a->rules);
         log_line("info", "%s was reloaded, rules=%zu", a->options->file, a->rules->count);
     }
@@ -364,13 +364,13 @@ static void run_loop(struct alerts *a, int signal_fd)
     while (!fds[0].revents || handle_signal(a, signal_fd)) {
         (void)muster_client_process(a->client);
         sender_process(a->sender);
-        uint64_t now_ms = alerts_now(a);
+        uint64_t now_ms = monotonic_unix_ms(a);
         for (size_t i = 0; i < a->broker_count; i++)
             poll_broker_stats(&a->brokers[i], now_ms);
         for (size_t i = 0; i < a->rules->count; i++)
-            runner_tick(a->runners[i], alerts_now(a));
+            runner_tick(a->runners[i], monotonic_unix_ms(a));
         if (now_ms >= metrics_ms) {
-            metrics_save(a, alerts_now(a));
+            metrics_save(a, monotonic_unix_ms(a));
             metrics_ms = now_ms + METRICS_MS;
         }
         notify_alive(clock_ms());
@@ -400,7 +400,7 @@ static int alerts_init(struct alerts *a, char *why, size_t why_size)
         if (!a->runners[i])
             return MUSTER_ENOMEM;
     }
-    return state_lock_and_load(a, alerts_now(a), why, why_size);
+    return state_lock_and_load(a, monotonic_unix_ms(a), why, why_size);
 }
 
 static void alerts_free(struct alerts *a)

@@ -20,7 +20,7 @@
 
 /* ---- check ---- */
 
-static void print_filter(const char *key, const struct access *filter)
+static void print_name_patterns(const char *key, const struct access *filter)
 {
     for (uint32_t i = 0; i < filter->count; i++)
         printf("%s %.*s", i ? " or" : key, SLICE_FMT(filter->patterns[i]));
@@ -32,8 +32,8 @@ static void print_rule(const struct rule *rule)
     char time[DURATION_TEXT_BYTES];
     duration_format(rule->for_ms, time);
     printf("%s: on %s", rule->name, triggers[rule->on].name);
-    print_filter(", queue", &rule->queues);
-    print_filter(", kind", &rule->kinds);
+    print_name_patterns(", queue", &rule->queues);
+    print_name_patterns(", kind", &rule->kinds);
     if (triggers[rule->on].condition)
         printf(", for %s", time);
     if (rule->on == ON_JOB_FAILING)

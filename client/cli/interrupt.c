@@ -18,7 +18,7 @@ static void print_message_and_reraise(int number)
     (void)raise(number); /* SA_RESETHAND has restored the signal's default effect. */
 }
 
-void interrupt_set_message(const char *format, ...)
+void interrupt_install_sigint_message(const char *format, ...)
 {
     struct sigaction action = {.sa_handler = print_message_and_reraise,
                                .sa_flags = (int)SA_RESETHAND},
@@ -59,7 +59,7 @@ static void replace_stop_signal_handlers(void (*from)(int), void (*to)(int))
             (void)sigaction(stop_signals[i], &action, NULL);
 }
 
-void interrupt_catch(int stream)
+void interrupt_install_graceful_handlers(int stream)
 {
     input_fd = stream;
     replace_stop_signal_handlers(SIG_DFL, on_stop_signal);

@@ -38,7 +38,7 @@ static const struct {
 
 /* ---- words ---- */
 
-static bool is_digit(struct slice text, size_t at)
+static bool is_digit_at(struct slice text, size_t at)
 {
     return at < text.len && text.data[at] >= '0' && text.data[at] <= '9';
 }
@@ -49,7 +49,8 @@ static bool is_word_separator(struct slice text, size_t at)
 {
     if (at == text.len || strchr(" \t,_'\"[]=>", text.data[at]))
         return true;
-    return strchr(":.", text.data[at]) && !(at && is_digit(text, at - 1) && is_digit(text, at + 1));
+    return strchr(":.", text.data[at]) &&
+           !(at && is_digit_at(text, at - 1) && is_digit_at(text, at + 1));
 }
 
 static bool split_words(struct phrase *p, struct slice text)
@@ -93,7 +94,7 @@ static bool is_word_or_plural(const char *text, const char *singular)
 
 /* ---- which days, and how often ---- */
 
-static enum unit unit_of(const char *text)
+static enum unit time_unit_of_word(const char *text)
 {
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
         if (is_word_or_plural(text, units[i].word))
@@ -103,7 +104,7 @@ static enum unit unit_of(const char *text)
 
 static bool parse_unit(struct phrase *p)
 {
-    enum unit unit = unit_of(current_word(p));
+    enum unit unit = time_unit_of_word(current_word(p));
     if (unit == NO_UNIT)
         return false;
     p->unit = unit;
@@ -147,7 +148,7 @@ static bool parse_weekdays(struct phrase *p)
 }
 
 /* Consumes a count: "5", "other" (which means 2), or the digits of "5min". */
-static bool parse_count(struct phrase *p)
+static bool parse_count_or_other(struct phrase *p)
 {
     const char *text = current_word(p);
     size_t digits = strspn(text, "0123456789");
@@ -156,7 +157,7 @@ static bool parse_count(struct phrase *p)
         p->number = 2;
         return true;
     }
-    if (digits == 0 || digits > 6 || (text[digits] && unit_of(text + digits) == NO_UNIT))
+    if (digits == 0 || digits > 6 || (text[digits] && time_unit_of_word(text + digits) == NO_UNIT))
         return false;
     p->number = strtoull(text, NULL, 10);
     if (text[digits])
@@ -221,7 +222,7 @@ static bool parse_time_of_day(struct phrase *p)
 static bool parse_minute_of_hour(struct phrase *p)
 {
     uint64_t hours = p->number;
-    bool parsed = accept_word(p, "minute") && parse_count(p) && p->number < 60;
+    bool parsed = accept_word(p, "minute") && parse_count_or_other(p) && p->number < 60;
     p->minute = (int)p->number;
     p->number = hours;
     return parsed;
@@ -243,7 +244,7 @@ static bool parse_times(struct phrase *p)
 
 /* ---- the result ---- */
 
-static bool format_interval(const struct phrase *p, struct cron_english *ret)
+static bool format_interval_as_duration(const struct phrase *p, struct cron_english *ret)
 {
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (units[i].unit != p->unit || !units[i].ms || !p->number)
@@ -269,7 +270,7 @@ static bool format_cron_expression(const struct phrase *p, struct cron_english *
     else if (p->unit == MINUTE)
         (void)snprintf(ret->cron, sizeof ret->cron, "* * * * *");
     else
-        return format_interval(p, ret);
+        return format_interval_as_duration(p, ret);
     return true;
 }
 
@@ -287,7 +288,7 @@ bool cron_from_english(struct slice text, struct cron_english *ret)
         duration_format(ms, ret->every);
         return true;
     }
-    bool counted = parse_count(&p), days = parse_unit(&p);
+    bool counted = parse_count_or_other(&p), days = parse_unit(&p);
     if (!p.number)
         return false;
     (void)accept_word(&p, "on");
@@ -299,6 +300,6 @@ bool cron_from_english(struct slice text, struct cron_english *ret)
     if ((timed && !parse_times(&p)) || p.at < p.count)
         return false;
     if (counted && !timed && !*p.weekdays)
-        return format_interval(&p, ret);
+        return format_interval_as_duration(&p, ret);
     return p.number == 1 && format_cron_expression(&p, ret);
 }

@@ -10,7 +10,8 @@
 #include "proto/wire/wire.h"
 
 /* Writes the broker's addresses to `out`, each with `port` in place of its own. */
-static void replace_port(const char *broker, const char *port, char *out, size_t out_size)
+static void replace_port_of_each_host(const char *broker, const char *port, char *out,
+                                      size_t out_size)
 {
     char host[ONE_HOST_BYTES];
     const char *rest = broker + strlen("tcp://"), *before = "tcp://";
@@ -29,7 +30,7 @@ void feed_resolve_wildcard_endpoint(const char *broker, const char *feed, char *
         size_t len = strlen(any[i]);
         if (strncmp(feed, any[i], len) != 0 || strncmp(broker, "tcp://", strlen("tcp://")) != 0)
             continue;
-        replace_port(broker, feed + len, out, out_size);
+        replace_port_of_each_host(broker, feed + len, out, out_size);
         return;
     }
     (void)snprintf(out, out_size, "%s", feed);

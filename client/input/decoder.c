@@ -93,7 +93,7 @@ static bool iconv_accepts_invalid_bytes(const char *encoding)
 
 /* Adds "LE" to the name of an encoding that has no byte order. Otherwise glibc would assume the
  * processor's order, and musl big-endian. */
-static const char *encoding_with_byte_order(const char *encoding)
+static const char *default_to_little_endian(const char *encoding)
 {
     static const char *const names[][2] = {
         {"UTF-16", "UTF-16LE"}, {"UTF16", "UTF-16LE"}, {"UTF-32", "UTF-32LE"},
@@ -108,7 +108,7 @@ static const char *encoding_with_byte_order(const char *encoding)
 static bool open_iconv_if_strict(const char *encoding, iconv_t *ret)
 {
     return !iconv_accepts_invalid_bytes(encoding) &&
-           open_iconv(encoding_with_byte_order(encoding), ret);
+           open_iconv(default_to_little_endian(encoding), ret);
 }
 
 /* The message lists encodings that work. iconv cannot list them, and they depend on the C library,
@@ -191,7 +191,7 @@ static int inflate_or_copy_input(struct decoder *d)
 
 /* Appends the next chunk of the file to `out`. Chunks grow with the unread text, because a long row
  * is scanned again after each one. */
-static int read_chunk(struct decoder *d, struct buf *out)
+static int append_decompressed_chunk(struct decoder *d, struct buf *out)
 {
     size_t wanted = READ_BYTES + d->text.len;
     uint8_t *to = buf_reserve(out, wanted);
@@ -242,7 +242,7 @@ int decoder_read_more(struct decoder *d)
 {
     drop_front(&d->text, d->at);
     d->at = 0;
-    int error = read_chunk(d, d->encoding ? &d->raw : &d->text);
+    int error = append_decompressed_chunk(d, d->encoding ? &d->raw : &d->text);
     return error ? error : convert_to_utf8(d);
 }
 
@@ -281,7 +281,7 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
     d->file->z.next_in = d->file->bytes;
     int error = refill_raw_input(d);
     d->file->gzip = has_gzip_magic(&d->file->z);
-    error = error ? error : read_chunk(d, &d->raw);
+    error = error ? error : append_decompressed_chunk(d, &d->raw);
     error = error ? error : detect_and_strip_bom(d, &encoding);
     if (error)
         return error;

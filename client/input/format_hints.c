@@ -11,7 +11,7 @@ static struct slice skip_blanks(struct slice s)
 }
 
 /* Returns the next line that is not empty, without spaces around it; empty at the end. */
-static struct slice next_line(struct slice *text)
+static struct slice next_nonblank_line(struct slice *text)
 {
     *text = skip_blanks(*text);
     const uint8_t *end = text->len ? memchr(text->data, '\n', text->len) : NULL;
@@ -34,7 +34,7 @@ static bool is_json_array(struct slice s)
 static bool is_indented_json(struct slice s)
 {
     struct slice left = s;
-    return slice_is(next_line(&left), "{") && memchr(s.data, '\n', s.len);
+    return slice_is(next_nonblank_line(&left), "{") && memchr(s.data, '\n', s.len);
 }
 
 /* Whether each line is an object followed by a comma. The last line may lack the comma, or be
@@ -43,7 +43,7 @@ static bool has_trailing_commas(struct slice s)
 {
     bool any = false;
     while (s.len) {
-        struct slice line = next_line(&s);
+        struct slice line = next_nonblank_line(&s);
         bool comma =
             *line.data == '{' && line.data[line.len - 1] == ',' && !json_is_unterminated(line);
         if (!comma && s.len)
@@ -55,11 +55,11 @@ static bool has_trailing_commas(struct slice s)
 
 /* Whether there are several lines, and none looks like JSON. A single such line may just be a wrong
  * job. */
-static bool is_plain_text(struct slice s)
+static bool is_multiline_non_json(struct slice s)
 {
     size_t lines = 0;
     for (; s.len; lines++) {
-        struct slice line = next_line(&s);
+        struct slice line = next_nonblank_line(&s);
         if (*line.data < ' ' || *line.data == '{' || *line.data == '[')
             return false;
     }
@@ -69,9 +69,9 @@ static bool is_plain_text(struct slice s)
 const char *format_hint_detect(struct slice begin)
 {
     struct slice text = skip_blanks(begin);
-    return is_json_array(text)         ? "is a JSON array"
-           : is_indented_json(text)    ? "has JSON objects that span several lines"
-           : has_trailing_commas(text) ? "has a comma after each object"
-           : is_plain_text(text)       ? "is CSV or plain text"
-                                       : NULL;
+    return is_json_array(text)           ? "is a JSON array"
+           : is_indented_json(text)      ? "has JSON objects that span several lines"
+           : has_trailing_commas(text)   ? "has a comma after each object"
+           : is_multiline_non_json(text) ? "is CSV or plain text"
+                                         : NULL;
 }

@@ -21,7 +21,7 @@ const char *brokers_endpoint_at(muster_client_t *handle, size_t index)
     return endpoint;
 }
 
-size_t brokers_await_and_count(muster_client_t *handle, uint64_t until_ms)
+size_t brokers_await_and_count_configured(muster_client_t *handle, uint64_t until_ms)
 {
     struct client *c;
     if (client_enter_to_wait(handle, &c))
@@ -54,8 +54,8 @@ bool brokers_is_recently_unready(muster_client_t *handle, size_t index)
     return unready_since_ms && clock_ms() < unready_since_ms + UNREADY_MS;
 }
 
-int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
-                muster_reply_t **ret_reply)
+int brokers_ask_one(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
+                    muster_reply_t **ret_reply)
 {
     struct client *c;
     *ret_reply = NULL;
@@ -104,7 +104,8 @@ const char *brokers_reply_endpoint(muster_client_t *handle, const muster_reply_t
     return endpoint;
 }
 
-const char *brokers_first_connected(muster_client_t *handle, struct muster_broker_info *ret_info)
+const char *brokers_first_connected_of_several(muster_client_t *handle,
+                                               struct muster_broker_info *ret_info)
 {
     const char *endpoint = NULL;
     struct client *c;

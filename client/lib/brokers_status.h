@@ -11,7 +11,7 @@
 const char *brokers_endpoint_at(muster_client_t *handle, size_t index);
 /* Returns the number of brokers. A new handle with several brokers first gets up to a second, but
  * no longer than `until_ms`, to connect to them. */
-size_t brokers_await_and_count(muster_client_t *handle, uint64_t until_ms);
+size_t brokers_await_and_count_configured(muster_client_t *handle, uint64_t until_ms);
 /* Fills in what the broker has said about itself. Returns false if the broker is not connected. */
 bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broker_info *ret_info);
 /* Whether the broker has recently said that it accepts no clients. Such a broker still answers
@@ -19,8 +19,8 @@ bool brokers_get_info(muster_client_t *handle, size_t index, struct muster_broke
 bool brokers_is_recently_unready(muster_client_t *handle, size_t index);
 /* Sends a request to one broker, and waits for the reply. Returns 0 or an error. The caller
  * destroys *ret_reply, which may be NULL. */
-int brokers_ask(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
-                muster_reply_t **ret_reply);
+int brokers_ask_one(muster_client_t *handle, size_t index, struct msg *request, uint64_t timeout_ms,
+                    muster_reply_t **ret_reply);
 
 /* Returns the endpoint of the next broker that is not connected or was left out of an answer, or
  * NULL after the last. `why` gets the reason, or "" if it is unknown. *cursor starts as 0. */
@@ -34,7 +34,8 @@ bool brokers_is_shard_unreachable(muster_client_t *handle, size_t index, int *re
 const char *brokers_reply_endpoint(muster_client_t *handle, const muster_reply_t *reply);
 /* Returns the endpoint of the first connected broker, and fills in what that broker says about
  * itself. Returns NULL if the handle has only one broker, or none is connected. */
-const char *brokers_first_connected(muster_client_t *handle, struct muster_broker_info *ret_info);
+const char *brokers_first_connected_of_several(muster_client_t *handle,
+                                               struct muster_broker_info *ret_info);
 /* Looks for two brokers that have the same shard, so that a job's ID does not show which of them
  * has the job. Waits up to a second for all brokers to answer. Returns whether it found a pair. */
 bool brokers_find_duplicate_shard(muster_client_t *handle, const char *ret_endpoints[2],

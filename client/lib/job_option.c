@@ -223,7 +223,7 @@ const char *job_options_why_unsupported(const struct job_options *options, uint6
     return NULL;
 }
 
-static int check_value(const struct job_value *value, const struct job_option_row *row)
+static int check_option_value(const struct job_value *value, const struct job_option_row *row)
 {
     struct backoff parsed;
     switch (row->kind) {
@@ -255,7 +255,7 @@ int job_options_check(const struct job_options *options)
 {
     int error = 0;
     for (enum job_option i = 0; i < JOB_OPTIONS && !error; i++)
-        error = check_value(&options->values[i], &job_option_rows[i]);
+        error = check_option_value(&options->values[i], &job_option_rows[i]);
     return error;
 }
 
@@ -306,7 +306,8 @@ uint64_t job_options_hash(const struct job_options *options)
     return hash;
 }
 
-int job_options_copy(struct job_options *to, const struct job_options *from, struct buf *texts)
+int job_options_copy_without_keys(struct job_options *to, const struct job_options *from,
+                                  struct buf *texts)
 {
     size_t bytes = 0;
     *to = *from;

@@ -66,8 +66,8 @@ bool job_options_equal(const struct job_options *a, const struct job_options *b)
 uint64_t job_options_hash(const struct job_options *options);
 /* Copies checked options. The copied texts replace the content of `texts`. Returns 0 or that
  * buffer's error. */
-int job_options_copy(struct job_options *to, const struct job_options *from,
-                     struct buf *texts) MUSTER_MUSTCHECK;
+int job_options_copy_without_keys(struct job_options *to, const struct job_options *from,
+                                  struct buf *texts) MUSTER_MUSTCHECK;
 /* Adds checked options to a SUBMIT, which borrows the texts. */
 void job_options_encode(const struct job_options *options, struct msg_submit *ret);
 

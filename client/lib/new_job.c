@@ -9,7 +9,7 @@
 
 /* ---- struct muster_job ---- */
 
-static struct job_value text_value(const char *text)
+static struct job_value option_value_from_text(const char *text)
 {
     return (struct job_value){text, text ? strlen(text) : 0};
 }
@@ -34,15 +34,15 @@ int new_job_from_public(const struct muster_job *job, struct new_job *ret)
     ret->user = job->user;
     struct job_value *values = ret->options.values;
     if (job->queue)
-        values[JOB_OPTION_queue] = text_value(job->queue);
+        values[JOB_OPTION_queue] = option_value_from_text(job->queue);
     values[JOB_OPTION_priority].number = (uint64_t)job->priority;
     values[JOB_OPTION_delay].number = job->delay_ms;
     values[JOB_OPTION_at].number = job->at_ms;
     values[JOB_OPTION_max_attempts].number = job->max_attempts;
-    values[JOB_OPTION_backoff] = text_value(job->backoff);
+    values[JOB_OPTION_backoff] = option_value_from_text(job->backoff);
     values[JOB_OPTION_run_timeout].number = job->run_timeout_ms;
     values[JOB_OPTION_expires_in].number = job->expires_in_ms;
-    values[JOB_OPTION_idempotency_key] = text_value(job->idempotency_key);
+    values[JOB_OPTION_idempotency_key] = option_value_from_text(job->idempotency_key);
     if (job->meta_bytes)
         values[JOB_OPTION_meta] = (struct job_value){job->meta, job->meta_bytes};
     return 0;

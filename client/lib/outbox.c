@@ -78,7 +78,7 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
 {
     int error = name_valid(slice_str(job->kind)) ? job_options_check(&job->options) : MUSTER_EINVAL;
     if (!error)
-        error = job_options_copy(&t->options, &job->options, &t->texts);
+        error = job_options_copy_without_keys(&t->options, &job->options, &t->texts);
     if (!error && (job->within || t->within.count))
         error = set_within(t, job->within);
     if (error)

@@ -225,7 +225,7 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
     q->unanswered = count + 1;
     error = post_request_to_targets(q, a, targets, count);
     if (error) {
-        (void)question_finish(q, 0, &none);
+        (void)question_collect_and_free(q, 0, &none);
         muster_reply_destroy(&none);
         return error;
     }
@@ -310,7 +310,7 @@ static int merge_replies(struct question *q, int error, muster_reply_t **ret_rep
     return error;
 }
 
-int question_finish(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply)
+int question_collect_and_free(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply)
 {
     struct client *c = q->client;
     *ret_reply = NULL;
@@ -349,7 +349,7 @@ bool question_run_next_callback(struct client *c)
     if (!on_answer)
         return false;
     void *user = q->user;
-    int error = question_finish(q, 0, &reply);
+    int error = question_collect_and_free(q, 0, &reply);
     on_answer(user, error, reply);
     return true;
 }
@@ -380,7 +380,7 @@ int client_stop_asking_partial(muster_client_t *client, struct question *q,
     int error = client_begin(client, &c);
     if (error)
         return error;
-    error = question_finish(q, 0, &reply);
+    error = question_collect_and_free(q, 0, &reply);
     if (ret_part && reply && reply->partial)
         *ret_part = reply;
     else

@@ -34,6 +34,7 @@ const char *muster_reply_after_name(const muster_reply_t *reply)
     return reply ? reply->after_name : "";
 }
 
+/* Gives the epoch of a snapshot, and the last turn of the broker whose events it includes. */
 void muster_reply_turn(const muster_reply_t *reply, uint64_t *ret_epoch, uint64_t *ret_turn)
 {
     if (ret_epoch)

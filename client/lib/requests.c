@@ -51,7 +51,7 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
         client_unlock(c);
     }
     error = question_send(c, a, NULL, NULL, &q);
-    return client_finish(c, error ? error : question_finish(q, until_ms, ret_reply));
+    return client_finish(c, error ? error : question_collect_and_free(q, until_ms, ret_reply));
 }
 
 /* ---- by ids ---- */

@@ -24,10 +24,10 @@ print_release_notes() {
 
 # The changelog's links are relative to the repository, and a release's page is not.
 make_links_absolute() {
-    sed -E "s,\]\(([^):]*)\),]($(print_repository_url)/blob/$tag/\1),g"
+    sed -E "s,\]\(([^):]*)\),]($(read_repository_url_from_package)/blob/$tag/\1),g"
 }
 
-print_repository_url() {
+read_repository_url_from_package() {
     tar -xOf "muster-jobs-$version.tgz" package/package.json | sed -n 's/.*"git+\(.*\)\.git".*/\1/p'
 }
 
@@ -50,7 +50,7 @@ check_packages() {
     [ ! -e OUTDATED ] || die "the libraries lack Debian's security updates: see the file OUTDATED"
     sha256sum --check --quiet SHA256SUMS || die "the packages have changed since they were built"
     [ -e "muster-jobs-$version.tgz" ] || die "these are not the packages of version $version"
-    [ -n "$(print_repository_url)" ] ||
+    [ -n "$(read_repository_url_from_package)" ] ||
         die "the packages name no repository; build them with MUSTER_REPOSITORY set to its address"
     for target in $TARGETS; do
         cmp -s SHA256SUMS "passed-$target" || die "the packages have not passed the gate on $target"

@@ -167,7 +167,7 @@ bool backfill_next_request(struct backfill_run *run, struct msg *ret)
 
 /* A backfill run that the ledger shows as judged since `begun_ms` counts as this backfill's own,
  * since the reply that reported it may have been lost. */
-static void settle_unsure_from_ledger_row(struct backfill *b, struct slice row, uint64_t begun_ms)
+static void recover_lost_verdict_from_row(struct backfill *b, struct slice row, uint64_t begun_ms)
 {
     struct slice verdict = field_text(row, "verdict");
     if (!slice_is(field_text(row, "reason"), fire_reason_name(REASON_BACKFILL)) ||
@@ -179,7 +179,7 @@ static void settle_unsure_from_ledger_row(struct backfill *b, struct slice row, 
         backfill_settle_unsure_time(b, field_number(row, "nominal"), VERDICT_WAITING);
 }
 
-static void record_dry_run_verdict(struct backfill_run *run, struct slice row)
+static void record_existing_verdict(struct backfill_run *run, struct slice row)
 {
     uint32_t at = backfill_find_time_index(&run->work, field_number(row, "nominal"));
     struct slice verdict = field_text(row, "verdict");
@@ -187,7 +187,7 @@ static void record_dry_run_verdict(struct backfill_run *run, struct slice row)
         (void)snprintf(run->was[at], sizeof run->was[at], "%.*s", SLICE_FMT(verdict));
 }
 
-static void report_dry_run_times(struct backfill_run *run)
+static void report_times_that_would_fire(struct backfill_run *run)
 {
     for (uint32_t i = 0; i < run->work.count; i++) {
         const char *was = run->was[i];
@@ -209,12 +209,12 @@ static int on_ledger_page(struct backfill_run *run, struct slice body, bool more
     run->paging = more && rows.count && ++run->pages != run->pages_max;
     for (struct slice row; field_list_next(&rows, &row);) {
         if (run->dry_run)
-            record_dry_run_verdict(run, row);
+            record_existing_verdict(run, row);
         else
-            settle_unsure_from_ledger_row(&run->work, row, run->begun_ms);
+            recover_lost_verdict_from_row(&run->work, row, run->begun_ms);
     }
     if (!run->paging && run->dry_run)
-        report_dry_run_times(run);
+        report_times_that_would_fire(run);
     else if (!run->paging)
         backfill_settle_unsure_as_known(&run->work);
     return 0;

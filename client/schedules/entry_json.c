@@ -8,7 +8,7 @@
 #include "proto/json/json.h"
 #include "proto/wire/option_fields.h"
 
-static int reject_key(char *why, struct slice key, const char *what)
+static int format_key_error(char *why, struct slice key, const char *what)
 {
     (void)snprintf(why, ENTRY_WHY_SIZE, "%.*s %s", SLICE_FMT(key), what);
     return MUSTER_EINVAL;
@@ -42,10 +42,10 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
     if (wire_read(&r, &token) || token.kind == WIRE_NIL)
         return 0;
     if (field == ENTRY_FIELDS)
-        return reject_key(why, key,
-                          "is not allowed in a schedule; leave it out, or set it to null");
+        return format_key_error(why, key,
+                                "is not allowed in a schedule; leave it out, or set it to null");
     if (token.kind != WIRE_STR && field_requires_json_string(field))
-        return reject_key(why, key, "must be a string");
+        return format_key_error(why, key, "must be a string");
     struct buf *text = &texts[field];
     buf_init(text, value.len * JSON_GROWTH + 32);
     int error = token.kind == WIRE_STR ? buf_append(text, token.bytes.data, token.bytes.len)
@@ -53,7 +53,7 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
     if (error || buf_append(text, "", 1))
         return MUSTER_ENOMEM;
     if (strlen((const char *)text->data) < text->len - 1)
-        return reject_key(why, key, "has a NUL character");
+        return format_key_error(why, key, "has a NUL character");
     error = entry_set(e, field, slice_of(text->data, text->len - 1), &fault);
     if (error)
         entries_note_first(why, &fault);
@@ -69,8 +69,9 @@ int entries_add_json(struct entries *to, struct slice name, struct slice object,
     int error = 0;
     why[0] = '\0';
     if (!pairs.left.data)
-        return reject_key(why, slice_str("a schedule"),
-                          "is an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
+        return format_key_error(
+            why, slice_str("a schedule"),
+            "is an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
     entry_init(&e, name, false);
     for (struct slice key, value; !error && field_pair_next(&pairs, &key, &value);)
         error = parse_field(&e, key, value, texts, why);

@@ -82,7 +82,7 @@ uint64_t schedule_first_overdue_ms(const struct schedule_status *status)
     return due_ms <= status->now_ms ? due_ms : 0;
 }
 
-const char *schedule_state(const struct schedule_status *status)
+const char *schedule_state_name(const struct schedule_status *status)
 {
     struct occurrence next;
     if (!status->planned)
@@ -155,7 +155,7 @@ json_t *schedule_json(const struct schedule_status *status, unsigned count)
     return json_pack("{s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "name",
                      schedule_field_json(state, "name"), "source",
                      schedule_field_json(state, "source"), "paused", status->stored.paused, "state",
-                     schedule_state(status), "through", time_json(status->stored.through_ms),
+                     schedule_state_name(status), "through", time_json(status->stored.through_ms),
                      "owed_since", time_json(schedule_first_overdue_ms(status)), "waiting",
                      schedule_time_field_json(state, "waiting"), "runs",
                      has_runs ? schedule_field_json(state, "runs") : json_null(), "last",

@@ -55,7 +55,7 @@ bool schedule_next_occurrence(const struct schedule_status *status, struct occur
 uint64_t schedule_first_overdue_ms(const struct schedule_status *status);
 /* Returns the schedule's state for display: "error", "ended", "paused", "begins" (its start is in
  * the future) or "active". */
-const char *schedule_state(const struct schedule_status *status);
+const char *schedule_state_name(const struct schedule_status *status);
 /* Returns the nominal time for a manual run at the broker's time `now_ms`. Its milliseconds tell it
  * apart from regular runs. It is later than `after_ms`, the time of the previous manual run, or
  * 0. */

@@ -12,7 +12,7 @@ void survey_read_broker_schedules(muster_client_t *client, size_t broker, struct
     for (uint64_t now_ms; more && (now_ms = clock_ms()) < until_ms;) {
         muster_reply_t *reply;
         struct msg m = {.type = MSG_SCHEDULES, .schedules = cursor.at};
-        more = !brokers_ask(client, broker, &m, until_ms - now_ms, &reply) &&
+        more = !brokers_ask_one(client, broker, &m, until_ms - now_ms, &reply) &&
                !schedules_page_read(reply, zones, reader, &cursor) &&
                muster_reply_more(reply, NULL);
         muster_reply_destroy(&reply);
@@ -47,7 +47,7 @@ json_t *survey_find_duplicate_schedule(muster_client_t *client, uint64_t until_m
     struct muster_broker_info info;
     struct duplicate_search s = {.shards = json_object()};
     const struct schedules_reader reader = {.take = check_for_duplicate, .user = &s};
-    for (size_t i = brokers_await_and_count(client, until_ms); i-- > 0;) {
+    for (size_t i = brokers_await_and_count_configured(client, until_ms); i-- > 0;) {
         if (!brokers_get_info(client, i, &info) || (i == 0 && !json_object_size(s.shards)))
             continue;
         s.shard = info.shard;

@@ -16,7 +16,7 @@
 #define EVENTS_MAX  64
 #define SCRATCH_MAX (128u << 20)
 
-static struct app *app_of(struct pool *pool)
+static struct app *app_of_pool(struct pool *pool)
 {
     return CONTAINER_OF(pool, struct app, pool);
 }
@@ -25,7 +25,7 @@ static struct app *app_of(struct pool *pool)
 
 static void app_enqueue_bundle(struct pool *pool, struct job_bundle *b)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
 
     if (b->result_max > a->value_max)
         a->value_max = b->result_max;
@@ -47,7 +47,7 @@ static void store_epoll_ready_flags(const struct app *a)
 
 static struct job *app_step_and_collect_finished(struct pool *pool, bool readable)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
     struct job *done;
 
     a->pending = false;
@@ -66,7 +66,7 @@ static struct job *app_step_and_collect_finished(struct pool *pool, bool readabl
 
 static struct report *app_collect_reports(struct pool *pool)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
     struct report *reports = a->reports;
 
     a->reports = NULL;
@@ -75,7 +75,7 @@ static struct report *app_collect_reports(struct pool *pool)
 
 static void app_add_report(struct pool *pool, struct report *r)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
 
     r->next = a->reports;
     a->reports = r;
@@ -85,12 +85,12 @@ static void app_add_report(struct pool *pool, struct report *r)
  * finds them at the head of the queue. */
 static void app_request_turn(struct pool *pool)
 {
-    app_of(pool)->pending = true;
+    app_of_pool(pool)->pending = true;
 }
 
 static uint64_t app_next_poll_us(struct pool *pool)
 {
-    const struct app *a = app_of(pool);
+    const struct app *a = app_of_pool(pool);
 
     if (a->pending)
         return 0;
@@ -103,19 +103,19 @@ static uint64_t app_next_poll_us(struct pool *pool)
 static uint64_t app_next_deadline_us(struct pool *pool, uint64_t now_us)
 {
     (void)now_us;
-    return app_of(pool)->deadline_us;
+    return app_of_pool(pool)->deadline_us;
 }
 
 static uint32_t app_count_running(struct pool *pool)
 {
-    return (uint32_t)app_of(pool)->runs.count;
+    return (uint32_t)app_of_pool(pool)->runs.count;
 }
 
 static size_t app_list_running_kinds(struct pool *pool, struct slice *ret, size_t max)
 {
     size_t count = 0;
 
-    LIST_FOREACH (at, &app_of(pool)->processes)
+    LIST_FOREACH (at, &app_of_pool(pool)->processes)
         LIST_FOREACH (it, &process_at(at)->runs)
             count = pool_add_kind(ret, count, max, run_at(it)->job->lane->kind);
     return count;
@@ -123,7 +123,7 @@ static size_t app_list_running_kinds(struct pool *pool, struct slice *ret, size_
 
 static const struct pool_offer *app_get_offer(struct pool *pool)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
 
     a->offer.usable = dispatch_capacity(a);
     return &a->offer;
@@ -133,7 +133,7 @@ static const struct pool_offer *app_get_offer(struct pool *pool)
 
 static void app_stop_job(struct pool *pool, struct job *job)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
     struct app_run *r = atomic_load(&job->place);
 
     a->now_us = clock_us();
@@ -143,20 +143,20 @@ static void app_stop_job(struct pool *pool, struct job *job)
 
 static void app_stop_all_jobs(struct pool *pool, enum job_stop why)
 {
-    LIST_FOREACH (at, &app_of(pool)->processes)
+    LIST_FOREACH (at, &app_of_pool(pool)->processes)
         LIST_FOREACH (it, &process_at(at)->runs)
             if (job_ask_stop(run_at(it)->job, why))
                 app_stop_job(pool, run_at(it)->job);
 }
 
-static void app_drain(struct pool *pool)
+static void app_begin_draining(struct pool *pool)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
 
     a->now_us = clock_us();
     a->draining = a->pending = true;
     LIST_FOREACH_SAFE (it, &a->waiting)
-        run_release(a, run_at(it));
+        run_release_unstarted(a, run_at(it));
     LIST_FOREACH (it, &a->processes)
         process_retire(process_at(it));
 }
@@ -181,12 +181,12 @@ void app_reload_processes(struct app *a)
     }
 }
 
-bool app_shut_down(struct app *a)
+bool app_close_and_await_processes(struct app *a)
 {
     a->now_us = clock_us();
     LIST_FOREACH (it, &a->processes)
-        channel_close(process_at(it), CAUSE_UNNEEDED, "",
-                      process_at(it)->greeted ? a->options.stop_ms * 1000 : 0);
+        channel_close_and_schedule_kill(process_at(it), CAUSE_UNNEEDED, "",
+                                        process_at(it)->greeted ? a->options.stop_ms * 1000 : 0);
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
         struct pollfd end = {p->control, POLLIN, 0};
@@ -196,7 +196,7 @@ bool app_shut_down(struct app *a)
         if (ended < 0 && errno == EINTR)
             return false;
         if (ended <= 0)
-            channel_kill_overdue(p);
+            channel_kill_overdue_process(p);
     }
     return true;
 }
@@ -206,7 +206,7 @@ bool app_shut_down(struct app *a)
 /* Processes that still run are killed by their reapers when the sockets are closed here. */
 static void app_free(struct pool *pool)
 {
-    struct app *a = app_of(pool);
+    struct app *a = app_of_pool(pool);
 
     LIST_FOREACH_SAFE (it, &a->waiting)
         run_free(run_at(it));
@@ -242,7 +242,7 @@ static const struct pool_ops ops = {
     .expire = app_next_deadline_us,
     .running = app_count_running,
     .kinds = app_list_running_kinds,
-    .drain = app_drain,
+    .drain = app_begin_draining,
     .offer = app_get_offer,
 };
 

@@ -39,6 +39,6 @@ void app_reload_processes(struct app *a);
 /* Closes the channels, and gives the processes stop_ms to exit by themselves. Call this after the
  * worker has stopped. Returns false if a signal has interrupted the wait; call it again to go
  * on. */
-bool app_shut_down(struct app *a);
+bool app_close_and_await_processes(struct app *a);
 
 #endif

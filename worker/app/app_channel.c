@@ -170,7 +170,7 @@ void channel_accept_replacement_socket(struct app_process *p)
     p->in.len = p->consumed = p->searched = 0;
 }
 
-void channel_on_hello(struct app_process *p)
+void channel_mark_greeted_close_listener(struct app_process *p)
 {
     p->greeted = true;
     unwatch_and_close(p, &p->listener);
@@ -178,7 +178,8 @@ void channel_on_hello(struct app_process *p)
 
 /* ---- end ---- */
 
-void channel_close(struct app_process *p, enum app_cause cause, const char *why, uint64_t grace_us)
+void channel_close_and_schedule_kill(struct app_process *p, enum app_cause cause, const char *why,
+                                     uint64_t grace_us)
 {
     if (p->stage >= APP_ENDING)
         return;
@@ -208,7 +209,7 @@ void channel_close_for_bad_line(struct app_process *p, const char *rule, struct 
             (void)buf_append(&p->out, "\n", 1);
         json_decref(refusal);
     }
-    channel_close(p, CAUSE_BAD_LINE, why, EXIT_GRACE_US);
+    channel_close_and_schedule_kill(p, CAUSE_BAD_LINE, why, EXIT_GRACE_US);
 }
 
 void channel_kill_process(struct app_process *p)
@@ -219,7 +220,7 @@ void channel_kill_process(struct app_process *p)
     (void)!send(p->control, &sig, sizeof sig, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-void channel_kill_overdue(struct app_process *p)
+void channel_kill_overdue_process(struct app_process *p)
 {
     char timeout[DURATION_TEXT_BYTES];
 
@@ -315,7 +316,7 @@ bool channel_read(struct app_process *p)
         unwatch_and_close(p, &p->channel);
     } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
         p->unread = p->unread || (n < 0 && errno == ECONNRESET);
-        channel_close(p, CAUSE_ITSELF, "closed its channel", EXIT_GRACE_US);
+        channel_close_and_schedule_kill(p, CAUSE_ITSELF, "closed its channel", EXIT_GRACE_US);
     }
     return n > 0;
 }

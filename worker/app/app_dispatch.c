@@ -28,7 +28,7 @@ static bool has_free_slot(const struct app *a)
 /* Waiting suspects keep their slots if a process will be ready for them soon. */
 static uint32_t count_slots_reserved_for_suspects(const struct app *a)
 {
-    return a->waiting_count && processes_extra_is_available_soon(a) ? a->waiting_count : 0;
+    return a->waiting_count && processes_can_serve_suspects_soon(a) ? a->waiting_count : 0;
 }
 
 static bool can_accept_job(const struct app_process *p)
@@ -79,7 +79,7 @@ static void dispatch_suspects(struct app *a)
         struct app_run *r = run_at(it);
         struct app_process *p = find_process_for_suspect(a, r->group_size);
         if (a->now_us >= r->due_us || !app_hello_has_kind(&a->hello, r->job->lane->kind))
-            run_release(a, r);
+            run_release_unstarted(a, r);
         else if (p)
             run_start(r, p);
     }

@@ -110,7 +110,7 @@ static const char *parse_queue_slots(struct app_hello *h, const struct app_optio
     json_object_foreach(map, key, value)
     {
         struct slice name = slice_str(key);
-        bool served = !o->queues->count || queue_list_find(&h->queues, name) < h->queues.count;
+        bool served = !o->queues->count || queue_list_index_of(&h->queues, name) < h->queues.count;
         if (!name_valid(name) || !is_slot_count(value))
             return queue_slots_rule;
         if (served && !o->queue_slots->count &&

@@ -56,7 +56,7 @@ static struct process_counts count_processes_by_state(const struct app *a)
 void process_retire(struct app_process *p)
 {
     if (p->stage == APP_STARTING)
-        channel_close(p, CAUSE_UNNEEDED, "", 0);
+        channel_close_and_schedule_kill(p, CAUSE_UNNEEDED, "", 0);
     if (p->stage != APP_SERVING)
         return;
     p->stage = APP_DRAINING;
@@ -113,7 +113,7 @@ static void on_hello(struct app_process *p, struct slice line)
         return;
     }
     p->stage = APP_SERVING;
-    channel_on_hello(p);
+    channel_mark_greeted_close_listener(p);
     p->due_us = NEVER;
     p->hello_hash = hello.hash;
     if (a->offer.version && hello.hash == a->hello.hash)
@@ -233,7 +233,7 @@ static void on_reaper_event(struct app_process *p)
 {
     for (unsigned i = 0; i < FINAL_READS && read_and_handle_lines(p); i++)
         continue;
-    channel_close(p, CAUSE_ITSELF, "", 0);
+    channel_close_and_schedule_kill(p, CAUSE_ITSELF, "", 0);
     if (channel_read_exit_status(p))
         p->stage = APP_ENDED;
 }
@@ -292,7 +292,7 @@ static bool needs_another_process(const struct app *a, bool *ret_extra)
                            c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
 }
 
-bool processes_extra_is_available_soon(const struct app *a)
+bool processes_can_serve_suspects_soon(const struct app *a)
 {
     bool extra;
 
@@ -360,9 +360,9 @@ static void maintain_process(struct app_process *p)
         process_retire(p);
     }
     if (p->stage == APP_DRAINING && !p->run_count)
-        channel_close(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
+        channel_close_and_schedule_kill(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)
-        channel_kill_overdue(p);
+        channel_kill_overdue_process(p);
     if (!p->blocked)
         channel_flush(p);
 }

@@ -148,7 +148,7 @@ void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size)
     a->waiting_count++;
 }
 
-void run_release(struct app *a, struct app_run *r)
+void run_release_unstarted(struct app *a, struct app_run *r)
 {
     muster_run_t *run = set_current_run(r);
 
@@ -202,7 +202,7 @@ void run_send_stop(struct app *a, struct app_run *r)
 
     a->pending = true;
     if (!r->process) {
-        run_release(a, r);
+        run_release_unstarted(a, r);
         return;
     }
     (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", reasons[stop],
@@ -257,7 +257,7 @@ static void end_stuck_process(const struct app_run *r)
              SLICE_FMT(r->job->lane->kind));
     if (atomic_load(&r->job->stop) == STOP_NOW)
         snprintf(why, sizeof why, "was stopped together with the worker");
-    channel_close(r->process, CAUSE_STUCK, why, 0);
+    channel_close_and_schedule_kill(r->process, CAUSE_STUCK, why, 0);
 }
 
 /* Returns the latest time to kill the job. Soon afterwards, the broker would let it run
@@ -330,7 +330,7 @@ void runs_enforce_deadlines(struct app *a)
 /* ---- lines ---- */
 
 /* Returns the process's run with the token "ID.RUN", or NULL. */
-static struct app_run *find_run(const struct app_process *p, struct slice token)
+static struct app_run *find_run_by_token(const struct app_process *p, struct slice token)
 {
     char text[MUSTER_RUN_TOKEN_BYTES], *end;
     struct app_run *r;
@@ -361,10 +361,11 @@ static void apply_log_progress_checkpoint(struct app_run *r, const struct serve_
         capture_add(&r->log, answer->log.data, answer->log.len);
         report_mark_alive(r->job);
     }
-    report_lines_apply_answer(&r->reports, answer);
+    report_lines_apply_progress_checkpoint(&r->reports, answer);
 }
 
-static void apply_answer(struct app_run *r, const struct serve_answer *answer, const char *inexact)
+static void apply_report_or_outcome(struct app_run *r, const struct serve_answer *answer,
+                                    const char *inexact)
 {
     struct app_process *p = r->process;
     struct app *a = p->app;
@@ -406,11 +407,11 @@ bool runs_on_line(struct app_process *p, struct slice line)
     err = serve_line_channel(app_stringify_oversized_json_values(line, a->value_max, &copy),
                              &a->scratch, &answer, why, sizeof why);
     buf_fini(&copy);
-    r = err ? NULL : find_run(p, answer.id);
+    r = err ? NULL : find_run_by_token(p, answer.id);
     if (err)
         channel_close_for_bad_line(p, *why ? why : err_text(err), line);
     else if (r)
-        apply_answer(r, &answer, why);
+        apply_report_or_outcome(r, &answer, why);
     else if (answer.verdict != SERVE_NOTHING) /* a report after the job's end is ignored */
         channel_close_for_bad_line(p, "no running job has this token", line);
     buf_clear(&a->scratch, KEEP_BYTES);
@@ -419,7 +420,7 @@ bool runs_on_line(struct app_process *p, struct slice line)
 
 /* ---- the process has ended ---- */
 
-static void add_suspect(struct app *a, const struct job *job, uintptr_t group_size)
+static void remember_job_as_suspect(struct app *a, const struct job *job, uintptr_t group_size)
 {
     if (a->suspects.count >= SUSPECTS_MAX) {
         idmap_fini(&a->suspects);
@@ -463,7 +464,7 @@ static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run,
         return;
     }
     if (p->has_status)
-        exit_status_record(run, p->end.status);
+        exit_status_store_in_run(run, p->end.status);
     muster_run_fail(run, p->cause == CAUSE_BAD_LINE ? "bad_output" : "process_died", text, 0);
 }
 
@@ -474,7 +475,8 @@ void runs_finish_after_process_exit(struct app_process *p)
 
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
-        add_suspect(p->app, r->job, atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
+        remember_job_as_suspect(p->app, r->job,
+                                atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
         set_outcome_after_process_exit(r, set_current_run(r), alone, culprit);
         finish_run(p->app, r);
     }

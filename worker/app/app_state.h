@@ -147,7 +147,7 @@ struct app_process *channel_accept(struct app *a);
 /* Accepts a connection at the process's own listener, and makes that its channel. */
 void channel_accept_replacement_socket(struct app_process *p);
 /* Records that the process has sent its hello, and closes its listener. */
-void channel_on_hello(struct app_process *p);
+void channel_mark_greeted_close_listener(struct app_process *p);
 /* Closes the descriptors of the process, and frees it. errno is kept. */
 void channel_free_process(struct app_process *p);
 /* Adds the descriptor to the pool's epoll instance; each turn stores its events in `events`.
@@ -162,13 +162,14 @@ bool channel_next_line(struct app_process *p, struct slice *ret);
 void channel_flush(struct app_process *p);
 /* Closes the channel, and kills the process if it has not ended after `grace_us`. Only the first
  * cause counts. */
-void channel_close(struct app_process *p, enum app_cause cause, const char *why, uint64_t grace_us);
+void channel_close_and_schedule_kill(struct app_process *p, enum app_cause cause, const char *why,
+                                     uint64_t grace_us);
 /* Closes the channel because the process has sent a line that breaks this rule. */
 void channel_close_for_bad_line(struct app_process *p, const char *rule, struct slice line);
 /* Asks the reaper to send SIGKILL to the process. */
 void channel_kill_process(struct app_process *p);
-/* Kills a process that has outlived the grace time of channel_close(). */
-void channel_kill_overdue(struct app_process *p);
+/* Kills a process that has outlived the grace time of channel_close_and_schedule_kill(). */
+void channel_kill_overdue_process(struct app_process *p);
 /* Reads the reaper's answer. Returns true if the process and all its children have ended. */
 bool channel_read_exit_status(struct app_process *p);
 /* The resident memory of the process in bytes; 0 if it is not known. */
@@ -188,7 +189,7 @@ void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size)
 /* Queues the job's line for the process. If the job cannot begin, its run is ended and freed. */
 void run_start(struct app_run *r, struct app_process *p);
 /* Returns a job that has not reached a process to the broker, and frees its run. */
-void run_release(struct app *a, struct app_run *r);
+void run_release_unstarted(struct app *a, struct app_run *r);
 /* Tells the process to stop the job, whose `stop` must be set. A job that still waits for a process
  * is released instead. */
 void run_send_stop(struct app *a, struct app_run *r);
@@ -210,7 +211,7 @@ void processes_handle_events(struct app *a);
 /* Starts, replaces and ends processes as needed, and writes their pending output. */
 void processes_maintain(struct app *a);
 /* Whether a process for suspects is idle, is starting, or is about to be started. */
-bool processes_extra_is_available_soon(const struct app *a);
+bool processes_can_serve_suspects_soon(const struct app *a);
 /* Returns when processes_maintain() next has something to do. */
 uint64_t processes_next_due_us(const struct app *a);
 /* Gives the process no more jobs, and ends it after its last one. */

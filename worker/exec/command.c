@@ -49,7 +49,7 @@ void command_log(const struct command *c, bool trouble, const char *format, ...)
     c->host->on_log(c->host->user, trouble, clean);
 }
 
-void command_on_start_failed(struct command *c, bool final, const char *why)
+void command_count_start_failure(struct command *c, bool final, const char *why)
 {
     bool is_certain = atomic_fetch_add(&c->failures, 1) + 1 >= FAILED_STARTS_MAX || final;
 

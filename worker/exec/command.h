@@ -48,7 +48,7 @@ void command_log(const struct command *c, bool trouble, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Counts a failed start. If the failure is `final`, or one of several in a row, the command counts
  * as broken until it starts again, which is logged once. */
-void command_on_start_failed(struct command *c, bool final, const char *why);
+void command_count_start_failure(struct command *c, bool final, const char *why);
 /* Resets the count of failed starts, and logs it if the command was broken. */
 void command_on_started(struct command *c);
 /* Logs, at most once a minute, that a job went back to the broker because this machine cannot start

@@ -165,7 +165,7 @@ void exec_outcome_unstarted(muster_run_t *run, struct command *command, int syst
 
     if (exec_outcome_if_put_off(run, command, system_error))
         return;
-    command_on_start_failed(command, true, strerror(system_error));
+    command_count_start_failure(command, true, strerror(system_error));
     snprintf(text, sizeof text, "the command could not be started: %s", strerror(system_error));
     muster_run_fail(run, "cannot_start", text, 0);
 }
@@ -182,12 +182,12 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, struct
 
     if (said.len)
         muster_run_set_log(run, said.data, said.len);
-    exit_status_record(run, status);
+    exit_status_store_in_run(run, status);
     describe(status, log, message, sizeof message);
     if (WIFEXITED(status) && outcome == OUTCOME_FAILED)
         script_hint_append(command->text, exec_not_executable(status), message, sizeof message);
     if (exec_not_executable(status))
-        command_on_start_failed(command, true, message);
+        command_count_start_failure(command, true, message);
     else
         command_on_started(command);
 

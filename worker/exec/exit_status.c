@@ -53,7 +53,7 @@ const char *exit_status_format_error_code(int status, char out[EXIT_TEXT_BYTES])
     return format_exit_status(status, "signal_", "exit_", out);
 }
 
-void exit_status_record(muster_run_t *run, int status)
+void exit_status_store_in_run(muster_run_t *run, int status)
 {
     char name[SIGNAL_NAME_BYTES];
 

@@ -16,6 +16,6 @@ const char *exit_status_describe(int status, char out[EXIT_TEXT_BYTES]);
 /* Writes the error code of the failure, such as "signal_SIGKILL" or "exit_3". Returns `out`. */
 const char *exit_status_format_error_code(int status, char out[EXIT_TEXT_BYTES]);
 /* Records the exit status or the signal in the run's attempt. */
-void exit_status_record(muster_run_t *run, int status);
+void exit_status_store_in_run(muster_run_t *run, int status);
 
 #endif

@@ -69,7 +69,8 @@ static uint64_t parse_hundredths(struct slice *s)
     return hundredths;
 }
 
-static void set_progress(struct progress *p, uint64_t done, uint64_t total, struct slice text)
+static void fill_clamped_progress(struct progress *p, uint64_t done, uint64_t total,
+                                  struct slice text)
 {
     uint64_t all = total ? total : PROGRESS_PERCENT_ALL;
 
@@ -100,7 +101,7 @@ const char *progress_parse_text(struct slice text, struct progress *ret)
             return text_rule;
         done = done < 100 ? done * 100 + hundredths : PROGRESS_PERCENT_ALL;
     }
-    set_progress(ret, done, total, text);
+    fill_clamped_progress(ret, done, total, text);
     return NULL;
 }
 
@@ -165,11 +166,11 @@ const char *progress_parse_map(struct slice value, struct progress *ret)
     if (got.has_done && got.has_total && !got.total)
         return no_total;
     if (got.has_done && got.has_total)
-        set_progress(ret, got.done, got.total, got.text);
+        fill_clamped_progress(ret, got.done, got.total, got.text);
     else if (got.has_percent)
-        set_progress(ret, got.percent, 0, got.text);
+        fill_clamped_progress(ret, got.percent, 0, got.text);
     else if (got.has_done)
-        set_progress(ret, got.done, PROGRESS_COUNT, got.text);
+        fill_clamped_progress(ret, got.done, PROGRESS_COUNT, got.text);
     else
         return value_rule;
     return NULL;

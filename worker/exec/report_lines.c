@@ -147,7 +147,7 @@ static uint64_t parse_delay_ms(struct slice text)
     return duration_parse(duration, &ms) ? 0 : run_delay_ms(ms);
 }
 
-static void on_again_line(struct report_lines *lines, struct slice text)
+static void on_snooze_delay_line(struct report_lines *lines, struct slice text)
 {
     uint64_t delay_ms = parse_delay_ms(text);
 
@@ -175,11 +175,12 @@ static const struct line_handler {
     void (*handle)(struct report_lines *lines, struct slice text);
 } line_handlers[] = {
     {"progress", on_progress_line}, {"checkpoint", on_checkpoint_line},
-    {"log", on_log_line},           {"again", on_again_line},
+    {"log", on_log_line},           {"again", on_snooze_delay_line},
     {"hold", on_hold_line},
 };
 
-void report_lines_apply_answer(struct report_lines *lines, const struct serve_answer *answer)
+void report_lines_apply_progress_checkpoint(struct report_lines *lines,
+                                            const struct serve_answer *answer)
 {
     if (answer->progress.len)
         on_progress_map(lines, answer->progress);
@@ -193,7 +194,7 @@ void report_lines_apply_if_same_job(struct report_lines *lines, const struct ser
     char id[MUSTER_RUN_ID_BYTES];
 
     if (slice_is(answer->id, muster_run_id(lines->run, id)))
-        report_lines_apply_answer(lines, answer);
+        report_lines_apply_progress_checkpoint(lines, answer);
     else
         warn_once_in_job_log(lines, other_rule, line);
 }

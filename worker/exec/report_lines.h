@@ -36,7 +36,8 @@ void report_lines_flush_last(struct report_lines *lines);
 void report_lines_apply_if_same_job(struct report_lines *lines, const struct serve_answer *answer,
                                     struct slice line);
 /* Applies the progress and checkpoint of a parsed line that is known to be for this job. */
-void report_lines_apply_answer(struct report_lines *lines, const struct serve_answer *answer);
+void report_lines_apply_progress_checkpoint(struct report_lines *lines,
+                                            const struct serve_answer *answer);
 /* Adds warnings to the log again if later output has pushed them out. Call this before the job's
  * log is stored. */
 void report_lines_repeat_warnings(const struct report_lines *lines);

@@ -28,7 +28,7 @@ static uint32_t min_cpus(uint32_t a, uint32_t b)
 /* ---- the quota of one control group ---- */
 
 /* Reads up to two numbers from the file, and returns how many it has read. */
-static int read_numbers(const char *folder, const char *name, long long ret[2])
+static int read_two_numbers_from_file(const char *folder, const char *name, long long ret[2])
 {
     char path[2 * PATH_MAX + 64];
     FILE *file;
@@ -50,10 +50,10 @@ static uint32_t read_cgroup_quota(const char *folder, bool unified)
     long long both[2] = {0}, period[2] = {0}; /* in microseconds: the quota, and its period */
 
     /* Without a limit, the file says "max 100000". */
-    if (unified && read_numbers(folder, "cpu.max", both) < 2)
+    if (unified && read_two_numbers_from_file(folder, "cpu.max", both) < 2)
         return UINT32_MAX;
-    if (!unified && read_numbers(folder, "cpu.cfs_quota_us", both) == 1 &&
-        read_numbers(folder, "cpu.cfs_period_us", period) == 1)
+    if (!unified && read_two_numbers_from_file(folder, "cpu.cfs_quota_us", both) == 1 &&
+        read_two_numbers_from_file(folder, "cpu.cfs_period_us", period) == 1)
         both[1] = period[0];
     if (both[0] <= 0 || both[1] <= 0 || both[0] / both[1] >= CPUS_MAX)
         return UINT32_MAX;

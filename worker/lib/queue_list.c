@@ -2,7 +2,7 @@
  * search is linear. */
 #include "worker/lib/queue_list.h"
 
-uint32_t queue_list_find(const struct queue_list *l, struct slice name)
+uint32_t queue_list_index_of(const struct queue_list *l, struct slice name)
 {
     uint32_t at = 0;
 
@@ -13,7 +13,7 @@ uint32_t queue_list_find(const struct queue_list *l, struct slice name)
 
 bool queue_list_put(struct queue_list *l, struct slice name, uint32_t slots)
 {
-    uint32_t at = queue_list_find(l, name);
+    uint32_t at = queue_list_index_of(l, name);
 
     if (at == QUEUES_PER_WORKER)
         return false;

@@ -17,7 +17,7 @@ struct queue_list {
 };
 
 /* Returns the queue's index, or `count` if it is not in the list. */
-uint32_t queue_list_find(const struct queue_list *l, struct slice name);
+uint32_t queue_list_index_of(const struct queue_list *l, struct slice name);
 /* Sets the queue's own slots. A new queue is added with weight 1. Returns false if the list is
  * full. */
 bool queue_list_put(struct queue_list *l, struct slice name, uint32_t slots);

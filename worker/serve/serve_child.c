@@ -91,7 +91,8 @@ static void count_failure(struct serve_child *c)
         return;
     }
     serve_describe_start_failure(c, why, sizeof why);
-    command_on_start_failed(c->command, !c->end.error && exec_not_executable(c->end.status), why);
+    command_count_start_failure(c->command, !c->end.error && exec_not_executable(c->end.status),
+                                why);
 }
 
 bool serve_child_hopeless(const struct serve_child *c)

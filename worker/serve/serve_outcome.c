@@ -79,7 +79,7 @@ static const char *end_code(const struct serve_child *c, char text[EXIT_TEXT_BYT
 static void note_exit(muster_run_t *run, const struct serve_child *c)
 {
     if (!c->end_unknown && !c->end.error)
-        exit_status_record(run, c->end.status);
+        exit_status_store_in_run(run, c->end.status);
 }
 
 /* `words` describes an incomplete answer, or is the reason in the log. */

@@ -29,7 +29,8 @@ static bool matches_rule(const struct scan *scan, const struct message_group *g)
     return rule_matches(scan->watch->rule, g->queue, g->kind);
 }
 
-static void keep_reply_page(struct scan *scan, muster_reply_t **reply, struct slice entries)
+static void adopt_reply_as_current_page(struct scan *scan, muster_reply_t **reply,
+                                        struct slice entries)
 {
     muster_reply_destroy(&scan->page);
     scan->page = *reply;
@@ -78,7 +79,7 @@ static uint64_t nth_failure_ms(struct slice job, uint64_t n)
 
 static scan_reply_fn on_jobs_reply, on_job_batches_reply;
 
-static bool *newly_parked_flag(struct scan *scan, struct slice batch)
+static bool *newly_parked_flag_of_batch(struct scan *scan, struct slice batch)
 {
     return &scan->newly_parked[hash_bytes(batch) % sizeof scan->newly_parked];
 }
@@ -112,7 +113,7 @@ static int on_jobs_reply(struct scan *scan, muster_reply_t **reply)
         if (rule->on == ON_SCHEDULE_FAILED)
             g.name = field_text(job, "schedule");
         if (rule->on == ON_BATCH_FAILED)
-            *newly_parked_flag(scan, field_text(job, "batch")) |= matches_rule(scan, &g);
+            *newly_parked_flag_of_batch(scan, field_text(job, "batch")) |= matches_rule(scan, &g);
         else if (matches_rule(scan, &g) && !slice_is(field_text(job, "meta"), MESSAGE_JOB_META) &&
                  (rule->on != ON_SCHEDULE_FAILED || g.name.len))
             watch_add_event_if_covered(scan->watch, scan->broker, &g,
@@ -151,10 +152,10 @@ static bool must_search_for_matching_member(struct scan *scan)
     bool newly_lost =
         field_number(scan->entry, "lost") && (!ended_ms || ended_ms >= scan_range_start_ms(scan));
     return has_queue_or_kind_filter(scan) &&
-           (newly_lost || *newly_parked_flag(scan, field_text(scan->entry, "name")));
+           (newly_lost || *newly_parked_flag_of_batch(scan, field_text(scan->entry, "name")));
 }
 
-static void prepare_member_request(struct scan *scan)
+static void prepare_get_member_request(struct scan *scan)
 {
     column_put_u64(scan->id_column, 0, scan->member);
     struct slice ids = slice_of(scan->id_column, sizeof scan->id_column);
@@ -171,7 +172,7 @@ static void advance_to_next_failed_batch(struct scan *scan)
         if ((watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms) ||
              must_search_for_matching_member(scan)) &&
             !job_id_parse(text, &scan->member)) {
-            prepare_member_request(scan);
+            prepare_get_member_request(scan);
             return;
         }
     }
@@ -190,7 +191,7 @@ static void search_next_failed_state(struct scan *scan)
         list.state = slice_str(states[scan->states_searched++]);
         set_next_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_member_list_reply);
     } else if (watch_scan_covers_time(scan->watch, scan->broker, scan->member_ms)) {
-        prepare_member_request(scan);
+        prepare_get_member_request(scan);
     } else {
         advance_to_next_failed_batch(scan);
     }
@@ -240,14 +241,14 @@ static int on_member_reply(struct scan *scan, muster_reply_t **reply)
 
 static int on_job_batches_reply(struct scan *scan, muster_reply_t **reply)
 {
-    keep_reply_page(scan, reply, buf_slice(&(*reply)->body));
+    adopt_reply_as_current_page(scan, reply, buf_slice(&(*reply)->body));
     advance_to_next_failed_batch(scan);
     return 0;
 }
 
 /* ---- schedules ---- */
 
-static scan_reply_fn on_schedules_reply, on_ledger_reply;
+static scan_reply_fn on_schedules_reply, on_missed_runs_ledger_reply;
 
 /* Fills in the name, queue and kind of the current schedule. Returns false if the rule does not
  * match it, or if it cannot be decoded. */
@@ -268,14 +269,14 @@ static void prepare_next_ledger_request(struct scan *scan)
         if (field_number(field_value(scan->entry, "last"), "judged") >= scan_range_start_ms(scan) &&
             decode_and_match_schedule(scan, &g)) {
             set_next_request(scan, &(struct msg){.type = MSG_LEDGER, .ledger.name = g.name},
-                             on_ledger_reply);
+                             on_missed_runs_ledger_reply);
             return;
         }
     }
     set_next_request(scan, &scan->next_page, scan->page->more ? on_schedules_reply : NULL);
 }
 
-static int on_ledger_reply(struct scan *scan, muster_reply_t **reply)
+static int on_missed_runs_ledger_reply(struct scan *scan, muster_reply_t **reply)
 {
     struct field_list rows = field_list_of(*reply);
     struct message_group g;
@@ -303,7 +304,7 @@ static int on_schedules_reply(struct scan *scan, muster_reply_t **reply)
     if (schedules_answer_read(body, &answer) ||
         schedules_cursor_advance(&scan->cursor, &answer, (*reply)->more))
         return MUSTER_EPROTO;
-    keep_reply_page(scan, reply, field_value(body, "schedules"));
+    adopt_reply_as_current_page(scan, reply, field_value(body, "schedules"));
     scan->next_page.schedules = scan->cursor.at;
     prepare_next_ledger_request(scan);
     return 0;
@@ -334,7 +335,7 @@ static int on_late_schedules_reply(struct scan *scan, muster_reply_t **reply)
 
 /* ---- workers, queues and the broker ---- */
 
-static int on_workers_reply(struct scan *scan, muster_reply_t **reply)
+static int on_lost_workers_reply(struct scan *scan, muster_reply_t **reply)
 {
     struct field_list workers = field_list_of(*reply);
     for (struct slice worker; field_list_next(&workers, &worker);) {
@@ -422,7 +423,7 @@ void scan_begin(struct scan *scan, const struct broker_status *broker_status, ui
         break;
     case ON_WORKER_LOST:
         set_next_request(scan, &(struct msg){.type = MSG_WORKERS, .workers.lost = 1},
-                         on_workers_reply);
+                         on_lost_workers_reply);
         break;
     case ON_QUEUE_WAITING:
     case ON_QUEUE_NO_WORKER:

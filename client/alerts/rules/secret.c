@@ -86,8 +86,9 @@ static struct slice trim_secret(struct slice text)
     return text;
 }
 
-static const char *read_secret(const struct yaml_tree *t, const struct yaml_node *node,
-                               const char *(*parse)(struct slice, struct rule *), struct rule *rule)
+static const char *read_and_parse_secret(const struct yaml_tree *t, const struct yaml_node *node,
+                                         const char *(*parse)(struct slice, struct rule *),
+                                         struct rule *rule)
 {
     struct buf text;
     buf_init(&text, SECRET_TEXT_MAX);
@@ -100,7 +101,7 @@ static const char *read_secret(const struct yaml_tree *t, const struct yaml_node
 const char *secret_read_url(const struct yaml_tree *t, const struct yaml_node *node,
                             struct rule *rule)
 {
-    return read_secret(t, node, check_and_store_url, rule);
+    return read_and_parse_secret(t, node, check_and_store_url, rule);
 }
 
 const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *node,
@@ -108,5 +109,5 @@ const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *n
 {
     if (node->kind == YAML_TEXT)
         return "keep it out of this file: write {file: PATH} or {env: NAME}";
-    return read_secret(t, node, parse_signing_key, rule);
+    return read_and_parse_secret(t, node, parse_signing_key, rule);
 }

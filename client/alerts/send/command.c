@@ -106,7 +106,7 @@ void command_poll_exit(struct delivery *d)
     d->ended = true;
 }
 
-void command_kill(const struct delivery *d)
+void command_kill_process_group(const struct delivery *d)
 {
     if (d->pid)
         (void)kill(-d->pid, SIGKILL);

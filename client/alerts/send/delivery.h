@@ -54,8 +54,8 @@ void webhook_sign(const struct rule *rule, const char *id, uint64_t time, struct
 
 void command_start(struct delivery *d);
 /* Reads the command's standard error, and ends the delivery if the command has exited. Like
- * command_kill(), it does nothing if the delivery has no process. */
+ * command_kill_process_group(), it does nothing if the delivery has no process. */
 void command_poll_exit(struct delivery *d);
-void command_kill(const struct delivery *d);
+void command_kill_process_group(const struct delivery *d);
 
 #endif

@@ -38,8 +38,8 @@ static const char *format_headline(const struct message *m, char ret[TEXT_BYTES]
 
 /* ---- links ---- */
 
-static const char *format_link(const char *page, const char *view, struct slice value,
-                               char ret[LINK_BYTES])
+static const char *format_link_with_encoded_value(const char *page, const char *view,
+                                                  struct slice value, char ret[LINK_BYTES])
 {
     size_t at = (size_t)snprintf(ret, LINK_BYTES, "%.*s/%s", PAGE_URL_MAX, page, view);
     for (size_t i = 0; i < value.len && i < NAME_MAX_BYTES; i++)
@@ -60,13 +60,13 @@ static const char *format_group_link(const struct message *m, const struct messa
     if (!g && m->count == 1 && m->group_count)
         g = m->groups;
     if (g && g->name.len && on == ON_BATCH_FAILED)
-        return format_link(page, "batch?name=", g->name, ret);
+        return format_link_with_encoded_value(page, "batch?name=", g->name, ret);
     if (g && g->queue.len && !g->name.len && triggers[on].condition)
-        return format_link(page, "queue?name=", g->queue, ret);
+        return format_link_with_encoded_value(page, "queue?name=", g->queue, ret);
     if (!g || !g->job)
-        return format_link(page, triggers[on].view, SLICE_EMPTY, ret);
+        return format_link_with_encoded_value(page, triggers[on].view, SLICE_EMPTY, ret);
     job_id_format(g->job, id);
-    return format_link(page, "job?id=", slice_str(id), ret);
+    return format_link_with_encoded_value(page, "job?id=", slice_str(id), ret);
 }
 
 /* ---- args ---- */

@@ -45,7 +45,7 @@ struct sender *sender_new(muster_client_t *client, const char *page)
 static void delivery_free(struct sender *s, struct delivery *d)
 {
     webhook_stop(s->webhooks, d);
-    command_kill(d);
+    command_kill_process_group(d);
     list_remove(&d->link);
     buf_fini(&d->body);
     free(d);
@@ -171,7 +171,7 @@ void sender_cancel(struct sender *s, const void *user)
     for (struct list *at = s->deliveries.next; at != &s->deliveries; at = at->next) {
         struct delivery *d = CONTAINER_OF(at, struct delivery, link);
         if (d->user == user) {
-            command_kill(d);
+            command_kill_process_group(d);
             d->done = NULL; /* sender_process() frees it */
         }
     }
@@ -185,7 +185,7 @@ static void finish_if_ended_or_overdue(const struct sender *s, struct delivery *
     if (!done || (!d->ended && clock_ms() < d->started_ms + d->timeout_ms))
         return;
     webhook_stop(s->webhooks, d);
-    command_kill(d);
+    command_kill_process_group(d);
     if (d->submitted && client_take_back(s->client, on_job_ack, d))
         d->submitted = false; /* the next attempt may go to another broker */
     buf_clear(&d->body, 0);

@@ -173,7 +173,7 @@ void webhook_start(struct webhooks *w, struct delivery *d, const char *id)
 
 /* Copies the answer, and returns whether it is one word, as Slack's reasons are. Other answers must
  * not be logged, since they may quote the URL. */
-static bool read_loggable_reason(const struct delivery *d, char *ret, size_t size)
+static bool copy_response_if_loggable(const struct delivery *d, char *ret, size_t size)
 {
     char *url = NULL;
     size_t len = clean_line(slice_of(d->output, d->output_len), ret, size);
@@ -196,7 +196,7 @@ static void apply_http_status(struct delivery *d)
         d->result.refused = REFUSED_SIZE;
     else if (status != 429 && wait_s <= 0 && (status || sent))
         d->result.refused = REFUSED_MAYBE;
-    bool explained = read_loggable_reason(d, reason, sizeof reason);
+    bool explained = copy_response_if_loggable(d, reason, sizeof reason);
     if (status >= 300)
         delivery_fail(d, "the receiver answered %ld%s%s%s", status, explained ? " " : "",
                       explained ? reason : "", status < 400 ? "; redirects are not followed" : "");

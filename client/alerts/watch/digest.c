@@ -15,7 +15,7 @@ static uint64_t hash_combine(uint64_t hash, struct slice text)
     return hash_bytes(slice_of(both, sizeof both));
 }
 
-uint64_t group_hash(const struct message_group *g, uint64_t seed)
+uint64_t group_hash_of_names(const struct message_group *g, uint64_t seed)
 {
     return hash_combine(hash_combine(hash_combine(seed, g->queue), g->kind), g->name);
 }
@@ -46,7 +46,7 @@ static uint64_t group_hash_with_error(const struct message_group *g)
 {
     char text[ERROR_MAX];
     struct slice error = slice_of(g->error.data, min_u64(g->error.len, ERROR_MAX));
-    return hash_combine(hash_combine(group_hash(g, 0), g->code),
+    return hash_combine(hash_combine(group_hash_of_names(g, 0), g->code),
                         slice_of(text, error_normalize(error, text)));
 }
 
@@ -85,7 +85,7 @@ void digest_add(struct digest *d, const struct message_group *example, uint64_t 
     size_t i = 0;
     d->first_ms = d->count && d->first_ms < at_ms ? d->first_ms : at_ms;
     d->count += example->count;
-    d->identity += hash_combine(group_hash(example, at_ms) + example->job, SLICE_EMPTY);
+    d->identity += hash_combine(group_hash_of_names(example, at_ms) + example->job, SLICE_EMPTY);
     while (i < d->group_count && d->tallies[i].key != key)
         i++;
     if (i == d->group_count) {

@@ -33,6 +33,6 @@ void digest_clear(struct digest *d);
 bool group_copy(struct message_group *ret, const struct message_group *from) MUSTER_MUSTCHECK;
 void group_free(struct message_group *g);
 /* A hash of `seed` and the group's queue, kind and name. */
-uint64_t group_hash(const struct message_group *g, uint64_t seed);
+uint64_t group_hash_of_names(const struct message_group *g, uint64_t seed);
 
 #endif

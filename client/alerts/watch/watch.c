@@ -39,7 +39,7 @@ void watch_fini(struct watch *w)
     free(w->positions);
 }
 
-void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
+void watch_apply_reloaded_rule(struct watch *w, const struct rule *rule, uint64_t now_ms)
 {
     if (rule->action != w->rule->action || strcmp(rule->target, w->rule->target) != 0) {
         w->backoff_ms = w->message.max_bytes = 0; /* both were meant for the old receiver */
@@ -109,7 +109,7 @@ static uint64_t warning_code_hash(const struct watch *w, const struct message_gr
 struct subject *watch_record_condition(struct watch *w, size_t broker,
                                        const struct message_group *g, uint64_t since_ms)
 {
-    uint64_t key = group_hash(g, broker + warning_code_hash(w, g));
+    uint64_t key = group_hash_of_names(g, broker + warning_code_hash(w, g));
     struct subject *s = w->subjects, *end = s + w->subject_count;
     while (s < end && s->key != key)
         s++;
@@ -196,7 +196,7 @@ static void make_message_if_due(struct watch *w, uint64_t now_ms)
         return;
     const struct message_group rule = {.name = slice_str(w->rule->name)};
     (void)snprintf(w->id, sizeof w->id, "msg_%016" PRIx64 "%016" PRIx64,
-                   group_hash(&rule, (uint64_t)w->rule->on * 2 + over), d->identity);
+                   group_hash_of_names(&rule, (uint64_t)w->rule->on * 2 + over), d->identity);
     w->message = (struct message){.rule = w->rule,
                                   .id = w->id,
                                   .at_ms = d->first_ms,

@@ -70,7 +70,7 @@ int watch_init(struct watch *w, const struct rule *rule, size_t broker_count,
                uint64_t now_ms) MUSTER_MUSTCHECK;
 void watch_fini(struct watch *w);
 /* Switches to a new version of its rule, with the same trigger. The old one must still exist. */
-void watch_set_rule(struct watch *w, const struct rule *rule, uint64_t now_ms);
+void watch_apply_reloaded_rule(struct watch *w, const struct rule *rule, uint64_t now_ms);
 
 /* Records a broker's time, and a counter that usually changes when there is an event. */
 void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t counter);

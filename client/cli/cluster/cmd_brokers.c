@@ -19,7 +19,7 @@ static int fetch_stats(struct cli *cli, size_t index, uint64_t timeout_ms, json_
 {
     struct msg request = {.type = MSG_STATS};
     muster_reply_t *reply = NULL;
-    int error = brokers_ask(cli->client, index, &request, timeout_ms, &reply);
+    int error = brokers_ask_one(cli->client, index, &request, timeout_ms, &reply);
     *ret = error ? NULL : msgpack_to_jansson(reply_body(reply));
     muster_reply_destroy(&reply);
     return error;
@@ -84,13 +84,13 @@ static int run_list_brokers(struct cli *cli, const void *values, char **args, in
     return 0;
 }
 
-static const char *host_of(const json_t *stats)
+static const char *host_from_stats(const json_t *stats)
 {
     const char *host = json_string_value(json_object_get(stats, "host"));
     return host ? host : "?";
 }
 
-static json_int_t epoch_of(const json_t *stats)
+static json_int_t epoch_from_stats(const json_t *stats)
 {
     return json_integer_value(json_object_get(stats, "epoch"));
 }
@@ -99,7 +99,7 @@ static int request_handover(struct cli *cli)
 {
     struct msg request = {.type = MSG_HANDOVER};
     muster_reply_t *reply = NULL;
-    int error = brokers_ask(cli->client, 0, &request, cli_timeout_ms(cli), &reply);
+    int error = brokers_ask_one(cli->client, 0, &request, cli_timeout_ms(cli), &reply);
     int status = error ? cli_reply_error(cli, error, reply, "") : 0;
     muster_reply_destroy(&reply);
     return status;
@@ -122,7 +122,7 @@ static int await_new_epoch(struct cli *cli, const json_t *before, json_t **ret)
         json_decref(*ret);
         int error = fetch_stats(
             cli, 0, until_ms - now_ms < attempt_ms ? until_ms - now_ms : attempt_ms, ret);
-        if (!error && epoch_of(*ret) != epoch_of(before))
+        if (!error && epoch_from_stats(*ret) != epoch_from_stats(before))
             return 0;
     }
 }
@@ -131,40 +131,41 @@ static int report_old_broker_resumed(const struct cli *cli, const json_t *after)
 {
     bool connected = json_is_number(json_object_get(after, "standby_lag_s"));
     return cli_error(cli, MUSTER_ENOTFOUND, "%s serves again, because the standby %s; see its log",
-                     host_of(after), connected ? "lags behind" : "is gone");
+                     host_from_stats(after), connected ? "lags behind" : "is gone");
 }
 
 /* No broker answers after the handover. That is the expected outcome if the user has named only the
  * old broker's address. */
-static int report_no_broker_serves(const struct cli *cli, const json_t *before)
+static int report_no_answer_after_handover(const struct cli *cli, const json_t *before)
 {
     if (strchr(cli->broker, ','))
         return cli_error(cli, MUSTER_ETIMEOUT,
                          "%s has stopped serving, but no broker serves yet; see the logs of both",
-                         host_of(before));
+                         host_from_stats(before));
     cli_remark(cli,
                "%s has stopped serving; to see whether the standby has taken over, name both: "
                "--broker tcp://HOST1:PORT,HOST2:PORT",
-               host_of(before));
+               host_from_stats(before));
     return EXIT_DONE;
 }
 
 static int report_handover_outcome(const struct cli *cli, const json_t *before, const json_t *after)
 {
     if (!after)
-        return report_no_broker_serves(cli, before);
-    if (epoch_of(after) == epoch_of(before))
+        return report_no_answer_after_handover(cli, before);
+    if (epoch_from_stats(after) == epoch_from_stats(before))
         return cli_error(cli, MUSTER_ETIMEOUT,
                          "%s has not handed over yet; muster brokers shows when it has",
-                         host_of(before));
+                         host_from_stats(before));
     if (json_is_false(json_object_get(after, "took_over")) &&
-        strcmp(host_of(after), host_of(before)) == 0)
+        strcmp(host_from_stats(after), host_from_stats(before)) == 0)
         return report_old_broker_resumed(cli, after);
-    json_t *outcome = json_pack("{s:s, s:I}", "host", host_of(after), "epoch", epoch_of(after));
+    json_t *outcome =
+        json_pack("{s:s, s:I}", "host", host_from_stats(after), "epoch", epoch_from_stats(after));
     if (cli->json) {
         table_print_json(outcome);
     } else {
-        cli_put(stdout, host_of(after), "");
+        cli_put(stdout, host_from_stats(after), "");
         puts(" has taken over");
     }
     json_decref(outcome);

@@ -86,7 +86,7 @@ static void add_options_summary_field(json_t *row)
     buf_fini(&text);
 }
 
-static void print_rows(const struct cli *cli, json_t *rows)
+static void print_defaults_table(const struct cli *cli, json_t *rows)
 {
     size_t i;
     json_t *row;
@@ -100,8 +100,8 @@ static void print_rows(const struct cli *cli, json_t *rows)
 
 /* ---- asking each broker ---- */
 
-static int report_broker_error(const struct cli *cli, const char *endpoint, int error,
-                               const muster_reply_t *reply)
+static int report_defaults_request_error(const struct cli *cli, const char *endpoint, int error,
+                                         const muster_reply_t *reply)
 {
     if (error == MUSTER_EUNKNOWN_TYPE)
         return cli_error(cli, error, "the broker at %s is too old for defaults; upgrade it",
@@ -141,7 +141,7 @@ static int remove_unlisted_defaults(const struct defaults_change *change, size_t
     muster_reply_t *all, *reply = NULL;
     struct slice entry;
     struct msg m = {.type = MSG_DEFAULTS};
-    int error = brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &all);
+    int error = brokers_ask_one(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &all);
     struct field_list list = error ? (struct field_list){0} : field_list_of(all);
     while (!error && field_list_next(&list, &entry)) {
         m = (struct msg){.type = MSG_DEFAULTS_SET,
@@ -150,10 +150,12 @@ static int remove_unlisted_defaults(const struct defaults_change *change, size_t
                                           .unset = UINT64_MAX}};
         muster_reply_destroy(&reply);
         if (!change_includes_scope(change, &m.defaults_set))
-            error =
-                brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &reply);
+            error = brokers_ask_one(change->cli->client, broker, &m, cli_timeout_ms(change->cli),
+                                    &reply);
     }
-    int status = error ? report_broker_error(change->cli, endpoint, error, reply ? reply : all) : 0;
+    int status =
+        error ? report_defaults_request_error(change->cli, endpoint, error, reply ? reply : all)
+              : 0;
     muster_reply_destroy(&reply);
     muster_reply_destroy(&all);
     return status;
@@ -172,9 +174,10 @@ static int apply_to_broker(struct defaults_change *change, size_t broker, const 
         if (change->replace)
             /* The broker unsets first, and then sets what the message has. */
             m.defaults_set.unset = UINT64_MAX;
-        error = brokers_ask(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &reply);
+        error =
+            brokers_ask_one(change->cli->client, broker, &m, cli_timeout_ms(change->cli), &reply);
         if (error)
-            status = report_broker_error(change->cli, endpoint, error, reply);
+            status = report_defaults_request_error(change->cli, endpoint, error, reply);
         else
             (void)json_array_append_new(rows, msgpack_to_jansson(reply_body(reply)));
         muster_reply_destroy(&reply);
@@ -203,7 +206,7 @@ static int apply_to_all_brokers(struct cli *cli, const struct msg *sets, size_t 
     if (status && change.done.len)
         cli_remark(cli, "done at %.*s, but not at all brokers", SLICE_FMT(buf_slice(&change.done)));
     if (change.rows)
-        print_rows(cli, change.rows);
+        print_defaults_table(cli, change.rows);
     json_decref(change.rows);
     buf_fini(&change.done);
     return status;
@@ -212,8 +215,8 @@ static int apply_to_all_brokers(struct cli *cli, const struct msg *sets, size_t 
 /* ---- set and unset ---- */
 
 /* Checks that exactly one of --kind and --queue is given, and stores it in the message. */
-static int set_kind_or_queue(const struct cli *cli, const char *command, const char *kind,
-                             const char *queue, struct msg_defaults_set *ret)
+static int require_and_store_scope(const struct cli *cli, const char *command, const char *kind,
+                                   const char *queue, struct msg_defaults_set *ret)
 {
     if (kind && queue)
         return cli_usage(cli, command,
@@ -246,7 +249,7 @@ static int run_set(struct cli *cli, const void *values, char **args, int count)
                                         apply_to_all_brokers);
     if (v->replace)
         return cli_usage(cli, "defaults set", "--replace needs --file");
-    int status = set_kind_or_queue(cli, "defaults set", v->kind, v->queue, &set);
+    int status = require_and_store_scope(cli, "defaults set", v->kind, v->queue, &set);
     if (status)
         return status;
     if (!set.has)
@@ -266,7 +269,7 @@ static int run_unset(struct cli *cli, const void *values, char **args, int count
             set.unset |= job_option_rows[i].defaults.bit;
     if (!set.unset)
         set.unset = UINT64_MAX;
-    int status = set_kind_or_queue(cli, "defaults unset", v->kind, v->queue, &set);
+    int status = require_and_store_scope(cli, "defaults unset", v->kind, v->queue, &set);
     return status
                ? status
                : apply_to_all_brokers(
@@ -288,9 +291,9 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     for (size_t i = 0; !status && (endpoint = brokers_endpoint_at(cli->client, i)); i++) {
         muster_reply_t *reply;
         struct msg m = {.type = MSG_DEFAULTS};
-        int error = brokers_ask(cli->client, i, &m, cli_timeout_ms(cli), &reply);
+        int error = brokers_ask_one(cli->client, i, &m, cli_timeout_ms(cli), &reply);
         if (error)
-            failed = report_broker_error(cli, endpoint, error, reply);
+            failed = report_defaults_request_error(cli, endpoint, error, reply);
         else if (first && !slice_eq(reply_body(first), reply_body(reply)))
             cli_remark(cli, "the brokers at %s and %s have different defaults; set them again",
                        first_endpoint, endpoint);
@@ -306,7 +309,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
         cli_note(cli, "no defaults; jobs have the options they were submitted with, or muster's "
                       "own defaults");
     if (rows)
-        print_rows(cli, rows);
+        print_defaults_table(cli, rows);
     json_decref(rows);
     muster_reply_destroy(&first);
     return status ? status : failed;

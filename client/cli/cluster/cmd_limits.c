@@ -90,7 +90,8 @@ static void add_group_and_hold_cells(json_t *rows)
 }
 
 /* Columns that few limits use are left out unless a row needs them. */
-static void print_rows(const struct cli *cli, struct table_column *columns, json_t *rows)
+static void print_limit_or_group_rows(const struct cli *cli, struct table_column *columns,
+                                      json_t *rows)
 {
     static const char *const rare[] = {"burst",   "max_waiting", "own_limits", "held_ms",
                                        "held_by", "owner",       "brokers",    NULL};
@@ -114,7 +115,7 @@ static void print_limits(const struct cli *cli, json_t *rows)
         {"HOLD", "held_ms", TABLE_MS},        {"HELD BY", "held_by", TABLE_TEXT},
         {"BROKERS", "brokers", TABLE_NUMBER}, {0},
     };
-    print_rows(cli, columns, rows);
+    print_limit_or_group_rows(cli, columns, rows);
 }
 
 /* ---- set, unset and list ---- */
@@ -307,7 +308,7 @@ static int run_list_groups(struct cli *cli, const void *values, char **args, int
     json_t *rows = json_array();
     status = status ? status : list_pages_read(cli, &list, rows);
     if (!status)
-        print_rows(cli, columns, rows);
+        print_limit_or_group_rows(cli, columns, rows);
     if (!status && list.more)
         list_pages_print_more_hint(cli, &list, "group");
     else if (!status && !json_array_size(rows) && cli->terminal &&

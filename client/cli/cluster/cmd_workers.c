@@ -95,7 +95,7 @@ static void print_workers(const struct cli *cli, const json_t *workers)
 
 /* Prints a table of the kinds that workers cannot start. Each appears once per worker, although
  * several brokers may report it. */
-static void print_failing_kinds(const struct cli *cli, const json_t *workers)
+static void print_unstartable_kinds(const struct cli *cli, const json_t *workers)
 {
     size_t w, f;
     json_t *worker, *failing, *rows = json_array();
@@ -171,7 +171,7 @@ static int run_list_workers(struct cli *cli, const void *values, char **args, in
         totals_merge_broker_rows(cli, workers, identity);
         print_workers(cli, workers);
         print_job_progress_table(cli, workers);
-        print_failing_kinds(cli, workers);
+        print_unstartable_kinds(cli, workers);
     }
     json_decref(workers);
     muster_reply_destroy(&reply);

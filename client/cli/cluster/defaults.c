@@ -25,8 +25,8 @@ static unsigned count_wire_fields_of_option(const struct job_option_row *row)
     return row->kind == JOB_OPTION_IS_BACKOFF ? 4 : 1;
 }
 
-static void copy_option(struct msg_defaults_set *to, const struct msg_schedule *from,
-                        const struct job_option_row *row)
+static void copy_option_from_schedule(struct msg_defaults_set *to, const struct msg_schedule *from,
+                                      const struct job_option_row *row)
 {
     bool text = row->kind == JOB_OPTION_IS_META || row->kind == JOB_OPTION_IS_HANDLER;
     size_t bytes = text ? sizeof(struct slice) : sizeof(uint64_t);
@@ -55,7 +55,7 @@ int defaults_parse_option(struct msg_defaults_set *to, enum job_option option, c
     if (error)
         (void)snprintf(why, DEFAULTS_WHY_SIZE, "%s", fault.text);
     else
-        copy_option(to, &e.schedule, row);
+        copy_option_from_schedule(to, &e.schedule, row);
     return error;
 }
 

@@ -55,7 +55,7 @@ static int open_feed(struct monitor *m)
     if (error)
         return cli_reply_error(m->cli, error, NULL, "");
     conn_close(&m->conn, 0);
-    const char *first = brokers_first_connected(m->cli->client, &broker);
+    const char *first = brokers_first_connected_of_several(m->cli->client, &broker);
     if (first != m->first)
         cli_tell_one(m->cli, first);
     m->first = first;

@@ -41,7 +41,7 @@ static void parse_kinds_or_queues_map(struct scope_file *f, const struct scope_f
     }
 }
 
-static void parse_file(struct scope_file *f, const struct scope_form *form)
+static void parse_kinds_and_queues(struct scope_file *f, const struct scope_form *form)
 {
     struct yaml_pair pair = {0};
     const struct yaml_node *root = yaml_root(&f->tree);
@@ -66,7 +66,7 @@ int scope_file_read_and_send(struct cli *cli, const char *name, const struct sco
     yaml_faults_init(&f.faults, FAULTS_MAX);
     int error = f.messages ? yaml_tree_read(&f.tree, path, &f.faults) : MUSTER_ENOMEM;
     if (!error)
-        parse_file(&f, form);
+        parse_kinds_and_queues(&f, form);
     for (uint32_t i = 0; i < f.faults.count; i++) {
         yaml_fault_print(&f.faults.list[i], path, line, sizeof line);
         status = cli_error(cli, MUSTER_EINVAL, "%s", line);

@@ -177,7 +177,7 @@ static int import_file(struct import *im, int fd, const char *path)
     return status;
 }
 
-static bool is_same_file(int fd, const char *path)
+static bool is_fd_same_regular_file(int fd, const char *path)
 {
     struct stat a, b;
     return !fstat(fd, &a) && !stat(path, &b) && a.st_dev == b.st_dev && a.st_ino == b.st_ino &&
@@ -204,7 +204,7 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
                    v->rejected ? v->rejected : path, v->rejected ? "" : ".rejected.csv");
     struct stat old;
     im.keeps_rejected = v->dry_run && !stat(im.rejected_path, &old) && old.st_size;
-    status = is_same_file(fd, im.rejected_path)
+    status = is_fd_same_regular_file(fd, im.rejected_path)
                  ? cli_usage(cli, "import", "--rejected would overwrite the input")
                  : import_file(&im, fd, path);
     (void)close(fd);

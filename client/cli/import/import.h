@@ -54,8 +54,8 @@ int import_submit_jobs(struct import *im);
 int import_print_jobs(struct import *im);
 
 /* rejected.c: adds a row to the file of rejected rows. `line` is 0 if it is unknown. */
-int import_write_rejected_row(struct import *im, uint64_t line, struct slice reason,
-                              struct slice text);
+int import_record_rejected_row(struct import *im, uint64_t line, struct slice reason,
+                               struct slice text);
 /* Adds the rows that the handlers' results reject. Fails if a result cannot be read. */
 int import_collect_rejected_rows(struct import *im, bool all_completed);
 /* Deletes the file of rejected rows that an earlier run has left. */

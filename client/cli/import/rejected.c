@@ -37,8 +37,8 @@ static void write_cell(FILE *out, char delimiter, struct slice text)
 
 /* The file is meant to open in the spreadsheet that made the input. So it has a byte-order mark,
  * and uses semicolons if the input does. */
-int import_write_rejected_row(struct import *im, uint64_t line, struct slice reason,
-                              struct slice text)
+int import_record_rejected_row(struct import *im, uint64_t line, struct slice reason,
+                               struct slice text)
 {
     char delimiter = im->reading.delimiter == ';' ? ';' : ',';
     if (im->keeps_rejected) {
@@ -121,10 +121,10 @@ static int find_and_write_rejected_row(struct import *im, const struct rejection
         ;
     struct slice text = buf_slice(&im->texts.bytes);
     if (!one->line || *at != one->line || !text.len)
-        return import_write_rejected_row(im, one->line, one->error, SLICE_EMPTY);
+        return import_record_rejected_row(im, one->line, one->error, SLICE_EMPTY);
     uint64_t line = slice_u64_at(text, 0);
     slice_skip(&text, sizeof line);
-    return import_write_rejected_row(im, line, one->error, text);
+    return import_record_rejected_row(im, line, one->error, text);
 }
 
 /* Returns why the rejected rows of a member's result cannot be read, or NULL if they can. Workers

@@ -94,7 +94,7 @@ static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
 
 /* ---- the jobs ---- */
 
-static struct new_job make_member_job(const struct import *im)
+static struct new_job make_member_job_template(const struct import *im)
 {
     char why[JOB_OPTION_WHY_SIZE];
     struct new_job job = im->job;
@@ -181,7 +181,7 @@ static int send_job(struct sender *s, struct new_job *job)
 static int send_members(struct sender *s)
 {
     struct import *im = s->im;
-    struct new_job job = make_member_job(im);
+    struct new_job job = make_member_job_template(im);
     int status = 0;
     job.user = im;
     for (uint64_t n = 0; n < im->jobs && !status; n++) {
@@ -204,7 +204,7 @@ int import_submit_jobs(struct import *im)
     if (status)
         return status;
     uint64_t had = s.had < im->jobs ? s.had : im->jobs;
-    interrupt_set_message("repeat the command to add what is missing");
+    interrupt_install_sigint_message("repeat the command to add what is missing");
     s.answered_ms = clock_ms();
     progress_begin(&im->progress, true, im->jobs - had, s.answered_ms);
     status = had < im->jobs ? send_members(&s) : 0;
@@ -225,7 +225,8 @@ int import_submit_jobs(struct import *im)
 /* ---- --dry-run ---- */
 
 /* Prints a job as a line of JSON. `v` has the options as they were typed, and may be NULL. */
-static void print_job(const struct new_job *job, const struct submit_values *v, struct buf *line)
+static void print_job_json_line(const struct new_job *job, const struct submit_values *v,
+                                struct buf *line)
 {
     buf_reset(line);
     struct map_writer map = wire_map_begin(line);
@@ -246,17 +247,17 @@ static void print_job(const struct new_job *job, const struct submit_values *v, 
 
 int import_print_jobs(struct import *im)
 {
-    struct new_job job = make_member_job(im);
+    struct new_job job = make_member_job_template(im);
     struct buf line;
     uint64_t printed = 0, position;
     buf_init(&line, SIZE_MAX);
     for (; !ferror(stdout) && spool_read_next(&im->args, &position); printed++) {
         job.args = buf_slice(&im->args.bytes);
-        print_job(&job, &im->values->submit, &line);
+        print_job_json_line(&job, &im->values->submit, &line);
     }
     if (im->values->submit.then && printed == im->jobs) {
         job = make_then_job(im);
-        print_job(&job, NULL, &line);
+        print_job_json_line(&job, NULL, &line);
     }
     buf_fini(&line);
     return printed == im->jobs || ferror(stdout) ? 0 : import_report_spool_error(im);

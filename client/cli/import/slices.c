@@ -97,7 +97,7 @@ static int write_rejected_row_or_fail(struct slicer *s, const struct row *row)
     char line[32], rest[160];
     uint64_t allowed = s->im->values->max_rejected.value;
     if (s->im->rejected < allowed)
-        return import_write_rejected_row(s->im, row->line, slice_str(s->reader.in.why), row->text);
+        return import_record_rejected_row(s->im, row->line, slice_str(s->reader.in.why), row->text);
     (void)snprintf(line, sizeof line, "line %" PRIu64 ": ", row->line);
     (void)snprintf(rest, sizeof rest,
                    allowed ? ". Nothing was submitted: there are more than %" PRIu64

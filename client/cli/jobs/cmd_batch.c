@@ -143,7 +143,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
 
 /* ---- results ---- */
 
-static int print_result(void *printed, struct slice entry)
+static int print_result_entry_json(void *printed, struct slice entry)
 {
     cli_print_json(entry);
     *(bool *)printed = true;
@@ -156,7 +156,8 @@ static int run_results(struct cli *cli, const void *values, char **args, int cou
     (void)values;
     (void)count;
     int status = check_name_and_connect(cli, "batch results", args[0]);
-    status = status ? status : job_batch_fetch_results(cli, args[0], print_result, &printed);
+    status =
+        status ? status : job_batch_fetch_results(cli, args[0], print_result_entry_json, &printed);
     if (!status && !printed)
         cli_note(cli, "no results; they are kept when a member with --keep-result completes");
     return status;

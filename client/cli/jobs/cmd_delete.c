@@ -78,9 +78,9 @@ static int delete_jobs(struct cli *cli, const struct delete_values *v, struct bu
 {
     struct deleting d = {.cli = cli, .named = !v->all};
     int status = v->all ? find_finished_job_ids(cli, v, ids) : 0;
-    status = status ? status : search_for_each_chunk(ids, delete_job_chunk, &d);
+    status = status ? status : search_for_each_id_chunk(ids, delete_job_chunk, &d);
     if (!status && v->all)
-        status = search_check_all_brokers_answered(cli, &v->found);
+        status = search_fail_if_broker_absent(cli, &v->found);
     if (cli->json)
         printf("{\"deleted\":%" PRIu64 "}\n", d.count);
     else

@@ -65,7 +65,8 @@ static int write_to_control_pipe(const char *path, struct slice line)
 }
 
 /* Sends a command such as "job progress" to the worker, as a line without the word "job". */
-static int send_to_worker(struct cli *cli, const char *command, char **words, int count)
+static int send_control_line_to_worker(struct cli *cli, const char *command, char **words,
+                                       int count)
 {
     const char *path = getenv(CONTROL);
     struct buf line;
@@ -85,28 +86,28 @@ static int send_to_worker(struct cli *cli, const char *command, char **words, in
     return status;
 }
 
-static int run_progress(struct cli *cli, const void *values, char **args, int count)
+static int run_report_progress(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return send_to_worker(cli, "job progress", args, count);
+    return send_control_line_to_worker(cli, "job progress", args, count);
 }
 
-static int run_checkpoint(struct cli *cli, const void *values, char **args, int count)
+static int run_save_checkpoint(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return send_to_worker(cli, "job checkpoint", args, count);
+    return send_control_line_to_worker(cli, "job checkpoint", args, count);
 }
 
-static int run_again(struct cli *cli, const void *values, char **args, int count)
+static int run_set_snooze_delay(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return send_to_worker(cli, "job again", args, count);
+    return send_control_line_to_worker(cli, "job again", args, count);
 }
 
-static int run_hold(struct cli *cli, const void *values, char **args, int count)
+static int run_hold_related_jobs(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
-    return send_to_worker(cli, "job hold", args, count);
+    return send_control_line_to_worker(cli, "job hold", args, count);
 }
 
 #define COMMON_HELP                                                                                \
@@ -116,7 +117,7 @@ static int run_hold(struct cli *cli, const void *values, char **args, int count)
 const struct cli_command cmd_job_progress = {
     .min_args = 1,
     .max_args = -1,
-    .run = run_progress,
+    .run = run_report_progress,
     .details = COMMON_HELP " Examples:\n"
                            "  muster job progress 420/1000 reading march.csv\n"
                            "  muster job progress 4235 rows so far\n"
@@ -127,7 +128,7 @@ const struct cli_command cmd_job_checkpoint = {
     .min_args = 1,
     .max_args = 1,
     .surplus = "give the JSON as one word, in quotes",
-    .run = run_checkpoint,
+    .run = run_save_checkpoint,
     .details =
         "Save it after the work that it covers. The next attempt finds it in MUSTER_CHECKPOINT\n"
         "or, if it is larger than 32 KiB, in the file named by "
@@ -138,7 +139,7 @@ const struct cli_command cmd_job_checkpoint = {
 const struct cli_command cmd_job_again = {
     .min_args = 1,
     .max_args = 1,
-    .run = run_again,
+    .run = run_set_snooze_delay,
     .details =
         "Use it before exit status 75: the job runs again after this delay instead of the one\n"
         "of its backoff.\n" COMMON_HELP " Example:\n"
@@ -148,7 +149,7 @@ const struct cli_command cmd_job_again = {
 const struct cli_command cmd_job_hold = {
     .min_args = 1,
     .max_args = 2,
-    .run = run_hold,
+    .run = run_hold_related_jobs,
     .details =
         "Use it before exit status 75: for this long, no job of its group starts, or of its kind\n"
         "if it has no group. SCOPE chooses: group, kind or queue.\n" COMMON_HELP " Example:\n"

@@ -73,7 +73,7 @@ static const struct option_row show_rows[] = {
 /* A broker that is away may have the job. */
 static int no_such_key(const struct cli *cli, const char *key)
 {
-    int status = search_check_all_brokers_answered(cli, NULL);
+    int status = search_fail_if_broker_absent(cli, NULL);
     return status ? status
                   : cli_error(
                         cli, MUSTER_ENOTFOUND,
@@ -195,9 +195,10 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
     }
     wait_display_begin(&waiting, cli, (size_t)count);
     if (wait_display_is_shown(&waiting) && count == 1)
-        interrupt_set_message("job %s continues; to wait again: muster wait %s", args[0], args[0]);
+        interrupt_install_sigint_message("job %s continues; to wait again: muster wait %s", args[0],
+                                         args[0]);
     else if (wait_display_is_shown(&waiting))
-        interrupt_set_message("the jobs continue; repeat the command to wait again");
+        interrupt_install_sigint_message("the jobs continue; repeat the command to wait again");
     return each(cli, "wait", wait_some, &waiting, cli_wait_ms(cli), args, count, JOBS_ANY_STATE);
 }
 
@@ -300,7 +301,7 @@ static int cancel_once(struct cli *cli, const struct cancel_values *v, uint64_t 
         if (!v->state || strcmp(v->state, states[i]) == 0)
             status = search_collect_ids(cli, &v->found, filter, before, &ids);
     }
-    status = status ? status : search_for_each_chunk(&ids, cancel_listed, c);
+    status = status ? status : search_for_each_id_chunk(&ids, cancel_listed, c);
     buf_fini(&ids);
     return status;
 }
@@ -314,7 +315,7 @@ static int cancel_found(struct cli *cli, const struct cancel_values *v, struct c
         count = c->count;
         status = status ? status : cancel_once(cli, v, before, c);
     } while (!status && c->count > count);
-    status = status ? status : search_check_all_brokers_answered(cli, &v->found);
+    status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     progress_clear(&c->progress);
     if (status)
         cli_note(cli, "repeat the command to cancel the rest");

@@ -114,8 +114,8 @@ static int retry_found(struct cli *cli, const struct order *order, struct jobs_o
     filter.state = "scheduled"; /* until their next attempt */
     if (!status && (order == &retry || order == &retry_from_start))
         status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
-    status = status ? status : search_for_each_chunk(&ids, retry_listed, &r);
-    status = status ? status : search_check_all_brokers_answered(cli, &v->found);
+    status = status ? status : search_for_each_id_chunk(&ids, retry_listed, &r);
+    status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     buf_fini(&ids);
     return status;
 }
@@ -197,7 +197,7 @@ static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked
         bool more = !error && muster_reply_more(list, &filter.after);
         muster_reply_destroy(&list);
         if (status || !more)
-            return status ? status : search_check_all_brokers_answered(cli, &v->found);
+            return status ? status : search_fail_if_broker_absent(cli, &v->found);
     }
 }
 

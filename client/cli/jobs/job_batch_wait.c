@@ -177,10 +177,11 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     muster_reply_t *reply = NULL;
     progress_begin(&w.line, !cli->json, 0, clock_ms());
     if (w.line.shown && print)
-        interrupt_set_message("the batch continues; to wait again: muster wait --batch %s", name);
+        interrupt_install_sigint_message(
+            "the batch continues; to wait again: muster wait --batch %s", name);
     /* The hint differs, because only the import collects the rejected rows. */
     else if (w.line.shown)
-        interrupt_set_message(
+        interrupt_install_sigint_message(
             "the batch continues; to wait again, repeat the import with --batch %s", name);
     int error = poll_until_none_pending(&w, &reply);
     progress_clear(&w.line);

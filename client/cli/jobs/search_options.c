@@ -60,7 +60,7 @@ struct client_search search_to_filter(const struct search_values *v)
                                   .until_ms = until_ms};
 }
 
-int search_check_all_brokers_answered(const struct cli *cli, const struct search_values *v)
+int search_fail_if_broker_absent(const struct cli *cli, const struct search_values *v)
 {
     char why[512];
     size_t cursor = 0;
@@ -127,7 +127,7 @@ int search_collect_ids(const struct cli *cli, const struct search_values *v,
     return status;
 }
 
-int search_for_each_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user)
+int search_for_each_id_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user)
 {
     size_t count = ids->len / sizeof(uint64_t);
     int status = 0;

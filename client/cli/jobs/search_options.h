@@ -52,9 +52,9 @@ int search_collect_ids(const struct cli *cli, const struct search_values *v,
 /* Calls `on_chunk` with the IDs, as many at a time as a request may have. `on_chunk` returns 0 or
  * the exit status. */
 typedef int search_chunk_fn(void *user, const uint64_t *ids, size_t count);
-int search_for_each_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user);
+int search_for_each_id_chunk(const struct buf *ids, search_chunk_fn *on_chunk, void *user);
 /* Fails if a broker did not answer, so that its jobs were left out. Call it last; `v` may be
  * NULL. */
-int search_check_all_brokers_answered(const struct cli *cli, const struct search_values *v);
+int search_fail_if_broker_absent(const struct cli *cli, const struct search_values *v);
 
 #endif

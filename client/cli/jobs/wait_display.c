@@ -254,7 +254,7 @@ static void show_broker_unreachable(struct wait_display *w)
     (void)snprintf(w->last_state, sizeof w->last_state, "%s", text);
 }
 
-void wait_display_update(struct wait_display *w, const muster_reply_t *reply)
+void wait_display_show_polled_jobs(struct wait_display *w, const muster_reply_t *reply)
 {
     if (!wait_display_needs_polling(w))
         return;
@@ -283,7 +283,7 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
             w->ended += count;
             return error;
         }
-        wait_display_update(w, *ret_reply);
+        wait_display_show_polled_jobs(w, *ret_reply);
         muster_reply_destroy(ret_reply);
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < timeout_ms ? passed_ms : timeout_ms;

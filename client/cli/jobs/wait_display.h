@@ -25,10 +25,10 @@ void wait_display_begin(struct wait_display *w, const struct cli *cli, size_t to
 /* Whether the display is shown on a terminal. */
 bool wait_display_is_shown(const struct wait_display *w);
 /* Whether the caller should poll the jobs every pause_ms, and pass the reply to
- * wait_display_update(). */
+ * wait_display_show_polled_jobs(). */
 bool wait_display_needs_polling(const struct wait_display *w);
 /* Prints what is new in a reply to GET or WAIT. NULL means that no broker has answered. */
-void wait_display_update(struct wait_display *w, const muster_reply_t *reply);
+void wait_display_show_polled_jobs(struct wait_display *w, const muster_reply_t *reply);
 /* Removes redrawn lines from the screen. */
 void wait_display_end(struct wait_display *w);
 /* Writes what keeps a job from running, in a few words; "" if it runs, or waits for its turn. */

@@ -70,7 +70,7 @@ static const char *next_word(const struct schedule_status *seen, uint64_t *ret_a
     if (schedule_overdue(seen))
         return "owed";
     if (!seen->planned || seen->stored.paused || !schedule_next_occurrence(seen, &next))
-        return schedule_state(seen);
+        return schedule_state_name(seen);
     *ret_at = (uint64_t)next.utc * 1000;
     return NULL;
 }

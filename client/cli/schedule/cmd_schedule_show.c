@@ -64,7 +64,7 @@ static void print_jobs(const struct cli *cli, const json_t *runs)
 static void print_state(const struct cli *cli, const struct schedule_status *seen,
                         const json_t *told)
 {
-    const char *state = schedule_state(seen);
+    const char *state = schedule_state_name(seen);
     json_t *start = schedule_seconds((uint64_t)seen->plan.start * 1000);
     print_text(cli, "state",
                strcmp(state, "begins") == 0 ? json_sprintf("begins %s", json_string_value(start))

@@ -145,7 +145,7 @@ static void tell_file(const struct cli *cli, char **args, int count, int status)
     if ((count > 1 && status != EXIT_USAGE) || !is_file_of_jobs(last))
         return;
     (void)snprintf(option, sizeof option, "--file %s", shell_word_quote(last, word));
-    rerun_hint_format(cli, last, option, again);
+    rerun_hint_with_replaced_word(cli, last, option, again);
     cli_remark(cli, "there is a file %s; did you mean: %s", last, again);
 }
 

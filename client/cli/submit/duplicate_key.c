@@ -37,7 +37,7 @@ static const char *describe_key_holder_state(const struct key_holder *h)
 }
 
 /* Adds the job's state to the object, prints the object, and frees it. */
-static void print_json_with_state(FILE *out, json_t *object, const struct key_holder *h)
+static void add_state_and_print_json(FILE *out, json_t *object, const struct key_holder *h)
 {
     (void)json_object_set_new(object, "state", h->error ? json_null() : json_string(h->state));
     (void)json_object_set_new(object, "stopping", json_boolean(h->stopping));
@@ -48,7 +48,8 @@ void duplicate_key_report(const struct cli *cli, uint64_t id)
 {
     struct key_holder h = fetch_key_holder(cli, id);
     if (cli->json) {
-        print_json_with_state(stdout, json_pack("{s:s, s:b}", "id", h.id, "duplicate", true), &h);
+        add_state_and_print_json(stdout, json_pack("{s:s, s:b}", "id", h.id, "duplicate", true),
+                                 &h);
         return;
     }
     fprintf(stderr, "%s duplicate: ", h.id);
@@ -63,7 +64,7 @@ int duplicate_key_report_conflict(const struct cli *cli, uint64_t id, const char
     if (!cli->json)
         return cli_error_code(cli, EXIT_REFUSED, code, "%s (%s)", text,
                               describe_key_holder_state(&h));
-    print_json_with_state(
+    add_state_and_print_json(
         stderr, json_pack("{s:s, s:s, s:s}", "error", text, "code", code, "id", h.id), &h);
     return EXIT_REFUSED;
 }

@@ -30,7 +30,7 @@ void file_results_init(struct file_results *f, struct cli *cli, bool ids, bool w
     buf_init(&f->duplicates, SIZE_MAX / 2);
 }
 
-static struct file_results_job *job_of_state(struct file_results_state *state)
+static struct file_results_job *tracked_job_containing_state(struct file_results_state *state)
 {
     return CONTAINER_OF(state, struct file_results_job, state);
 }
@@ -39,7 +39,7 @@ static void free_tracked_job(struct file_results_state *state)
 {
     list_remove(&state->order);
     list_remove(&state->open);
-    free(job_of_state(state));
+    free(tracked_job_containing_state(state));
 }
 
 void file_results_fini(struct file_results *f)

@@ -44,7 +44,7 @@ void line_errors_add(struct line_errors *r, uint64_t line, int error, const char
 
 /* One inserted line moves thousands of others, so people get a single message about all of them, at
  * the end. */
-void line_errors_add_moved_line(struct line_errors *r, uint64_t line, int error, const char *why)
+void line_errors_add_key_conflict(struct line_errors *r, uint64_t line, int error, const char *why)
 {
     if (r->moved == 0)
         r->first_moved = line;
@@ -55,7 +55,8 @@ void line_errors_add_moved_line(struct line_errors *r, uint64_t line, int error,
         r->count++;
 }
 
-static void print_moved_lines_hint(const struct line_errors *r, const char *key, uint64_t submitted)
+static void print_file_changed_hint(const struct line_errors *r, const char *key,
+                                    uint64_t submitted)
 {
     char more[48] = "";
     if (r->moved > 1)
@@ -70,13 +71,14 @@ static void print_moved_lines_hint(const struct line_errors *r, const char *key,
                submitted ? " What was submitted just now may be there twice." : "");
 }
 
-void line_errors_print_summary(const struct line_errors *r, const char *key, uint64_t submitted)
+void line_errors_print_closing_remarks(const struct line_errors *r, const char *key,
+                                       uint64_t submitted)
 {
     uint64_t silent = r->count - r->printed - (r->cli->json ? 0 : r->moved);
     if (silent)
         cli_remark(r->cli, "%" PRIu64 " more lines were refused", silent);
     if (r->moved)
-        print_moved_lines_hint(r, key, submitted);
+        print_file_changed_hint(r, key, submitted);
     else if (key && r->count && r->count == r->queue_full)
         cli_remark(r->cli, "run the command again when the queue has room");
     else if (key && r->count)

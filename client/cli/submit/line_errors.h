@@ -25,9 +25,10 @@ void line_errors_init(struct line_errors *r, const struct cli *cli, struct progr
 /* Counts a line that was refused, and reports it if it is among the first. */
 void line_errors_add(struct line_errors *r, uint64_t line, int error, const char *why);
 /* Counts a line whose idempotency key, derived from its number, belongs to another job. */
-void line_errors_add_moved_line(struct line_errors *r, uint64_t line, int error, const char *why);
+void line_errors_add_key_conflict(struct line_errors *r, uint64_t line, int error, const char *why);
 /* Prints the closing remarks about refused lines. `key` is the prefix of the idempotency keys, or
  * NULL. `submitted` is the number of jobs that this run has added. */
-void line_errors_print_summary(const struct line_errors *r, const char *key, uint64_t submitted);
+void line_errors_print_closing_remarks(const struct line_errors *r, const char *key,
+                                       uint64_t submitted);
 
 #endif

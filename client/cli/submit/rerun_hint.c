@@ -24,8 +24,8 @@ static void append_quoted_word(struct buf *line, const char *word)
     buf_printf(line, " %s", text);
 }
 
-void rerun_hint_format(const struct cli *cli, const char *old, const char *instead,
-                       char out[RERUN_HINT_BYTES])
+void rerun_hint_with_replaced_word(const struct cli *cli, const char *old, const char *instead,
+                                   char out[RERUN_HINT_BYTES])
 {
     struct buf line;
     buf_init(&line, RERUN_HINT_BYTES - 1);

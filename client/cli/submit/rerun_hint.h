@@ -9,7 +9,7 @@
 /* Writes the command line as it was typed, but with `instead` in place of `old`, which must point
  * into the command line. `instead` is not quoted. If the result is too long, `out` describes the
  * command in words. */
-void rerun_hint_format(const struct cli *cli, const char *old, const char *instead,
-                       char out[RERUN_HINT_BYTES]);
+void rerun_hint_with_replaced_word(const struct cli *cli, const char *old, const char *instead,
+                                   char out[RERUN_HINT_BYTES]);
 
 #endif

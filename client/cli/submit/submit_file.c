@@ -85,7 +85,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
     if (ack->error == MUSTER_ECLOSED)
         add_unknown(b, job->line); /* we stopped before the answer */
     else if (ack->error == MUSTER_ECONFLICT && job->keyed && !b->keys.by_content)
-        line_errors_add_moved_line(&b->refusals, job->line, ack->error, ack->text);
+        line_errors_add_key_conflict(&b->refusals, job->line, ack->error, ack->text);
     else if (ack->error)
         line_errors_add(&b->refusals, job->line, ack->error, ack->text);
     else if (ack->duplicate)
@@ -363,7 +363,7 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
 {
     char word[SHELL_WORD_BYTES], again[RERUN_HINT_BYTES];
     bool input = strcmp(b->values->file, "-") == 0;
-    rerun_hint_format(b->cli, b->values->file, "-", again);
+    rerun_hint_with_replaced_word(b->cli, b->values->file, "-", again);
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else
@@ -387,7 +387,7 @@ static void tell_left(struct bulk *b)
 static void tell_rest(struct bulk *b)
 {
     const char *key = b->keys.by_content ? NULL : b->keys.key;
-    line_errors_print_summary(&b->refusals, key, b->submitted);
+    line_errors_print_closing_remarks(&b->refusals, key, b->submitted);
     if (b->unknown && !b->keys.key)
         tell_unknown(b);
     else if (b->unknown)
@@ -418,12 +418,12 @@ static void prepare_interrupt(const struct bulk *b)
     interrupt_restore_defaults();
     if (!b->values->wait || !b->progress.shown)
         return;
-    interrupt_set_message("submitted jobs continue; %s",
-                          b->keys.key ? "repeat the command to wait again"
-                          : b->results.ids
-                              ? "to wait again: muster wait ID... with the IDs above"
-                              : "to wait again: muster wait ID... with the IDs from muster "
-                                "list. Repeating the command would submit them again");
+    interrupt_install_sigint_message(
+        "submitted jobs continue; %s",
+        b->keys.key      ? "repeat the command to wait again"
+        : b->results.ids ? "to wait again: muster wait ID... with the IDs above"
+                         : "to wait again: muster wait ID... with the IDs from muster "
+                           "list. Repeating the command would submit them again");
 }
 
 static void begin(struct bulk *b, int fd, uint64_t size)
@@ -437,7 +437,7 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
     progress_begin(&b->progress, true, size, clock_ms());
     b->answered_ms = clock_ms();
-    interrupt_catch(size ? -1 : fd);
+    interrupt_install_graceful_handlers(size ? -1 : fd);
     if (b->cli->json)
         fputs(v->ids ? "{\"ids\":[" : "{", stdout);
 }

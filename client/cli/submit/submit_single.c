@@ -162,7 +162,7 @@ static int submit_and_await_ack(struct single *s, struct new_job *job)
 }
 
 /* Reports the result of the submit: prints the ID, for scripts. */
-static int print_job_id(const struct single *s)
+static int print_id_and_duplicate_note(const struct single *s)
 {
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
@@ -223,7 +223,7 @@ static int print_job_end_json(const struct single *s, const struct new_job *job)
 }
 
 /* Prints a job's map as JSON, with "duplicate": true added if the submit was a duplicate. */
-static void print_job_json(const struct single *s, struct slice entry)
+static void print_json_with_duplicate_flag(const struct single *s, struct slice entry)
 {
     struct field_list pairs = field_pairs_of(entry);
     struct slice key, value;
@@ -252,7 +252,7 @@ static int print_job_from_reply(const struct single *s, const muster_reply_t *re
     (void)snprintf(message, sizeof message, "%.*s", SLICE_FMT(field_text(error, "message")));
     if (!s->cli->json)
         return print_job_result_or_error(s, state, code, message, field_value(entry, "result"));
-    print_job_json(s, entry);
+    print_json_with_duplicate_flag(s, entry);
     return strcmp(state, "completed") == 0 ? EXIT_DONE : EXIT_JOBS;
 }
 
@@ -313,7 +313,7 @@ static int await_end(struct single *s, const struct new_job *job, muster_reply_t
             return error;
         bool gone = *ret_reply && field_job_is_gone(field_first_entry(*ret_reply), *ret_reply);
         if (!gone)
-            wait_display_update(&s->waiting, *ret_reply);
+            wait_display_show_polled_jobs(&s->waiting, *ret_reply);
         muster_reply_destroy(ret_reply);
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < wait_ms ? passed_ms : wait_ms;
@@ -344,7 +344,7 @@ static void set_interrupt_message(uint64_t id)
 {
     char text[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, text);
-    interrupt_set_message("job %s continues; to wait again: muster wait %s", text, text);
+    interrupt_install_sigint_message("job %s continues; to wait again: muster wait %s", text, text);
 }
 
 static int await_and_print_result(struct single *s, const struct new_job *job)
@@ -408,7 +408,7 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
     job.user = &s;
     status = submit_and_await_ack(&s, &job);
     if (!status)
-        status = v->wait ? await_and_print_result(&s, &job) : print_job_id(&s);
+        status = v->wait ? await_and_print_result(&s, &job) : print_id_and_duplicate_note(&s);
     muster_client_destroy(&cli->client); /* no callback runs after this */
     buf_fini(&s.result);
     buf_fini(&packed);

@@ -25,7 +25,7 @@ static const char *configured_endpoint(const struct up *up, enum broker_socket s
 }
 
 /* Returns the HOST:PORT on which muster web is to listen. */
-static const char *web_address(const struct up *up)
+static const char *web_listen_address(const struct up *up)
 {
     const char *asked = up->options->listen;
     if (!asked)
@@ -35,13 +35,13 @@ static const char *web_address(const struct up *up)
 
 static bool web_has_default_port(const struct up *up)
 {
-    const char *colon = strrchr(web_address(up), ':');
+    const char *colon = strrchr(web_listen_address(up), ':');
     return colon && strtoul(colon + 1, NULL, 10) == WEB_PORT;
 }
 
 bool address_of_web_is_public(const struct up *up)
 {
-    const char *address = web_address(up);
+    const char *address = web_listen_address(up);
     return !starts_with(address, "127.") && !starts_with(address, "localhost:") &&
            !starts_with(address, "[::1]:");
 }
@@ -78,7 +78,7 @@ static bool is_port_in_use(unsigned port)
 int addresses_check_ports_free(const struct up *up)
 {
     unsigned port =
-        strcmp(web_address(up), WEB_ADDRESS) == 0 && is_port_in_use(WEB_PORT) ? WEB_PORT : 0;
+        strcmp(web_listen_address(up), WEB_ADDRESS) == 0 && is_port_in_use(WEB_PORT) ? WEB_PORT : 0;
     for (enum broker_socket i = 0; i < SOCKET_COUNT && !port && web_has_default_port(up); i++)
         if (!configured_endpoint(up, i) && is_port_in_use(BROKER_PORTS + i))
             port = BROKER_PORTS + i;

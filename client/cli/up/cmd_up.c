@@ -97,7 +97,7 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
                          up_command_name(up));
     /* `muster dev` waits for errors in the file to be corrected, unless --config names no file. */
     if (up->dev && (!up->config.required || access(up->config.path, F_OK) == 0))
-        dev_init(up);
+        dev_read_and_watch_config(up);
     else if (!config_file_read(&up->config, up->cli, false))
         return EXIT_USAGE;
     if (clients_lack_key(up))
@@ -108,7 +108,7 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
     int status = data_dir_open(up);
     if (status)
         return status;
-    (void)data_dir_path(up, DATA_SOURCES, up->sources.imports.list);
+    (void)data_dir_file_path(up, DATA_SOURCES, up->sources.imports.list);
     status = addresses_check_ports_free(up);
     return status ? status : prepare_token_if_needed(up);
 }

@@ -15,7 +15,7 @@
 #define DEV_DATA  ".muster"
 #define LOCK_FILE "up.lock"
 
-const char *data_dir_path(const struct up *up, const char *name, char ret[PATH_MAX])
+const char *data_dir_file_path(const struct up *up, const char *name, char ret[PATH_MAX])
 {
     (void)snprintf(ret, PATH_MAX, "%s/%s", up->data, name);
     return ret;
@@ -31,7 +31,8 @@ static int report_write_error(const struct up *up, const char *path)
 static int write_one_line_file(const struct up *up, const char *name, const char *text, mode_t mode)
 {
     char path[PATH_MAX];
-    int fd = open(data_dir_path(up, name, path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+    int fd =
+        open(data_dir_file_path(up, name, path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
     int status =
         fd < 0 || dprintf(fd, "%s\n", text) < 0 || fsync(fd) ? report_write_error(up, path) : 0;
     if (fd >= 0)
@@ -55,7 +56,7 @@ static void make_parent_directories(const char *path)
 static int lock_directory(struct up *up)
 {
     char path[PATH_MAX], holder[64] = "";
-    up->lock_fd = open(data_dir_path(up, LOCK_FILE, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    up->lock_fd = open(data_dir_file_path(up, LOCK_FILE, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (up->lock_fd < 0)
         return report_write_error(up, up->data);
     if (flock(up->lock_fd, LOCK_EX | LOCK_NB) == 0) {
@@ -106,20 +107,20 @@ int data_dir_open(struct up *up)
 
 /* `muster dev` prints its token, so it uses other files than `muster up`, which must never accept
  * that token. */
-static const char *token_file_name(const struct up *up)
+static const char *plain_token_file_name(const struct up *up)
 {
     return up->dev ? "dev-token" : "token";
 }
 
 const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX])
 {
-    return data_dir_path(up, up->dev ? "dev-tokens" : "tokens", ret);
+    return data_dir_file_path(up, up->dev ? "dev-tokens" : "tokens", ret);
 }
 
 static bool read_token(struct up *up)
 {
     char path[PATH_MAX], text[TOKEN_TEXT_BYTES] = "";
-    int fd = open(data_dir_path(up, token_file_name(up), path), O_RDONLY | O_CLOEXEC);
+    int fd = open(data_dir_file_path(up, plain_token_file_name(up), path), O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     bool whole = read(fd, text, sizeof text - 1) == sizeof text - 1;
@@ -137,7 +138,7 @@ static int create_and_save_admin_token(struct up *up)
     if (token_generate(up->token, token.hash))
         return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
     (void)unlink(data_dir_tokens_path(up, path));
-    int status = write_one_line_file(up, token_file_name(up), up->token, 0600);
+    int status = write_one_line_file(up, plain_token_file_name(up), up->token, 0600);
     if (!status && tokens_add(path, &token, why, sizeof why))
         return cli_error(up->cli, MUSTER_EIO, "%s", why);
     return status;
@@ -165,7 +166,7 @@ int data_dir_load_or_create_token(struct up *up)
     int status = create_and_save_admin_token(up);
     if (!status && !up->dev)
         dev_log(up, "info", "made a token for the web page and the HTTP API; it is in %s",
-                data_dir_path(up, token_file_name(up), path));
+                data_dir_file_path(up, plain_token_file_name(up), path));
     return status;
 }
 

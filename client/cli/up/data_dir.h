@@ -16,7 +16,7 @@ int data_dir_open(struct up *up);
 int data_dir_load_or_create_token(struct up *up);
 
 /* Returns `ret` with the path of a file in the directory. */
-const char *data_dir_path(const struct up *up, const char *name, char ret[PATH_MAX]);
+const char *data_dir_file_path(const struct up *up, const char *name, char ret[PATH_MAX]);
 /* Returns `ret` with the path of the tokens file for web. */
 const char *data_dir_tokens_path(const struct up *up, char ret[PATH_MAX]);
 void data_dir_close(struct up *up);

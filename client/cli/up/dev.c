@@ -21,7 +21,7 @@ static bool read_config(struct up *up)
     return !up->config_broken;
 }
 
-void dev_init(struct up *up)
+void dev_read_and_watch_config(struct up *up)
 {
     static atomic_bool unshared;
     void *shared =
@@ -65,7 +65,7 @@ static void rerun_part_for_section(struct up *up, enum section section, enum par
         dev_log(up, "warn", "the %s still apply; to remove them, write `%s: {}`", name, name);
     up->parts[id].proven = false;
     if (up->parts[id].pid)
-        part_stop(up, id);
+        part_send_next_stop_signal(up, id);
 }
 
 static void reload_and_apply_config(struct up *up)

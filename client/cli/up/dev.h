@@ -6,7 +6,7 @@
 
 /* Reads muster.yaml for the first time, and begins to watch it. After an error, dev waits for a
  * correction. */
-void dev_init(struct up *up);
+void dev_read_and_watch_config(struct up *up);
 /* Prints the variables that the application needs, if it needs a token. */
 void dev_print_env_variables(const struct up *up);
 /* Checks for changed files, and reacts to them. Returns the clock_ms() by which to call it

@@ -35,7 +35,7 @@ static const struct {
 /* Rewords the worker's message about an application that failed to start, since developers know
  * neither the worker's --app nor the channel. An application that exits with status 1 has already
  * printed its error. */
-static const char *reword_start_failure(const char *text)
+static const char *reword_if_start_failure(const char *text)
 {
     if (fnmatch("--app * cannot be started: it ended (exit status 1) before it said hello*", text,
                 0))
@@ -91,7 +91,7 @@ struct slice dev_log_reformat_or_drop(const struct cli *cli, struct slice line, 
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
         if (fnmatch(rules[i].pattern, text + LEVEL_AT, 0) == 0)
             return rules[i].shown ? format_line(cli, text + LEVEL_AT,
-                                                reword_start_failure(text + TEXT_AT), room)
+                                                reword_if_start_failure(text + TEXT_AT), room)
                                   : SLICE_EMPTY;
     return line;
 }
@@ -104,7 +104,7 @@ void dev_log_update_code_broken(struct up *up, struct slice line)
         *up->code_broken = false;
 }
 
-bool dev_log_detect_repeated_line(struct failed_start *first, struct slice line)
+bool dev_log_dedupe_startup_line(struct failed_start *first, struct slice line)
 {
     uint64_t hash = hash_bytes(line);
     for (size_t i = 0; first->over && i < first->count; i++)

@@ -20,6 +20,6 @@ struct slice dev_log_reformat_or_drop(const struct cli *cli, struct slice line,
 void dev_log_update_code_broken(struct up *up, struct slice line);
 /* Whether a line of a worker that is not ready only repeats the application's first failure. The
  * worker keeps trying, but one stack trace is enough. */
-bool dev_log_detect_repeated_line(struct failed_start *first, struct slice line);
+bool dev_log_dedupe_startup_line(struct failed_start *first, struct slice line);
 
 #endif

@@ -72,7 +72,7 @@ static const json_t *find_attempt_of_event(const json_t *job, const json_t *even
     return NULL;
 }
 
-static void print_duration(const char *before, uint64_t from_ms, uint64_t to_ms)
+static void print_time_between(const char *before, uint64_t from_ms, uint64_t to_ms)
 {
     char text[32];
     if (!from_ms || to_ms < from_ms)
@@ -142,12 +142,13 @@ static void print_job_event(const struct display *d, const char *word, const jso
     print_clock_and_event_word(d->cli, word);
     fputs(json_text(event, "kind"), stdout);
     if (strcmp(word, "completed") == 0)
-        print_duration(" in ", time_field_ms(job, "started_at"), time_field_ms(job, "finished_at"));
+        print_time_between(" in ", time_field_ms(job, "started_at"),
+                           time_field_ms(job, "finished_at"));
     if (failed || snoozed || number > 1)
         printf(", attempt %" JSON_INTEGER_FORMAT, number);
     if ((failed || snoozed) && last)
-        print_duration(", next in ", time_field_ms(attempt, "ended_at"),
-                       time_field_ms(job, "run_at"));
+        print_time_between(", next in ", time_field_ms(attempt, "ended_at"),
+                           time_field_ms(job, "run_at"));
     if (failed || parked || strcmp(json_text(event, "code"), "discarded") == 0)
         print_error(event, failed ? attempt : json_object_get(job, "error"));
     if (snoozed)

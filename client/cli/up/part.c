@@ -141,7 +141,7 @@ static struct slice filter_stderr(void *user, struct slice line)
     if (s->id == PART_WORKER)
         dev_log_update_code_broken(s->up, line);
     if (s->id == PART_WORKER && s->up->parts[s->id].state == PART_STARTING &&
-        dev_log_detect_repeated_line(&s->up->failed_start, line))
+        dev_log_dedupe_startup_line(&s->up->failed_start, line))
         return SLICE_EMPTY;
     return dev_log_reformat_or_drop(s->up->cli, line, s->line);
 }
@@ -156,7 +156,7 @@ void part_relay_output(struct up *up, enum part_id id)
 /* ---- signals ---- */
 
 /* A second SIGTERM makes the worker give back the jobs that still run. */
-void part_stop(struct up *up, enum part_id id)
+void part_send_next_stop_signal(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
     bool first = p->state != PART_STOPPING;

@@ -8,7 +8,7 @@ void part_start(struct up *up, enum part_id id);
 /* Passes on the part's output, and notices its ready line. */
 void part_relay_output(struct up *up, enum part_id id);
 /* Asks the part to stop. Call it again at the part's due_ms to send a stronger signal. */
-void part_stop(struct up *up, enum part_id id);
+void part_send_next_stop_signal(struct up *up, enum part_id id);
 /* Sends SIGHUP to the part, if it runs and has anything to reload. */
 void part_reload(struct up *up, enum part_id id);
 /* Decides whether a part that has exited is restarted. `status` is from waitpid(). */

@@ -73,12 +73,12 @@ static void build_web_args(struct words *w, const struct up *up)
     add_option(w, "key", up->cli->key);
     add_option(w, "server-key", up->cli->server_key);
     if (up->dev || !is_configured(up, SECTION_WEB, "data", NULL))
-        add_option(w, "data", data_dir_path(up, DATA_WEB, path));
+        add_option(w, "data", data_dir_file_path(up, DATA_WEB, path));
     if (up->own_tokens)
         add_option(w, "tokens", data_dir_tokens_path(up, path));
 }
 
-static void build_worker_args(struct words *w, const struct up *up)
+static void build_worker_args_and_env(struct words *w, const struct up *up)
 {
     const struct up_options *o = up->options;
     add_program_and_config(w, up, "muster-worker", SECTION_WORKER);
@@ -169,7 +169,7 @@ static void build_alerts_args(struct words *w, const struct up *up)
         config_file_env_or_value(&up->config, SECTION_WEB, "public-url", "MUSTER_WEB_PUBLIC_URL");
     add_muster_command(w, up, "alerts");
     add_option(w, "page", page ? page : up->url);
-    add_option(w, "data", data_dir_path(up, DATA_ALERTS, path));
+    add_option(w, "data", data_dir_file_path(up, DATA_ALERTS, path));
     add_word(w, "--");
     add_word(w, up->config.path);
 }
@@ -202,7 +202,7 @@ int part_exec(struct up *up, enum part_id id)
     static void (*const fill[PART_COUNT])(struct words *, const struct up *) = {
         [PART_BROKER] = build_broker_args,       [PART_DEFAULTS] = build_defaults_args,
         [PART_LIMITS] = build_limits_args,       [PART_WEB] = build_web_args,
-        [PART_SCHEDULER] = build_scheduler_args, [PART_WORKER] = build_worker_args,
+        [PART_SCHEDULER] = build_scheduler_args, [PART_WORKER] = build_worker_args_and_env,
         [PART_ALERTS] = build_alerts_args,
     };
     struct words w = {0};

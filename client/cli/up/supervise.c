@@ -31,7 +31,7 @@ static uint64_t stop_next_part_in_reverse(struct up *up)
         if (!p->pid)
             continue;
         if (p->state != PART_STOPPING || clock_ms() >= p->due_ms)
-            part_stop(up, id);
+            part_send_next_stop_signal(up, id);
         return p->due_ms;
     }
     if (!up->quitting)
@@ -143,9 +143,9 @@ static void reread_config_stop_stale_parts(struct up *up)
     bool had_file = sections_are_used(&up->config.tree, SECTION_COUNT);
     if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
         up->parts[PART_SCHEDULER].pid && sections_are_used(&up->config.tree, SECTION_COUNT))
-        part_stop(up, PART_SCHEDULER);
+        part_send_next_stop_signal(up, PART_SCHEDULER);
     if (up->parts[PART_ALERTS].pid && !part_is_wanted(up, PART_ALERTS))
-        part_stop(up, PART_ALERTS);
+        part_send_next_stop_signal(up, PART_ALERTS);
 }
 
 static void reload_parts(struct up *up)

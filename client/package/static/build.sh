@@ -35,16 +35,16 @@ build_library() {
     rm -rf "$work"
 }
 
-# list_symbols FOLDER: the symbols that its objects and archives define, except weak ones
-list_symbols() {
+# list_defined_symbols FOLDER: the symbols that its objects and archives define, except weak ones
+list_defined_symbols() {
     find "$1" -name '*.[ao]' -exec nm --extern-only --defined-only --quiet {} + |
         awk 'NF == 3 && $2 !~ /[VW]/ { print $3 }' | sort -u
 }
 
 # If muster and a library define the same name, a static link silently takes either.
 check_symbol_clashes() {
-    list_symbols "$prefix/lib" >"$build/names"
-    if list_symbols "$build" | grep -xFf "$build/names"; then
+    list_defined_symbols "$prefix/lib" >"$build/names"
+    if list_defined_symbols "$build" | grep -xFf "$build/names"; then
         echo "muster and a library both define the names above; rename or remove one of each"
         return 1
     fi

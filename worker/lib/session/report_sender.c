@@ -242,7 +242,7 @@ static bool build_progress_message(struct report_sender *sender, struct msg *ret
     return check_columns_or_mark_unsent(sender);
 }
 
-static void set_all_due(struct report_sender *sender, bool due)
+static void set_all_due_flags(struct report_sender *sender, bool due)
 {
     LIST_FOREACH (it, &sender->all)
         report_at(it)->due = due;
@@ -253,7 +253,7 @@ bool report_sender_next_message(struct report_sender *sender, uint64_t now, stru
 {
     if (now >= sender->beat_ms) {
         sender->beat_ms = now + REPORT_SENDER_BEAT_MS;
-        set_all_due(sender, true);
+        set_all_due_flags(sender, true);
     }
     if (now >= sender->check_ms) {
         /* The next check is at a multiple of the interval, so that delays do not add up. */
@@ -264,7 +264,7 @@ bool report_sender_next_message(struct report_sender *sender, uint64_t now, stru
         return false;
     if (build_checkpoint_message(sender, now, ret) || build_progress_message(sender, ret))
         return true;
-    set_all_due(sender, false);
+    set_all_due_flags(sender, false);
     return false;
 }
 
@@ -295,5 +295,5 @@ void report_sender_resend_all(struct report_sender *sender, bool accepts_reports
     LIST_FOREACH_SAFE (it, &sender->all)
         if (!accepts_reports && !report_at(it)->job)
             remove_report(sender, report_at(it));
-    set_all_due(sender, true);
+    set_all_due_flags(sender, true);
 }
