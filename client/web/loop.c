@@ -97,7 +97,7 @@ static void set_feed_poller(struct web *w, zmq_pollitem_t *item, bool on)
         zloop_poller_end(w->loop, item);
 }
 
-static int on_fast_timer(zloop_t *loop, int timer, void *user)
+static int on_deadline_poll_timer(zloop_t *loop, int timer, void *user)
 {
     struct web *w = user;
     uint64_t now_ms = clock_ms(), until_ms = w->hurry_ms;
@@ -110,9 +110,9 @@ static int on_fast_timer(zloop_t *loop, int timer, void *user)
     return run_http(w);
 }
 
-static void start_fast_timer(struct web *w, uint64_t until_ms)
+static void start_deadline_polling(struct web *w, uint64_t until_ms)
 {
-    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_fast_timer, w) >= 0;
+    bool set = w->hurry_ms || zloop_timer(w->loop, HURRY_MS, 1, on_deadline_poll_timer, w) >= 0;
     if (set && until_ms > w->hurry_ms)
         w->hurry_ms = until_ms;
 }
@@ -163,7 +163,7 @@ static int init_loop(struct web *w, int signal_fd)
 {
     w->loop = zloop_new();
     w->turn_timer = -1;
-    w->hurry = start_fast_timer;
+    w->hurry = start_deadline_polling;
     w->watch_feed = set_feed_poller;
     if (!w->loop)
         return MUSTER_ENOMEM;
@@ -194,8 +194,8 @@ int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
         (void)http_run(w->http); /* sends the answers that pending_end_for_shutdown() has made */
         pending_end_for_shutdown(w, true); /* for requests whose bodies arrived in this last turn */
     }
-    samplers_end(w);
-    events_end(w);
+    samplers_fini(w);
+    events_fini(w);
     zloop_destroy(&w->loop);
     (void)close(signal_fd);
     return error;

@@ -121,8 +121,8 @@ static bool find_route_or_answer(struct request *r)
         (void)snprintf(allow + used, sizeof allow - used, "%s%s", used ? ", " : "", route->method);
     }
     if (*allow) {
-        answer_problem_as(r, 405, "method_not_allowed", "%s takes %s, not %s", r->path, allow,
-                          r->method);
+        answer_problem_with_status(r, 405, "method_not_allowed", "%s takes %s, not %s", r->path,
+                                   allow, r->method);
         http_add_header(r, "Allow", allow);
     } else {
         answer_problem(r, MUSTER_ENOTFOUND, "there is no %s; /v1/openapi.json describes all calls",
@@ -201,9 +201,9 @@ static bool check_content_encoding(struct request *r)
             if (one.len != strlen(codings[i]) ||
                 strncasecmp((const char *)one.data, codings[i], one.len) != 0)
                 continue;
-            answer_problem_as(r, 415, err_code(MUSTER_EINVAL),
-                              "the body is compressed (Content-Encoding: %s); send it uncompressed",
-                              codings[i]);
+            answer_problem_with_status(
+                r, 415, err_code(MUSTER_EINVAL),
+                "the body is compressed (Content-Encoding: %s); send it uncompressed", codings[i]);
             http_add_header(r, "Accept-Encoding", "identity");
             return false;
         }

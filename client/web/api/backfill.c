@@ -32,7 +32,7 @@ static void backfill_call_free(struct request *r)
 
 /* ---- the answer ---- */
 
-static json_t *unix_seconds_json(int64_t second)
+static json_t *utc_string_or_null_json(int64_t second)
 {
     struct occurrence o = {.utc = second};
     char text[OCCURRENCE_TEXT_BYTES];
@@ -44,10 +44,10 @@ static void answer_result(struct request *r)
 {
     struct backfill_call *f = r->state;
     const uint64_t *n = f->run.work.verdicts;
-    json_t *next = unix_seconds_json(f->next);
-    json_t *since = unix_seconds_json((int64_t)(f->run.remembered_ms / 1000));
+    json_t *next = utc_string_or_null_json(f->next);
+    json_t *since = utc_string_or_null_json((int64_t)(f->run.remembered_ms / 1000));
     if (!f->run.dry_run)
-        calendar_mark_stale(r->web, r->name);
+        calendar_mark_schedule_stale(r->web, r->name);
     if (f->run.dry_run)
         answer_json(r,
                     json_pack("{s:s, s:O, s:I, s:I, s:o, s:o}", "name", r->name, "times", f->times,
@@ -101,7 +101,8 @@ static void on_backfill_reply(struct request *r, int error, muster_reply_t *repl
         answer_error(r, error, reply);
     } else if (backfill_on_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");
-    } else if (f->run.step.stale) { /* the next call reads the new definition */
+    } else if (f->run.step.stale) {
+        /* The schedule has changed: end this request. The client's next call reads it anew. */
         backfill_settle_unsure_as_known(&f->run.work);
         answer_partial_result(r, 0);
     } else if (f->run.dry_run || f->run.step.judged) {

@@ -245,7 +245,7 @@ static void record_batch_watch_hash(struct bulk *b, struct entry *e, const struc
 
 /* Jobs with flow options, such as a group or a batch, go to the lowest shard. Once one is refused
  * because that shard is away, so are the later ones, which must not overtake it. */
-static int check_shard_keeping_order(struct bulk *b, const struct new_job *job)
+static int check_job_shard_available(struct bulk *b, const struct new_job *job)
 {
     if (job->options.flow && b->lowest_away)
         return MUSTER_ESHARD_AWAY;
@@ -271,7 +271,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
         error = MUSTER_EDENIED;
     if (!error) {
         add_idempotency_key(b, &line->job, key);
-        error = check_shard_keeping_order(b, &line->job);
+        error = check_job_shard_available(b, &line->job);
     }
     if (!error)
         error = job_batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
@@ -440,7 +440,7 @@ static bool retry_buffered_line(struct queued_submit *waiting)
 
 /* Waits again if the upload is making progress, or is waiting only for its client. Otherwise, the
  * unacknowledged jobs time out and the remaining lines are refused. */
-static void on_timeout(struct pending *p, int error)
+static void extend_or_time_out_upload(struct pending *p, int error)
 {
     struct bulk *b = CONTAINER_OF(p, struct bulk, pending);
     char why[256];
@@ -480,7 +480,7 @@ static void on_request_end(struct request *r)
 
 /* Returns the bytes that this upload takes of SMALL_TOTAL_BYTES. Returns 0 if it counts as large:
  * it is too long, has no Content-Length, or the small ones have used up their total. */
-static size_t small_upload_cost_bytes(const struct request *r)
+static size_t small_upload_budget_share(const struct request *r)
 {
     if (r->body_size > SMALL_BYTES)
         return 0;
@@ -490,7 +490,7 @@ static size_t small_upload_cost_bytes(const struct request *r)
 
 void web_bulk(struct request *r)
 {
-    size_t share = small_upload_cost_bytes(r);
+    size_t share = small_upload_budget_share(r);
     struct bulk *b = share || r->web->bulks.large < LARGE_MAX ? calloc(1, sizeof *b) : NULL;
     if (!b) {
         answer_problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
@@ -510,7 +510,7 @@ void web_bulk(struct request *r)
     b->share = share;
     b->web = r->web;
     b->request = r;
-    b->pending.late = on_timeout;
+    b->pending.late = extend_or_time_out_upload;
     b->queued.again = retry_buffered_line;
     list_init(&b->queued.link);
     buf_init(&b->line, r->web->options.max_body);

@@ -128,7 +128,7 @@ static struct failure_info failure_info_of(struct slice job)
 
 /* Whether the error only says how a run ended, such as a timeout or an exit status, and not why.
  * Such errors are grouped by the job's kind. */
-static bool is_error_without_cause(const struct failure_info *info)
+static bool is_uninformative_error(const struct failure_info *info)
 {
     static const char *const codes[] = {"timeout", "stalled", "total_timeout", "lost"};
     static const char *const messages[] = {"exit status ", "ended by "};
@@ -160,7 +160,7 @@ static uint64_t compute_group_key(const struct failure_info *info)
     size_t len = copy_truncated(text, info->code, NAME_MAX_BYTES);
     text[len++] = '\0';
     message.len = message.len < TEXT_MAX ? message.len : TEXT_MAX;
-    len += is_error_without_cause(info) ? copy_truncated(text + len, info->kind, NAME_MAX_BYTES)
+    len += is_uninformative_error(info) ? copy_truncated(text + len, info->kind, NAME_MAX_BYTES)
                                         : error_normalize(message, text + len);
     uint64_t key = hash_bytes(slice_of(text, len));
     return key ? key : 1;
@@ -276,7 +276,7 @@ int error_groups_add(struct error_groups *g, struct slice job)
 
 /* ---- the answer ---- */
 
-static void write_time(struct map_writer *map, const char *key, uint64_t ms)
+static void write_formatted_time(struct map_writer *map, const char *key, uint64_t ms)
 {
     char text[TIME_TEXT_BYTES];
     time_format(ms, text);
@@ -295,7 +295,7 @@ static void write_tally(struct map_writer *map, const char *key, const struct ta
 }
 
 /* Time is divided into equal intervals, starting at `from_ms`. Their length (1 s, 2 s, 4 s ...) is
- * chosen so that PARTS are enough. They start at multiples of it, so that the chart stays stable
+ * chosen so that BARS_MAX are enough. They start at multiples of it, so that the chart stays stable
  * while new jobs are added. */
 struct time_axis {
     uint64_t from_ms, step_ms;
@@ -346,8 +346,8 @@ static void write_group(const struct error_groups *g, const struct group *one,
     put_cstr(&map, "code", one->code);
     put_cstr(&map, "message", one->message);
     put_number(&map, "count", one->count);
-    write_time(&map, "first_at", one->first_ms);
-    write_time(&map, "last_at", one->last_ms);
+    write_formatted_time(&map, "first_at", one->first_ms);
+    write_formatted_time(&map, "last_at", one->last_ms);
     write_tally(&map, "kinds", &one->kinds);
     write_tally(&map, "queues", &one->queues);
     write_tally(&map, "workers", &one->workers);
@@ -387,7 +387,7 @@ void error_groups_write(const struct error_groups *g, struct map_writer *map)
     free(counts);
     put_number(map, "others", g->others);
     if (g->group_count)
-        write_time(map, "times_from", t.from_ms);
+        write_formatted_time(map, "times_from", t.from_ms);
     else
         wire_nil(put_key(map, "times_from"));
     put_number(map, "times_step_s", t.step_ms / 1000);

@@ -77,7 +77,7 @@ static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
 }
 
 /* Chooses the action by ?from_start=. Returns false after answering with an error. */
-static bool parse_retry_action(struct request *r, enum muster_parked_action *ret)
+static bool parse_from_start_param(struct request *r, enum muster_parked_action *ret)
 {
     bool from_start = false;
     if (!param_flag(r, "from_start", &from_start))
@@ -90,7 +90,7 @@ void web_retry(struct request *r)
 {
     uint64_t id;
     enum muster_parked_action action;
-    if (!param_parse_path_id(r, &id) || !parse_retry_action(r, &action))
+    if (!param_parse_path_id(r, &id) || !parse_from_start_param(r, &action))
         return;
     struct ask a = ask_parked(action, &id, 1);
     pending_ask(r, &a, on_retry_reply);
@@ -225,7 +225,8 @@ static void order_by_ids_or_filter(struct request *r, enum muster_parked_action 
     if (try_order_by_ids(r, action))
         return;
     if (!param_job_filter(r, &filter) || !param_flag(r, "all", &all) ||
-        !param_job_key(r, "group_key", &group_key) || !param_batch_pattern(r, "batch", &batch))
+        !param_parse_key_string(r, "group_key", &group_key) ||
+        !param_batch_pattern(r, "batch", &batch))
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
         answer_problem(r, MUSTER_EINVAL,
@@ -254,7 +255,7 @@ void web_cancel_all(struct request *r)
 
 /* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
  * answering. */
-static bool apply_retry_state_param(struct request *r, enum muster_parked_action *action)
+static bool apply_parked_only_param(struct request *r, enum muster_parked_action *action)
 {
     const char *state = http_param(r, "state");
     if (!state)
@@ -270,7 +271,7 @@ static bool apply_retry_state_param(struct request *r, enum muster_parked_action
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (parse_retry_action(r, &action) && apply_retry_state_param(r, &action))
+    if (parse_from_start_param(r, &action) && apply_parked_only_param(r, &action))
         order_by_ids_or_filter(r, action);
 }
 
@@ -295,17 +296,17 @@ static void answer_pause_result(struct request *r, int error, const muster_reply
     http_answer(r, 200, "application/json", &text);
 }
 
-static void on_remaining_shards_paused(struct request *r, int error, muster_reply_t *reply)
+static void answer_pause_after_partial_failure(struct request *r, int error, muster_reply_t *reply)
 {
     answer_pause_result(r, error ? error : r->skipped, reply, true);
 }
 
-static void on_pause_reply(struct request *r, int error, muster_reply_t *reply)
+static void answer_or_pause_remaining_shards(struct request *r, int error, muster_reply_t *reply)
 {
     struct ask rest = ask_pause_rest(r->name, error);
     r->skipped = error;
     if (reply && reply->partial)
-        pending_ask(r, &rest, on_remaining_shards_paused);
+        pending_ask(r, &rest, answer_pause_after_partial_failure);
     else
         answer_pause_result(r, error, reply, true);
 }
@@ -320,7 +321,7 @@ void web_pause(struct request *r)
     if (!param_check_path_name(r, "a queue's name"))
         return;
     struct ask a = ask_pause(r->name, true);
-    pending_ask(r, &a, on_pause_reply);
+    pending_ask(r, &a, answer_or_pause_remaining_shards);
 }
 
 void web_resume(struct request *r)

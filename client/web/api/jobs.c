@@ -41,7 +41,7 @@ static void on_job_reply(struct request *r, int error, muster_reply_t *reply)
 
 /* A broker that restarts during a WAIT begins the wait anew, so our deadline may pass without a
  * reply. The client then gets the job's current state instead of a timeout. */
-static void answer_or_refetch_job(struct request *r, int error, muster_reply_t *reply)
+static void answer_or_refetch_after_timeout(struct request *r, int error, muster_reply_t *reply)
 {
     uint64_t id;
     if (error != MUSTER_ETIMEOUT || reply || !param_parse_path_id(r, &id)) {
@@ -60,7 +60,7 @@ void web_job(struct request *r)
     if (!param_parse_path_id(r, &id) || !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
-    pending_ask(r, &a, wait_ms ? answer_or_refetch_job : on_job_reply);
+    pending_ask(r, &a, wait_ms ? answer_or_refetch_after_timeout : on_job_reply);
 }
 
 /* ---- the list of jobs ---- */
@@ -136,9 +136,9 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
            param_flag(r, "ended", &ret->ended) && param_failing_flag(r, &ret->failing) &&
            param_batch_pattern(r, "batch", &ret->batch) &&
-           param_job_key(r, "group_key", &ret->group_key) &&
-           param_job_key(r, "unique_key", &ret->unique_key) &&
-           param_job_key(r, "idempotency_key", &ret->key);
+           param_parse_key_string(r, "group_key", &ret->group_key) &&
+           param_parse_key_string(r, "unique_key", &ret->unique_key) &&
+           param_parse_key_string(r, "idempotency_key", &ret->key);
 }
 
 /* Like param_job_filter(), but also accepts state=failed, which exists only for lists. */

@@ -96,7 +96,7 @@ static bool parse_limit_field(struct request *r, const char *name, const json_t 
     return true;
 }
 
-static void set_limit_from_json(struct request *r, json_t *body)
+static void parse_and_send_limit(struct request *r, json_t *body)
 {
     struct limit_texts limit = {0};
     char numbers[LIMIT_SETTINGS][NUMBER_BYTES];
@@ -123,7 +123,7 @@ void web_limit_set(struct request *r)
             r, MUSTER_EINVAL,
             "the body must be an object such as {\"queue\": \"mail\", \"concurrency\": 20}");
     else
-        set_limit_from_json(r, body);
+        parse_and_send_limit(r, body);
     json_decref(body);
 }
 
@@ -142,8 +142,9 @@ void web_groups(struct request *r)
     const char *group_key, *after;
     bool limited = false;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_check_path_name(r, "a queue's name") || !param_job_key(r, "group_key", &group_key) ||
-        !param_job_key(r, "after", &after) || !param_flag(r, "limited", &limited) ||
+    if (!param_check_path_name(r, "a queue's name") ||
+        !param_parse_key_string(r, "group_key", &group_key) ||
+        !param_parse_key_string(r, "after", &after) || !param_flag(r, "limited", &limited) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))
         return;
     struct ask a = ask_groups(&(struct msg_groups){.queue = slice_str(r->name),

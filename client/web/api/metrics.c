@@ -47,7 +47,7 @@ static int write_metrics_page(const struct scrape *s, struct buf *page)
         reports[i].name = brokers_endpoint_at(w->client, i);
     buf_init(&overdue, 64);
     if (schedules)
-        overdue_write_longest_delay(&w->overdue, w->zones, schedules, &overdue);
+        overdue_update_and_encode_max(&w->overdue, w->zones, schedules, &overdue);
     reports[0].bodies[METRICS_SCHEDULES] = buf_slice(&overdue);
     int error = metrics_write(page, reports, s->brokers);
     buf_fini(&overdue);
@@ -96,7 +96,7 @@ static void on_timeout(struct pending *p, int error)
 }
 
 /* Returns how many of the questions this broker can answer. */
-static size_t count_questions_for_broker(muster_client_t *client, size_t broker)
+static size_t count_questions_to_send(muster_client_t *client, size_t broker)
 {
     struct muster_broker_info info;
     if (brokers_get_info(client, broker, &info))
@@ -116,7 +116,7 @@ static void ask_broker_for_metrics(struct scrape *s, size_t broker)
                                      ask_limits(),
                                      ask_batches(&(struct msg_batches){.totals = 1}),
                                      ask_first(&schedules)};
-    size_t count = count_questions_for_broker(w->client, broker);
+    size_t count = count_questions_to_send(w->client, broker);
     asks[METRICS_QUEUES].request.queues.metrics = 1;
     for (size_t i = 0; i < count; i++) {
         struct part *part = &s->parts[broker * METRICS_ASKS + i];

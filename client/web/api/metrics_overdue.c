@@ -21,8 +21,8 @@ static bool update_max_overdue(struct overdue *o, struct zones *zones,
     return more == 0;
 }
 
-void overdue_write_longest_delay(struct overdue *o, struct zones *zones,
-                                 const muster_reply_t *reply, struct buf *out)
+void overdue_update_and_encode_max(struct overdue *o, struct zones *zones,
+                                   const muster_reply_t *reply, struct buf *out)
 {
     struct schedules_answer page;
     if (schedules_answer_read(reply_body(reply), &page))

@@ -19,7 +19,7 @@ struct overdue {
 
 /* Checks the page of schedules in `reply`, and appends the map {"owed_s": seconds} with the longest
  * delay that is known. */
-void overdue_write_longest_delay(struct overdue *o, struct zones *zones,
-                                 const muster_reply_t *reply, struct buf *out);
+void overdue_update_and_encode_max(struct overdue *o, struct zones *zones,
+                                   const muster_reply_t *reply, struct buf *out);
 
 #endif

@@ -173,13 +173,14 @@ static bool number_at(struct slice map, const char *where, double *ret)
 
 /* ---- formats ---- */
 
+/* Writes 1 if the broker has answered, and 0 otherwise. */
 static void write_up(struct page *p, const struct metric *m, const struct group *g)
 {
     put_sample_line(p, m, g, g->list->map.len > 0 ? 1 : 0);
 }
 
-static void write_scaled_sum(struct page *p, const struct metric *m, const struct group *g,
-                             double divisor)
+static void write_divided_sum(struct page *p, const struct metric *m, const struct group *g,
+                              double divisor)
 {
     double sum = 0, value;
     bool known = false;
@@ -195,12 +196,12 @@ static void write_scaled_sum(struct page *p, const struct metric *m, const struc
 
 static void write_number(struct page *p, const struct metric *m, const struct group *g)
 {
-    write_scaled_sum(p, m, g, 1);
+    write_divided_sum(p, m, g, 1);
 }
 
 static void write_millis(struct page *p, const struct metric *m, const struct group *g)
 {
-    write_scaled_sum(p, m, g, 1000);
+    write_divided_sum(p, m, g, 1000);
 }
 
 /* Writes the age of the oldest job that waits only for a worker. An older broker does not report
@@ -229,6 +230,7 @@ static void write_build_info(struct page *p, const struct metric *m, const struc
     end_line_with_value(p, 1);
 }
 
+/* Writes the number of entries in the array at m->where. */
 static void write_length(struct page *p, const struct metric *m, const struct group *g)
 {
     struct field_list entries = field_entries_of(find_by_path(g->list->map, m->where));
@@ -236,6 +238,7 @@ static void write_length(struct page *p, const struct metric *m, const struct gr
         put_sample_line(p, m, g, entries.count);
 }
 
+/* Writes a line with the value 1 for each of the broker's health findings, labelled by its code. */
 static void write_reasons(struct page *p, const struct metric *m, const struct group *g)
 {
     struct field_list reasons = field_entries_of(find_by_path(g->list->map, m->where));
@@ -303,6 +306,7 @@ static void write_busy(struct page *p, const struct metric *m, const struct grou
     put_sample_line(p, m, g, sum);
 }
 
+/* Writes how many kinds a worker is given no jobs of, since it cannot start them. */
 static void write_failing(struct page *p, const struct metric *m, const struct group *g)
 {
     double count = 0;
@@ -382,7 +386,7 @@ static int collect_entries(struct page *p, const struct metrics_broker *b, enum 
     return p->labels.error;
 }
 
-static void write_metric(struct page *p, const struct metric *m, const struct entries *e)
+static void write_samples_of_metric(struct page *p, const struct metric *m, const struct entries *e)
 {
     for (size_t i = 0, next; i < e->count; i = next) {
         const struct entry *first = &e->list[i];
@@ -402,7 +406,7 @@ static void write_all_metrics(struct page *p, size_t brokers)
             (void)buf_printf(p->out, "# HELP %s %s.\n# TYPE %s %s\n", m->name, m->meaning, m->name,
                              m->type);
         for (size_t b = 0; b < brokers; b++)
-            write_metric(p, m, &p->entries[b * OF_COUNT + m->of]);
+            write_samples_of_metric(p, m, &p->entries[b * OF_COUNT + m->of]);
     }
 }
 

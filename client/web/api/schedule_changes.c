@@ -246,7 +246,7 @@ static bool parse_body(struct request *r)
 
 /* Checks the name and the source, and sets up r->state. A sync has no default source, since it
  * would delete the schedules that were put one by one. */
-static bool init_change_state(struct request *r)
+static bool parse_params_into_new_change(struct request *r)
 {
     const char *source;
     if ((*r->name && !param_check_path_name(r, "a schedule's name")) ||
@@ -273,10 +273,11 @@ static bool init_change_state(struct request *r)
 
 void web_schedule_put(struct request *r)
 {
-    if (init_change_state(r) && parse_body(r))
+    if (parse_params_into_new_change(r) && parse_body(r))
         ask_stored_schedules(r);
 }
 
+/* Replaces all schedules of a source with those in the body: a put without a name in its path. */
 void web_schedules_sync(struct request *r)
 {
     web_schedule_put(r);
@@ -284,6 +285,6 @@ void web_schedules_sync(struct request *r)
 
 void web_schedule_delete(struct request *r)
 {
-    if (init_change_state(r))
+    if (parse_params_into_new_change(r))
         ask_stored_schedules(r);
 }

@@ -59,7 +59,7 @@ bool schedule_parse_or_answer_error(struct request *r, int error, const muster_r
 static json_t *redacted_schedule_json(const struct schedule_status *status, unsigned times)
 {
     json_t *tree = schedule_json(status, times);
-    if (!redact_in_args(json_object_get(json_object_get(tree, "entry"), "args")))
+    if (!redact_args_in_place(json_object_get(json_object_get(tree, "entry"), "args")))
         return tree;
     json_decref(tree);
     return NULL;
@@ -215,6 +215,7 @@ static void on_runs_reply(struct request *r, int error, muster_reply_t *reply)
     answer_json(r, json_pack("{s:o, s:o}", "runs", runs, "next", next));
 }
 
+/* Answers with a page of the schedule's ledger, newest first. */
 void web_runs(struct request *r)
 {
     uint64_t from_ms = 0, before_ms = 0, limit = RUNS_LIMIT;
@@ -331,6 +332,7 @@ static void answer_trigger_gave_up(struct request *r, int error)
                    error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
 }
 
+/* Starts a manual run of the schedule, and answers with its job's ID. */
 void web_trigger(struct request *r)
 {
     if (!param_check_path_name(r, "a schedule's name"))

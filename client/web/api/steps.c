@@ -144,7 +144,7 @@ static bool parse_ms_field(const struct body *b, const char *key, uint64_t *ret)
 
 /* Returns up to `most` bytes of the text in the form that the wire takes: whole characters, and no
  * NUL. */
-static struct slice truncate_utf8(struct slice text, size_t most, struct buf *to)
+static struct slice mend_and_truncate_utf8(struct slice text, size_t most, struct buf *to)
 {
     (void)utf8_mend(slice_of(text.data, text.len < most + 4 ? text.len : most + 4), to);
     struct slice kept = slice_of(to->data, to->len < most ? to->len : most);
@@ -162,8 +162,9 @@ static bool parse_error_field(struct body *b, struct slice *ret_code, struct sli
     enum wire_kind message = field_token(error, "message").kind;
     if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
         return refuse_body(b, "an error needs a code; its code and message must be strings");
-    *ret_code = truncate_utf8(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
-    *ret_message = truncate_utf8(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
+    *ret_code = mend_and_truncate_utf8(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
+    *ret_message =
+        mend_and_truncate_utf8(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
     if (b->code.error || b->message.error)
         answer_problem(b->request, MUSTER_ENOMEM, "%s", "");
     return !b->code.error && !b->message.error;
@@ -232,8 +233,9 @@ static bool parse_signal_body(struct body *b, struct msg *m)
 
 /* ---- the routes ---- */
 
-static void forward_to_broker(struct request *r, bool (*parse)(struct body *b, struct msg *m),
-                              pending_reply_fn *then)
+static void parse_body_and_ask_broker(struct request *r,
+                                      bool (*parse)(struct body *b, struct msg *m),
+                                      pending_reply_fn *then)
 {
     struct body b = {.request = r};
     struct msg m;
@@ -287,17 +289,19 @@ static void answer_signal_result(struct request *r, int error, muster_reply_t *r
         answer_reply_body(r, error, reply);
 }
 
+/* Answers a run with its job's stored steps; it runs nothing itself. */
 void web_replay(struct request *r)
 {
-    forward_to_broker(r, parse_replay_body, answer_steps);
+    parse_body_and_ask_broker(r, parse_replay_body, answer_steps);
 }
 
+/* Opens a step of a run or stores its outcome, and answers with the step. */
 void web_step(struct request *r)
 {
-    forward_to_broker(r, parse_step_body, answer_step);
+    parse_body_and_ask_broker(r, parse_step_body, answer_step);
 }
 
 void web_signal(struct request *r)
 {
-    forward_to_broker(r, parse_signal_body, answer_signal_result);
+    parse_body_and_ask_broker(r, parse_signal_body, answer_signal_result);
 }

@@ -222,7 +222,7 @@ static bool send_job(struct submit *s, struct new_job *job)
 }
 
 /* Parses the body as a job, into web.line. Returns false after answering. */
-static bool parse_job(struct request *r)
+static bool parse_and_authorize_job(struct request *r)
 {
     struct ndjson_line *line = &r->web->line;
     const struct new_job template = submit_defaults_with_traceparent(r);
@@ -249,7 +249,7 @@ static bool retry_submit(struct queued_submit *waiting)
 {
     struct submit *s = CONTAINER_OF(waiting, struct submit, queued);
     struct request *r = s->pending.request;
-    if (parse_job(r))
+    if (parse_and_authorize_job(r))
         return send_job(s, &r->web->line.job);
     pending_remove(&s->pending);
     submit_free(s);
@@ -259,7 +259,7 @@ static bool retry_submit(struct queued_submit *waiting)
 void web_submit(struct request *r)
 {
     struct muster_client_status status;
-    if (!parse_job(r))
+    if (!parse_and_authorize_job(r))
         return;
     /* Accepts nothing while no broker is available, so that the job is certainly not stored. */
     int error = muster_client_status(r->web->client, &status);

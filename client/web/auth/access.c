@@ -200,7 +200,7 @@ static bool check_same_origin(const struct access_rules *rules, const struct acc
 
 /* ---- authorization ---- */
 
-static bool check_role(const struct access_request *r, struct access_verdict *v)
+static bool check_role_or_watch_token(const struct access_request *r, struct access_verdict *v)
 {
     const struct token *token = v->grant.token;
     if (v->grant.job && !rights[r->right].watch)
@@ -275,7 +275,8 @@ static bool authenticate_and_authorize(const struct access_rules *rules,
     if (r->changes && credential != CREDENTIAL_HEADER &&
         !check_same_origin(rules, r, credential, v))
         return false;
-    return !v->grant.token || (check_role(r, v) && check_queue_and_schedule_scope(r, v));
+    return !v->grant.token ||
+           (check_role_or_watch_token(r, v) && check_queue_and_schedule_scope(r, v));
 }
 
 void access_decide(const struct access_rules *rules, const struct access_request *r,

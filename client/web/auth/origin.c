@@ -20,7 +20,7 @@ static bool skip_prefix(struct slice *text, const char *begin)
 
 /* Removes the port from `host` and returns its digits. Returns an empty slice, and leaves `host` as
  * it is, if there is no port. */
-static struct slice split_port(struct slice *host)
+static struct slice cut_off_port(struct slice *host)
 {
     size_t at = host->len;
     while (at && host->data[at - 1] >= '0' && host->data[at - 1] <= '9')
@@ -34,14 +34,14 @@ static struct slice split_port(struct slice *host)
 
 bool host_is_loopback(struct slice host)
 {
-    (void)split_port(&host);
+    (void)cut_off_port(&host);
     return equal_ignoring_case(host, slice_str("localhost")) || slice_is(host, "127.0.0.1") ||
            slice_is(host, "[::1]");
 }
 
 struct slice host_port(struct slice host)
 {
-    return split_port(&host);
+    return cut_off_port(&host);
 }
 
 /* The scheme, host and port of a URL. The port is empty if it is the scheme's default. */
@@ -58,7 +58,7 @@ static bool split_url(struct slice url, struct url_origin *ret, struct slice *re
     const uint8_t *slash = url.len ? memchr(url.data, '/', url.len) : NULL;
     ret->host = slice_of(url.data, slash ? (size_t)(slash - url.data) : url.len);
     *ret_rest = slice_of(url.data + ret->host.len, url.len - ret->host.len);
-    ret->port = split_port(&ret->host);
+    ret->port = cut_off_port(&ret->host);
     if (slice_is(ret->port, ret->https ? "443" : "80"))
         ret->port = SLICE_EMPTY;
     return ret->host.len > 0;
@@ -74,7 +74,7 @@ bool origin_matches_host(struct slice origin, struct slice host)
 {
     struct url_origin from, here = {.host = host};
     struct slice rest;
-    here.port = split_port(&here.host);
+    here.port = cut_off_port(&here.host);
     if (slice_is(here.port, "80"))
         here.port = SLICE_EMPTY;
     return split_url(origin, &from, &rest) && !rest.len && is_same_origin(&from, &here);

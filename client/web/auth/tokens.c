@@ -54,7 +54,7 @@ static struct slice token_name(const struct token *token)
     return slice_str(token->name);
 }
 
-static bool tokens_equal(const struct token *a, const struct token *b)
+static bool is_same_token(const struct token *a, const struct token *b)
 {
     return a->role == b->role && a->manages_schedules == b->manages_schedules &&
            memcmp(a->hash, b->hash, sizeof a->hash) == 0 && access_same(&a->queues, &b->queues) &&
@@ -280,7 +280,7 @@ void tokens_replace(struct tokens *tokens, struct tokens **newer)
     size_t cursor = 0;
     for (struct token *old; (old = strmap_next(&tokens->by_name, &cursor));) {
         struct token *other = strmap_get(next, token_name(old));
-        if (!other || !tokens_equal(old, other)) {
+        if (!other || !is_same_token(old, other)) {
             old->revoked = true;
             token_release(old);
             continue;

@@ -33,7 +33,7 @@ struct reader {
     char words[];
 };
 
-static struct events *events_of(const struct reader *r)
+static struct events *server_events_state(const struct reader *r)
 {
     return r->stream.request->web->events;
 }
@@ -50,7 +50,7 @@ static bool may_see_queue(const struct reader *r, struct slice queue)
 
 static void put_event_id(struct reader *r)
 {
-    stream_print(&r->stream, "id: %s-%" PRIx64 "\n", events_of(r)->start, r->number);
+    stream_print(&r->stream, "id: %s-%" PRIx64 "\n", server_events_state(r)->start, r->number);
 }
 
 /* Tells the reader that it has missed events. Its unread ones are skipped, since the state that it
@@ -58,7 +58,7 @@ static void put_event_id(struct reader *r)
 static void put_gap_event(struct reader *r)
 {
     r->place = NOWHERE;
-    r->number = events_of(r)->ring.last;
+    r->number = server_events_state(r)->ring.last;
     put_event_id(r);
     stream_print(&r->stream, "event: gap\ndata: {\"reason\":\"%s\"}\n\n", r->gap);
     r->gap = NULL;
@@ -69,7 +69,7 @@ static bool next_matching_record(struct reader *r, struct ring_record *ret)
 {
     enum ring_found found = RING_END;
     while (r->place != NOWHERE) {
-        found = ring_read(&events_of(r)->ring, &r->place, ret);
+        found = ring_read(&server_events_state(r)->ring, &r->place, ret);
         if (found != RING_RECORD)
             break;
         r->number = ret->number;
@@ -100,7 +100,7 @@ static bool put_next_event(struct stream *s)
     /* Send an ID without an event, so that the reader can also resume before its first event, or
      * after a quiet period. */
     s->idle = false;
-    r->number = events_of(r)->ring.last;
+    r->number = server_events_state(r)->ring.last;
     put_event_id(r);
     stream_put(s, slice_str("\n"));
     return true;
@@ -168,7 +168,7 @@ static void begin_stream(struct reader *r)
 {
     list_remove(&r->link);
     r->stream.idle = true; /* so that the reader gets an ID at once */
-    stream_begin(&r->stream, &events_of(r)->streams);
+    stream_begin(&r->stream, &server_events_state(r)->streams);
 }
 
 /* Starts a waiting reader's stream. If the stream has already begun, the feed was interrupted, so
@@ -179,8 +179,8 @@ static void begin_stream_or_flag_gap(struct feed_listener *l)
     if (list_empty(&r->link)) {
         r->gap = "missed";
         stream_wake(&r->stream);
-    } else if (feed_is_live(events_of(r)->feed, l->watch)) {
-        r->number = events_of(r)->ring.last;
+    } else if (feed_is_live(server_events_state(r)->feed, l->watch)) {
+        r->number = server_events_state(r)->ring.last;
         begin_stream(r);
     }
 }
@@ -197,7 +197,7 @@ static void on_request_end(struct request *request)
 /* Continues after the last event that the reader got, if nothing was missed since. */
 static void resume_after_id(struct reader *r, const char *last_id)
 {
-    struct events *e = events_of(r);
+    struct events *e = server_events_state(r);
     size_t start = strlen(e->start);
     r->number = e->ring.last;
     if (strncmp(last_id, e->start, start) != 0 || last_id[start] != '-') {
@@ -263,7 +263,7 @@ static struct reader *reader_new(struct request *request)
 
 static void answer_feed_refused(struct request *request)
 {
-    answer_problem_as(
+    answer_problem_with_status(
         request, 502, err_code(MUSTER_EDENIED),
         "the broker's feed refuses this server's key; it needs a monitor's or admin's "
         "key for all queues");
@@ -359,7 +359,7 @@ int events_begin(struct web *w)
     return error ? error : feed_new(&options, &e->feed);
 }
 
-void events_end(struct web *w)
+void events_fini(struct web *w)
 {
     struct events *e = w->events;
     if (!e)

@@ -23,7 +23,7 @@ struct events {
 int events_begin(struct web *w) MUSTER_MUSTCHECK;
 void events_tick(struct web *w, uint64_t now_ms);
 /* Call before the loop ends. Open streams then remain silent until they are closed. */
-void events_end(struct web *w);
+void events_fini(struct web *w);
 
 /* ---- follow_job.c: streams of single jobs ---- */
 

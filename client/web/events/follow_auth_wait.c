@@ -22,14 +22,14 @@ struct auth_wait {
     bool absent;     /* the job is missing, or out of the token's scope */
 };
 
-static struct auth_wait *auth_wait_of(struct stream *s)
+static struct auth_wait *auth_wait_containing_stream(struct stream *s)
 {
     return CONTAINER_OF(s, struct auth_wait, stream);
 }
 
 static bool put_missing_job_events(struct stream *s)
 {
-    const struct auth_wait *u = auth_wait_of(s);
+    const struct auth_wait *u = auth_wait_containing_stream(s);
     struct buf text;
     if (!u->absent)
         return false;
@@ -59,7 +59,7 @@ static void auth_wait_free(struct auth_wait *u)
 
 static void on_request_end(struct request *r)
 {
-    auth_wait_free(auth_wait_of(r->state));
+    auth_wait_free(auth_wait_containing_stream(r->state));
 }
 
 static void on_job_reply(void *user, int error, muster_reply_t *reply)

@@ -38,7 +38,7 @@ struct follows {
 struct follow {
     struct follows *all;
     uint64_t id;
-    struct list link;      /* in follows.unasked */
+    struct list link;      /* in follows.stale */
     struct list followers; /* struct follower */
     struct feed_listener listener;
     struct job_texts state;

@@ -5,7 +5,8 @@
 #include "client/web/events/events.h"
 #include "proto/json/json.h"
 
-static void on_event(struct feed_listener *l, const struct ring_record *record, uint64_t place)
+static void parse_and_forward_event(struct feed_listener *l, const struct ring_record *record,
+                                    uint64_t place)
 {
     struct subscriber *s = CONTAINER_OF(l, struct subscriber, listener);
     const uint8_t *text = memchr(record->text.data, '{', record->text.len);
@@ -28,8 +29,9 @@ static void report_missed_events(struct feed_listener *l)
 
 void subscriber_init(struct subscriber *s, const char *word)
 {
-    *s = (struct subscriber){.word = word,
-                             .listener = {.on_event = on_event, .on_live = report_missed_events}};
+    *s = (struct subscriber){
+        .word = word,
+        .listener = {.on_event = parse_and_forward_event, .on_live = report_missed_events}};
     list_init(&s->listener.link);
 }
 

@@ -197,8 +197,8 @@ static void on_ledger_reply(void *state, int error, muster_reply_t *reply)
 
 /* Returns the earliest time for which the schedule's ledger may have changed, or UINT64_MAX.
  * Without the feed, only changes to times that were due can be detected. */
-static uint64_t earliest_change_ms(const struct calendar_sampler *s, const struct calendar_entry *e,
-                                   uint64_t status_hash)
+static uint64_t earliest_ledger_change_ms(const struct calendar_sampler *s,
+                                          const struct calendar_entry *e, uint64_t status_hash)
 {
     if (s->sampler.subscriber.listens)
         return e->changed_ms;
@@ -216,7 +216,7 @@ static void plan_ledger_read(struct calendar_sampler *s, const struct schedule_s
     uint64_t status_hash = hash_bytes(status->raw), kept_ms = backfill_ledger_start_ms(status);
     bool known = e->since_ms && e->read_ms >= kept_ms;
     bool whole = !known || status->now_ms >= e->whole_ms + FULL_READ_MS;
-    uint64_t begin_ms = whole ? kept_ms : earliest_change_ms(s, e, status_hash);
+    uint64_t begin_ms = whole ? kept_ms : earliest_ledger_change_ms(s, e, status_hash);
     e->listed = s->reading;
     e->planned = status->planned;
     e->paused = status->stored.paused;
@@ -314,7 +314,7 @@ static void force_full_ledger_reads(struct subscriber *e)
         one->whole_ms = 0;
 }
 
-void calendar_mark_stale(struct web *w, const char *schedule)
+void calendar_mark_schedule_stale(struct web *w, const char *schedule)
 {
     struct calendar_sampler *s = w->samplers[SAMPLER_CALENDAR];
     struct calendar_entry *e = calendar_find_or_add(&s->calendar, slice_str(schedule), false);

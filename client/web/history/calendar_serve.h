@@ -6,6 +6,6 @@
 
 /* Makes the next reading cover this schedule's whole ledger. Call it when verdicts on old times may
  * have changed. */
-void calendar_mark_stale(struct web *w, const char *schedule);
+void calendar_mark_schedule_stale(struct web *w, const char *schedule);
 
 #endif

@@ -60,7 +60,7 @@ void samplers_tick(struct web *w, uint64_t now_ms)
     }
 }
 
-void samplers_end(struct web *w)
+void samplers_fini(struct web *w)
 {
     for (size_t i = 0; i < SAMPLERS && w->samplers[i]; i++) {
         struct sampler *s = w->samplers[i];

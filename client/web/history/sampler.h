@@ -37,6 +37,6 @@ void sampler_ask(struct sampler *s, struct ask question, sampler_reply_fn *then)
 /* These three functions create, run and free w->samplers. */
 int samplers_begin(struct web *w) MUSTER_MUSTCHECK;
 void samplers_tick(struct web *w, uint64_t now_ms);
-void samplers_end(struct web *w);
+void samplers_fini(struct web *w);
 
 #endif

@@ -82,8 +82,8 @@ static struct worker_history_entry *add_worker(struct worker_history *r, struct 
 
 /* Estimates how many of a worker's jobs were already running in the previous sample. Only some IDs
  * are known, so their share is applied to all running jobs. */
-static uint16_t estimate_jobs_still_running(const struct worker_history_jobs *jobs,
-                                            const struct worker_history_jobs *before)
+static uint16_t estimate_jobs_in_both_samples(const struct worker_history_jobs *jobs,
+                                              const struct worker_history_jobs *before)
 {
     uint64_t same = 0;
     for (uint32_t i = 0; i < jobs->count; i++)
@@ -118,7 +118,7 @@ void worker_history_add_sample(struct worker_history *r, struct slice session, s
     w->jobs.running += jobs->running;
     for (uint32_t i = 0; i < jobs->count && w->jobs.count < WORKER_HISTORY_IDS; i++)
         w->jobs.ids[w->jobs.count++] = jobs->ids[i];
-    uint16_t same = estimate_jobs_still_running(&w->jobs, &w->before);
+    uint16_t same = estimate_jobs_in_both_samples(&w->jobs, &w->before);
     uint16_t *before = &w->lasting[(r->now - 1) % WORKER_HISTORY_STEPS];
     *before = same > *before ? same : *before;
     w->lasting[r->now % WORKER_HISTORY_STEPS] = same;

@@ -25,7 +25,7 @@ static uint32_t read_count_field(struct slice map, const char *key)
     return number < WORKER_HISTORY_ABSENT ? (uint32_t)number : 0;
 }
 
-static struct worker_history_jobs read_running_jobs(struct slice worker)
+static struct worker_history_jobs read_running_count_and_ids(struct slice worker)
 {
     struct worker_history_jobs jobs = {.running = read_count_field(worker, "running")};
     struct field_list ids = field_entries_of(field_value(worker, "jobs"));
@@ -42,7 +42,7 @@ static void on_workers_reply(void *state, int error, muster_reply_t *reply)
     struct field_list workers = field_list_of(reply);
     worker_history_begin_sample(&s->history, s->step);
     for (struct slice worker; field_list_next(&workers, &worker);) {
-        const struct worker_history_jobs jobs = read_running_jobs(worker);
+        const struct worker_history_jobs jobs = read_running_count_and_ids(worker);
         worker_history_add_sample(&s->history, field_text(worker, "session"),
                                   field_text(worker, "name"), field_text(worker, "host"),
                                   read_count_field(worker, "slots"), &jobs);

@@ -110,7 +110,7 @@ bool param_batch_pattern(struct request *r, const char *name, const char **ret)
            answer_invalid_param(r, name, *ret, NAME_RULE ", and may end with *");
 }
 
-bool param_job_key(struct request *r, const char *name, const char **ret)
+bool param_parse_key_string(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
     const char *fault = *ret ? group_key_why_invalid(*ret) : NULL;

@@ -31,7 +31,7 @@ bool param_name(struct request *r, const char *name, const char **ret);
 /* Like param_name(), for the name of a batch, or a prefix followed by *. */
 bool param_batch_pattern(struct request *r, const char *name, const char **ret);
 /* Like param_name(), for the name of a group or another key of a job. */
-bool param_job_key(struct request *r, const char *name, const char **ret);
+bool param_parse_key_string(struct request *r, const char *name, const char **ret);
 /* Parses ?state=, ?queue= and ?kind= into a filter, which borrows from the request. */
 bool param_job_filter(struct request *r, struct muster_filter *ret);
 /* Parses ?failing= as the least number of failures that listed jobs must have: 1 if it is true,

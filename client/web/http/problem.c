@@ -99,8 +99,8 @@ void answer_problem(struct request *r, int error, const char *format, ...)
     send_problem(r, problem_status(error), err_code(error), *detail ? detail : problem_text(error));
 }
 
-void answer_problem_as(struct request *r, unsigned status, const char *code, const char *format,
-                       ...)
+void answer_problem_with_status(struct request *r, unsigned status, const char *code,
+                                const char *format, ...)
 {
     char detail[DETAIL_BYTES] = "";
     va_list args;

@@ -10,8 +10,8 @@ void answer_problem(struct request *r, int error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Like answer_problem(), but with any status and code, for errors that exist only in HTTP or need
  * another status. */
-void answer_problem_as(struct request *r, unsigned status, const char *code, const char *format,
-                       ...) __attribute__((format(printf, 4, 5)));
+void answer_problem_with_status(struct request *r, unsigned status, const char *code,
+                                const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* The HTTP status of an error. */
 unsigned problem_status(int error);
 /* Like err_text(), but with clearer texts for HTTP clients where needed, as when this server is

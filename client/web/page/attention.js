@@ -54,12 +54,12 @@ const TITLES = /** @type {Record<string, string>} */ ({
 });
 
 /** @param {string} state @param {Finding[]} [findings] @returns {Item[]} */
-const toHealthItems = (state, findings = []) => findings.map(({ code, text, host }) =>
+const findingsToItems = (state, findings = []) => findings.map(({ code, text, host }) =>
     ({ key: `${code} ${host}`, state, title: TITLES[code] ?? code, since: null,
         text: `${host ? `${host}: ` : ""}${text}.`, to: viewUrl("") }));
 
-const healthItems = () => [...toHealthItems("lost", store.stats?.health.reasons),
-    ...toHealthItems("suspect", store.stats?.health.warnings)];
+const brokerHealthItems = () => [...findingsToItems("lost", store.stats?.health.reasons),
+    ...findingsToItems("suspect", store.stats?.health.warnings)];
 
 /** Counts the jobs that are due and have not started. @param {Queue} queue */
 export const countQueued = queue => queue.ready + (queue.blocked ?? 0);
@@ -109,7 +109,7 @@ export function drainForecast(queue, items) {
 const formatWaitingCount = ready => pluralize(ready, "job is waiting", "jobs are waiting");
 
 /** @param {string} kind @param {Worker[]} workers */
-function workerElsewhereHint(kind, workers) {
+function otherQueueWorkerHint(kind, workers) {
     const one = workers.find(worker => worker.kinds.includes(kind));
     return one
         ? ` Worker ${one.name} handles ${kind}, but only in ${abbreviateNames(one.queues)}.` : "";
@@ -124,7 +124,7 @@ function queueProblemItems({ queue, job }, workers = []) {
     const wait = formatWaitingCount(countQueued(queue));
     if (job?.waits?.reason === "no_worker")
         return [{ key, state: "no_worker", title: `No worker for ${job.kind} in ${name}`,
-            since, text: `${wait}.${workerElsewhereHint(job.kind, workers)}`,
+            since, text: `${wait}.${otherQueueWorkerHint(job.kind, workers)}`,
             to: viewUrl("job", { id: job.id }), see: "How to fix", queues: [name] }];
     const grows = isGrowing(queue);
     if (!grows && oldestWaitSeconds(queue) < WAITS_S) return [];
@@ -160,7 +160,7 @@ function noWorkerItems(queues) {
 /** Merges many backed-up queues into one item.
  * @param {Queue[]} queues
  * @returns {Item} */
-function backedUpItem(queues) {
+function manyBackedUpItem(queues) {
     const oldest = Math.max(...queues.map(oldestWaitSeconds)) * 1000;
     const most = [...queues].sort((a, b) => countQueued(b) - countQueued(a)).map(one => one.queue);
     return { key: "backed up", state: "grows", to: viewUrl(""), since: brokerNow() - oldest,
@@ -228,7 +228,7 @@ async function findQueueProblems(queues, workers) {
     const untold = () => open.filter(one => !stuck.some(item => item.queues?.includes(one.queue)));
     stuck.push(...await findFullSlotProblems(untold(), workers ?? []));
     const full = untold().filter(one => late(one) || isGrowing(one));
-    return [...noWorkerItems(alone), ...stuck, ...full.length > FEW ? [backedUpItem(full)]
+    return [...noWorkerItems(alone), ...stuck, ...full.length > FEW ? [manyBackedUpItem(full)]
         : full.flatMap(queue => queueProblemItems({ queue, job: undefined })),
     ...paused.slice(0, ASKED).map(pausedItem)];
 }
@@ -245,7 +245,7 @@ const mergeIfMany = (items, what) => items.length <= FEW ? items : [{ ...items[0
 
 /** Finds ordered groups that wait behind one of the queue's newest parked jobs.
  * @param {Queue} queue @returns {Promise<Item[]>} */
-async function findBlockedGroups({ queue }) {
+async function findGroupsBehindParkedJobs({ queue }) {
     const { jobs } = /** @type {Jobs} */ (
         await get("jobs", { queue, state: "parked", limit: OWNERS }));
     const owners = jobs.filter(job => job.ordered && !job.skip_parked).slice(0, FEW);
@@ -367,10 +367,10 @@ async function findProblems() {
             .slice(0, GROUPS),
         ...groups.filter(group => group.failing).slice(0, FEW)];
     const stopped = await Promise.all(/** @type {Queue[]} */ (queues)
-        .filter(one => one.blocked && one.parked).slice(0, FEW).map(findBlockedGroups)
+        .filter(one => one.blocked && one.parked).slice(0, FEW).map(findGroupsBehindParkedJobs)
         .map(emptyIfDeniedOrSlow));
     const items = [
-        ...healthItems(), ...await findQueueProblems(queues, known), ...stopped.flat(),
+        ...brokerHealthItems(), ...await findQueueProblems(queues, known), ...stopped.flat(),
         ...recent.map(errorGroupItem),
         ...workerProblemItems(workers, events), ...scheduleProblemItems(schedules)];
     items.sort((a, b) => Number(RED.includes(b.state)) - Number(RED.includes(a.state)));

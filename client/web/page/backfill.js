@@ -13,7 +13,7 @@ const postBackfill = (name, from, until, dry) =>
 
 /** Backfills the whole period, in as many calls as the API's limit requires. Returns the number of
  * runs submitted. @param {string} name @param {string} from @param {string} until */
-async function backfillPeriod(name, from, until) {
+async function submitBackfillRuns(name, from, until) {
     let fired = 0, at = /** @type {string | null} */ (from);
     for (let before = ""; at && at !== before;) {
         before = at;
@@ -68,7 +68,7 @@ export function BackfillPreviewPanel({ name, zone, from, until, told }) {
             label=${`Backfill ${pluralize(number, "run")}`} done=${(/** @type {number} */ fired) =>
                 `${formatCount(fired)} submitted`}
             run=${async () => {
-                const fired = await backfillPeriod(name, times[0].utc, last.utc);
+                const fired = await submitBackfillRuns(name, times[0].utc, last.utc);
                 if (next) told?.(next);
                 return fired;
             }} /></p>`}`;

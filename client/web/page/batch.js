@@ -5,7 +5,7 @@ import { apiPath, post } from "./api.js";
 import { BatchProgressBar, batchDisplayState, formatBatchCounts, useTimeLeft } from "./batches.js";
 import { BatchGraph } from "./graph.js";
 import { ActionButton, ConfirmPrompt, DefinitionList, LoadingOrError, PageHeading, html,
-    orderWarningText, summarize } from "./parts.js";
+    orderWarningText, toOneLine } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { hasRole, hasUnscopedToken, useGet } from "./store.js";
 import { formatCount, formatDuration, formatExactTime, formatProgress, pluralize } from "./text.js";
@@ -39,7 +39,7 @@ function MemberRow({ member }) {
         : job.waits ? describeWaitReason(job) : "";
     return html`<tr><td data-state=${state}>${state.replace("_", " ")}</td>
         <th scope="row"><a href=${viewUrl("job", { id: member.id })}>${member.kind}</a></th>
-        <td class="cut fill"><small>${summarize(why)}</small></td>
+        <td class="cut fill"><small>${toOneLine(why)}</small></td>
         <td class="wide"><code>${member.id}</code></td></tr>`;
 }
 

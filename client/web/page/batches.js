@@ -16,14 +16,14 @@ export const BatchLink = ({ name }) => html`<a href=${viewUrl("batch", { name })
 
 /** Whether a batch depends on others and none of its jobs has finished, so that it may still be
  * waiting for them. @param {Batch} batch */
-export const mayAwaitOthers = ({ after, pending, members }) =>
+export const mayAwaitOtherBatches = ({ after, pending, members }) =>
     after.length > 0 && pending > 0 && pending === members;
 
 /** Returns the state to show for a batch. The broker calls a batch running even while all its
  * members wait; only `held_by` reveals that, and lists do not include it. @param {Batch} batch */
 export const batchDisplayState = batch => batch.cancelled ? "cancelled"
-    : mayAwaitOthers(batch) && batch.held_by?.every(one => one.state === "scheduled") ? "waiting"
-    : batch.state;
+    : mayAwaitOtherBatches(batch) && batch.held_by?.every(one => one.state === "scheduled")
+    ? "waiting" : batch.state;
 
 /** Estimates the ms that a batch still needs, from the progress seen by this page. Its age cannot
  * be used, since that includes the wait for other batches. @param {Batch | null} batch */
@@ -59,10 +59,10 @@ export function BatchProgressBar({ batch }) {
 
 /** @param {{batch: Batch}} $ */
 function BatchRow({ batch }) {
-    const { data } = useCachedRead(`holders ${mayAwaitOthers(batch)} ${batch.name}`, async () =>
-        mayAwaitOthers(batch) ? get(apiPath("batches", batch.name)) : {}, 5000);
+    const { data } = useCachedRead(`holders ${mayAwaitOtherBatches(batch)} ${batch.name}`,
+        async () => mayAwaitOtherBatches(batch) ? get(apiPath("batches", batch.name)) : {}, 5000);
     const left = useTimeLeft(batch);
-    const state = mayAwaitOthers(batch) && !data
+    const state = mayAwaitOtherBatches(batch) && !data
         ? "" : batchDisplayState({ ...batch, held_by: data?.held_by });
     return html`<tr><th scope="row" class="long"><${BatchLink} name=${batch.name} /></th>
         <td data-state=${state}>${state}</td>

@@ -1,7 +1,7 @@
 // The details of a job in one line of a list: its error and its args, with what matches the search
 // first.
 
-import { escapeControls, html, summarize } from "./parts.js";
+import { escapeControls, html, toOneLine } from "./parts.js";
 import { formatProgress } from "./text.js";
 
 const BEFORE = 24, AFTER = 80;  // characters around a match
@@ -31,7 +31,7 @@ function matchesField({ name, text }, word) {
 }
 
 /** @param {string} text @param {string} word */
-const containsWord = (text, word) => text.toLowerCase().includes(word);
+const hasSubstring = (text, word) => text.toLowerCase().includes(word);
 
 /** Shows a text with the search words highlighted. A long text is cut down to their surroundings.
  * @param {{text: string, words: string[]}} $ */
@@ -49,7 +49,7 @@ export function HighlightedText({ text, words }) {
 
 /** @param {{field: Field, words: string[]}} $ */
 const HighlightedField = ({ field, words }) => words.some(word => matchesField(field, word))
-    ? html`<mark>${summarize(field.name)}: ${summarize(field.text)}</mark>`
+    ? html`<mark>${toOneLine(field.name)}: ${toOneLine(field.text)}</mark>`
     : html`<${HighlightedText} text=${field.name} words=${words} />${
         field.text && ": "}<${HighlightedText} text=${field.text} words=${words} />`;
 
@@ -64,8 +64,8 @@ function fieldsToShow(job, words) {
         .map(([name, text]) => ({ name, text: text ?? "" }));
     const matches = words.flatMap(word =>
         [...values, ...facts].find(one => matchesField(one, word)) ??
-        values.find(one => containsWord(one.text, word)) ??
-            values.find(one => containsWord(one.name, word)) ?? []);
+        values.find(one => hasSubstring(one.text, word)) ??
+            values.find(one => hasSubstring(one.name, word)) ?? []);
     const others = values.filter(one => one.text).slice(0, OTHERS);
     return matches.length ? [...new Set([...matches, ...others])] : [];
 }
@@ -73,14 +73,14 @@ function fieldsToShow(job, words) {
 /** @param {{job: Job, words: string[]}} $ */
 export function JobDetailsCell({ job, words }) {
     const error = job.error ? `${job.error.code}: ${job.error.message ?? ""}` : "";
-    const errorMatches = words.some(word => containsWord(error, word));
+    const errorMatches = words.some(word => hasSubstring(error, word));
     const errorText = errorMatches ? html`<${HighlightedText} text=${error} words=${words} />`
-        : job.state !== "completed" && summarize(error);
+        : job.state !== "completed" && toOneLine(error);
     const fields = fieldsToShow(job, words);
     const rest = fields.length ? fields.map((field, i) =>
         html`${i ? ", " : ""}<${HighlightedField} field=${field} words=${words} />`)
-        : [summarize(job.args), formatProgress(job.state === "running" ? job.progress : null),
-            summarize(job.result)].filter(Boolean).join(": ");
+        : [toOneLine(job.args), formatProgress(job.state === "running" ? job.progress : null),
+            toOneLine(job.result)].filter(Boolean).join(": ");
     return html`<td class="cut fill"><div class="pair">${
         errorText && html`<span>${errorText}</span>`}${
         rest && html`<small>${rest}</small>`}</div></td>`;

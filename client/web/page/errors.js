@@ -2,7 +2,7 @@
 // times.
 
 import { FIRST, FURTHER, LOOKED, getCachedErrors } from "./groups.js";
-import { ChoiceButtons, LoadingOrError, PageHeading, html, summarize } from "./parts.js";
+import { ChoiceButtons, LoadingOrError, PageHeading, html, toOneLine } from "./parts.js";
 import { ErrorGroupPanel, retryLabel } from "./retry.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { hasRole, useCachedRead, useGet, useStore } from "./store.js";
@@ -86,7 +86,7 @@ function describeFailurePeriod({ first, last, count: number }) {
 }
 
 /** @param {Group["kinds"]} names */
-const describeKinds = ([one, ...others]) => html`<b>${one?.name}</b>${
+const renderKindSummary = ([one, ...others]) => html`<b>${one?.name}</b>${
     others.length > 0 && ` and ${pluralize(others.length, "other kind")}`}`;
 
 /** @param {{group: Group, names: string[], workers: Worker[],
@@ -99,10 +99,10 @@ function GroupRow({ group, names, workers, time, filter }) {
     return html`<tr onClick=${toggle}>
         <td class="n mid ${group.count ? "" : "no"}"><b>${formatCount(group.count)}</b></td>
         <td class="said"><b class="narrow">${formatCount(group.count)} </b>${
-            describeKinds(group.kinds)}${" "}
+            renderKindSummary(group.kinds)}${" "}
             <small>${group.code}</small>${" "}${group.failing &&
                 html`<small data-state="failing">will be tried again</small>`}
-            <br />${summarize(group.message)}${" "}${variants.length > 1 && html`<small>(${
+            <br />${toOneLine(group.message)}${" "}${variants.length > 1 && html`<small>(${
                 variants.length}${more > 0 ? "+" : ""} variants)</small>`}</td>
         <td><p>${describeWhereFailed(group, workers)}</p>
             <${FailuresByWorkerChart} group=${group} names=${names} /></td>

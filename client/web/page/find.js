@@ -58,7 +58,7 @@ export const formatFilter = filter =>
 
 /** Turns group and batch into words, which are also found in args and errors.
  * @param {Filter} filter */
-export const formatWithGroupAsText = ({ group, batch, ...filter }) => formatFilter({
+export const formatWidenedFilter = ({ group, batch, ...filter }) => formatFilter({
     ...filter, words: [...filter.words,
         ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
 

@@ -5,7 +5,7 @@ import { useAttention } from "./attention.js";
 import { SearchField } from "./find.js";
 import { ShortcutsHelp, VIEWS, useShortcuts } from "./keys.js";
 import { escapeControls, html } from "./parts.js";
-import { currentRoute, navUrl, navigate, viewUrl } from "./router.js";
+import { currentRoute, menuLinkUrl, navigate, viewUrl } from "./router.js";
 import { describeMissingShards } from "./shards.js";
 import { abortAndRefresh, brokerVersions, databaseOutageText, store, toggleLiveUpdates,
     useStore } from "./store.js";
@@ -45,7 +45,7 @@ function Header({ view }) {
     return html`<header>
         <a class="brand" href=${viewUrl("")}>${MARK}muster</a>
         <nav aria-label="Pages">${VIEWS.map(([name, title]) => html`
-            <a href=${navUrl(name)} aria-current=${name === current ? "page" : undefined}>${
+            <a href=${menuLinkUrl(name)} aria-current=${name === current ? "page" : undefined}>${
                 title}${!name && html`<${AttentionBadge} />`}</a>`)}</nav>
         <${SearchField} /><${LiveStatus} />
     </header>`;

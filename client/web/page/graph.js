@@ -1,7 +1,7 @@
 // Draws batches that wait for each other as a graph from left to right.
 
 import { apiPath, get } from "./api.js";
-import { BatchProgressBar, batchDisplayState, mayAwaitOthers } from "./batches.js";
+import { BatchProgressBar, batchDisplayState, mayAwaitOtherBatches } from "./batches.js";
 import { html } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { useCachedRead } from "./store.js";
@@ -25,7 +25,7 @@ async function readConnectedBatches(name) {
     const batches = /** @type {Batch[]} */ ([]), names = new Set([name]);
     for (const one of names) {
         if (batches.length === MOST) return { batches, all: false };
-        const batch = near.find(other => other.name === one && !mayAwaitOthers(other)) ??
+        const batch = near.find(other => other.name === one && !mayAwaitOtherBatches(other)) ??
             await get(apiPath("batches", one))
                 .catch(error => error.isUnreachable ? Promise.reject(error) : null);
         if (!batch) continue;

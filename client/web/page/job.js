@@ -7,7 +7,7 @@ import { BatchLink } from "./batches.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DefinitionList, LoadingOrError, PageHeading,
-    escapeControls, html, orderWarningText, prettyPrint, summarize } from "./parts.js";
+    escapeControls, html, orderWarningText, prettyPrint, toOneLine } from "./parts.js";
 import { useJobOrderTexts } from "./audit.js";
 import { currentRoute, navigate, viewUrl } from "./router.js";
 import { SignalForm, sendSignal } from "./signal.js";
@@ -96,7 +96,7 @@ function jobTitle(job) {
         job.failures + 1} of ${job.max_attempts}`;
     case "completed": return `${kind} completed in ${
         formatDuration(msBetween(firstStartTime(job), job.finished_at) ?? 0)}`;
-    case "parked": return `${kind} failed: ${summarize(failed)}`;
+    case "parked": return `${kind} failed: ${toOneLine(failed)}`;
     case "cancelled": return `${kind} was cancelled`;
     case "expired": return `${kind} expired before it ran`;
     default: return `${kind} is waiting: ${describeWaitReason(job)}`;
@@ -201,10 +201,10 @@ function JobFacts({ job }) {
         ["Timeout", `${job.run_timeout} per attempt${
             job.stall ? `, ${job.stall} without progress or output` : ""}${
             job.total_timeout ? `, ${job.total_timeout} in all` : ""}`],
-        ["Checkpoint", job.checkpoint !== null && summarize(job.checkpoint)],
+        ["Checkpoint", job.checkpoint !== null && toOneLine(job.checkpoint)],
         ["Actions", orders.length > 0 && orders.map(one => html`<div>${one}</div>`)],
         ["Expires", job.expires_at && formatExactTime(job.expires_at)],
-        ["Meta", job.meta && summarize(job.meta)],
+        ["Meta", job.meta && toOneLine(job.meta)],
     ]);
     return html`<div class="head"><h2>Job</h2>
             <a href=${`v1/${apiPath("jobs", job.id)}`} target="_blank">JSON</a></div>
@@ -251,7 +251,7 @@ function JobView({ id }) {
         ${job.state === "parked" && html`<${ParkedNotice} job=${job} />`}
         ${stepWaitState(job) && html`<${StepWaitNotice} job=${job} />`}
         ${waits && job.failures > 0 && job.error &&
-            html`<p>Last error: ${summarize(job.error.message || job.error.code)}</p>`}
+            html`<p>Last error: ${toOneLine(job.error.message || job.error.code)}</p>`}
         ${open === "again" && html`<${RunAgainForm} job=${job} close=${close} />`}
         ${open === "signal" &&
             html`<${SignalForm} job=${job} step=${awaitedStep(job)} close=${close} />`}

@@ -3,7 +3,7 @@
 
 import { getNewestJobs, post } from "./api.js";
 import { HighlightedText, JobDetailsCell } from "./details.js";
-import { STATES, correctFilterKeys, formatFilter, formatWithGroupAsText } from "./find.js";
+import { STATES, correctFilterKeys, formatFilter, formatWidenedFilter } from "./find.js";
 import { NewJobForm } from "./new.js";
 import { DONE, applyJobAction } from "./orders.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DurationCell, LoadingOrError, PageHeading,
@@ -218,7 +218,7 @@ function SelectionBar({ jobs, clear, whole, renew }) {
  *          stop: () => void}} $ */
 function SearchFooter({ filter, page, looking, look, stop }) {
     const typed = formatFilter(filter), meant = page.jobs.length ? typed : correctFilterKeys(typed);
-    const wider = formatWithGroupAsText(filter);
+    const wider = formatWidenedFilter(filter);
     const far = page.looked_to && (looking || page.jobs.length < 100 || needsJobScan(filter));
     return html`<p>${
         far && html`<small>Looked back to ${formatTime(page.looked_to ?? "")}.</small> `}

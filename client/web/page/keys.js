@@ -1,7 +1,7 @@
 // Keyboard shortcuts. Everything can also be reached with Tab.
 
 import { html } from "./parts.js";
-import { currentRoute, navUrl, navigate } from "./router.js";
+import { currentRoute, menuLinkUrl, navigate } from "./router.js";
 import { toggleLiveUpdates } from "./store.js";
 import { useLayoutEffect, useState } from "./vendor/hooks.js";
 
@@ -53,9 +53,9 @@ const ACTS = {
     a: () => (visibleElements("main .bar button:enabled")[0] ??
         visibleElements("main .head button")[0])?.focus(),
     l: toggleLiveUpdates,
-    ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => navigate(navUrl(view))])),
+    ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => navigate(menuLinkUrl(view))])),
     j: () => currentRoute().view === "jobs" || document.activeElement?.closest("main tbody")
-        ? focusAdjacentRow(1) : navigate(navUrl("jobs")),
+        ? focusAdjacentRow(1) : navigate(menuLinkUrl("jobs")),
 };
 
 /** Returns whether the list of keys is shown, and a function that toggles it. */

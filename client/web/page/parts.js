@@ -185,13 +185,13 @@ export const prettyPrint = value =>
     escapeControls(typeof value === "string" ? value : JSON.stringify(value, null, 2) ?? "");
 
 /** Summarizes any value in one line. @param {unknown} value @returns {string} */
-export function summarize(value) {
+export function toOneLine(value) {
     if (value === null || value === undefined) return "";
-    if (Array.isArray(value)) return value.slice(0, 20).map(summarize).filter(Boolean).join(", ");
+    if (Array.isArray(value)) return value.slice(0, 20).map(toOneLine).filter(Boolean).join(", ");
     if (typeof value === "object" && !("rawJSON" in value))
         return Object.entries(value).slice(0, 20)
             .map(([key, one]) => typeof one === "string"
-                ? summarize(one) : `${key} ${summarize(one)}`)
+                ? toOneLine(one) : `${key} ${toOneLine(one)}`)
             .join(", ");
     const text = typeof value === "object" ? JSON.stringify(value) : String(value);
     return escapeControls(text.length > 200 ? `${text.slice(0, 200)}…` : text);

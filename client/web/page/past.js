@@ -26,7 +26,7 @@ export const FIGURES =
 // ---- the time axis ----
 
 /** An axis of three days in half days, which makeTimeAxis() does not offer. */
-function threeDayAxis() {
+function makeThreeDayAxis() {
     const step = DAY / 2;
     const shift = usesUtc() ? 0 : new Date(brokerNow()).getTimezoneOffset() * 60000;
     const end = (Math.floor((brokerNow() - shift) / step) + 1) * step + shift,
@@ -42,7 +42,7 @@ function threeDayAxis() {
 
 export const SPANS = /** @type {Record<string, {span: string, axis: () => Axis}>} */ ({
     "1 hour": { span: "1h", axis: () => makeTimeAxis(HOUR * 5 / 6) },
-    "3 days": { span: "3d", axis: threeDayAxis },
+    "3 days": { span: "3d", axis: makeThreeDayAxis },
 });
 
 /** @typedef {ReturnType<typeof makeTimeAxis>} Axis */

@@ -8,7 +8,7 @@ import { Chart, UNITS, loadStyleSheet } from "./charts.js";
 import { GroupsTable, QueueLimits } from "./limits.js";
 import { SPANS, shownDataTime } from "./past.js";
 import { ActionButton, ChoiceButtons, DurationCell, LoadingOrError, PageHeading, html,
-    summarize } from "./parts.js";
+    toOneLine } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { useCachedRead, useGet } from "./store.js";
 import { durationParts, formatCount, formatDuration, formatRate, formatTime,
@@ -175,7 +175,7 @@ function JobRow({ job }) {
             class="mid" ms=${took} />
         <td><a href=${viewUrl("job", { id: job.id })}>${job.kind}</a></td>
         <td class="cut fill"><small>${
-            failed ? summarize(failed.message || failed.code) : summarize(job.args)}</small></td>
+            failed ? toOneLine(failed.message || failed.code) : toOneLine(job.args)}</small></td>
         <td class="n">${formatTime(job.created_at)}</td></tr>`;
 }
 

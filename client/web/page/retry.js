@@ -5,7 +5,7 @@ import { get } from "./api.js";
 import { FIRST } from "./groups.js";
 import { applyJobAction, exportJobs } from "./orders.js";
 import { ActionButton, ConfirmPrompt, CopyButton, escapeControls, html, orderWarningText,
-    summarize } from "./parts.js";
+    toOneLine } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { hasRole, useGet } from "./store.js";
 import { formatCount, formatTime, pluralize } from "./text.js";
@@ -27,7 +27,7 @@ function RetriedJobStatus({ id }) {
     const failed = state === "parked" || (job?.failures && state !== "running");
     const text = state === "completed" ? "Retried one: it worked"
         : failed ? `Retried one: it failed again: ${
-            summarize(job.error?.message || job.error?.code)}`
+            toOneLine(job.error?.message || job.error?.code)}`
             : state === "running" ? "Retrying one: running" : "Retrying one: waiting to start";
     return html`<a href=${viewUrl("job", { id })} data-state=${state} role="status">${text}</a>`;
 }
@@ -48,7 +48,7 @@ const NewestJobs = ({ jobs, more, group }) => html`
         ${group.failing && html`<td>${job.failures} of ${job.max_attempts} attempts failed${
             job.state === "scheduled" && job.run_at &&
                 `, next ${formatTime(job.run_at, true)}`}</td>`}
-        <td class="cut fill">${summarize(job.args)}</td></tr>`)}</tbody></table></div>
+        <td class="cut fill">${toOneLine(job.args)}</td></tr>`)}</tbody></table></div>
     ${more > 0 && html`<p><a href=${viewUrl("jobs", { q: groupSearchQuery(group) })}>
         ${formatCount(more)} more</a></p>`}`;
 
@@ -66,7 +66,7 @@ function ExportButton({ ids, name }) {
 
 /** Says to which queue retried jobs go, and how many jobs are ahead of them.
  * @param {Opened} opened @param {Queue[] | null} queues */
-function describeRetryQueue({ queues: [queue, other], ids }, queues) {
+function describeRetryDestination({ queues: [queue, other], ids }, queues) {
     const one = ids.length === 1, they = one ? "It goes" : "They go";
     const reset = `and ${one ? "its" : "their"} attempts start over`;
     if (other) return `${they} back to their queues, ${reset}.`;
@@ -76,7 +76,7 @@ function describeRetryQueue({ queues: [queue, other], ids }, queues) {
 }
 
 /** @param {{opened: Opened, group: Group, over: () => void, children?: any}} $ */
-function ErrorGroupActions({ opened, group, over, children }) {
+function ParkedGroupActions({ opened, group, over, children }) {
     const [tried, setTried] = useState("");
     const [asks, setAsks] = useState(false);
     const [sent, setSent] = useState(0);
@@ -107,7 +107,8 @@ function ErrorGroupActions({ opened, group, over, children }) {
             onClick=${() => setAsks(!asks)}>Delete ${number}…</button>`}
         ${ids.length > 0 && html`<${ExportButton} ids=${ids} name="${group.kind} ${group.code}" />
             <${CopyButton} class="mid" label="Copy IDs" text=${ids.join("\n")} />`}${children}
-        ${hasRole("operate") && html`<small>${describeRetryQueue(opened, queues)}</small>`}</div>
+        ${hasRole("operate") && html`<small>${
+            describeRetryDestination(opened, queues)}</small>`}</div>
         ${asks && html`<${ConfirmPrompt} label="Delete ${number}" run=${all("delete")}
             close=${() => setAsks(false)}>${
             orderWarningText("delete", pluralize(ids.length, "job"))}<//>`}
@@ -130,7 +131,7 @@ function MessageVariants({ opened: { variants, ids } }) {
     return variants.length > 1 && html`<div class="under"><table aria-label="Variants"><tbody>
         ${[...variants].sort((a, b) => b.count - a.count).map(one => html`<tr>
             <td class="n">${formatCount(one.count)} ×</td>
-            <td class="cut fill">${summarize(one.name)}</td></tr>`)}
+            <td class="cut fill">${toOneLine(one.name)}</td></tr>`)}
         ${others > 0 && html`<tr><td class="n">${formatCount(others)} ×</td>
             <td><small>other variants</small></td></tr>`}</tbody></table></div>`;
 }
@@ -159,7 +160,7 @@ export function ErrorGroupPanel({ group, filter = { look: FIRST }, children }) {
     return html`${output && html`<pre tabindex="0">${escapeControls(output)}</pre>`}
         <${MessageVariants} opened=${opened} />
         ${group.failing ? html`<${RetryFailingJobs} opened=${opened} group=${group} />`
-            : html`<${ErrorGroupActions} opened=${opened} group=${group}
+            : html`<${ParkedGroupActions} opened=${opened} group=${group}
                 over=${() => setOver(true)}>${children}<//>`}
         ${!over && html`<${NewestJobs} jobs=${jobs.slice(0, SHOWN)} more=${ids.length - SHOWN}
             group=${group} />`}`;

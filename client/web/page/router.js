@@ -36,7 +36,7 @@ let jobs = "jobs";
 
 /** The URL of a view in the navigation. From a job, Jobs leads back to its list.
  * @param {string} view */
-export function navUrl(view) {
+export function menuLinkUrl(view) {
     const here = currentRoute();
     if (here.view === "jobs") jobs = viewUrl("jobs", Object.fromEntries(here.params));
     return view === "jobs" && here.view === "job" ? jobs : viewUrl(view);

@@ -45,7 +45,7 @@ async function readFailedRuns() {
 }
 
 /** @param {Past} past @param {Outcomes | undefined} failed @returns {Outcomes} */
-function mergeRunOutcomes({ runs, days }, failed) {
+function collectJobOutcomes({ runs, days }, failed) {
     const all = new Map([...failed ?? []].filter(([, { date }]) =>
         !days.has(date) || !didAllRunsComplete(days.get(date))));
     for (const { job, job_state: state, nominal_time: time } of runs)
@@ -125,11 +125,11 @@ const REASONS = /** @type {Record<string, string>} */ ({
 });
 
 /** @param {string} state */
-const stateText = state =>
+const runStateLabel = state =>
     ({ paused: "in a paused queue", no_worker: "without a worker" })[state] ?? state;
 
 /** @param {Run} run */
-const reasonText = run => REASONS[run.reason] ?? run.reason;
+const runReasonText = run => REASONS[run.reason] ?? run.reason;
 
 // ---- the calendar ----
 
@@ -168,7 +168,7 @@ function summarizeDay({ days, due, since }, jobs, date) {
     }
     const all = MARKS.filter(mark => counts[mark] > 0), [state] = all;
     if (state) return { state, number: counts[state],
-        said: all.map(mark => `${formatCount(counts[mark])} ${stateText(mark)}`).join(", ") };
+        said: all.map(mark => `${formatCount(counts[mark])} ${runStateLabel(mark)}`).join(", ") };
     if (due.has(date)) return { state: "due", number: 0, said: "due" };
     return { state: "", number: 0, said: since && date < formatDate(since) ? "not known" : "" };
 }
@@ -197,9 +197,9 @@ function ScheduleActions({ schedule: { name, paused } }) {
 const PastRun = ({ run }) => html`<li>
     <span data-state=${run.job_state ?? run.verdict}>${run.count && run.first_time
         ? `${formatTime(run.first_time)} to ` : ""}${formatTime(run.nominal_time)} ${
-        stateText(run.job_state ?? run.verdict)}${
+        runStateLabel(run.job_state ?? run.verdict)}${
         run.count ? ` ${pluralize(run.count, "time")}` : ""}</span>${" "}
-    <small>${reasonText(run)}</small>${" "}
+    <small>${runReasonText(run)}</small>${" "}
     ${run.job && html`<a href=${viewUrl("job", { id: run.job })}><code>${
         run.job}</code></a>`}</li>`;
 
@@ -241,7 +241,7 @@ function LastRun({ past: { schedule: { last: run }, days }, jobs }) {
         didAllRunsComplete(days.get(formatDate(run.nominal_time)));
     const state = completed ? "completed"
         : job && (run.verdict === "fired" || STUCK.includes(job)) ? job : run.verdict;
-    return html`<span data-state=${state} title=${stateText(state)}>${run.job
+    return html`<span data-state=${state} title=${runStateLabel(state)}>${run.job
         ? html`<a href=${viewUrl("job", { id: run.job })}>${time}</a>` : time}</span>`;
 }
 
@@ -259,7 +259,7 @@ function describeNextRun(schedule) {
 function ScheduleRow({ past, failed, days }) {
     const [open, setOpen] = useState(false);
     const { schedule } = past, next = describeNextRun(schedule),
-        jobs = mergeRunOutcomes(past, failed);
+        jobs = collectJobOutcomes(past, failed);
     return html`<tr>
         <th scope="row"><button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>
         ${schedule.name}</button><small class="narrow"><br />${next.text}</small></th>
@@ -306,7 +306,7 @@ function MissedRunsRow({ name, zone, run, first, number }) {
     return html`<tr>
         <th scope="row" data-state=${run.verdict}><b>${name}</b></th>
         <td><small>${begin === last ? last : `${begin} to ${last}`}</small></td>
-        <td class="fill">${number > 1 && `${formatCount(number)} times. `}${reasonText(run)}</td>
+        <td class="fill">${number > 1 && `${formatCount(number)} times. `}${runReasonText(run)}</td>
         <td class="acts">${run.verdict === "missed" ? html`<button aria-expanded=${open}
                 onClick=${() => setOpen(!open)}>${open ? "Close"
                     : `Backfill ${formatCount(number)}…`}</button>`
@@ -356,7 +356,7 @@ export function SchedulesPage() {
     const number = pluralize(past.length, "schedule");
     const paused = past.filter(({ schedule }) => schedule.paused).length;
     const stuck = past.filter(one =>
-        [...mergeRunOutcomes(one, failed?.get(one.schedule.name)).values()]
+        [...collectJobOutcomes(one, failed?.get(one.schedule.name)).values()]
         .some(job => STUCK.includes(job.state))).length;
     const trouble = late ? `${pluralize(late, "schedule is", "schedules are")} late`
         : missed ? `${pluralize(missed, "schedule")} missed runs today`

@@ -2,10 +2,10 @@
 
 import { BatchLink } from "./batches.js";
 import { ChoiceButtons, CopyButton, DefinitionList, DurationCell, escapeControls, html, prettyPrint,
-    summarize } from "./parts.js";
+    toOneLine } from "./parts.js";
 import { useStore } from "./store.js";
 import { brokerNow, formatCount, formatExactTime, formatTime, pluralize } from "./text.js";
-import { callBatchName, hasEnded } from "./waits.js";
+import { callStepBatchName, hasEnded } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LATEST = 20;     // steps that are shown at first
@@ -54,9 +54,9 @@ const omittedResultNote = ({ result, result_bytes: bytes }) =>
 function StepSummary({ job, step }) {
     const { error, result, tries, until } = step, open = step.state === "open";
     return html`${tries > 1 && html`<small>${formatCount(tries)} tries </small>`}${
-        error ? summarize(error.message || error.code)
-        : result !== null ? html`<code>${summarize(JSON.stringify(result))}</code>`
-        : open && step.type === "call" ? html`<${BatchLink} name=${callBatchName(job, step)} />`
+        error ? toOneLine(error.message || error.code)
+        : result !== null ? html`<code>${toOneLine(JSON.stringify(result))}</code>`
+        : open && step.type === "call" ? html`<${BatchLink} name=${callStepBatchName(job, step)} />`
         : html`<small>${open && until
             ? `until ${formatTime(until)}` : omittedResultNote(step)}</small>`}`;
 }
@@ -68,7 +68,8 @@ const StepDetails = ({ job, step }) => html`<tr class="more"><td class="fill" co
         ["Ended", step.ended_at && formatExactTime(step.ended_at)],
         ["Deadline", step.until && formatExactTime(step.until)],
         ["Tries", step.tries > 0 && formatCount(step.tries)],
-        ["Batch", step.type === "call" && html`<${BatchLink} name=${callBatchName(job, step)} />`],
+        ["Batch", step.type === "call" &&
+            html`<${BatchLink} name=${callStepBatchName(job, step)} />`],
         [step.state === "open" ? "Last error" : "Error",
             step.error && escapeControls(`${step.error.code}: ${step.error.message ?? ""}`)],
         ["Result", step.result === null ? omittedResultNote(step)

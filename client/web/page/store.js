@@ -265,7 +265,7 @@ function requireSignIn() {
 }
 
 /** @param {any} event */
-function onEvent(event) {
+function dispatchFeedEvent(event) {
     if (event.topic === "broker.stats") onBrokerStats(event);
     else if (event.topic.startsWith("worker."))
         store.events = [event, ...store.events].slice(0, EVENTS_MAX);
@@ -296,7 +296,7 @@ export async function startStore() {
     if (store.locked) return;
     if (!store.session || hasUnscopedToken())
         stream = listenToStream("events?topic=broker.stats&topic=worker",
-            { message: onEvent, gap: refreshAll });
+            { message: dispatchFeedEvent, gap: refreshAll });
     void pollStats();
     setInterval(pollStatsIfNeeded, 1000);
     document.addEventListener("visibilitychange", () => {

@@ -40,7 +40,7 @@ export const awaitedStep = job => hasEnded(job) ? undefined
     : job.steps?.findLast(step => step.state === "open" && step.type !== "run");
 
 /** The batch with the jobs of a call. @param {Job} job @param {Step} step */
-export const callBatchName = (job, step) => `${job.id}/${step.origin}`;
+export const callStepBatchName = (job, step) => `${job.id}/${step.origin}`;
 
 /** Returns "until Thu 14:06" for a job that waits at a step, or "" if the wait has no deadline.
  * @param {Job} job */
@@ -189,7 +189,7 @@ function HeldBackNotice({ job }) {
 export function StepWaitNotice({ job }) {
     const step = awaitedStep(job);
     if (!step) return null;
-    const batch = viewUrl("batch", { name: callBatchName(job, step) });
+    const batch = viewUrl("batch", { name: callStepBatchName(job, step) });
     const end = step.type === "sleep" ? "by itself" : step.type === "wait" ? "when the signal comes"
         : html`when <a href=${batch}>its batch</a> has ended`;
     return html`<p>It continues ${end}${step.type !== "sleep" && step.until && ", or at the timeout"

@@ -158,7 +158,7 @@ static struct slice header_slice(const struct request *r, const char *name)
 
 /* Sets the queue, schedule, batch or job that the request is about, from its path and
  * parameters. */
-static void set_access_subject(const struct request *r, struct access_request *ret)
+static void fill_access_target_from_url(const struct request *r, struct access_request *ret)
 {
     ret->queue = slice_str(http_param(r, "queue"));
     if (route_has_prefix(r, "/v1/schedules") || route_has_prefix(r, "/v1/calendar")) {
@@ -210,7 +210,7 @@ bool admission_check(struct request *r)
         .right = r->route->right,
     };
     struct access_verdict verdict;
-    set_access_subject(r, &request);
+    fill_access_target_from_url(r, &request);
     access_decide(&r->web->rules, &request, now_unix(), &verdict);
     r->grant = verdict.grant;
     r->any_origin = verdict.any_origin;
@@ -225,7 +225,7 @@ bool admission_check(struct request *r)
     bool anonymous = !request.authorization.len && !request.token.len;
     if (!anonymous || verdict.status != 401 || r->route->handle != web_session)
         admission_log_refusal(r, verdict.why);
-    answer_problem_as(r, verdict.status, err_code(MUSTER_EDENIED), "%s", verdict.why);
+    answer_problem_with_status(r, verdict.status, err_code(MUSTER_EDENIED), "%s", verdict.why);
     if (verdict.challenge)
         http_add_header(r, "WWW-Authenticate", verdict.challenge);
     return false;

@@ -99,7 +99,7 @@ static struct turns *concurrency_limiter_for(struct web *w, const struct ask *a)
     return one_job ? &w->turns[TURNS_JOBS] : NULL;
 }
 
-static bool has_free_turn(const struct web *w, const struct turns *t)
+static bool is_below_concurrency_limit(const struct web *w, const struct turns *t)
 {
     return !t || t->busy < most_at_once[t - w->turns];
 }
@@ -140,7 +140,7 @@ static int send_question(struct pending_question *a, const struct ask *question)
  * pending_expire_overdue() reports the error. */
 static void start_waiting_questions(struct web *w, struct turns *t)
 {
-    while (t && !list_empty(&t->waiting) && has_free_turn(w, t)) {
+    while (t && !list_empty(&t->waiting) && is_below_concurrency_limit(w, t)) {
         struct pending_question *a = CONTAINER_OF(t->waiting.next, struct pending_question, link);
         list_remove(&a->link);
         a->error = send_question(a, &a->ask);
@@ -198,7 +198,7 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
         a->pending.request = r;
         a->turns = concurrency_limiter_for(r->web, question);
         list_init(&a->link);
-        error = has_free_turn(r->web, a->turns) ? send_question(a, question) : 0;
+        error = is_below_concurrency_limit(r->web, a->turns) ? send_question(a, question) : 0;
     }
     if (error) {
         free(a);

@@ -41,7 +41,7 @@ static bool is_user_data_key(struct slice key)
 /* Copies a job's `waits` without the ID of the job that holds its kind, which may be in a queue
  * that the reader cannot see. The ID is in `job`, and in the text "kind K is held until T by job
  * ID; ...". */
-static int redact_job_id_in_waits(struct copy *c)
+static int copy_waits_without_holder_id(struct copy *c)
 {
     struct slice waits;
     char text[1024];
@@ -79,7 +79,7 @@ static int copy_redacted_pair(struct copy *c, bool in_user_data)
     if (key.kind != WIRE_STR)
         return copy_redacted_value(c, in_user_data);
     if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
-        return redact_job_id_in_waits(c);
+        return copy_waits_without_holder_id(c);
     if (!in_user_data || !is_hidden_key(key.bytes))
         return copy_redacted_value(c, in_user_data || is_user_data_key(key.bytes));
     wire_cstr(c->to, REDACT_TEXT);
@@ -133,7 +133,7 @@ int redact_to_json(struct slice value, struct buf *out)
     return redact_to_json_for_scope(value, false, out);
 }
 
-int redact_in_args(json_t *args)
+int redact_args_in_place(json_t *args)
 {
     const char *key;
     json_t *value;
@@ -144,13 +144,13 @@ int redact_in_args(json_t *args)
     json_object_foreach(args, key, value)
     {
         if (!is_hidden_key(slice_str(key)))
-            error = error ? error : redact_in_args(value);
+            error = error ? error : redact_args_in_place(value);
         else if (json_object_set_new(args, key, json_string(REDACT_TEXT)))
             error = MUSTER_ENOMEM;
     }
     json_array_foreach(args, index, value)
     {
-        error = error ? error : redact_in_args(value);
+        error = error ? error : redact_args_in_place(value);
     }
     return error;
 }

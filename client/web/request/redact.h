@@ -20,6 +20,6 @@ int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
 int redact_to_json_for_scope(struct slice value, bool some_queues,
                              struct buf *out) MUSTER_MUSTCHECK;
 /* Replaces the values of the hidden keys in `args`, in place. Returns 0 or MUSTER_ENOMEM. */
-int redact_in_args(json_t *args) MUSTER_MUSTCHECK;
+int redact_args_in_place(json_t *args) MUSTER_MUSTCHECK;
 
 #endif
