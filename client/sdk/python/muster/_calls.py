@@ -9,7 +9,7 @@ from ._config import config
 from ._errors import InvalidError, MusterError, Snooze
 from ._http import request
 from ._job import Job
-from ._rows import post_signal
+from ._rows import send_signal_body
 from ._run import COLLECTOR_KIND, Run, current
 from ._values import to_json
 
@@ -122,7 +122,7 @@ def _read_child_results(batch: str, ids: list[str]) -> list[Any]:
 def _signal_caller(id: str, name: str, **outcome: object) -> None:
     origin = current().after[0].removeprefix(f"{id}/")
     try:
-        post_signal(id, {"name": name, "origin": origin, **outcome})
+        send_signal_body(id, {"name": name, "origin": origin, **outcome})
     except MusterError as error:
         if error.code not in _NO_LONGER_WAITING:
             raise

@@ -101,17 +101,17 @@ def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[A
     """
     check_name(kind, "the kind")
     data = dump_lossless(args, Any, f"{kind}: args")
-    return Submission(kind, data, resolve_options(kind, options, lambda: args))
+    return Submission(kind, data, evaluate_options(kind, options, lambda: args))
 
 
-def resolve_options(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, Any]:
+def evaluate_options(kind: str, options: Any, arguments: Callable[[], Any]) -> dict[str, Any]:
     """Checks the options, and calls those that are functions of the arguments."""
     return normalize_options(kind, {name: value(arguments()) if callable(value) else value
                                     for name, value in options.items()})
 
 
 @contextmanager
-def enter_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
+def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
     """Enters the submit hooks, and yields the jobs in the JSON form of muster's API."""
     with ExitStack() as hooks:
         if config.hooks:  # hooks change copies, since a submission may be submitted again
@@ -130,7 +130,7 @@ def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submi
         for job in due:
             fake._run_attempt(job)
         return sent
-    with enter_submit_hooks(submissions) as jobs:
+    with jobs_within_submit_hooks(submissions) as jobs:
         entries, settled = get_outbox().queue_and_send(jobs, block=True)
         settled.result()
         return _to_submitted_or_raise(submissions, entries, alone)
@@ -142,7 +142,7 @@ async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> lis
         for job in due:
             await fake._arun_attempt(job)
         return sent
-    with enter_submit_hooks(submissions) as jobs:
+    with jobs_within_submit_hooks(submissions) as jobs:
         entries, settled = get_outbox().queue_and_send(jobs, block=False)
         await asyncio.wrap_future(settled)
         return _to_submitted_or_raise(submissions, entries, alone)
@@ -151,8 +151,8 @@ async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> lis
 def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
                     alone: bool) -> tuple[list[Submitted[R]], Iterable[FakeJob]]:
     """Stores the jobs in the fake. Also returns the jobs that must now run inline."""
-    due = fake._yield_inline_jobs(set(fake._jobs)) if fake.inline else ()
-    with enter_submit_hooks(submissions) as jobs:
+    due = fake._yield_inline_jobs_then_raise(set(fake._jobs)) if fake.inline else ()
+    with jobs_within_submit_hooks(submissions) as jobs:
         return _to_submitted_or_raise(submissions, fake._store_jobs(jobs), alone), due
 
 
@@ -204,9 +204,9 @@ async def _run_in_thread(function: Callable[..., R], *args: object) -> R:
 
 
 def make_async_twin(function: Callable[P, R]) -> Callable[P, Coroutine[Any, Any, R]]:
-    async def twin(*args: P.args, **kwargs: P.kwargs) -> R:
+    async def call_in_thread(*args: P.args, **kwargs: P.kwargs) -> R:
         return await _run_in_thread(lambda: function(*args, **kwargs))
-    return twin
+    return call_in_thread
 
 
 def _job_path(id: str) -> str:

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from ._client import Submission, Submitted, resolve_options
+from ._client import Submission, Submitted, evaluate_options
 from ._errors import ArgsError, InvalidError, Park
 from ._info import parse_failure_meta
 from ._options import (
@@ -101,17 +101,18 @@ class Job(Generic[P, R]):
         if bound := bind_arguments(self.function, self._signature, args, named):
             data = self._dump_arguments(bound.arguments)
         else:
-            data = {name: dump_lossless(value, self._hints.get(name, Any), f"{self.kind}: {name}",
-                                        depth=1)
+            data = {name: dump_lossless(value, self._annotations_by_name.get(name, Any),
+                                        f"{self.kind}: {name}", depth=1)
                     for name, value in {_UNNAMED: args, **named}.items()}
 
-        def arguments() -> Mapping[str, Any]:
+        def arguments_with_defaults() -> Mapping[str, Any]:
             if bound:
                 bound.apply_defaults()
             return bound.arguments if bound else named
-        options = resolve_options(self.kind, self.options, arguments) if self.options else {}
+        options = (evaluate_options(self.kind, self.options, arguments_with_defaults)
+                   if self.options else {})
         return Submission(self.kind, data, self._add_on_failure_option(options),
-                          self._hints["return"])
+                          self._annotations_by_name["return"])
 
     def on_failure(self, handler: F) -> F:
         """Runs `handler(failure, *arguments)` as a job when one of these has failed for good."""
@@ -132,7 +133,8 @@ class Job(Generic[P, R]):
         data: Any = {}
         for name, value in arguments.items():
             depth = 0 if self._takes_raw_args or name == self._kwargs_name else 1
-            data[name] = dump_lossless(value, self._hints[name], f"{self.kind}: {name}", depth)
+            data[name] = dump_lossless(value, self._annotations_by_name[name],
+                                       f"{self.kind}: {name}", depth)
         if self._takes_raw_args:
             return next(iter(data.values()), {})
         if self._kwargs_name in data:
@@ -140,7 +142,7 @@ class Job(Generic[P, R]):
         return data
 
     @functools.cached_property
-    def _hints(self) -> dict[str, Any]:
+    def _annotations_by_name(self) -> dict[str, Any]:
         """The function's annotations, read on first use so that their classes are defined."""
         hints = {"return": Any, **hints_of(self.function)}
         for name, parameter in self._signature.parameters.items():
@@ -170,7 +172,7 @@ class Job(Generic[P, R]):
 
     def _load_arguments(self, data: dict[str, Any]) -> dict[str, Any]:
         try:
-            return {name: load(value, self._hints.get(name, Any), name)
+            return {name: load(value, self._annotations_by_name.get(name, Any), name)
                     for name, value in data.items()}
         except InvalidError as error:
             raise ArgsError(str(error), "invalid_args") from None
@@ -262,10 +264,10 @@ def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None, **op
                   retry_only)
         old = registry.get(new.kind)
         # The same function may be registered again, when its module is reloaded.
-        if old and _name_with_wrapped(old.function) != _name_with_wrapped(function):
+        if old and _describe_wrapper_chain(old.function) != _describe_wrapper_chain(function):
             raise InvalidError(
-                f"{new.kind} is already the kind of {_name_with_wrapped(old.function)}; "
-                f'give {_name_with_wrapped(function)} another with @muster.job("KIND")')
+                f"{new.kind} is already the kind of {_describe_wrapper_chain(old.function)}; "
+                f'give {_describe_wrapper_chain(function)} another with @muster.job("KIND")')
         registry[new.kind] = new
         return new
     return register
@@ -280,7 +282,7 @@ def _module_name(function: Callable[..., Any]) -> str:
     return module
 
 
-def _name_with_wrapped(function: Callable[..., Any]) -> str:
+def _describe_wrapper_chain(function: Callable[..., Any]) -> str:
     """The function's qualified name, with those of the functions that it wraps.
 
     Without functools.wraps, a decorator gives all functions the same name.

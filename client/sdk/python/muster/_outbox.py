@@ -137,7 +137,7 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], wait_for_shar
                 count = 1
 
 
-def _other_brokers_are_up(part: list[Entry], failure: MusterError) -> bool:
+def _is_single_broker_failure(part: list[Entry], failure: MusterError) -> bool:
     """Whether a request ran out of time because of one broker, while others accept jobs."""
     return failure.code == "shard_away" or (
         failure.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
@@ -153,7 +153,7 @@ def _send_submits(posts: list[Post], keys: Iterator[str], wait_for_shards: bool)
         try:
             _send_until_settled(part, keys, wait_for_shards)
         except MusterError as error:
-            ends_all = wait_for_shards or not _other_brokers_are_up(part, error)
+            ends_all = wait_for_shards or not _is_single_broker_failure(part, error)
             if any(entry.grouped and entry.is_pending() for entry in part):
                 part += [entry for entry in entries if entry.grouped]
             for entry in entries if ends_all else part:

@@ -75,11 +75,11 @@ def send_signal(id: str, name: str, value: object = True) -> Signalled:
     `too_late` after the wait's timeout, `key_conflict` if the step has another value, and
     `wrong_state` if the job has ended.
     """
-    return post_signal(id, {"name": check_step_name(name),
-                            "value": dump(value, f"signal {name}: value")})
+    return send_signal_body(id, {"name": check_step_name(name),
+                                 "value": dump(value, f"signal {name}: value")})
 
 
-def post_signal(id: str, signal: dict[str, Any]) -> Signalled:
+def send_signal_body(id: str, signal: dict[str, Any]) -> Signalled:
     """Sends a signal, which has the step's `name`, and a `value` or an `error`."""
     if config.fake:
         return Signalled(config.fake._steps.apply_signal(id, signal))

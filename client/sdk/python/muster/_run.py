@@ -92,7 +92,7 @@ class Run:
         if value is None:
             raise InvalidError("the checkpoint is None; save a value that says what is done")
         data = dump_lossless(value, Any, "checkpoint")
-        self._send_report(checkpoint=_check_size(data, "the checkpoint"))
+        self._send_report(checkpoint=_check_fits_channel(data, "the checkpoint"))
 
     def log(self, text: str) -> None:
         """Writes a line to the job's log, as `logging` does."""
@@ -112,7 +112,7 @@ class Run:
     def sleep(self, seconds: float) -> None:
         """Sleeps for `seconds`, but raises Stopped as soon as the job has to stop."""
         woken = Event()
-        with self._wake_on_stop(woken.set):
+        with self._with_stop_callback(woken.set):
             woken.wait(seconds)
         self.raise_if_stopped()
 
@@ -155,7 +155,7 @@ class Run:
                 wake()
 
     @contextmanager
-    def _wake_on_stop(self, wake: Callable[[], object]) -> Iterator[None]:
+    def _with_stop_callback(self, wake: Callable[[], object]) -> Iterator[None]:
         self._wakers.append(wake)
         try:
             self.raise_if_stopped()
@@ -193,7 +193,7 @@ class Run:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
         cancel_task = partial(loop.call_soon_threadsafe, task.cancel)
-        with closing(coroutine), self._wake_on_stop(cancel_task):
+        with closing(coroutine), self._with_stop_callback(cancel_task):
             async with config.around_coroutine():
                 try:
                     return await coroutine
@@ -256,7 +256,7 @@ class Run:
 
     def _answer_for_result(self) -> Line:
         try:
-            return {"ok": _check_size(dump(self._result, "result"), "the result")}
+            return {"ok": _check_fits_channel(dump(self._result, "result"), "the result")}
         except BaseException as error:  # the work is done, and must not be repeated for this
             return {"ok": self._note_result_not_stored(error)}
 
@@ -315,7 +315,7 @@ def _answer_for_snooze(snooze: Snooze) -> Line:
     return {"hold": delay} if snooze.scope == "group" else {"hold": delay, "scope": snooze.scope}
 
 
-def _check_size(data: Any, what: str) -> Any:
+def _check_fits_channel(data: Any, what: str) -> Any:
     if isinstance(data, (str, list, dict)) and len(to_json(data).encode()) > VALUE_MAX:
         raise InvalidError(f"{what} is too large; keep the data in a file, and pass on its name")
     return data

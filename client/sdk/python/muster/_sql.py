@@ -2,7 +2,7 @@
 import re
 from typing import Any
 
-from ._client import Submission, submit_many, enter_submit_hooks
+from ._client import Submission, submit_many, jobs_within_submit_hooks
 from ._config import config
 from ._errors import InvalidError
 from ._values import to_json
@@ -36,7 +36,7 @@ def submit_sql(cursor: Any, *submissions: Submission[Any]) -> list[str]:
         return [each.options.get("idempotency_key", sent.id)
                 for each, sent in zip(submissions, submit_many(submissions))]
     keys = []
-    with enter_submit_hooks([*submissions]) as jobs:
+    with jobs_within_submit_hooks([*submissions]) as jobs:
         for statement in [*map(_build_statement, jobs)]:
             cursor.execute(*statement)
             keys.append(_key_from_row(cursor.fetchone()))
@@ -48,7 +48,7 @@ async def asubmit_sql(cursor: Any, *submissions: Submission[Any]) -> list[str]:
     if config.fake:
         return submit_sql(cursor, *submissions)
     keys = []
-    with enter_submit_hooks([*submissions]) as jobs:
+    with jobs_within_submit_hooks([*submissions]) as jobs:
         for statement in [*map(_build_statement, jobs)]:
             await cursor.execute(*statement)
             keys.append(_key_from_row(await cursor.fetchone()))

@@ -29,7 +29,7 @@ from ._journal import Journal, Row
 from ._options import Duration, to_milliseconds
 from ._outbox import get_outbox
 from ._rows import check_step_name, read_step_rows, write_step_row
-from ._run import Run, _check_size, error_code_and_message
+from ._run import Run, _check_fits_channel, error_code_and_message
 from ._values import dump_lossless, hints_of, load
 
 P = ParamSpec("P")
@@ -154,7 +154,7 @@ class _StepsBase:
     async def _run_step(self, name: str, work: Callable[[str], Any], attempts: int | None) -> Any:
         hint = _return_annotation(work)
 
-        async def begin(row: Row | None) -> Row:
+        async def run_and_store_work(row: Row | None) -> Row:
             if not callable(work):
                 raise InvalidError(f"{work!r} is not a function; use `lambda key: ...`")
             if attempts is not None and (type(attempts) is not int or attempts < 1):
@@ -168,11 +168,11 @@ class _StepsBase:
                 tries = 1 + (row["tries"] if row else 0)
                 is_last = attempts is not None and (
                     tries >= attempts or isinstance(unwrap_control_error(error), Park))
-                return await self._store_failure(name, error, is_last, took_ms)
-            result = _check_size(dump_lossless(value, hint, "the value"), "the value")
+                return await self._fail_step_or_end_run(name, error, is_last, took_ms)
+            result = _check_fits_channel(dump_lossless(value, hint, "the value"), "the value")
             self._journal.has_worked = True
             return await self._write_row(name, "run", "done", result=result, took_ms=took_ms)
-        return await self._perform_step(name, "run", begin,
+        return await self._perform_step(name, "run", run_and_store_work,
                                         lambda data: load(data, hint, "the value"))
 
     async def _call_work(self, name: str,
@@ -194,7 +194,8 @@ class _StepsBase:
             raise InvalidError("its function returns a coroutine; use `await asteps.run(...)`")
         return value, None
 
-    async def _store_failure(self, name: str, error: Exception, is_last: bool, took_ms: int) -> Row:
+    async def _fail_step_or_end_run(self, name: str, error: Exception, is_last: bool,
+                                    took_ms: int) -> Row:
         """Stores the error, and ends the run with it unless the step is now closed."""
         if not isinstance(unwrap_control_error(error),
                           (Snooze, Discard)) and not self._run._stop_reason:
@@ -207,14 +208,14 @@ class _StepsBase:
         raise EndOfRun(name)
 
     async def _sleep_or_wait_step(self, name: str, type: str, duration: Duration) -> Any:
-        async def begin(row: Row | None) -> Row:
+        async def write_open_row(row: Row | None) -> Row:
             if duration is None and type == "wait":
                 return await self._write_row(name, type, "open")
             # The time until a deadline is negative when a run computes it again after the wait.
             left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
             timeout_ms = to_milliseconds(left, "the time")
             return await self._write_row(name, type, "open", timeout_ms=timeout_ms)
-        return await self._perform_step(name, type, begin)
+        return await self._perform_step(name, type, write_open_row)
 
     async def _call_step(self, name: str, jobs: Iterable[Submission[Any]]) -> list[Any]:
         try:
@@ -223,7 +224,7 @@ class _StepsBase:
             children = []
             self._journal.set_ending_exception(_misuse_to_park(name, InvalidError(str(error))))
 
-        async def begin(row: Row | None) -> Row:
+        async def open_row_and_submit_jobs(row: Row | None) -> Row:
             if not row and not children:
                 return await self._write_row(name, "call", "done", result=[])
             row = await self._write_row(name, "call", "open")
@@ -239,7 +240,8 @@ class _StepsBase:
                 return results
             return [load(result, child.result_type, f"the result of {child.kind}")
                     for result, child in zip(results, children)]
-        results: list[Any] = await self._perform_step(name, "call", begin, load_results)
+        results: list[Any] = await self._perform_step(name, "call", open_row_and_submit_jobs,
+                                                      load_results)
         return results
 
 

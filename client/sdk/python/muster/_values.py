@@ -55,7 +55,7 @@ def _is_pydantic(cls: type) -> bool:
     return hasattr(cls, "model_validate") or hasattr(cls, "parse_obj")
 
 
-def _fields_of(value: Any) -> dict[str, Any] | None:
+def _field_values_of(value: Any) -> dict[str, Any] | None:
     if dataclasses.is_dataclass(type(value)):
         return {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if f.init}
     return dict(value) if isinstance(value, dict) or _is_pydantic(type(value)) else None
@@ -83,7 +83,7 @@ def dump(value: Any, where: str, depth: int = 0) -> Any:
         return sorted(items, key=to_json) if isinstance(value, abc.Set) else items
     if _is_pydantic(type(value)):
         return dump(_dump_model(value, where), where, depth)
-    if (fields := _fields_of(value)) is None:
+    if (fields := _field_values_of(value)) is None:
         raise InvalidError(f"{where} is of type {type(value).__name__}, which JSON lacks")
     for key in fields:
         if not isinstance(key, str) or "\0" in key:
@@ -211,13 +211,13 @@ def _check_round_trip(sent: Any, arrived: Any, where: str) -> None:
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
             _check_round_trip(item, other, f"{where}[{i}]")
-    elif (fields := _fields_of(sent)) is None:
+    elif (fields := _field_values_of(sent)) is None:
         # Dates are compared by type only: in the hour that repeats when summer time ends, a
         # datetime equals none of another zone.
         if sent != arrived and not (isinstance(sent, date) and type(sent) is type(arrived)):
             raise _round_trip_error(sent, arrived, where)
     elif isinstance(sent, dict) or type(sent) is type(arrived):
-        others = _fields_of(arrived) or {}
+        others = _field_values_of(arrived) or {}
         for key, item in fields.items():
             _check_round_trip(item, others.get(key), f"{where}.{key}")
     else:

@@ -149,7 +149,7 @@ class _Worker:
         for run in runs:
             task = contextvars.Context().run(lambda: self._loop.create_task(self._aperform(run)))
             self._tasks.add(task)
-            task.add_done_callback(self._on_task_done)
+            task.add_done_callback(self._forget_task_and_flush)
 
     async def _aperform(self, run: Run) -> None:
         answer = await run._aperform()
@@ -159,7 +159,7 @@ class _Worker:
             context = contextvars.copy_context()
             self._pass_to_thread(lambda: context.run(_log_failure_and_get_answer, run))
 
-    def _on_task_done(self, task: asyncio.Task[None]) -> None:
+    def _forget_task_and_flush(self, task: asyncio.Task[None]) -> None:
         self._tasks.remove(task)
         self._channel.flush()  # the answers of one turn of the loop share a system call
 

@@ -170,7 +170,7 @@ class Fake:
             await self._arun_attempt(job)
         return self._copy_job(id)
 
-    def _yield_inline_jobs(self, older: set[str]) -> Iterator[FakeJob]:
+    def _yield_inline_jobs_then_raise(self, older: set[str]) -> Iterator[FakeJob]:
         """Yields the new jobs, with their failure handlers, and then raises the first error."""
         errors = []
         for job in self._runnable_jobs(older):

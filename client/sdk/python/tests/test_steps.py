@@ -67,7 +67,7 @@ child = muster.Job(make_receipt, "child")
 
 
 @pytest.fixture
-def run_endings(monkeypatch):
+def run_ends_seen_by_hook(monkeypatch):
     """What a hook sees at the end of each run."""
     class Watch(muster.Hook):
         @contextlib.contextmanager
@@ -125,7 +125,7 @@ def test_a_mistake_parks_the_job(function, why):
 
 @pytest.mark.parametrize("together",
                          [asyncio.gather, in_task_group, gather_ignoring_errors, await_first_only])
-def test_a_failed_step_lets_the_others_finish(together, run_endings):
+def test_a_failed_step_lets_the_others_finish(together, run_ends_seen_by_hook):
     async def fail_after_start(key):
         await started.wait()
         await fail(key)
@@ -140,16 +140,16 @@ def test_a_failed_step_lets_the_others_finish(together, run_endings):
     failed = run_to_end(job, max_attempts=1)
     assert step_states(failed) == {"bad": "open", "other": "done"}
     assert failed.error["code"] == "KeyError" and "EndOfRun" not in failed.attempts[0].log
-    assert run_endings == [("job", KeyError, True)]
+    assert run_ends_seen_by_hook == [("job", KeyError, True)]
 
 
 @pytest.mark.parametrize("around", [in_task_group, gather_ignoring_errors])
-def test_a_wait_is_a_snooze_however_it_is_wrapped(around, run_endings):
+def test_a_wait_is_a_snooze_however_it_is_wrapped(around, run_ends_seen_by_hook):
     async def job():
         await around(asteps().sleep("nap", "1d"))
-        await asteps().run("after", lambda key: len(run_endings))
+        await asteps().run("after", lambda key: len(run_ends_seen_by_hook))
     done = run_to_end(job)
-    assert run_endings == [("job", muster.Snooze, False), ("job", None, False)]
+    assert run_ends_seen_by_hook == [("job", muster.Snooze, False), ("job", None, False)]
     assert (done.failures, done.steps[1].result) == (0, 1)
 
 
@@ -181,14 +181,14 @@ def test_a_step_after_its_run_only_warns(caplog):
     assert "step 'late' was not run" in caplog.text
 
 
-def test_calls_restore_results_and_hooks_skip_the_collector(run_endings):
+def test_calls_restore_results_and_hooks_skip_the_collector(run_ends_seen_by_hook):
     async def job():
         results = [await asteps().call("one", child, "a"),
                    *await asteps().call_many("two", map(child.prepare, "bc")),
                    *await asteps().call_many("none", [])]
         return results == [make_receipt("")] * 3
     assert run_to_end(job, child).result is True
-    assert {kind for kind, _, _ in run_endings} == {"job", "child"}
+    assert {kind for kind, _, _ in run_ends_seen_by_hook} == {"job", "child"}
 
 
 @pytest.mark.parametrize("ordered, state", [(True, "parked"), (False, "completed")])

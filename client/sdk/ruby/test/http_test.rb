@@ -34,7 +34,9 @@ class HTTPTest < Minitest::Test
     Muster::Client.const_set(:PATIENCE, 0)
     Muster.register("outer") { Muster.result("0" * 13) }
     { %w[scheduled running] => 0, %w[scheduled ready ready] => 1 }.each do |states, warnings|
-      web = Thread.new { [*states, "completed"].each { serve_job(state: _1, attempts: []) } }
+      web = Thread.new do
+        [*states, "completed"].each { answer_request_with_job(state: _1, attempts: []) }
+      end
       logs = []
       _, said = capture_io { Muster::Run.new({ "kind" => "outer" }) { logs << _1 }.perform }
       assert_equal [warnings] * 2, [said, logs.join].map { _1.scan("queue_slots").size }
@@ -42,7 +44,7 @@ class HTTPTest < Minitest::Test
     end
   end
 
-  def serve_job(job)
+  def answer_request_with_job(job)
     socket = @server.accept
     socket.gets("\r\n\r\n")
     socket.write("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n#{JSON.generate(job)}")

@@ -12,8 +12,8 @@ mkdir -p "$folder"
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 
-# pack library|programs BUNDLE...: what is in $stage/package
-pack() {
+# pack_tarball library|programs BUNDLE...: what is in $stage/package
+pack_tarball() {
     cp "$scripts/../../../../LICENSE" "$scripts/../../README.md" "$stage/package/"
     name=$(node "$scripts/manifest.js" "$stage/package" "$version" "$@")
     # Several times faster than `npm pack`. Like that, it lists only files, and no folders.
@@ -24,8 +24,8 @@ pack() {
 
 node "$scripts/build.js" "$stage/package/dist"
 chmod +x "$stage/package/dist/esm/cli/main.js"
-pack library "$@"
+pack_tarball library "$@"
 for bundle; do
     cp -R "$bundle" "$stage/package"
-    pack programs "$bundle"
+    pack_tarball programs "$bundle"
 done

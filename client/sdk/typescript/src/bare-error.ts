@@ -66,7 +66,7 @@ export function toBareError(thrown: unknown): BareError {
 }
 
 /** Returns the code and the message that muster stores for an error. */
-export function describeError(error: unknown): { code: string; message: string } {
+export function errorCodeAndMessage(error: unknown): { code: string; message: string } {
   const { code, name } = Object(error);
   const { message, cause, errors } = toBareError(error);
   const isText = (value: unknown) => typeof value === "string" && value.trim();
@@ -81,7 +81,7 @@ export function describeError(error: unknown): { code: string; message: string }
  * Returns the value for logging, with each error replaced by a BareError, also inside arrays and
  * plain objects.
  */
-export function withBareErrors(value: unknown, levels = INSPECT_LEVELS): unknown {
+export function copyWithBareErrors(value: unknown, levels = INSPECT_LEVELS): unknown {
   if (typeof value !== "object" || !value) return value;
   if (isError(value)) return toBareError(value);
   const isArray = Array.isArray(value);
@@ -89,7 +89,7 @@ export function withBareErrors(value: unknown, levels = INSPECT_LEVELS): unknown
   let copy: object | undefined;
   for (const key of Object.keys(isArray ? value.slice(0, INSPECT_ITEMS) : value)) {
     const inner: unknown = Object.getOwnPropertyDescriptor(value, key)?.value; // calls no getter
-    const shown = withBareErrors(inner, levels - 1);
+    const shown = copyWithBareErrors(inner, levels - 1);
     if (Object.is(shown, inner)) continue;
     copy ??= isArray ? [...value] : { ...value };
     Reflect.set(copy, key, shown);

@@ -52,12 +52,12 @@ let lastRequest: Promise<unknown> = Promise.resolve();
  * page's requests run one at a time, so that they need only one connection.
  */
 function fetchJson<Value>(url: string): Promise<Value | null | undefined> {
-  async function request(): Promise<Value | null | undefined> {
+  async function fetchOnce(): Promise<Value | null | undefined> {
     const response = await fetch(url, { signal: AbortSignal.timeout?.(ANSWER_TIMEOUT_MS) });
     if (response.status >= 500 || response.status === 429) return undefined;
     return response.ok ? (decode(await response.text()) as Value) : null;
   }
-  const answer = lastRequest.then(request).catch(() => undefined);
+  const answer = lastRequest.then(fetchOnce).catch(() => undefined);
   lastRequest = answer;
   return answer;
 }
@@ -101,7 +101,7 @@ export function watchJob<Result = unknown>(
    * Follows the job's events until the stream closes. A stream has neither a large result nor the
    * reason for a refusal, so the caller then polls.
    */
-  function stream(): Promise<void> {
+  function followEventStream(): Promise<void> {
     return new Promise((resolve) => {
       if (stopped) return resolve();
       const events = new EventSource(`${address}/events${query}`);
@@ -123,7 +123,7 @@ export function watchJob<Result = unknown>(
   }
 
   async function streamThenPoll(): Promise<void> {
-    await streamIfLockFree(stream);
+    await streamIfLockFree(followEventStream);
     if (stopped) return;
     const job = await fetchJson<Watched<Result>>(address + query);
     if (stopped) return;

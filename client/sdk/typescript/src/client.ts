@@ -10,7 +10,7 @@ import {
   type Wait,
 } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
-import { encode, FOR_LINE, type Reader, tryDecodeAndConvert } from "./json.js";
+import { encode, FOR_LINE, type Reader, decodeWithReaderOrFalse } from "./json.js";
 import { checkName } from "./options.js";
 import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
@@ -107,7 +107,7 @@ export async function request<Value>(
   while (true) {
     let reply = await call.send(method, path + query, body, token);
     if (typeof reply === "string") {
-      const value = tryDecodeAndConvert(read, wrapExportAsArray(path, reply));
+      const value = decodeWithReaderOrFalse(read, wrapExportAsArray(path, reply));
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { format } from "node:util";
-import { toBareError, withBareErrors } from "./bare-error.js";
+import { toBareError, copyWithBareErrors } from "./bare-error.js";
 import type { Run } from "./job.js";
 import type { JobRun } from "./run.js";
 
@@ -38,7 +38,7 @@ export function teeConsole(): void {
     patched[name] = (...values) => {
       depth++;
       try {
-        if (depth === 1 && runningJob()) toLog(...values.map((value) => withBareErrors(value)));
+        if (depth === 1 && runningJob()) toLog(...values.map((value) => copyWithBareErrors(value)));
         previous.apply(console, values);
       } finally {
         depth--;

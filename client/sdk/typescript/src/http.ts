@@ -110,7 +110,7 @@ export function buildHeaders(body: string | undefined, token?: string): Record<s
 }
 
 /** Adapts muster's message to the library's users, and names the limit where muster does not. */
-function rewordMessage(code: string, message: string): string {
+function adaptServerErrorMessage(code: string, message: string): string {
   const namesCause = message.includes("max-") || message.startsWith("step ");
   if (code === "too_big" && !namesCause) return "its args exceed the broker's max-payload";
   return message.replace(STORED_CLAUSE, "").replace(/set allow_empty$/, "set allowEmpty");
@@ -118,7 +118,7 @@ function rewordMessage(code: string, message: string): string {
 
 /** Builds the Failure for an error that muster has reported. */
 export function failureFromError(code: string, message: string): Failure {
-  const error = new MusterError(code, rewordMessage(code, message));
+  const error = new MusterError(code, adaptServerErrorMessage(code, message));
   return { error, temporary: !PERMANENT_CODES.includes(code), inDoubt: code === "timeout" };
 }
 

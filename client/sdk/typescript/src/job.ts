@@ -2,7 +2,7 @@
 import { currentBackend, Submitted } from "./client.js";
 import { invalidError, Park, SubmitError, SubmitManyError } from "./errors.js";
 import { runInsideHooks } from "./hooks.js";
-import { encode, tryDecodeAndConvert } from "./json.js";
+import { encode, decodeWithReaderOrFalse } from "./json.js";
 import {
   checkName,
   checkOptions,
@@ -193,7 +193,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
 }
 
 function parseFailureMeta(meta = ""): JobFailure {
-  const failure = tryDecodeAndConvert<JobFailure>(
+  const failure = decodeWithReaderOrFalse<JobFailure>(
     (json) => typeof json.id === "string" && json,
     meta,
   );

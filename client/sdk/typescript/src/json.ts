@@ -32,7 +32,7 @@ const QUICK_MAX = 1 << 20; // values and characters
 const HALF_SURROGATE = /\p{Surrogate}/u;
 
 /** "args", ["users", 0, "first name"] → args.users[0]["first name"] */
-export function formatPath(root: string, path: Path): string {
+export function formatValuePath(root: string, path: Path): string {
   return path.reduce<string>((text, key) => {
     if (typeof key !== "string") return `${text}[${String(key)}]`;
     return /^[A-Za-z_$][\w$]*$/.test(key) ? `${text}.${key}` : `${text}[${JSON.stringify(key)}]`;
@@ -190,7 +190,7 @@ export class Encoder {
   }
 
   #throwInvalid(why: string): never {
-    throw invalidError(`${formatPath(this.#root, this.#path)} ${why}`);
+    throw invalidError(`${formatValuePath(this.#root, this.#path)} ${why}`);
   }
 }
 
@@ -217,7 +217,7 @@ export function decode(text: string): unknown {
 /** Converts a decoded answer. It throws or returns false if the answer has the wrong shape. */
 export type Reader<Value> = (json: Value) => Value | false;
 
-export function tryDecodeAndConvert<Value>(read: Reader<Value>, text: string): Value | false {
+export function decodeWithReaderOrFalse<Value>(read: Reader<Value>, text: string): Value | false {
   try {
     return read(decode(text) as Value);
   } catch {

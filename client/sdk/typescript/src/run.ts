@@ -1,7 +1,13 @@
 // Runs one attempt of a job, for the worker and for the fake.
 import { AsyncResource } from "node:async_hooks";
 import { format } from "node:util";
-import { toBareError, describeError, isError, TEXT_MAX, withBareErrors } from "./bare-error.js";
+import {
+  toBareError,
+  errorCodeAndMessage,
+  isError,
+  TEXT_MAX,
+  copyWithBareErrors,
+} from "./bare-error.js";
 import { collector } from "./call.js";
 import { parseDuration } from "./duration.js";
 import {
@@ -67,10 +73,10 @@ const STOP_MESSAGES: Record<string, string> = {
 };
 
 /** Database drivers count in BigInts or strings. */
-const toNumber = (count: unknown) => (count == null ? undefined : Number(count));
+const toNumberIfSet = (count: unknown) => (count == null ? undefined : Number(count));
 
 function errorAnswer(type: "error" | "park", error: unknown): Answer {
-  return [type, JSON.stringify(describeError(error))];
+  return [type, JSON.stringify(errorCodeAndMessage(error))];
 }
 
 /**
@@ -86,14 +92,14 @@ async function validateArgs(schema: Schema, args: unknown): Promise<unknown> {
   }
 }
 
-function holdAnswer({ delay, scope }: Hold): Answer {
+function answerForHold({ delay, scope }: Hold): Answer {
   const json = `"${parseDuration(delay, "the delay of Hold")}ms"`;
   if (scope === "group") return ["hold", json];
   if (scope === "kind" || scope === "queue") return ["hold", json, scope];
   throw invalidError(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
 }
 
-function snoozeAnswer({ delay }: Snooze): Answer {
+function answerForSnooze({ delay }: Snooze): Answer {
   if (delay === undefined) return ["snooze", "true"];
   return ["snooze", `"${parseDuration(delay, "the delay of Snooze")}ms"`];
 }
@@ -176,7 +182,7 @@ export class JobRun implements Run {
   }
 
   readonly log = (...values: unknown[]): void =>
-    this.appendToLog(`${format(...values.map((value) => withBareErrors(value)))}\n`);
+    this.appendToLog(`${format(...values.map((value) => copyWithBareErrors(value)))}\n`);
 
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null)
@@ -191,9 +197,9 @@ export class JobRun implements Run {
       throw invalidError("progress() needs { done, total, text } or { percent, text }");
     const { done, total, percent, text } = report as Record<string, unknown>;
     this.#heldProgress = {
-      done: toNumber(done),
-      total: toNumber(total),
-      percent: toNumber(percent),
+      done: toNumberIfSet(done),
+      total: toNumberIfSet(total),
+      percent: toNumberIfSet(percent),
       text: text == null ? undefined : String(text).slice(0, TEXT_MAX),
     };
     this.#flushReports();
@@ -359,9 +365,9 @@ export class JobRun implements Run {
   #answerForError(error: unknown): Answer {
     try {
       const control = findControlError(error);
-      if (control instanceof Hold) return holdAnswer(control);
+      if (control instanceof Hold) return answerForHold(control);
       if (control instanceof Release) return ["release", "true"];
-      if (control instanceof Snooze) return snoozeAnswer(control);
+      if (control instanceof Snooze) return answerForSnooze(control);
       if (control instanceof Park) return this.#recordFailure(error, errorAnswer("park", control));
       if (control) return ["discard", "true"];
       if (this.#stopped === "drain") return ["release", "true"];

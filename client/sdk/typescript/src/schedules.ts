@@ -85,7 +85,7 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
 }
 
 const schedulePath = (name: string) => `/v1/schedules/${encodeURIComponent(name)}`;
-const toJson = (name: string, entry: ScheduleEntry) =>
+const entryToJson = (name: string, entry: ScheduleEntry) =>
   encode(snakeCaseKeys(entry), `schedule ${name}`);
 const isObject = <Reply>(reply: Reply) => typeof reply === "object" && reply;
 
@@ -93,7 +93,7 @@ const isObject = <Reply>(reply: Reply) => typeof reply === "object" && reply;
 export async function putSchedule<J>(name: string, schedule: Schedule<J>): Promise<void> {
   const entry = await buildEntry(name, schedule as Schedule);
   if (state.fake) state.fake.schedules.put("app", { [name]: entry });
-  else await request(isObject, "PUT", schedulePath(name), { body: toJson(name, entry) });
+  else await request(isObject, "PUT", schedulePath(name), { body: entryToJson(name, entry) });
 }
 
 /** Deletes a schedule of `putSchedule()`. Returns whether it existed. */
@@ -122,7 +122,9 @@ export async function syncSchedules<Jobs>(
   for (const [name, schedule] of Object.entries<Schedule>(schedules as never))
     entries[name] = await buildEntry(name, schedule);
   if (state.fake) return state.fake.schedules.sync(`app/${set}`, entries, allowEmpty);
-  const members = Object.entries(entries).map(([name, one]) => `"${name}":${toJson(name, one)}`);
+  const members = Object.entries(entries).map(
+    ([name, one]) => `"${name}":${entryToJson(name, one)}`,
+  );
   const path = `/v1/schedules?source=app/${set}&allow_empty=${allowEmpty}`;
   return request(isObject<Synced>, "PUT", path, { body: `{${members}}` });
 }

@@ -1,6 +1,6 @@
 // Checks args with a Standard Schema (https://standardschema.dev): Zod, Valibot, ArkType and others.
 import { invalidError } from "./errors.js";
-import { type Converted, decode, encode, formatPath } from "./json.js";
+import { type Converted, decode, encode, formatValuePath } from "./json.js";
 
 interface Issue {
   readonly message: string;
@@ -20,13 +20,13 @@ export interface Schema<Input = unknown, Output = Input> {
 const ISSUES_SHOWN = 5;
 
 function describeUncoercedValue(root: string, { path, complaint }: Converted): string {
-  return `${formatPath(root, path)} ${complaint}, or let the schema coerce it`;
+  return `${formatValuePath(root, path)} ${complaint}, or let the schema coerce it`;
 }
 
 function describeIssue(root: string, issue: Issue, converted: readonly Converted[]): string {
   const keys = Array.from(issue.path ?? [], (part) => (typeof part === "object" ? part.key : part));
-  const place = formatPath(root, keys);
-  const cause = converted.find(({ path }) => formatPath(root, path) === place);
+  const place = formatValuePath(root, keys);
+  const cause = converted.find(({ path }) => formatValuePath(root, path) === place);
   return `${cause ? describeUncoercedValue(root, cause) : place}: ${issue.message}`;
 }
 

@@ -7,7 +7,7 @@ import { state } from "./state.js";
 const SHUTDOWN_MS = Number(process.env.MUSTER_STOP_TIMEOUT_MS) || 5000;
 let deferred: NodeJS.SignalsListener[] = [];
 
-/** Until shutDown(), SIGTERM calls `drain` in place of the listeners that the application has. */
+/** Until runStopHooksAndExit(), SIGTERM calls `drain` in place of the application's listeners. */
 export function redirectSigtermToDrain(drain: () => void): void {
   process.on("SIGTERM", drain);
   // The application may add its listeners after work(), so they are collected later.
@@ -47,7 +47,7 @@ async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
   clearTimeout(timer);
 }
 
-export async function shutDown(): Promise<void> {
+export async function runStopHooksAndExit(): Promise<void> {
   await runStopHooks(state.config.hooks);
   if (deferred.length === 0) process.exit();
   setTimeout(() => process.exit(), SHUTDOWN_MS).unref();

@@ -1,6 +1,6 @@
 // The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { describeError } from "./bare-error.js";
+import { errorCodeAndMessage } from "./bare-error.js";
 import { refuseOwnOrderedGroup, submitChildrenAndCollector } from "./call.js";
 import { currentBackend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
@@ -222,7 +222,7 @@ export class StepRunner implements Steps {
       if (!isTry) throw error;
       // With `attempts`, the handler deals with a failure for good, which a Park is, too.
       const state = triesLeft <= 1 || (control && triesLeft < Infinity) ? "failed" : "open";
-      const row = await write(() => ({ state, error: describeError(error) }));
+      const row = await write(() => ({ state, error: errorCodeAndMessage(error) }));
       if (row.state !== "open") return row;
       this.#run.appendToLog(`step ${name}: failed in try ${row.tries}\n`);
       throw error;

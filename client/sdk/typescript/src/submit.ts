@@ -151,7 +151,7 @@ function failUnsettled(entries: readonly Entry[], error: MusterError): void {
 }
 
 /** Whether a request ran out of time because of one broker, while others accept jobs. */
-function otherBrokersAreUp(part: readonly Entry[], { code }: MusterError): boolean {
+function isSingleBrokerFailure(part: readonly Entry[], { code }: MusterError): boolean {
   const someStored = part.some(({ settled }) => settled === "stored");
   return code === "shard_away" || (code !== "no_broker" && someStored);
 }
@@ -174,7 +174,7 @@ async function sendAllInOrder(
     const lastError = await sendUntilSettled(part, temporary, waitForShards).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
-    if (lastError && (waitForShards || !otherBrokersAreUp(part, lastError)))
+    if (lastError && (waitForShards || !isSingleBrokerFailure(part, lastError)))
       return failUnsettled(entries, lastError);
     const held = part.some(({ grouped, settled }) => grouped && !settled);
     // Later jobs of groups must not overtake one that waits or is in doubt.

@@ -14,7 +14,7 @@ import { type AnyJob, isJob } from "./job.js";
 import { isPlainObject } from "./json.js";
 import { checkCount, checkName } from "./options.js";
 import { indexByKind, type JobLine, JobRun } from "./run.js";
-import { runStartHooks, shutDown } from "./shutdown.js";
+import { runStartHooks, runStopHooksAndExit } from "./shutdown.js";
 import { state } from "./state.js";
 
 export { isJob };
@@ -88,7 +88,7 @@ function serveChannel(kinds: Map<string, AnyJob>, greeting: object): void {
   }
 
   // Jobs that have lost their channel run again elsewhere, so they must end at once.
-  const onClose = () => (running.size > 0 ? process.exit() : shutDown());
+  const onClose = () => (running.size > 0 ? process.exit() : runStopHooksAndExit());
   const channel = new Channel(greeting, onMessage, onClose);
   teeConsole();
   catchUnhandledErrors();

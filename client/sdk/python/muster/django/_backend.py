@@ -11,7 +11,7 @@ from django.tasks.signals import task_enqueued
 from django.utils import timezone
 
 from .. import Options, Submission, prepare
-from .._client import resolve_options
+from .._client import evaluate_options
 from .._config import config
 from .._job import bind_arguments
 from .._options import ExceptionClasses, normalize_retry_only, options_from_celery
@@ -46,7 +46,7 @@ def options(*, after_commit: bool | None = None, retry_only: ExceptionClasses | 
 def _check_json(name: str, value: object) -> None:
     """Raises for a value that is not JSON. Django would too, but without naming the argument."""
     try:
-        _results.as_json(value)
+        _results.to_plain_json(value)
     except (TypeError, ValueError, RecursionError) as error:
         raise TypeError(f"{name} is not JSON: {error}; pass an ID or text instead") from None
 
@@ -67,7 +67,7 @@ class _Task(Task):
 
     def prepare(self, /, *args: Any, **kwargs: Any) -> Submission[Any]:
         """The task's job, for steps.call() and steps.call_many()."""
-        return _prepare_as_declared(self, args, kwargs)
+        return _prepare_with_declared_options(self, args, kwargs)
 
 
 class Backend(BaseTaskBackend):
@@ -136,15 +136,15 @@ def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, An
         _check_json(f"{task.module_path}: {name}", value)
     if bound:
         bound.apply_defaults()
-    submission = prepare(task.module_path, _results.as_json({"args": args, "kwargs": kwargs}))
+    submission = prepare(task.module_path, _results.to_plain_json({"args": args, "kwargs": kwargs}))
     submission.options = _tasks.job_of(task)._add_on_failure_option(
-        resolve_options(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
+        evaluate_options(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
     return submission
 
 
-def _prepare_as_declared(task: Task, args: Sequence[Any],
-                         kwargs: Mapping[str, Any]) -> Submission[Any]:
+def _prepare_with_declared_options(task: Task, args: Sequence[Any],
+                                   kwargs: Mapping[str, Any]) -> Submission[Any]:
     return _prepare_submission(task, args, kwargs, _tasks.declared_options(task), {})
 
 
-config.prepare_task = _prepare_as_declared
+config.prepare_task = _prepare_with_declared_options

@@ -40,10 +40,10 @@ class _Callback:
         if self.connection.in_atomic_block:  # a TestCase simulates the commit, for all databases
             self.submit.uncommitted.clear()
         group, self.group[:] = self.group[:], []
-        _send_due_submits(group)
+        _record_commit_and_send(group)
 
 
-def _send_due_submits(callbacks: Iterable[_Callback]) -> None:
+def _record_commit_and_send(callbacks: Iterable[_Callback]) -> None:
     """Records a commit, and sends the submits that wait for no other database."""
     due = []
     for callback in callbacks:
@@ -69,11 +69,11 @@ class _ConnectionWatcher:
             self._wrapped[name] = getattr(connection, name)
             setattr(connection, name, getattr(self, name))
 
-    def _callbacks(self) -> list[_Callback]:
+    def _pending_submit_callbacks(self) -> list[_Callback]:
         return [one for _, one, *_ in self._connection.run_on_commit if isinstance(one, _Callback)]
 
     def _drop_submits(self, since: int) -> None:
-        for callback in self._callbacks():
+        for callback in self._pending_submit_callbacks():
             if callback.submit.made_at > since:
                 callback.submit.is_waiting = False
 
@@ -98,11 +98,11 @@ class _ConnectionWatcher:
         self._wrapped["commit"]()
         self._savepoints.clear()
         if not self._connection.commit_on_exit:
-            _send_due_submits(self._callbacks())
+            _record_commit_and_send(self._pending_submit_callbacks())
 
     def run_and_clear_commit_hooks(self) -> None:
         """Runs Django's callbacks. Ours run even if another raises, when Django drops the rest."""
-        ours = self._callbacks()
+        ours = self._pending_submit_callbacks()
         for (place, first, *_), (other, second, *_) in pairwise(self._connection.run_on_commit):
             if isinstance(first, _Callback) and isinstance(second, _Callback) and place == other:
                 second.group = first.group
@@ -110,7 +110,7 @@ class _ConnectionWatcher:
         try:
             self._wrapped["run_and_clear_commit_hooks"]()
         finally:
-            _send_due_submits(ours)
+            _record_commit_and_send(ours)
 
 
 def submit_after_commit(transactions: list[Any], submission: Submission[Any],

@@ -19,9 +19,9 @@ class Connections(Hook):
 
     @contextmanager
     def run(self, run: Run) -> Iterator[None]:
-        """Lends the job a set of cache connections.
+        """Lends the job cache connections, and closes old database connections around it.
 
-        Django keeps them in context variables, so each job would otherwise open new ones.
+        Django keeps caches in context variables, so each job would otherwise open new ones.
         """
         try:
             own = self._idle_caches.pop()

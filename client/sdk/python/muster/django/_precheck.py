@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from .. import InvalidError, MusterError, Submission
-from .._client import enter_submit_hooks
+from .._client import jobs_within_submit_hooks
 from .._config import config
 from .._http import Call, Failure
 from .._options import DURATIONS, to_milliseconds
@@ -35,7 +35,7 @@ _max_payloads: dict[str, tuple[float, float]] = {}  # by URL: max-payload, and w
 
 def check_options_and_size(submission: Submission[Any]) -> None:
     if _find_option_fault(submission.options):
-        with enter_submit_hooks([submission]) as [job]:  # a hook may add what is missing
+        with jobs_within_submit_hooks([submission]) as [job]:  # a hook may add what is missing
             if fault := _find_option_fault(job):
                 raise InvalidError(f"{submission.kind}: {fault}")
     if config.fake:

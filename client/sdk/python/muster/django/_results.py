@@ -32,16 +32,16 @@ class _Result(TaskResult):
         return _client.check_result_stored(self.id, super().return_value)
 
 
-def as_json(value: Any) -> Any:
+def to_plain_json(value: Any) -> Any:
     """Accepts what Django's normalize_json() does. Keys become text, as with json.dumps()."""
     if isinstance(value, Mapping):
         return {json.dumps(key) if isinstance(key, int | float | None) else normalize_json(key):
-                as_json(item) for key, item in value.items()}
+                to_plain_json(item) for key, item in value.items()}
     if isinstance(value, (str, bytes)) or not isinstance(value, Sequence):
         return normalize_json(value)
     if len(value) > VALUE_MAX:  # a lazy one, such as a range, would fill the memory
         raise ValueError(f"a {type(value).__name__} of {len(value)} items is too large")
-    return [as_json(item) for item in value]
+    return [to_plain_json(item) for item in value]
 
 
 def new_early_id() -> str:
@@ -53,7 +53,7 @@ def _has_early_id(meta: str | None, early_id: str) -> bool:
     return (meta or "").startswith(early_id)
 
 
-def _find_by_early_id(early: re.Match[str]) -> str:
+def _resolve_early_id(early: re.Match[str]) -> str:
     if config.fake:
         return next((job.id for job in config.fake.all if _has_early_id(job.meta, early[0])), "")
     earliest = time.gmtime(max(0, int(early[1], 16) - _CLOCK_SKEW))
@@ -73,7 +73,7 @@ def get_job(result_id: str) -> JobInfo:
     """The job behind the ID of a TaskResult. Raises TaskResultDoesNotExist."""
     early = EARLY_ID.fullmatch(str(result_id))
     try:
-        return _client.get_job(_find_by_early_id(early) if early else result_id)
+        return _client.get_job(_resolve_early_id(early) if early else result_id)
     except MusterError as error:
         if error.code in ("invalid", "not_found", "gone"):
             raise TaskResultDoesNotExist(result_id) from None

@@ -90,9 +90,9 @@ def _record_task_end(result: TaskResult, value: Any = None,
     return value
 
 
-def _result_as_json(value: Any) -> Any:
+def _result_json_or_note(value: Any) -> Any:
     try:
-        return _results.as_json(value)
+        return _results.to_plain_json(value)
     except BaseException as error:  # the work is done, and must not be repeated for this
         return current()._note_result_not_stored(error)
 
@@ -110,7 +110,7 @@ def register(task: Task) -> None:
         except BaseException as error:
             _record_task_end(result, error=error)
             raise
-        return _record_task_end(result, _result_as_json(value))
+        return _record_task_end(result, _result_json_or_note(value))
 
     async def arun(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
         async with dedicated_sync_thread():
@@ -120,7 +120,7 @@ def register(task: Task) -> None:
             except BaseException as error:
                 await sync_to_async(_record_task_end)(result, error=error)
                 raise
-            return await sync_to_async(_record_task_end)(result, _result_as_json(value))
+            return await sync_to_async(_record_task_end)(result, _result_json_or_note(value))
 
     job(task.module_path, queue=task.queue_name)(arun if iscoroutinefunction(task.func) else run)
     _tasks[task.module_path] = task

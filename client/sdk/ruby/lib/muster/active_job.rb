@@ -57,7 +57,7 @@ module Muster
         end
         base.singleton_class.prepend(ClassMethods)
         # This callback runs inside of Rails's instrumentation, and outside of the application's.
-        base.around_perform { |job, perform| Attempt.hide_pause(job, &perform) }
+        base.around_perform { |job, perform| Attempt.call_and_swallow_pause(job, &perform) }
       end
 
       # Both methods are overridden, since the version of Rails decides which gets `set`'s options.

@@ -9,6 +9,7 @@ module Muster
     BY_TRANSACTION = ObjectSpace::WeakMap.new
     PQTRANS_INERROR = 3 # of libpq
 
+    # Active Record's connection pools, of the default handler and of the current one.
     # With legacy_connection_handling, `connected_to(role:)` swaps the handler.
     def self.pools
       base = ::ActiveRecord::Base
@@ -36,12 +37,12 @@ module Muster
     def initialize(connection, submissions)
       @connection = connection
       @submissions = submissions.each { _1.await(connection) }
-      join_transaction
+      add_to_transaction_peers
       connection.add_transaction_record(self)
     end
 
     # When a savepoint is released, its submissions join the transaction around it.
-    def before_committed! = join_transaction
+    def before_committed! = add_to_transaction_peers
 
     # Sends the submissions, even if another record's callback has raised: the data is committed.
     def committed!(**)
@@ -53,7 +54,7 @@ module Muster
 
     private
 
-    def join_transaction
+    def add_to_transaction_peers
       @peers = (BY_TRANSACTION[@connection.current_transaction] ||= []).concat(@submissions)
       @aborted = postgres_transaction_aborted?
     end

@@ -33,14 +33,14 @@ module Muster
         else exec_program("muster", *words)
         end
       rescue Error => e
-        $stderr.write("muster: #{find_application_line(e) if words in ["handle", _]}#{e.message}\n")
+        $stderr.write("muster: #{error_location_in_app(e) if words in ["handle", _]}#{e.message}\n")
         exit(e.code == "unreachable" ? UNAVAILABLE : 1)
       end
 
       private
 
       # The application's file and line that caused the error, such as by a misspelled option.
-      def find_application_line(error)
+      def error_location_in_app(error)
         line = error.backtrace.find { _1.start_with?("/") && !_1.start_with?("#{ROOT}/") }
         line&.sub(/:in .*/, ": ")
       end
@@ -82,7 +82,7 @@ module Muster
         seen = child = nil
         loop do
           sources = Dir.glob(SOURCES).map { [_1, File.exist?(_1) && File.mtime(_1)] }
-          child = Process.detach(spawn(*app)) if sources != seen || needs_restart?(child)
+          child = Process.detach(spawn(*app)) if sources != seen || restartable_exit?(child)
           seen = sources
           sleep 1
         end
@@ -91,7 +91,7 @@ module Muster
       end
 
       # Whether the child should be restarted. Status 1 is an error that needs an edit first.
-      def needs_restart?(child) = !child.alive? && child.value.exitstatus != 1
+      def restartable_exit?(child) = !child.alive? && child.value.exitstatus != 1
 
       def exec_program(name, *args)
         path = find_program(name)

@@ -116,20 +116,20 @@ module Muster
         part = Outbox.entries_for_one_request(entries).take_while { _1.temporary == temporary }
         deadline = HTTP::Deadline.new(@config.timeout)
         failure = @outboxes[temporary].deliver(part, deadline, wait_for_shards:)
-        return failure if failure && (wait_for_shards || !other_brokers_up?(part, failure))
+        return failure if failure && (wait_for_shards || !single_broker_failure?(part, failure))
 
-        held, entries = partition_held_jobs(part, entries.drop(part.size))
+        held, entries = partition_blocked_group_jobs(part, entries.drop(part.size))
         (part + held).each { _1.fail_unless_settled(failure) } if failure
       end
     end
 
-    def other_brokers_up?(part, failure)
+    def single_broker_failure?(part, failure)
       failure.shard_away? || (failure.code != "no_broker" && part.map(&:outcome).any?(Submitted))
     end
 
     # Splits `rest` into the jobs to hold back and those to send. Later jobs of groups must not
     # overtake one that waits or is in doubt.
-    def partition_held_jobs(part, rest)
+    def partition_blocked_group_jobs(part, rest)
       part.any? { _1.grouped && !_1.outcome } ? rest.partition(&:grouped) : [[], rest]
     end
 
@@ -146,11 +146,11 @@ module Muster
     def next_idempotency_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
     def fetch_json(method, path, expected, **options)
-      request_with_retries(method, path, **options) { parse_answer(_1, expected) }
+      request_with_retries(method, path, **options) { parse_json_with_key(_1, expected) }
     end
 
     # Parses an answer. Returns nil if it lacks the `expected` key, and so is not muster's.
-    def parse_answer(text, expected)
+    def parse_json_with_key(text, expected)
       JSON.parse(text).then { _1 if _1.is_a?(Hash) && !_1[expected].nil? }
     end
 

@@ -11,6 +11,7 @@ module Muster
                                               "vendordir").compact.reject(&:empty?).freeze
 
     class << self
+      # Whether this process runs under `muster dev`, which has named a file for the list.
       def wanted? = !LIST.empty?
 
       # Lists the files that are loaded, and from now on each one before it runs.

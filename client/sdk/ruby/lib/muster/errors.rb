@@ -92,7 +92,7 @@ module Muster
     attr_reader :answer
 
     def initialize(delay = nil)
-      @answer = { snooze: delay ? Options.duration(delay, "the delay of Snooze") : true }
+      @answer = { snooze: delay ? Options.to_ms_text(delay, "the delay of Snooze") : true }
       super("run again later")
     end
   end
@@ -115,7 +115,7 @@ module Muster
         raise Error, "the scope of Hold is #{scope.inspect}; use :group, :kind or :queue"
       end
 
-      @answer = { hold: Options.duration(delay, "the delay of Hold") }
+      @answer = { hold: Options.to_ms_text(delay, "the delay of Hold") }
       @answer[:scope] = scope unless scope.to_s == "group"
       super("start no jobs like this one for #{@answer[:hold]}")
     end

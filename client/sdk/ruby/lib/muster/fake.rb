@@ -162,7 +162,7 @@ module Muster
     end
 
     def runnable?(job)
-      return false if !job.idle? || job.waiting || job.waits_at_step?
+      return false if !job.neither_ended_nor_running? || job.waiting || job.waits_at_step?
 
       # A collector would snooze for as long as a child is parked.
       return awaited_batches(job).first.info.state != "parked" if job.collector?

@@ -26,7 +26,7 @@ module Muster
         raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
                      "(Redis remembers a killed process for a minute)"
       end
-      dead = copy_dead_jobs(dead_file)
+      dead = export_dead_jobs_to_file(dead_file)
       Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
       %w[retry schedule].each { move_sorted_set(_1) }
       @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
@@ -54,7 +54,8 @@ module Muster
     def move_jobs_by_page(page)
       before = @left
       until (entries = page.call(@left - before)).empty?
-        jobs = entries.to_h { |payload, at| [parse_job(payload, at), payload] }.except(nil)
+        jobs = entries.to_h { |payload, at| [payload_to_submission(payload, at), payload] }
+                      .except(nil)
         jobs.zip(Muster.submit_all(jobs.keys)) do |(job, payload), outcome|
           next skip_job_or_raise(payload, outcome) if outcome.is_a?(SubmitError)
 
@@ -75,8 +76,9 @@ module Muster
     end
 
     # Adds Sidekiq's dead jobs to the file, which is replaced atomically. They also stay in Redis.
-    def copy_dead_jobs(path)
-      dead = redis { _1.zrange("dead", 0, -1) }.filter_map { parse_job(_1, nil, dead: true) }
+    def export_dead_jobs_to_file(path)
+      dead = redis { _1.zrange("dead", 0, -1) }
+             .filter_map { payload_to_submission(_1, nil, dead: true) }
       lines = File.exist?(path) ? File.readlines(path, chomp: true, encoding: "UTF-8") : []
       lines |= dead.each(&:finalize_options).map { _1.to_json_line({}) }
       File.write("#{path}.new", lines.map { "#{_1}\n" }.join, perm: 0o600)
@@ -84,7 +86,7 @@ module Muster
       lines.size
     end
 
-    def parse_job(payload, at, dead: false)
+    def payload_to_submission(payload, at, dead: false)
       job = JSON.parse(payload)
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 

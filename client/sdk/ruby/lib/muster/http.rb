@@ -74,7 +74,9 @@ module Muster
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
     def request(method, path, deadline, **options, &reader)
-      exchange(method, path, deadline, **options) { |*answer| read_response(*answer, &reader) }
+      exchange(method, path, deadline, **options) do |*answer|
+        parse_response_or_raise(*answer, &reader)
+      end
     end
 
     # As `request`, but yields the response with any status, and its URL and connection.
@@ -149,18 +151,18 @@ module Muster
       http
     end
 
-    def describe_url(url, http)
+    def format_url_with_proxy(url, http)
       http.proxy? ? "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}" : url
     end
 
     def unreachable_failure(url, http, error)
       hint = "; start `muster dev`, or set MUSTER_URL" if url == Config::DEFAULT_URL
-      Failure.new("no answer from #{describe_url(url, http)} (#{error.message})#{hint}",
+      Failure.new("no answer from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}",
                   code: "unreachable", temporary: true,
                   in_doubt: http.started? && NOT_SENT.none? { error.is_a?(_1) })
     end
 
-    def read_response(response, url, http)
+    def parse_response_or_raise(response, url, http)
       status = response.code.to_i
       text = String.new(response.body.to_s, encoding: Encoding::UTF_8)
       if status in 200..299
@@ -175,7 +177,7 @@ module Muster
 
     def bad_answer_failure(url, http, status)
       in_doubt = !status.between?(300, 499)
-      Failure.new("#{describe_url(url, http)} answered with status #{status}, " \
+      Failure.new("#{format_url_with_proxy(url, http)} answered with status #{status}, " \
                   "but not as muster web does",
                   code: "bad_answer", temporary: in_doubt || [408, 429].include?(status),
                   in_doubt:)

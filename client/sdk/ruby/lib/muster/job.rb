@@ -30,7 +30,8 @@ module Muster
         Muster.submit_many(@kind, lists, **@options).map(&:id)
       end
 
-      # As in Sidekiq, both take a time or a delay, and a number from 1e9 on is a Unix time.
+      # Submits a job for later. As in Sidekiq, this and `perform_at` take a time or a delay, and a
+      # number from 1e9 on is a Unix time.
       def perform_in(time, *args)
         delay = time.is_a?(String) || (time.is_a?(Numeric) && time.to_f < 1e9)
         time = 0 if time.is_a?(Numeric) && time.to_f.negative?

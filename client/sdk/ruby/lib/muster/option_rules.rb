@@ -35,7 +35,7 @@ module Muster
           given.merge!(group_key: true, ordered: true)
         end
         check_combinations(given)
-        check_related_values(given)
+        check_after_and_debounce_max(given)
       end
 
       private
@@ -58,7 +58,7 @@ module Muster
         end
       end
 
-      def check_related_values(given)
+      def check_after_and_debounce_max(given)
         if given[:after]&.include?(given[:batch])
           raise Error, "after cannot have the name in batch: the job would wait for itself"
         end

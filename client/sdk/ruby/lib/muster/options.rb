@@ -53,8 +53,8 @@ module Muster
         parts.captures.zip(UNITS).sum { |count, unit| count.to_i * unit }.to_f
       end
 
-      def duration(value, what) = "#{(to_seconds(value, what) * 1000).round}ms"
-      alias to_duration duration
+      def to_ms_text(value, what) = "#{(to_seconds(value, what) * 1000).round}ms"
+      alias to_duration to_ms_text
 
       def to_text(value, what)
         raise_invalid(value, what, "a string") unless value in String | Symbol

@@ -31,12 +31,12 @@ module Muster
       session_options = env["rack.session.options"]
       session_options[:skip] = true if session_options
       user = @user.call(env)
-      return reply_problem(404, "not_found", "there is no such page") if !user || user == ""
+      return problem_response(404, "not_found", "there is no such page") if !user || user == ""
       raise Error, "user returned a #{user.class}; return a name or nil" unless user in String
 
       request = Request.new(env)
       refusal = request.refusal
-      return reply_problem(*refusal) if refusal
+      return problem_response(*refusal) if refusal
       return build_response(302, "Location" => request.home_url) if request.bare?
 
       return build_response(204) if request.route == "/v1/events"
@@ -53,9 +53,9 @@ module Muster
     end
 
     def forward(request, headers)
-      response = http.exchange_with_failover(request.verb, request.target,
-                                             HTTP::Deadline.new(TIMEOUT),
-                                             body: request.body, token: @token, headers:)
+      response = http_client.exchange_with_failover(request.verb, request.target,
+                                                    HTTP::Deadline.new(TIMEOUT),
+                                                    body: request.body, token: @token, headers:)
       if %w[401 421].include?(response.code)
         raise Error.new("muster web refuses the application's token; set MUSTER_API_TOKEN, or " \
                         "pass token to Muster::Page.new", code: "denied")
@@ -64,16 +64,16 @@ module Muster
       passed["Cache-Control"] &&= passed["Cache-Control"].sub("public", "private")
       build_response(response.code.to_i, passed, response.body)
     rescue Error => e
-      reply_problem(502, e.code, e.message)
+      problem_response(502, e.code, e.message)
     end
 
     # Returns this process's HTTP client, since a forked child needs connections of its own.
-    def http
+    def http_client
       @http = { Process.pid => HTTP.new(Muster.config) } unless @http&.key?(Process.pid)
       @http[Process.pid]
     end
 
-    def reply_problem(status, code, detail)
+    def problem_response(status, code, detail)
       build_response(status, { "Content-Type" => "application/problem+json" },
                      JSON.generate({ status:, code:, detail: Values.to_utf8(detail) }))
     end

@@ -38,7 +38,7 @@ module Muster
       app = ::Rails.application
       app.eager_load!
       app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
-      reload_only_working_code(app) if DevSources.wanted?
+      pretest_reloads_in_fork(app) if DevSources.wanted?
       ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
       warn_of_small_pool if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
@@ -46,14 +46,14 @@ module Muster
 
     # Under `muster dev`, the previous version runs while the new one does not start. Rails cannot
     # undo a reload, so a child tries it first.
-    def self.reload_only_working_code(app)
+    def self.pretest_reloads_in_fork(app)
       changed = app.reloader.check
       app.reloader.check = lambda do
-        changed.call && Process.wait2(fork { reload_and_exit(app) }).last.success?
+        changed.call && Process.wait2(fork { exit_with_reload_status(app) }).last.success?
       end
     end
 
-    def self.reload_and_exit(app)
+    def self.exit_with_reload_status(app)
       ::Rails.autoloaders.main.reload
       app.eager_load!
       exit!(true)

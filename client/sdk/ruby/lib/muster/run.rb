@@ -37,6 +37,7 @@ module Muster
     # If this attempt fails, the job has failed for good.
     def last_attempt? = attempt >= (@line["max_attempts"] || Float::INFINITY)
 
+    # The names of the batches that the job has waited for.
     def after = @line["after"] || []
     def nominal_time = @line["nominal_time"]&.then { Time.iso8601(_1) }
 
@@ -81,6 +82,7 @@ module Muster
 
     def log(line) = write("#{Values.to_utf8(line)}\n")
 
+    # Appends text to the job's log, or to standard error after the run and in a forked child.
     def write(text)
       text = Values.to_utf8(text)
       @report && !forked? ? send_report(log: text[-MAX_TEXT..] || text) : $stderr.write(text)

@@ -46,7 +46,7 @@ module Muster
 
       def convert_field(key, value)
         case key
-        when :every, :catch_up_window, :jitter then Options.duration(value, key)
+        when :every, :catch_up_window, :jitter then Options.to_ms_text(value, key)
         when :start, :end then Options.to_time(value, key).sub(/\.\d+Z\z/, "Z")
         when :paused then Values.check(value, key)
         else Options.to_text(value, key)

@@ -8,7 +8,7 @@ module Muster
       return yield unless ::Sentry.initialized?
 
       ::Sentry.with_scope do |scope|
-        prepare_scope(scope, run)
+        tag_scope_and_filter_outcomes(scope, run)
         yield
       rescue Exception => e # rubocop:disable Lint/RescueException
         run.failure(e)&.then { ::Sentry.capture_exception(_1) } # skips what it has already seen
@@ -16,7 +16,7 @@ module Muster
       end
     end
 
-    def self.prepare_scope(scope, run)
+    def self.tag_scope_and_filter_outcomes(scope, run)
       scope.set_transaction_name(run.kind)
       scope.set_tags("muster.job_id": run.id, "muster.queue": run.queue)
       # Sentry's own wrapper of Active Job takes a Snooze for an error.
@@ -25,6 +25,6 @@ module Muster
         event if !error.is_a?(Outcome) || run.failure(error)
       end
     end
-    private_class_method :prepare_scope
+    private_class_method :tag_scope_and_filter_outcomes
   end
 end

@@ -135,7 +135,7 @@ module Muster
     # Stores a sleep or wait. A time that is computed again after its deadline is negative.
     def write_row_with_timeout(row, duration, what)
       duration = 0 if duration.is_a?(Numeric) && duration.to_f.negative?
-      timeout_ms = park_if_refused(row[:name]) { Options.duration(duration, what).to_i }
+      timeout_ms = park_if_refused(row[:name]) { Options.to_ms_text(duration, what).to_i }
       write_row(row, timeout_ms:)
     end
 
@@ -146,11 +146,11 @@ module Muster
         @run.check_storable(fields[:result], "the block's value")
         Muster.backend.write_step(@run, { name:, type:, state:, **fields })
       end
-      @run.log("step #{name}: #{describe_outcome(stored, fields[:took_ms])}")
+      @run.log("step #{name}: #{format_state_for_log(stored, fields[:took_ms])}")
       stored
     end
 
-    def describe_outcome(row, took_ms)
+    def format_state_for_log(row, took_ms)
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
 
       row[:state] == "open" ? "waiting" : row[:state]

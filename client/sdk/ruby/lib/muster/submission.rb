@@ -36,6 +36,7 @@ module Muster
 
     # Holds the submission back until `scope` has ended: a `bulk` or a transaction.
     def await(scope) = @awaited << scope
+    # Whether a `bulk` or a transaction still holds the submission back.
     def waiting? = @awaited.any?
 
     # Ends the wait for `scope`. Returns true if that was the last one to wait for.

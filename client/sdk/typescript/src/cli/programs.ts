@@ -39,7 +39,7 @@ function findInPackage(name: string): string | undefined {
  * Whether the file is the compiled program. This command is on PATH under the same name, as a
  * script or as a link to a version manager.
  */
-function isCompiled(path: string): boolean {
+function isElfProgram(path: string): boolean {
   try {
     fs.accessSync(path, fs.constants.X_OK);
     const isItself = basename(fs.realpathSync(path)) === basename(path);
@@ -53,7 +53,7 @@ function findProgram(name: string): string {
   const { MUSTER_BIN, PATH = "" } = process.env;
   if (MUSTER_BIN) {
     const path = resolve(MUSTER_BIN, name);
-    if (isCompiled(path)) return path;
+    if (isElfProgram(path)) return path;
     fail(`MUSTER_BIN is ${MUSTER_BIN}, which is not a folder with the compiled program ${name}`);
   }
   if (process.platform !== "linux") {
@@ -65,7 +65,7 @@ function findProgram(name: string): string {
   const onPath = PATH.split(delimiter).map((folder) => resolve(folder, name));
   return (
     findInPackage(name) ??
-    onPath.find(isCompiled) ??
+    onPath.find(isElfProgram) ??
     fail(
       `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
         "`./run release` builds in muster's source, or set MUSTER_BIN to their folder. " +

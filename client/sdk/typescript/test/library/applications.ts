@@ -175,17 +175,17 @@ test("only a handler that waits for a job that stays ready warns, once", async (
     now += 3000;
     return { id: ID, kind: "k", queue: "q", state: states.shift() ?? "completed", attempts: [] };
   });
-  async function countWarnings(...given: string[]): Promise<number> {
+  async function waitAndCountWarnings(...given: string[]): Promise<number> {
     states = given;
     await waitFor(ID);
     return warn.mock.callCount();
   }
   const ready = (count: number) => Array(count).fill("ready");
-  assert.equal(await countWarnings(...ready(9)), 0);
+  assert.equal(await waitAndCountWarnings(...ready(9)), 0);
   state.runningJob = () => ({}) as Run;
   t.after(() => delete state.runningJob);
-  assert.equal(await countWarnings(...ready(3), "running", ...ready(3)), 0);
-  assert.equal(await countWarnings(...ready(9)), 1);
+  assert.equal(await waitAndCountWarnings(...ready(3), "running", ...ready(3)), 0);
+  assert.equal(await waitAndCountWarnings(...ready(9)), 1);
   assert.match(warn.mock.calls[0]?.arguments[0], /job 6h09ty3a00000 \(k\).* queue q .*queueSlots/);
 });
 

@@ -44,7 +44,7 @@ module Muster
 
       # Hides a Pause from Rails and its subscribers, which take any exception for an error. The Run
       # still ends with it. A job within another one's `perform` must pass it on.
-      def self.hide_pause(job, &perform)
+      def self.call_and_swallow_pause(job, &perform)
         call_and_raise_step_ending(job, &perform)
       rescue Pause
         raise unless current_for(job)

@@ -28,12 +28,12 @@ module Muster
         def autoloaded_jobs(owner)
           CONSTANTS.bind_call(owner, false).select do |name|
             path = AUTOLOAD.bind_call(owner, name, false)
-            path && source_files(path).any? { File.binread(_1, HEAD)&.match?(JOB) }
+            path && files_of_autoload(path).any? { File.binread(_1, HEAD)&.match?(JOB) }
           end
         end
 
         # The file of an autoload, and the files in the folder of its namespace.
-        def source_files(path)
+        def files_of_autoload(path)
           _, file = $LOAD_PATH.resolve_feature_path(path)
           folder = (file || path).delete_suffix(".rb")
           [*file, *Dir.glob("**/*.rb", base: folder).map { "#{folder}/#{_1}" }]

@@ -22,7 +22,7 @@ module Muster
         # name one that is not registered.
         def job_data_for_run(run, kind = run.kind, id = run.id)
           known = KNOWN_TO_MUSTER.zip([kind, id, run.queue]).to_h
-          DEFAULTS.merge({ "job_id" => id }, args_to_fields(run.args), checkpointed_fields(run),
+          DEFAULTS.merge({ "job_id" => id }, args_to_job_data(run.args), checkpointed_fields(run),
                          known)
         end
 
@@ -44,7 +44,7 @@ module Muster
         end
 
         # Returns args as Active Job's fields. Schedules and other languages send only arguments.
-        def args_to_fields(args)
+        def args_to_job_data(args)
           case args
           when nil, {} then {}
           when Array then { "arguments" => args }

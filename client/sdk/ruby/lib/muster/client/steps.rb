@@ -26,7 +26,7 @@ module Muster
         pauses ||= HTTP::Deadline.new(Float::INFINITY)
         @http.request("POST", "#{job_path(run.id)}/#{route}", HTTP::Deadline.new(@config.timeout),
                       body: JSON.generate({ token: run.token, **fields })) do |text|
-          parse_answer(text, expected)
+          parse_json_with_key(text, expected)
         end
       rescue HTTP::Failure => e
         raise too_old_error(e) if UNSUPPORTED.include?(e.code)

@@ -27,8 +27,12 @@ module Muster
         job
       end
 
-      def idle? = !ended? && !@run
-      def waits_at_step? = idle? && (awaited in { state: "open", type: "wait" | "call" })
+      def neither_ended_nor_running? = !ended? && !@run
+
+      def waits_at_step?
+        neither_ended_nor_running? && (awaited in { state: "open", type: "wait" | "call" })
+      end
+
       def woken_from_step? = !awaited.nil? && !waits_at_step?
       def collector? = kind == Muster::Steps::Collector::KIND
       def step(name) = steps.find { _1[:name] == name }

@@ -9,6 +9,7 @@ module Muster
       # The entries of the schedules, by name.
       def schedules = @schedules.transform_values(&:last)
 
+      # Always raises, since the fake cannot answer arbitrary routes.
       def api(*, **) = raise(Error, "the fake has no HTTP API; stub Muster.api in this test")
 
       def put_schedule(name, entry)

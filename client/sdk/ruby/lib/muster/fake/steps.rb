@@ -24,7 +24,7 @@ module Muster
         row = job.step(name)
         return true if row && row[:type] != "run" && row >= closed
 
-        check_signal(job, name, row)
+        check_step_accepts_signal(job, name, row)
         (row || job.add_step(name, "wait")).merge!(closed, ended_at: Time.now)
         run_inline if inline && !Muster.current_run
         false
@@ -42,7 +42,7 @@ module Muster
         row[:ended_at] = Time.now unless row[:state] == "open"
       end
 
-      def check_signal(job, name, row)
+      def check_step_accepts_signal(job, name, row)
         code, problem =
           if job.ended? && job.state != "parked" then ["wrong_state", "the job is #{job.state}"]
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }

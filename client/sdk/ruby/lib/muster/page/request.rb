@@ -33,6 +33,7 @@ module Muster
         route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
       end
 
+      # The address of the page's start view, to which a bare request is redirected.
       def home_url = "#{@env["SCRIPT_NAME"]}/home#{"?#{@query}" unless @query.empty?}"
 
       # The path and query for muster web. `brief` makes a job's stream of events end at once, so
