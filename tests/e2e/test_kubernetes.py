@@ -27,7 +27,7 @@ mkdir ..1; cp /files/* ..1; chmod $2 ..1/*; ln -s ..1 ..data; ln -s ..data/* .""
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def run(*words: object, text: str = "") -> str:
+def run_for_stdout(*words: object, text: str = "") -> str:
     done = subprocess.run([str(word) for word in words], input=text, capture_output=True, text=True,
                           timeout=120, check=False)
     if done.returncode:
@@ -47,37 +47,41 @@ class Pods(unittest.TestCase):
         self.data = {name: one["data"] for (kind, name), one in self.objects.items()
                      if kind == "ConfigMap"}
         self.data["muster-keys"] = self.generate_secret_data()
-        run("docker", "network", "create", "--internal", self.name)
+        run_for_stdout("docker", "network", "create", "--internal", self.name)
         self.addCleanup(self.remove_docker_objects)
 
     def remove_docker_objects(self) -> None:
         ours = f"--filter=label=muster-test={self.name}"
         result = self._outcome.result
-        for container in run("docker", "ps", "-aq", ours).split():
+        for container in run_for_stdout("docker", "ps", "-aq", ours).split():
             if any(test is self for test, _ in result.failures + result.errors):
                 subprocess.run(["docker", "logs", "--tail=20", container], check=False)
-            run("docker", "rm", "--force", "--volumes", container)
-        for volume in run("docker", "volume", "ls", "-q", ours).split():
-            run("docker", "volume", "rm", volume)
-        run("docker", "network", "rm", self.name)
+            run_for_stdout("docker", "rm", "--force", "--volumes", container)
+        for volume in run_for_stdout("docker", "volume", "ls", "-q", ours).split():
+            run_for_stdout("docker", "volume", "rm", volume)
+        run_for_stdout("docker", "network", "rm", self.name)
 
     def render_manifests(self) -> dict[tuple[str, str], Object]:
         copy = shutil.copytree(FOLDER / "kubernetes", self.folder / "copy")
         for path in (copy / "kustomization.yaml", copy / "base/muster.yaml"):
             path.write_text(re.sub(f"# (?={self.uncomment})", "", path.read_text()))
-        text = run("kubectl", "label", "--local", "--filename=-", "--output=json", "none-",
-                   text=run("kubectl", "kustomize", copy))
+        text = run_for_stdout("kubectl", "label", "--local", "--filename=-", "--output=json",
+                              "none-",
+                              text=run_for_stdout("kubectl", "kustomize", copy))
         found = json.loads("[" + text.replace("}\n{", "},{") + "]")
         return {(one["kind"], one["metadata"]["name"]): one for one in found}
 
     def generate_secret_data(self) -> dict[str, str]:
         keys = self.folder / "keys"
         keys.mkdir()
-        run("docker", "run", "--rm", "-i", f"--user={os.getuid()}", f"--volume={keys}:/keys",
-            "--workdir=/keys", IMAGE, "sh", text=(FOLDER / "kubernetes/keys.sh").read_text())
-        secret = run("kubectl", "create", "secret", "generic", "muster-keys", f"--from-file={keys}",
-                     "--from-literal=webhook.url=http://muster-web:7680/no-receiver",
-                     "--dry-run=client", "--output=json")
+        run_for_stdout("docker", "run", "--rm", "-i", f"--user={os.getuid()}",
+                       f"--volume={keys}:/keys",
+                       "--workdir=/keys", IMAGE, "sh",
+                       text=(FOLDER / "kubernetes/keys.sh").read_text())
+        secret = run_for_stdout("kubectl", "create", "secret", "generic", "muster-keys",
+                                f"--from-file={keys}",
+                                "--from-literal=webhook.url=http://muster-web:7680/no-receiver",
+                                "--dry-run=client", "--output=json")
         return {key: base64.b64decode(value).decode()
                 for key, value in json.loads(secret)["data"].items()}
 
@@ -93,10 +97,12 @@ class Pods(unittest.TestCase):
         data = self.data[source.get("secretName") or source["name"]] if source else {}
         for item in source.get("items") or [{"key": key, "path": key} for key in data]:
             (files / item["path"]).write_text(data[item["key"]])
-        run("docker", "volume", "create", self.label, volume)
-        run("docker", "run", "--rm", "--user=0", "--network=none", f"--volume={volume}:/volume",
-            *([f"--volume={files}:/files:ro"] if source else []), IMAGE, "sh", "-ec", FILL, "sh",
-            spec["securityContext"]["fsGroup"], f"{source.get('defaultMode', 0o644):o}")
+        run_for_stdout("docker", "volume", "create", self.label, volume)
+        run_for_stdout("docker", "run", "--rm", "--user=0", "--network=none",
+                       f"--volume={volume}:/volume",
+                       *([f"--volume={files}:/files:ro"] if source else []), IMAGE, "sh", "-ec",
+                       FILL, "sh",
+                       spec["securityContext"]["fsGroup"], f"{source.get('defaultMode', 0o644):o}")
         return volume
 
     def docker_run_args(self, pod: str, spec: Object, container: Object) -> list[str]:
@@ -128,19 +134,20 @@ class Pods(unittest.TestCase):
                  if kind == "Service" and one["spec"]["selector"].items() <= labels.items()]
         spec = self.pods[pod] = template["spec"]
         for container in spec.get("initContainers", []):
-            run("docker", "run", "--rm", *self.docker_run_args(pod, spec, container))
-        run("docker", "run", "--detach", f"--name={self.name}-{pod}", *names,
-            *self.docker_run_args(pod, spec, spec["containers"][0]))
+            run_for_stdout("docker", "run", "--rm", *self.docker_run_args(pod, spec, container))
+        run_for_stdout("docker", "run", "--detach", f"--name={self.name}-{pod}", *names,
+                       *self.docker_run_args(pod, spec, spec["containers"][0]))
 
     def stop(self, pod: str) -> None:
         grace = self.pods[pod].get("terminationGracePeriodSeconds", 30)
-        run("docker", "stop", "-t", grace, f"{self.name}-{pod}")
-        self.assertEqual(run("docker", "wait", f"{self.name}-{pod}"), "0\n", pod)
-        run("docker", "rm", "--volumes", f"{self.name}-{pod}")
+        run_for_stdout("docker", "stop", "-t", grace, f"{self.name}-{pod}")
+        self.assertEqual(run_for_stdout("docker", "wait", f"{self.name}-{pod}"), "0\n", pod)
+        run_for_stdout("docker", "rm", "--volumes", f"{self.name}-{pod}")
 
     def http_get(self, pod: str, port: object, path: str, **headers: str) -> bytes:
-        address = run("docker", "inspect", f"{self.name}-{pod}",
-                      "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}").strip()
+        address = run_for_stdout(
+            "docker", "inspect", f"{self.name}-{pod}",
+            "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}").strip()
         request = urllib.request.Request(f"http://{address}:{port}{path}", headers=headers)
         with HTTP.open(request, timeout=30) as answer:
             return bytes(answer.read())
@@ -155,17 +162,17 @@ class Pods(unittest.TestCase):
             return False
         return True
 
-    def wait_probes(self, pod: str, **wanted: bool) -> None:
+    def wait_probe_results(self, pod: str, **wanted: bool) -> None:
         wait_for(lambda: all(self.probe_passes(pod, kind) == wanted[kind] for kind in wanted),
                  f"{pod}: {wanted}")
 
-    def muster(self, *words: str) -> Any:
+    def run_muster_json(self, *words: str) -> Any:
         web = f"{self.name}-muster-web"
-        return json.loads(run("docker", "exec", web, "muster", "--json", *words))
+        return json.loads(run_for_stdout("docker", "exec", web, "muster", "--json", *words))
 
-    def wait_state(self, job: str, state: str) -> Any:
-        wait_for(lambda: self.muster("show", job)["state"] == state, f"{job} is {state}")
-        return self.muster("show", job)
+    def wait_job_state(self, job: str, state: str) -> Any:
+        wait_for(lambda: self.run_muster_json("show", job)["state"] == state, f"{job} is {state}")
+        return self.run_muster_json("show", job)
 
 
 class OneBroker(Pods):
@@ -184,28 +191,28 @@ class OneBroker(Pods):
 
     def test_all_parts(self) -> None:
         self.start("muster-web")
-        self.wait_probes("muster-web", liveness=True, readiness=False)
+        self.wait_probe_results("muster-web", liveness=True, readiness=False)
         for pod in ("muster-broker-0", "muster-scheduler", "muster-alerts"):
             self.start(pod)
-        self.wait_probes("muster-broker-0", startup=True, liveness=True, readiness=True)
-        self.wait_probes("muster-web", liveness=True, readiness=True)
-        wait_for(lambda: self.muster("schedule", "list"), "the scheduler's schedule")
+        self.wait_probe_results("muster-broker-0", startup=True, liveness=True, readiness=True)
+        self.wait_probe_results("muster-web", liveness=True, readiness=True)
+        wait_for(lambda: self.run_muster_json("schedule", "list"), "the scheduler's schedule")
 
-        job = self.muster("submit", "nap")["id"]
+        job = self.run_muster_json("submit", "nap")["id"]
         wait_for(lambda: self.fetch_keda_metric() > 0, "a job that waits for a worker")
         self.stop("muster-broker-0")
         self.start("muster-broker-0")  # The job is still on the broker's volume.
         self.start("muster-worker")
-        self.wait_state(job, "running")
+        self.wait_job_state(job, "running")
         self.stop("muster-worker")
-        self.assertEqual(self.muster("show", job)["state"], "completed")
+        self.assertEqual(self.run_muster_json("show", job)["state"], "completed")
         self.assertEqual(self.fetch_keda_metric(), 0)
         worker = self.pods["muster-worker"]
         [drain] = re.findall(r"--drain-timeout=(\d+)s", str(worker["containers"]))
         self.assertGreaterEqual(worker["terminationGracePeriodSeconds"], int(drain) + 15)
 
-        self.muster("pause", "default")  # More workers would not help a paused queue.
-        self.muster("submit", "nap")
+        self.run_muster_json("pause", "default")  # More workers would not help a paused queue.
+        self.run_muster_json("submit", "nap")
         self.assertEqual(self.fetch_keda_metric(), 0)
         for pod in ("muster-alerts", "muster-scheduler", "muster-web"):
             self.stop(pod)
@@ -216,33 +223,35 @@ class Pair(Pods):
 
     def test_takeover(self) -> None:
         database = f"{self.name}-postgres"
-        run("docker", "run", "--detach", self.label, f"--name={database}", f"--network={self.name}",
-            "--env=POSTGRES_USER=muster", "--env=POSTGRES_PASSWORD=secret", "postgres:15")
+        run_for_stdout("docker", "run", "--detach", self.label, f"--name={database}",
+                       f"--network={self.name}",
+                       "--env=POSTGRES_USER=muster", "--env=POSTGRES_PASSWORD=secret",
+                       "postgres:15")
         wait_for(lambda: answers(["docker", "exec", database, "pg_isready", "-h", "127.0.0.1"]),
                  "PostgreSQL", timeout=90)
         self.data["muster-postgres"] = {"MUSTERD_STORE": f"postgresql://muster:secret@{database}"}
         for pod in ("muster-broker-0", "muster-broker-1"):
             self.start(pod)
-            self.wait_probes(pod, startup=True, liveness=True, readiness=True)
+            self.wait_probe_results(pod, startup=True, liveness=True, readiness=True)
         self.start("muster-web")
         self.start("muster-worker")
-        job = self.wait_state(self.muster("submit", "nap")["id"], "running")["id"]
+        job = self.wait_job_state(self.run_muster_json("submit", "nap")["id"], "running")["id"]
 
         self.stop("muster-broker-0")  # This imitates a rolling update.
         self.start("muster-broker-0")
-        self.wait_probes("muster-broker-0", liveness=True, readiness=True)
-        self.assertEqual(len(self.wait_state(job, "completed")["attempts"]), 1)
-        self.assertEqual(self.muster("brokers")[0]["host"], "muster-broker-1")
+        self.wait_probe_results("muster-broker-0", liveness=True, readiness=True)
+        self.assertEqual(len(self.wait_job_state(job, "completed")["attempts"]), 1)
+        self.assertEqual(self.run_muster_json("brokers")[0]["host"], "muster-broker-1")
 
-        run("docker", "kill", "--signal=STOP", f"{self.name}-muster-broker-1")
-        self.wait_probes("muster-broker-1", liveness=False, readiness=False)
-        self.assertEqual(self.muster("brokers")[0]["host"], "muster-broker-0")
-        self.wait_state(self.muster("submit", "nap")["id"], "running")
-        self.wait_probes("muster-web", readiness=True)
+        run_for_stdout("docker", "kill", "--signal=STOP", f"{self.name}-muster-broker-1")
+        self.wait_probe_results("muster-broker-1", liveness=False, readiness=False)
+        self.assertEqual(self.run_muster_json("brokers")[0]["host"], "muster-broker-0")
+        self.wait_job_state(self.run_muster_json("submit", "nap")["id"], "running")
+        self.wait_probe_results("muster-web", readiness=True)
 
         # The broker stays live, because restarting it would not help.
-        run("docker", "kill", database)
-        self.wait_probes("muster-broker-0", liveness=True, readiness=False)
+        run_for_stdout("docker", "kill", database)
+        self.wait_probe_results("muster-broker-0", liveness=True, readiness=False)
 
 
 if __name__ == "__main__":

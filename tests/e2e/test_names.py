@@ -35,7 +35,7 @@ class NamesCase(Case):
         self.addCleanup(self.names.close)
         super().setUp()
 
-    def port(self, side):
+    def endpoint_port(self, side):
         return self.cluster.endpoints[side].rsplit(":", 1)[1]
 
     def start_broker_at(self, host):
@@ -48,13 +48,13 @@ class Addresses(NamesCase):
     def queues_exit_status(self, name, timeout="5s"):
         """Runs `muster queues` against the broker of this host name, and returns its exit
         status."""
-        return self.cluster.muster("--broker", f"tcp://{name}:{self.port('frontend')}",
+        return self.cluster.muster("--broker", f"tcp://{name}:{self.endpoint_port('frontend')}",
                                    "--timeout", timeout, "queues").status
 
-    def which_peers_reach_broker(self, name):
+    def which_programs_reach_broker(self, name):
         """Returns whether a client, a worker and a monitor reach the broker by this name."""
         for side in ("frontend", "backend"):
-            self.cluster.endpoints[side] = f"tcp://{name}:{self.port(side)}"
+            self.cluster.endpoints[side] = f"tcp://{name}:{self.endpoint_port(side)}"
         worker = self.cluster.start_worker(kinds={"k": "true"}, wait=False)
         monitor = self.cluster.start_muster("monitor", "--json", "monitor", "job")
         wait_for(lambda: worker.out() or "not connected" in worker.log(), "news of the worker")
@@ -73,14 +73,14 @@ class Addresses(NamesCase):
             for name, own in {"only4": "4", "only6": "6", "dual": "46"}.items():
                 with self.subTest(bound=host, name=name):
                     if set(families) & set(own):
-                        self.assertEqual(self.which_peers_reach_broker(name), (True, True, True))
+                        self.assertEqual(self.which_programs_reach_broker(name), (True, True, True))
                     else:
                         self.assertEqual(self.queues_exit_status(name, "300ms"), 4)
             self.cluster.broker.stop()
 
     def test_an_address_that_leads_nowhere(self):
         """An unreachable address delays a connection by half a second, and not every time."""
-        self.names.make_unreachable(NOWHERE)
+        self.names.blackhole_and_prefer_address(NOWHERE)
         self.names.write_hosts(half=[NOWHERE, V4])
         self.assertTrue(run("getent", "ahosts", "half").startswith(NOWHERE))
         self.start_broker_at(V4)

@@ -77,7 +77,7 @@ let lines = null;
 /** Closes the input from the Python test, which would otherwise keep this process alive. */
 export const closeStdin = () => process.stdin.destroy();
 
-/** Returns the accessibility violations that axe finds, by all its rules or only by `rules`. */
+/** Returns the serious accessibility violations that axe finds, by all rules or by `rules`. */
 export async function findAxeViolations(page, rules) {
     if (!await page.evaluate("Boolean(window.axe)")) {
         const { readFileSync } = await import("node:fs");

@@ -76,7 +76,7 @@ class Names:
         (self.folder / "hosts").write_text("".join(["127.0.0.1 localhost\n::1 localhost\n",
                                                     *lines]))
 
-    def make_unreachable(self, address):
+    def blackhole_and_prefer_address(self, address):
         """Makes packets to this address get lost, and makes programs try the address first."""
         run("ip", "neigh", "add", address, "lladdr", "02:00:00:00:00:07", "dev", "net0")
         self._mount_over("/etc/gai.conf", f"precedence ::ffff:{address}/128 100\n"

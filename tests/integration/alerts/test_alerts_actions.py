@@ -76,7 +76,7 @@ class Actions(UpCase):
         return answer.out + answer.err
 
     def save_and_test_rule(self, status: int = 0, **keys: Any) -> str:
-        self.save("a.yaml", json.dumps({"alerts": {"r": {"on": "job.parked", **keys}}}))
+        self.save_file("a.yaml", json.dumps({"alerts": {"r": {"on": "job.parked", **keys}}}))
         return self.run_alerts("test", "a.yaml", "r", "--page=http://page/", status=status)
 
     def test_mistakes_are_named_with_their_place(self) -> None:
@@ -101,14 +101,14 @@ class Actions(UpCase):
             f"secret: {SECRET}, on: job.parked, webhook: '{url}'": "15: secret: keep it out",
             f"secret: {{env: SLACK_URL}}, on: job.parked, webhook: '{url}'": "15: secret: a secret",
         }
-        self.save("a.yaml", "alerts:\n" + "".join(
+        self.save_file("a.yaml", "alerts:\n" + "".join(
             f"  {chr(97 + i)}: {{{rule}}}\n" for i, rule in enumerate(mistakes)))
         said = self.run_alerts("check", "a.yaml", status=2)
         for line, text in enumerate(mistakes.values(), 2):
             self.assertIn(f"a.yaml:{line}:{text}", said)
 
     def test_webhook(self) -> None:
-        self.save("url", f"\ufeff{self.webhook_url('204')}\r\n")
+        self.save_file("url", f"\ufeff{self.webhook_url('204')}\r\n")
         self.save_and_test_rule(webhook={"file": "url"}, secret={"env": "SECRET"})
         _, headers, body = self.got.pop()
         signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
@@ -205,24 +205,24 @@ class Actions(UpCase):
                       self.save_and_test_rule(1, command="echo no pager >&2; exit 3"))
         self.assertIn("within 100ms",
                       self.save_and_test_rule(1, command="yes >&2 & sleep 99", timeout="100ms"))
-        wait_for(self.nothing_runs, "the end of the command's children")
+        wait_for(self.all_processes_ended, "the end of the command's children")
 
     def test_a_job_without_a_broker(self) -> None:
-        self.save("a.yaml", "alerts: {r: {on: job.parked, job: mail}}")
+        self.save_file("a.yaml", "alerts: {r: {on: job.parked, job: mail}}")
         self.assertIn("connection refused",
                       self.run_alerts("test", "a.yaml", "r", "--timeout=300ms", status=1))
 
-    def nothing_runs(self) -> bool:
+    def all_processes_ended(self) -> bool:
         return not marked(self.cluster.marker)
 
     def test_the_page(self) -> None:
         page = (ROOT / "docs/alerts.md").read_text()
         first, second = re.findall(r"```yaml\n(.*?)```", page, re.S)
-        self.save("muster.yaml", first)
+        self.save_file("muster.yaml", first)
         for command, output in re.findall(r"^\$ muster alerts (.*)\n([^$`]*)", page, re.M):
             self.assertEqual(self.run_alerts(*shlex.split(command)), output)
         self.assertIn("blocks", json.loads(self.got.pop()[2]))
-        self.save("alerts.yaml", second)
+        self.save_file("alerts.yaml", second)
         self.paste(re.search(r"# (echo .*)", second)[1])
         self.assertIn("signed webhook", self.run_alerts("check", "alerts.yaml"))
 
@@ -239,8 +239,8 @@ class Actions(UpCase):
         self.cluster.environment["MUSTER_WEBHOOK"] = self.webhook_url("200")
         self.run_alerts("check", str(ROOT / "compose/alerts.yaml"))
         text = (ROOT / "client/alerts/package/etc/muster/alerts.yaml").read_text()
-        self.save("slack.url", self.webhook_url("200"))
-        self.save("a.yaml", re.sub(r"(?m)^#(?=  +[\w-]+:)|/etc/muster/", "", text))
+        self.save_file("slack.url", self.webhook_url("200"))
+        self.save_file("a.yaml", re.sub(r"(?m)^#(?=  +[\w-]+:)|/etc/muster/", "", text))
         self.assertIn("broker-down", self.run_alerts("check", "a.yaml"))
 
     def test_up_tells_each_rule_beside_those_that_hang(self) -> None:
@@ -248,8 +248,8 @@ class Actions(UpCase):
                    "loud": {"command": "yes >&2", "timeout": "10m"},
                    "hook": {"webhook": self.webhook_url("200"), "args": True},
                    "mail": {"job": "alert.mail", "job-queue": "ops"}}
-        self.save("app.py", APP % 1)
-        self.save("muster.yaml", json.dumps(
+        self.save_file("app.py", APP % 1)
+        self.save_file("muster.yaml", json.dumps(
             {"alerts": {name: {"on": "job.parked", **keys} for name, keys in actions.items()}}))
         up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
         job = self.post_job(args={"error": "$(boom)"}, max_attempts=1)
@@ -263,15 +263,15 @@ class Actions(UpCase):
         self.assertNotIn("args", data["groups"][0])
         self.assertEqual(up.stop(), 0)
         self.assertNotIn(TOKEN, up.log())
-        wait_for(self.nothing_runs, "the end of all parts")
+        wait_for(self.all_processes_ended, "the end of all parts")
 
     def test_up_follows_the_file_at_sighup(self) -> None:
         def save_and_reload(text: str) -> None:
-            self.save("muster.yaml", text)
+            self.save_file("muster.yaml", text)
             up.signal(signal.SIGHUP)
         rule = "alerts: {%s: {on: job.parked, webhook: '" + self.webhook_url("200") + "'}}"
-        self.save("app.py", APP % 1)
-        self.save("muster.yaml", rule % "old")
+        self.save_file("app.py", APP % 1)
+        self.save_file("muster.yaml", rule % "old")
         up = self.start("up", "--data=data", *ANY_PORT, *COMMAND)
         save_and_reload(rule % "new")
         self.wait_printed(up, "was reloaded, rules=1")

@@ -99,7 +99,7 @@ class Reload(Case):
 
 
 class Stop(Case):
-    def stop_during_a_delivery(self) -> Alerts:
+    def signal_stop_during_delivery(self) -> Alerts:
         got = self.cluster.folder / "got"
         got.touch()
         alerts = Alerts(self.cluster, gated={**PARKED, "command": GATED, "timeout": "10m"})
@@ -121,12 +121,12 @@ class Stop(Case):
         return sorted(kinds_in([json.loads(line)["data"] for line in got.read_text().splitlines()]))
 
     def test_a_delivery_finishes(self) -> None:
-        alerts = self.stop_during_a_delivery()
+        alerts = self.signal_stop_during_delivery()
         (self.cluster.folder / "open").touch()
         self.assertEqual(self.restart_and_list_alerted_kinds(alerts), ["first", "second"])
 
     def test_one_that_takes_too_long_is_repeated(self) -> None:
-        alerts = self.stop_during_a_delivery()
+        alerts = self.signal_stop_during_delivery()
         self.assertEqual(self.restart_and_list_alerted_kinds(alerts), ["first", "first", "second"])
 
 

@@ -18,11 +18,11 @@ class ShardAway(ShardsCase):
         park_new_jobs(self.cluster)
         wait_for(lambda: self.program.log().count("was delivered") > before, self.program.log)
 
-    def alert_ids(self, *shards: int) -> list[str]:
+    def alert_ids_stored_in(self, *shards: int) -> list[str]:
         return [args["data"]["id"] for shard in shards for args in self.job_args_in(shard)
                 if "data" in args]
 
-    def alert_until_broker_changes(self) -> int:
+    def count_alerts_until_failover(self) -> int:
         """Delivers alerts until one is sent to another broker, and returns how many that took."""
         count = 0
         while "goes to another broker" not in self.program.log():
@@ -32,34 +32,34 @@ class ShardAway(ShardsCase):
 
     def test_messages_go_to_the_others_once(self) -> None:
         self.start_alerts()
-        while not self.alert_ids(2):
+        while not self.alert_ids_stored_in(2):
             self.park_and_await_alert()
         self.brokers[2].kill()
-        before = len(self.alert_ids(0, 1))
-        count = self.alert_until_broker_changes()
+        before = len(self.alert_ids_stored_in(0, 1))
+        count = self.count_alerts_until_failover()
         self.assertRegex(self.program.log(), r"goes to another broker; shard 2 at tcp")
-        self.assertEqual(len(set(self.alert_ids(0, 1))), before + count)
-        self.assertEqual(len(self.alert_ids(0, 1)), before + count)
+        self.assertEqual(len(set(self.alert_ids_stored_in(0, 1))), before + count)
+        self.assertEqual(len(self.alert_ids_stored_in(0, 1)), before + count)
 
     def test_a_broker_that_never_answered(self) -> None:
         self.brokers[2].kill()
         self.start_alerts()
-        count = self.alert_until_broker_changes()
+        count = self.count_alerts_until_failover()
         self.assertIn(f"the broker at {self.endpoint_list(2)} is missing", self.program.log())
         self.start_shard(2)
-        while not self.alert_ids(2):
+        while not self.alert_ids_stored_in(2):
             self.park_and_await_alert()
             count += 1
-        self.assertEqual(len(self.alert_ids(0, 1, 2)), count)
+        self.assertEqual(len(self.alert_ids_stored_in(0, 1, 2)), count)
 
     def test_a_broker_that_hangs(self) -> None:
         self.start_alerts()
-        while not self.alert_ids(2):
+        while not self.alert_ids_stored_in(2):
             self.park_and_await_alert()
         self.brokers[2].signal(signal.SIGSTOP)
-        before = len(self.alert_ids(0, 1))
-        count = self.alert_until_broker_changes()
-        self.assertEqual(len(self.alert_ids(0, 1)), before + count)
+        before = len(self.alert_ids_stored_in(0, 1))
+        count = self.count_alerts_until_failover()
+        self.assertEqual(len(self.alert_ids_stored_in(0, 1)), before + count)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ STORM = int(os.environ.get("MUSTER_STORM") or 2000)
 AT_ONCE = {"for": "0s"}
 
 
-def group_fields(message: dict[str, Any], *keys: str) -> list[tuple[Any, ...]]:
+def fields_of_alert_groups(message: dict[str, Any], *keys: str) -> list[tuple[Any, ...]]:
     return [tuple(group[key] for key in keys) for group in message["groups"]]
 
 
@@ -74,7 +74,7 @@ class Events(Case):
         def alerted_groups(rule: str, start: int) -> dict[tuple[str, str], int]:
             counts: dict[tuple[str, str], int] = {}
             for message in alerts.messages(rule)[start:]:
-                for kind, name, count in group_fields(message, "kind", "name", "count"):
+                for kind, name, count in fields_of_alert_groups(message, "kind", "name", "count"):
                     counts[kind, name] = counts.get((kind, name), 0) + count
             return counts
 
@@ -104,7 +104,8 @@ class Events(Case):
         worker.send("GOODBYE")
         park_new_jobs(self.cluster, kind="mailer", error="an invoice", batch="invoices")
         for rule, number in (("parked", 2), ("batch", 1)):
-            self.assertEqual(group_fields(alerts.wait_message(rule, number), "count", "error"),
+            self.assertEqual(fields_of_alert_groups(alerts.wait_message(rule, number), "count",
+                                                    "error"),
                              [(1, "an invoice")])
 
     def test_a_batch_is_told_once_whichever_member_fails_first(self) -> None:
@@ -119,7 +120,7 @@ class Events(Case):
         def wait_for_alerts(*batches: str) -> None:
             def alerted_groups(rule: str) -> list[tuple[Any, ...]]:
                 return sorted(group for message in alerts.messages(rule)
-                              for group in group_fields(message, "name", "kind", "count"))
+                              for group in fields_of_alert_groups(message, "name", "kind", "count"))
             expected = sorted((batch, "card.charge", 1) for batch in batches)
             wait_for(lambda: alerted_groups("kind") == alerted_groups("queue") == expected,
                      lambda: f"{alerted_groups('kind')}, {alerted_groups('queue')}")
@@ -155,7 +156,7 @@ class Events(Case):
                         each={"on": "job.parked"})
         alerts.start()
         park_new_jobs(self.cluster, error="the first")
-        self.assertEqual(group_fields(alerts.wait_message("storm"), "count", "error"),
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("storm"), "count", "error"),
                          [(1, "the first")])
         for n in range(STORM // 500):
             park_new_jobs(self.cluster, 500, error=f"no user {n + 1000}" if n else "a rare one")
@@ -166,7 +167,7 @@ class Events(Case):
         rules = self.cluster.folder / "alerts.yaml"
         rules.write_text(rules.read_text().replace("5m", "100ms"))
         alerts.start()
-        self.assertEqual(group_fields(alerts.wait_message("storm", 2), "count", "error"),
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("storm", 2), "count", "error"),
                          [(STORM - 500, f"no user {STORM // 500 + 999}"), (500, "a rare one")])
 
     def test_a_parked_job_is_told_within_a_second(self) -> None:
@@ -211,7 +212,8 @@ class Conditions(Case):
         client.submit("absent")
         alerts.start()
         for rule in ("waiting", "none"):
-            self.assertEqual(group_fields(alerts.wait_message(rule), "count", "queue", "kind"),
+            self.assertEqual(fields_of_alert_groups(alerts.wait_message(rule), "count", "queue",
+                                                    "kind"),
                              [(1, "default", "absent")])
         wait_for(lambda: alerts.program.log().count("was delivered") == 3, alerts.program.log)
         self.assertEqual(len(client.all_jobs(kind="mailer")), 1)
@@ -231,7 +233,7 @@ class Conditions(Case):
         wait_for(lambda: len(self.json("health")["warnings"]) == 2, "two warnings")
         alerts = Alerts(self.cluster, warned={"on": "broker.warning", **AT_ONCE})
         alerts.start()
-        self.assertCountEqual(group_fields(alerts.wait_message("warned"), "code"),
+        self.assertCountEqual(fields_of_alert_groups(alerts.wait_message("warned"), "code"),
                               [("parked_full",), ("queue_full",)])
         wait_for(lambda: "was delivered" in alerts.program.log(), alerts.program.log)
         self.assertEqual(alerts.program.stop(), 0)
@@ -240,7 +242,8 @@ class Conditions(Case):
         first = alerts.wait_message("warned", 2)
         self.muster("parked", "delete", "--all")
         second = alerts.wait_message("warned", 3)
-        self.assertEqual([(one["over"], group_fields(one, "code")) for one in (first, second)],
+        self.assertEqual([(one["over"], fields_of_alert_groups(one, "code"))
+                          for one in (first, second)],
                          [(True, [("queue_full",)]), (True, [("parked_full",)])])
         self.assertNotEqual(first["id"], second["id"])
 
@@ -254,7 +257,7 @@ class Conditions(Case):
         alerts = Alerts(self.cluster, late={"on": "schedule.late", "for": "1s",
                                             "kind": ["often", "paused", "rare"]})
         alerts.start()
-        self.assertEqual(group_fields(alerts.wait_message("late"), "name", "kind"),
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("late"), "name", "kind"),
                          [("often", "often")])
         ledger.start_scheduler(self.cluster, "scheduler")
         self.assertTrue(alerts.wait_message("late", 2)["over"])
@@ -269,16 +272,19 @@ class Conditions(Case):
         alerts = Alerts(self.cluster, down={"on": "broker.down", **AT_ONCE},
                         sick={"on": "broker.unhealthy", **AT_ONCE}, parked={"on": "job.parked"})
         alerts.start(f"--broker={other.endpoints['frontend']}", "--timeout=1s")
-        self.assertEqual(group_fields(alerts.wait_message("down"), "name"),
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("down"), "name"),
                          [(self.cluster.endpoints["frontend"],)])
         clock.set(time.time() - 3600)
         park_new_jobs(other, kind="there")
-        self.assertEqual(group_fields(alerts.wait_message("parked"), "kind"), [("there",)])
-        self.assertEqual(group_fields(alerts.wait_message("sick"), "code"), [("clock_jumped",)])
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("parked"), "kind"),
+                         [("there",)])
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("sick"), "code"),
+                         [("clock_jumped",)])
         self.cluster.start_broker()
         park_new_jobs(self.cluster, kind="here")
         other.restart_broker(shard=1)
-        self.assertEqual(group_fields(alerts.wait_message("parked", 2), "kind"), [("here",)])
+        self.assertEqual(fields_of_alert_groups(alerts.wait_message("parked", 2), "kind"),
+                         [("here",)])
         for rule in ("down", "sick"):
             wait_for(lambda rule=rule: alerts.messages(rule)[-1]["over"], f"the end of {rule}")
 

@@ -20,16 +20,16 @@ DELETE = 2  # the action of a PARKED message that deletes jobs
 MEMBERS = (["one"], ["one", "doomed"], ["one", "grow"], ["one", "two", "flaky"], ["grow", "flaky"])
 
 
-def member_names_of(order: int) -> list[str]:
+def pay_job_names(order: int) -> list[str]:
     return [f"{order}/pay/{name}" for name in MEMBERS[order % len(MEMBERS)]]
 
 
-def job_lines_of(order: int) -> Iterator[str]:
+def job_lines_for_purchase(order: int) -> Iterator[str]:
     """Yields the job lines of one order: a batch that pays, then one that ships, and a callback of
     each kind."""
     pay, ship = f"{order}/pay", f"{order}/ship"
     jobs = {name: {"batch": pay, "max_attempts": 1 if name.endswith("doomed") else 25}
-            for name in member_names_of(order)}
+            for name in pay_job_names(order)}
     jobs[ship] = {"batch": ship, "after": [pay], "expect": len(jobs)}
     jobs[f"{order}/report"] = {"after": [ship]}
     jobs[f"{order}/clean"] = {"after": [pay], "run_if": "ended"}
@@ -74,7 +74,7 @@ class BatchKills(Kills):
         victims = itertools.cycle(["submitter", 0, "broker", "submitter", 1, "broker"])
         for turn, victim in zip(range(KILLS), victims):
             orders = range(ORDERS * turn // KILLS, ORDERS * (turn + 1) // KILLS)
-            lines = [line for order in orders for line in job_lines_of(order)]
+            lines = [line for order in orders for line in job_lines_for_purchase(order)]
             cut = self.chance.randint(1, len(lines))
             enough = self.count_submitted() + self.chance.randint(1, cut)
             submitter = self.cluster.start_muster("submitter", *self.SUBMIT, stdin=subprocess.PIPE)
@@ -95,7 +95,7 @@ class BatchKills(Kills):
                 pipe.write("".join(lines[cut:]).encode())
             self.assertEqual(submitter.wait(60), 0, submitter.tail())
 
-    def resolve_parked_and_check_end(self) -> bool:
+    def resolve_parked_and_poll_end(self) -> bool:
         """Returns whether all jobs have ended. Parked jobs that were meant to fail are deleted; the
         others were parked by their third loss, and are retried."""
         for job in self.client.all_jobs(state="parked"):
@@ -107,8 +107,8 @@ class BatchKills(Kills):
         return not any(queue[state] for queue in self.client.ask("QUEUES")[0]
                        for state in UNFINISHED)
 
-    def check_order_callbacks(self, order: int, log: Log) -> None:
-        members = member_names_of(order)
+    def check_callbacks_follow_members(self, order: int, log: Log) -> None:
+        members = pay_job_names(order)
         members += [name + "n" for name in members if name.endswith("grow")]
         doomed = [name for name in members if name.endswith("doomed")]
         # The jobs that each callback waits for. None means that the callback must not run.
@@ -140,13 +140,13 @@ class BatchKills(Kills):
         self.unlucky: set[int] = set()
         self.submit_while_killing_processes()
         self.verify_backup("blocked")
-        wait_for(self.resolve_parked_and_check_end,
+        wait_for(self.resolve_parked_and_poll_end,
                  lambda: f"all jobs ended: {self.json('queues')}", 120 + ORDERS)
         log = Log(self.cluster.handled())
         print(f"{2 * ORDERS} batches, {len(log.ids)} jobs in {sum(map(len, log.ids.values()))}"
               f" runs, {len(self.unlucky)} orders with a job parked by losses")
         for order in range(ORDERS):
-            self.check_order_callbacks(order, log)
+            self.check_callbacks_follow_members(order, log)
         self.check_no_needless_reruns(log)
         failed = 2 * sum("doomed" in MEMBERS[order % len(MEMBERS)] for order in range(ORDERS))
         totals = self.client.ask("BATCHES", totals=1)[0]

@@ -326,7 +326,7 @@ class Crashed(DataDirectory):
         away.rename(file)
         self.start_and_expect_jobs()
 
-    def assert_refused_and_unchanged(self, problem):
+    def assert_damage_refused_untouched(self, problem):
         before = self.read_data_files()
         for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
             status, out, err = self.musterd("--data", self.cluster.data, *flags)
@@ -338,7 +338,7 @@ class Crashed(DataDirectory):
         file, away = self.cluster.data / "data.mdb", self.cluster.folder / "away"
         file.rename(away)
         file.touch()
-        self.assert_refused_and_unchanged("empty")
+        self.assert_damage_refused_untouched("empty")
         file.unlink()
         file.symlink_to(self.cluster.folder / "not mounted")
         self.assertEqual(self.musterd(*self.cluster.broker_command()[1:])[0], 3)
@@ -359,7 +359,7 @@ class Crashed(DataDirectory):
         log = self.cluster.data / "data.wal"
         content = log.read_bytes()
         log.write_bytes(content[:4096].ljust(len(content), b"\0"))
-        self.assert_refused_and_unchanged("data.wal has a damaged record")
+        self.assert_damage_refused_untouched("data.wal has a damaged record")
 
     def test_a_torn_write_is_reported(self):
         self.assertNotIn("data.wal", self.cluster.start_broker().log())
@@ -384,7 +384,7 @@ class Crashed(DataDirectory):
 class WithoutLog(DataDirectory):
     """A broker that cannot have a write-ahead log says why, and loses nothing."""
 
-    def expect_to_run_without_log(self, reason, jobs):
+    def assert_durable_without_wal(self, reason, jobs):
         wait_for(lambda: re.search(f"warn .*no write-ahead log.*{reason}",
                                    self.cluster.broker.log()), "the warning")
         jobs.append(self.submit("work"))
@@ -396,7 +396,7 @@ class WithoutLog(DataDirectory):
         self.cluster.start_broker().stop()
         (self.cluster.data / "data.wal").mkdir()
         self.cluster.start_broker()
-        self.expect_to_run_without_log("data.wal: File exists", [])
+        self.assert_durable_without_wal("data.wal: File exists", [])
 
     def test_it_is_lost_while_in_use(self):
         log, other, jobs = self.cluster.data / "data.wal", self.cluster.folder / "other", []
@@ -405,7 +405,7 @@ class WithoutLog(DataDirectory):
         for lose in (log.unlink, lambda: os.truncate(log, 0), lambda: other.replace(log)):
             jobs += [self.submit("work") for _ in range(2)]
             lose()
-            self.expect_to_run_without_log("was deleted", jobs)
+            self.assert_durable_without_wal("was deleted", jobs)
 
 
 READER = """
@@ -425,7 +425,7 @@ class Readers(DataDirectory):
 
     settings = {"retain-jobs": 100}
 
-    def churn_jobs(self):
+    def churn_and_measure_disk(self):
         """Submits and cancels 500 jobs, and returns how many bytes the data then uses on disk."""
         self.cluster.client().submit("work", [b"\xc5\x03\xe8" + b"x" * 1000] * 500)
         self.muster("cancel", "--all")
@@ -433,16 +433,16 @@ class Readers(DataDirectory):
 
     def test_one_that_was_killed(self):
         self.cluster.start_broker()
-        usual = max(self.churn_jobs() for _ in range(4))
+        usual = max(self.churn_and_measure_disk() for _ in range(4))
         reader = self.cluster.start("reader", [sys.executable, "-c", READER, self.cluster.data])
         wait_for(lambda: "reads" in reader.out(), "the reader")
-        held = max(self.churn_jobs() for _ in range(4))
+        held = max(self.churn_and_measure_disk() for _ in range(4))
         self.assertGreater(held, usual)
         reader.kill()
         sizes = [held]
 
         def churn_and_check_steady():
-            sizes.append(self.churn_jobs())
+            sizes.append(self.churn_and_measure_disk())
             return len(sizes) > 8 and sizes[-1] == sizes[-6]
         wait_for(churn_and_check_steady, "a file that grows no more")
 

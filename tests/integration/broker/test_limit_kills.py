@@ -104,7 +104,7 @@ class LimitKills(Kills):
                 self.muster("submit", queue, f"--queue={queue}", "--backoff=fixed:200ms",
                             *load.options, "--file=-", stdin="\n".join(lines))
 
-    def retry_parked_and_check_end(self):
+    def retry_parked_and_poll_end(self):
         """Returns whether all jobs have completed. Retries those that their third loss has parked,
         because an ordered one would hold up its group."""
         queues = self.client.ask("QUEUES")[0]
@@ -118,7 +118,7 @@ class LimitKills(Kills):
             self.refill_queues()
             lines = len(self.cluster.handled()) + self.chance.randrange(1, 20)
             wait_for(lambda lines=lines: len(self.cluster.handled()) >= lines
-                     or self.retry_parked_and_check_end(), "handlers go on", 60)
+                     or self.retry_parked_and_poll_end(), "handlers go on", 60)
             if victim is None:
                 self.kill_and_replace_broker()
             else:
@@ -149,7 +149,7 @@ class LimitKills(Kills):
                 self.muster("limit", "set", *load.scope, f"--concurrency={load.concurrency}", *rate)
         self.submit_while_killing_processes()
         self.verify_backup("blocked")
-        wait_for(self.retry_parked_and_check_end,
+        wait_for(self.retry_parked_and_poll_end,
                  lambda: f"all jobs completed: {self.json('queues')}", 120)
         runs = parse_runs(self.cluster.handled())
         for (queue, group), submitted in sorted(self.submitted.items()):

@@ -5,23 +5,24 @@ import signal
 import struct
 
 from lib import busy_store, wire
-from lib.lmdb_file import PAGE, newer_meta
+from lib.lmdb_file import PAGE, parse_newer_meta_page
 from lib.main import main
 from lib.programs import bin_folder
-from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_store, corrupt_args,
-                         find_jobs_before_damage, flip_bit, zero_block)
+from lib.salvage import (BEFORE, BLOCK, FILES, Salvaging, build_intact_store,
+                         data_file_with_corrupt_args,
+                         filter_original_jobs, with_bit_flipped, with_block_zeroed)
 
 
 def setUpModule():
-    build_store()
+    build_intact_store()
 
 
 class Rows(Salvaging):
     def test_a_damaged_job_is_named_and_costs_nothing_else(self):
-        victims = [find_jobs_before_damage(**fields)[40] for fields in (
+        victims = [filter_original_jobs(**fields)[40] for fields in (
             {"kind": "mail.send", "state": "ready"}, {"kind": "remind"}, {"kind": "crm.call"},
             {"kind": "mail.send", "state": "parked"}, {"kind": "sync.pull", "blocked": True})]
-        self.salvage_and_check(mdb=corrupt_args(*victims))
+        self.salvage_and_check(mdb=data_file_with_corrupt_args(*victims))
         self.assertEqual(self.lost, {job["id"] for job in victims})
         self.assertEqual(self.report.named, self.lost)
         self.assertEqual(self.after.batches, BEFORE.batches)
@@ -32,26 +33,26 @@ class Rows(Salvaging):
 
     def test_a_job_that_lost_its_attempts_is_still_listed_as_failing(self):
         failing = {job["id"]
-                   for job in find_jobs_before_damage(kind="mail.send", state="scheduled")}
+                   for job in filter_original_jobs(kind="mail.send", state="scheduled")}
         key = struct.pack(">QQ", wire.id_number(min(failing)), 1)
-        self.salvage_and_check(mdb=FILES["data.mdb"].replace(key, flip_bit(key, 8)))
+        self.salvage_and_check(mdb=FILES["data.mdb"].replace(key, with_bit_flipped(key, 8)))
         self.assertIn("earlier attempts of jobs", self.report.text)
         listed = self.json("list", "--failing", "--limit=1000")
         self.assertLessEqual(failing, {job["id"] for job in listed})
 
     def test_only_the_key_of_a_lost_job_is_free(self):
-        lost, kept = find_jobs_before_damage(kind="crm.call")[10:12]
-        self.salvage_and_check(mdb=corrupt_args(lost))
+        lost, kept = filter_original_jobs(kind="crm.call")[10:12]
+        self.salvage_and_check(mdb=data_file_with_corrupt_args(lost))
         for job, is_new in ((lost, True), (kept, False)):
             again = self.submit("crm.call", json.dumps(job["args"]),
                                 "--idempotency-key", f"call-{job['args']['number']}")
             self.assertEqual(again != job["id"], is_new)
 
     def test_so_are_those_of_all_jobs_on_a_lost_page(self):
-        victim = find_jobs_before_damage(kind="crm.call")[100]
+        victim = filter_original_jobs(kind="crm.call")[100]
         data, args = FILES["data.mdb"], wire.msgpack.packb(victim["args"])
         while args in data:
-            data = zero_block(data, data.index(args), PAGE)
+            data = with_block_zeroed(data, data.index(args), PAGE)
         self.salvage_and_check(mdb=data)
         self.assertIn(victim["id"], self.lost)
         again = self.submit("crm.call", json.dumps(victim["args"]),
@@ -59,9 +60,10 @@ class Rows(Salvaging):
         self.assertNotEqual(again, victim["id"])
 
     def test_a_batch_that_lost_a_member_fails_and_its_callback_waits_for_a_person(self):
-        self.salvage_and_check(mdb=corrupt_args(find_jobs_before_damage(batch="import-5")[7]))
+        self.salvage_and_check(
+            mdb=data_file_with_corrupt_args(filter_original_jobs(batch="import-5")[7]))
         self.assertIn("batch import-5 lacks 1 of its 399 members", self.said)
-        callbacks = {name: find_jobs_before_damage(after=[name])[0]["id"]
+        callbacks = {name: filter_original_jobs(after=[name])[0]["id"]
                      for name in ("import-5", "import-6")}
         worker = self.cluster.raw_worker(queues=["import"], slots=200, credit=200)
         for number in range(1, 10000):
@@ -78,10 +80,10 @@ class Rows(Salvaging):
 
     def test_jobs_whose_lane_is_lost_keep_their_args_and_do_not_run(self):
         lane = b"\x07default\x06remind"
-        self.salvage_and_check(mdb=FILES["data.mdb"].replace(lane, flip_bit(lane, 2)))
+        self.salvage_and_check(mdb=FILES["data.mdb"].replace(lane, with_bit_flipped(lane, 2)))
         self.assertFalse(self.lost)
         self.assertEqual({self.after.jobs[job["id"]]["queue"]
-                          for job in find_jobs_before_damage(kind="remind")},
+                          for job in filter_original_jobs(kind="remind")},
                          {"salvaged"})
         self.assertEqual([queue["queue"] for queue in self.json("queues") if queue["paused"]],
                          ["salvaged"])
@@ -90,7 +92,8 @@ class Rows(Salvaging):
 class Pages(Salvaging):
     def test_the_root_of_all_trees_costs_no_job(self):
         data = FILES["data.mdb"]
-        self.salvage_and_check(mdb=zero_block(data, newer_meta(data).root * PAGE, PAGE))
+        self.salvage_and_check(mdb=with_block_zeroed(data, parse_newer_meta_page(data).root * PAGE,
+                                                     PAGE))
         self.assertEqual((self.lost, self.report.kept), (set(), set()))
         self.assertEqual((self.after.limits, self.after.batches), (BEFORE.limits, BEFORE.batches))
 
@@ -98,7 +101,7 @@ class Pages(Salvaging):
         data = FILES["data.mdb"]
         for page in range(len(data) // PAGE):
             if struct.unpack_from("Q2xH", data, page * PAGE) == (page, 1):
-                data = zero_block(data, page * PAGE, PAGE)
+                data = with_block_zeroed(data, page * PAGE, PAGE)
         self.salvage_and_check(mdb=data)
         self.assertIn("nothing is lost", self.said)
 
@@ -106,13 +109,13 @@ class Pages(Salvaging):
         for index, at in ((0, 0), (1, 0), (0, 20), (1, 20)):
             with self.subTest(index=index, at=at):
                 data = FILES["data.mdb"]
-                self.salvage_and_check(mdb=flip_bit(data, index * PAGE + at, 1) if at else
-                                       zero_block(data, index * PAGE, PAGE))
+                self.salvage_and_check(mdb=with_bit_flipped(data, index * PAGE + at, 1) if at else
+                                       with_block_zeroed(data, index * PAGE, PAGE))
                 self.assertFalse(self.lost)
             self.cluster.broker.kill()
 
     def test_without_both_meta_pages_jobs_are_saved_but_none_is_ready(self):
-        self.salvage_and_check(mdb=zero_block(FILES["data.mdb"], 0, 2 * PAGE), wal=None)
+        self.salvage_and_check(mdb=with_block_zeroed(FILES["data.mdb"], 0, 2 * PAGE), wal=None)
         self.assertGreater(len(self.after.live_job_ids()), 0.9 * len(BEFORE.live_job_ids()))
         self.assertFalse([job for job in self.after.jobs.values() if job["state"] == "ready"])
         paused = {queue["queue"] for queue in self.json("queues") if queue["paused"]}
@@ -129,10 +132,10 @@ class Log(Salvaging):
                          {name for name, batch in BEFORE.batches.items() if batch["pending"]})
 
     def test_records_after_a_damaged_one_count(self):
-        last = find_jobs_before_damage(kind="mail.send")[-1]
-        first = find_jobs_before_damage(kind="mail.send")[-200]
+        last = filter_original_jobs(kind="mail.send")[-1]
+        first = filter_original_jobs(kind="mail.send")[-200]
         at = FILES["data.wal"].index(wire.msgpack.packb(first["args"]))
-        self.salvage_and_check(wal=flip_bit(FILES["data.wal"], at))
+        self.salvage_and_check(wal=with_bit_flipped(FILES["data.wal"], at))
         self.assertIn(first["id"], self.lost)
         self.assertEqual(len(self.lost), 20)
         self.assertIn(last["id"], self.after.jobs)
@@ -141,27 +144,29 @@ class Log(Salvaging):
         for content in (None, b""):
             with self.subTest(content=content):
                 self.salvage_and_check(mdb=content)
-                self.assertIn(find_jobs_before_damage(kind="mail.send")[-1]["id"], self.after.jobs)
+                self.assertIn(filter_original_jobs(kind="mail.send")[-1]["id"], self.after.jobs)
             self.cluster.broker.kill()
 
 
 class Use(Salvaging):
     def test_every_refusal_names_it(self):
-        data, ready = FILES["data.mdb"], find_jobs_before_damage(kind="mail.send",
-                                                                 state="running")[0]
-        root = newer_meta(FILES["data.mdb"]).root * PAGE
+        data, ready = FILES["data.mdb"], filter_original_jobs(kind="mail.send",
+                                                              state="running")[0]
+        root = parse_newer_meta_page(FILES["data.mdb"]).root * PAGE
         advice = "--salvage"
-        for changed in ({"wal": None}, {"wal": flip_bit(FILES["data.wal"], BLOCK + 30)},
+        for changed in ({"wal": None}, {"wal": with_bit_flipped(FILES["data.wal"], BLOCK + 30)},
                         {"mdb": b""}, {"mdb": None}, {"mdb": data[:len(data) // 2]},
-                        {"mdb": zero_block(data, root, PAGE)}, {"mdb": corrupt_args(ready)}):
+                        {"mdb": with_block_zeroed(data, root, PAGE)},
+                        {"mdb": data_file_with_corrupt_args(ready)}):
             self.write_store_files(**changed)
             for flags in (["--verify"], ["--compact"], self.cluster.broker_command()[1:]):
                 self.assertIn(advice, self.musterd(*flags, status=3))
 
     def test_so_does_a_broker_that_meets_the_damage_later(self):
-        victim = find_jobs_before_damage(kind="remind")[500]
+        victim = filter_original_jobs(kind="remind")[500]
         self.write_store_files(
-            mdb=corrupt_args(find_jobs_before_damage(kind="mail.send", state="parked")[0], victim))
+            mdb=data_file_with_corrupt_args(filter_original_jobs(kind="mail.send",
+                                                                 state="parked")[0], victim))
         broker = self.cluster.start("musterd", self.cluster.broker_command())
         self.assertEqual(broker.wait(), 1)
         self.paste(re.search(r"run: ([^\"]+)", broker.log())[1])
@@ -174,8 +179,8 @@ class Use(Salvaging):
         backup = self.cluster.data.parent / "backup"
         self.muster("backup", str(backup))
         self.cluster.broker.kill()
-        args = wire.msgpack.packb(find_jobs_before_damage(kind="remind")[0]["args"])
-        content = (backup / "backup.mdb").read_bytes().replace(args, flip_bit(args, 3))
+        args = wire.msgpack.packb(filter_original_jobs(kind="remind")[0]["args"])
+        content = (backup / "backup.mdb").read_bytes().replace(args, with_bit_flipped(args, 3))
         (backup / "backup.mdb").write_bytes(content)
         self.write_store_files(mdb=None, wal=None)
         self.assertIn("copy its backup.mdb", self.musterd("--restore", backup, status=3))
@@ -188,7 +193,8 @@ class Use(Salvaging):
         self.assertIn("is in use", self.musterd("--salvage", status=3))
 
     def test_it_can_be_killed_at_any_step_and_run_again(self):
-        self.write_store_files(mdb=corrupt_args(find_jobs_before_damage(kind="remind")[0]))
+        self.write_store_files(
+            mdb=data_file_with_corrupt_args(filter_original_jobs(kind="remind")[0]))
         data = self.cluster.data
         for sign in ("salvaging/remains.mdb", "salvaging/data.mdb", "damaged-1"):
             run = self.cluster.start("salvage", [bin_folder() / "musterd", "--salvage",

@@ -21,7 +21,7 @@ class Machine(Cluster):
         self.slept.touch()
         self.environment.update(preloaded(str(library), SLEEP_CLOCK=str(self.slept)))
 
-    def simulate_suspend(self, seconds):
+    def add_fake_suspend_time(self, seconds):
         os.truncate(self.slept, self.slept.stat().st_size + seconds)
 
 
@@ -34,13 +34,13 @@ class Sleep(Case):
         retried = self.submit("bad", "--backoff", "fixed:1h", "--max-attempts", "2")
         delayed = self.submit("good", "--delay", "1h")
         wait_for(lambda: self.show(retried)["failures"] == 1, "the first failure")
-        self.cluster.simulate_suspend(HOUR // 2)
+        self.cluster.add_fake_suspend_time(HOUR // 2)
         later = self.submit("good", "--delay", "1h")
-        self.cluster.simulate_suspend(HOUR // 2)
+        self.cluster.add_fake_suspend_time(HOUR // 2)
         self.wait_state(delayed, "completed", timeout=SOON)
         self.wait_state(retried, "parked", timeout=SOON)
         self.assertEqual(self.show(later)["state"], "scheduled")
-        self.cluster.simulate_suspend(HOUR // 2)
+        self.cluster.add_fake_suspend_time(HOUR // 2)
         self.wait_state(later, "completed", timeout=SOON)
         self.assertEqual(self.json("stats")["lapses"], 0)
 
@@ -49,7 +49,7 @@ class Sleep(Case):
         self.muster("schedule", "put", "hourly", "--every", "1h", "--kind", "nobody")
         self.cluster.start_muster("scheduler", "scheduler").wait_ready("ready")
         self.assertEqual(self.json("list"), [])
-        self.cluster.simulate_suspend(HOUR)
+        self.cluster.add_fake_suspend_time(HOUR)
         jobs = wait_for(lambda: self.json("list"), "a run", timeout=SOON)
         self.assertEqual(len(jobs), 1)
 

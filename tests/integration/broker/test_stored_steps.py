@@ -18,7 +18,7 @@ class WithSteps(Case):
     broker_first = False
     settings = {"lease": "10m", "disk-reserve": "1MiB"}
 
-    def ask(self, client: wire.Client, symbol: str, **fields: Any) -> Any:
+    def request_expecting_success(self, client: wire.Client, symbol: str, **fields: Any) -> Any:
         body, reply = client.ask(symbol, **fields)
         self.assertIsNone(reply.code, reply)
         return body
@@ -30,9 +30,10 @@ class WithSteps(Case):
         worker = self.cluster.raw_worker(queues=[queue], slots=1, credit=1)
         run = {"id": job, "run": worker.jobs(1)[job]}
         for name, value in ("charge", f"receipt of {queue}"), ("large", LARGE):
-            self.ask(client, "STEP", **run, name=name, state=DONE, value=msgpack.packb(value))
-        self.ask(client, "SIGNAL", id=job, name="early")
-        self.ask(client, "STEP", **run, name="approved", type=WAIT)
+            self.request_expecting_success(client, "STEP", **run, name=name, state=DONE,
+                                           value=msgpack.packb(value))
+        self.request_expecting_success(client, "SIGNAL", id=job, name="early")
+        self.request_expecting_success(client, "STEP", **run, name="approved", type=WAIT)
         if outcome is not None:
             detail = wire.nested("DETAIL", delay_ms=DAY_MS)
             worker.results(1, {job: run["run"]}, outcome, detail_lengths=[len(detail)],
@@ -59,7 +60,8 @@ class WithSteps(Case):
         job = self.jobs[queue]
         run = self.cluster.raw_worker(queues=[queue], slots=1, credit=1).jobs(1)[job]
         return {step["name"]: step["result"]
-                for step in self.ask(self.cluster.client(), "STEPS", id=job, run=run)}
+                for step in self.request_expecting_success(self.cluster.client(), "STEPS", id=job,
+                                                           run=run)}
 
     def assert_steps_and_signals_kept(self) -> None:
         """Asserts that the steps are unchanged, that signals are still recognized as duplicates,
@@ -67,8 +69,9 @@ class WithSteps(Case):
         self.assertEqual(self.steps_by_queue(), self.before)
         client = self.cluster.client()
         for job in self.jobs.values():
-            self.assertTrue(self.ask(client, "SIGNAL", id=job, name="early")["duplicate"])
-        self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
+            self.assertTrue(self.request_expecting_success(client, "SIGNAL", id=job,
+                                                           name="early")["duplicate"])
+        self.request_expecting_success(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
         self.assertEqual(self.read_steps_in_next_run("asleep"),
                          {"charge": "receipt of asleep", "large": LARGE,
                           "early": True, "approved": True})
@@ -100,8 +103,9 @@ class Kept(WithSteps):
     def test_a_restore_undoes_later_signals(self) -> None:
         backup = self.cluster.folder / "backup"
         self.muster("backup", backup)
-        self.ask(self.cluster.client(), "SIGNAL", id=self.jobs["asleep"], name="approved",
-                 value=msgpack.packb("undone"))
+        self.request_expecting_success(self.cluster.client(), "SIGNAL", id=self.jobs["asleep"],
+                                       name="approved",
+                                       value=msgpack.packb("undone"))
         self.cluster.broker.kill()
         self.cluster.data = self.cluster.folder / "restored"
         self.run_musterd(f"--restore={backup}")
@@ -137,7 +141,7 @@ class Kept(WithSteps):
         self.cluster.start_broker()
         client = self.cluster.client()
         client.submit("plain")  # The first commits go to data.mdb, not to the log.
-        self.ask(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
+        self.request_expecting_success(client, "SIGNAL", id=self.jobs["asleep"], name="approved")
         self.cluster.broker.kill()
         (self.cluster.data / "data.wal").unlink()
         self.assertIn("may be lost: any change since", self.run_musterd("--salvage"))

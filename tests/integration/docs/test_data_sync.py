@@ -82,7 +82,7 @@ class Sync:
         last = len(api.pages) + number - 1
         api.next_fault = lambda: do() or "" if len(api.pages) == last else ""
 
-    def run_sync_until_page_fails(self, api, number):
+    def fail_sync_after_pages(self, api, number):
         """Returns a job that has written `number` pages, has failed, and waits for its retry."""
         self.set_hook_at_page(api, number + 1, lambda: "status 500")
         job = self.submit_sync(api, "fixed:1h")
@@ -174,7 +174,7 @@ class Sync:
         """The API's error becomes the message of the failed attempt."""
         api = self.start_api(items=200)
         self.start_sync_worker()
-        job = self.show(self.run_sync_until_page_fails(api, 1))
+        job = self.show(self.fail_sync_after_pages(api, 1))
         self.assertIn("HTTP Error 500", job["error"]["message"])
 
     def test_a_checkpoint_of_another_table(self):
@@ -184,7 +184,7 @@ class Sync:
         self.wait_for_result(self.submit_sync(api))
         there.stop()
         here = self.start_sync_worker("worker-2")
-        job = self.run_sync_until_page_fails(api, 5)
+        job = self.fail_sync_after_pages(api, 5)
         here.stop()
         self.start_sync_worker("worker-3", "there")
         self.muster("retry", job)
@@ -196,8 +196,8 @@ class Sync:
         the older sync, which ends last, and not the newer one, for rows added behind its cursor."""
         api = self.start_api(items=1000)
         self.start_sync_worker()
-        older = self.run_sync_until_page_fails(api, 2)
-        newer = self.run_sync_until_page_fails(api, 7)
+        older = self.fail_sync_after_pages(api, 2)
+        newer = self.fail_sync_after_pages(api, 7)
         behind, ahead = (self.show(job)["checkpoint"]["next"] for job in (older, newer))
         api.put_random_item(next(key for key in range(behind + 1, ahead) if key not in api.items))
         for job in (older, newer):

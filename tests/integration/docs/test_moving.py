@@ -22,9 +22,9 @@ class Moving(unittest.TestCase):
     def code_block(self, language, part):
         return next(text for one, text in self.blocks if one == language and part in text)
 
-    def wait_for_job(self, job):
+    def wait_for_job_end(self, job):
         self.reader.run_or_start(f"muster wait {job} --timeout 60s")
-        return json.loads(self.reader.run(f"muster --json show {job}"))
+        return json.loads(self.reader.run_in_shell(f"muster --json show {job}"))
 
     def test_bullmq(self):
         self.load_guide_blocks("bullmq")
@@ -35,12 +35,12 @@ class Moving(unittest.TestCase):
                               self.code_block("ts", "syncSchedules("))
         self.reader.install_library_and_start(self.code_block("sh", "npx"))
         self.reader.run_or_start("node --import tsx submit.mts")
-        [job] = json.loads(self.reader.run("muster --json list --kind user.welcome"))
-        job = self.wait_for_job(job["id"])
+        [job] = json.loads(self.reader.run_in_shell("muster --json list --kind user.welcome"))
+        job = self.wait_for_job_end(job["id"])
         self.assertEqual((job["result"], job["queue"], job["max_attempts"]),
                          ("welcome 42", "mail", 5))
         self.assertEqual(job["progress"]["percent"], 50)
-        self.assertIn("Asia/Tokyo", self.reader.run("muster schedule list"))
+        self.assertIn("Asia/Tokyo", self.reader.run_in_shell("muster schedule list"))
 
     def test_celery(self):
         """The guide's part about Django is tested in sdk/test_django.py."""
@@ -57,13 +57,14 @@ class Moving(unittest.TestCase):
         self.reader.start(f"{command} --data data", "")
         url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
         self.reader.run_or_start(f"MUSTER_URL={url} {python} submit.py")
-        [job] = json.loads(self.reader.run("muster --json list"))
-        job = self.wait_for_job(job["id"])
+        [job] = json.loads(self.reader.run_in_shell("muster --json list"))
+        job = self.wait_for_job_end(job["id"])
         self.assertEqual((job["result"], job["max_attempts"]), (["cat.png", 800], 6))
 
     def trigger_and_wait(self, name):
         """Triggers the page's schedule now, and returns its job when that has ended."""
-        return self.wait_for_job(self.reader.run(f"muster schedule trigger {name}").strip())
+        return self.wait_for_job_end(
+            self.reader.run_in_shell(f"muster schedule trigger {name}").strip())
 
     def test_cron(self):
         self.load_guide_blocks("cron")
@@ -111,7 +112,7 @@ class Moving(unittest.TestCase):
         self.assertEqual(job["result"], 204)
         self.assertEqual(asked, 2 * [("/api/cron/digest", "Bearer s3cret", job["id"])])
         self.assertIn("/api/cron/digest answered 307",
-                      self.reader.run("muster wait $(muster schedule trigger digest)"))
+                      self.reader.run_in_shell("muster wait $(muster schedule trigger digest)"))
 
 
 if __name__ == "__main__":

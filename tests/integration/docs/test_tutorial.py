@@ -20,7 +20,7 @@ PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security
          "docs/man/muster.1.md", "docs/man/muster-worker.1.md", "docs/man/musterd.8.md")
 
 
-def run_page_commands(page):
+def yield_page_command_outputs(page):
     reader = Reader()
     try:
         yield from reader.run_page(TOP / page)
@@ -32,7 +32,7 @@ def run_page_commands(page):
 
 def update_page_outputs(page):
     text = (TOP / page).read_text(encoding="utf-8")
-    for command, expected, output in run_page_commands(page):
+    for command, expected, output in yield_page_command_outputs(page):
         if not matches_page(expected, output):
             text = text.replace(f"$ {command}\n{expected}", f"$ {command}\n{output}", 1)
     (TOP / page).write_text(text, encoding="utf-8")
@@ -43,7 +43,7 @@ class Pages(unittest.TestCase):
         for page in PAGES:
             count = 0
             with self.subTest(page):
-                for command, expected, output in run_page_commands(page):
+                for command, expected, output in yield_page_command_outputs(page):
                     count += 1
                     if not matches_page(expected, output):
                         self.assertEqual(output, expected, f"{page}: {command}")

@@ -17,12 +17,12 @@ def to_ndjson(rows, end="\n"):
 
 
 class Files(Case):
-    def write(self, content, name="jobs.json"):
+    def write_input_file(self, content, name="jobs.json"):
         path = self.cluster.folder / name
         path.write_bytes(content if isinstance(content, bytes) else content.encode())
         return path
 
-    def command_line(self, words):
+    def format_muster_command(self, words):
         """Returns the command line as the cluster runs it, with its --broker."""
         return f"muster --broker={self.cluster.endpoints['frontend']} {words}"
 
@@ -35,10 +35,10 @@ class Encodings(Files):
         """CR LF is accepted, and so is a byte-order mark, even in the middle of concatenated
         files."""
         text = to_ndjson(ROWS, "\r\n").encode()
-        path = self.write(MARK + text + MARK + text + b"\r\n")
+        path = self.write_input_file(MARK + text + MARK + text + b"\r\n")
         self.assertEqual(self.json("submit", "--file", path),
                          {"submitted": 4, "duplicates": 0, "refused": 0})
-        self.write(MARK + b'{"name": "J\xc3\xb6rg"}', "args.json")
+        self.write_input_file(MARK + b'{"name": "J\xc3\xb6rg"}', "args.json")
         self.json("submit", "work", "@args.json")
         self.assertEqual(self.submitted_args(),
                          [row["args"] for row in ROWS * 2] + [{"name": "J\u00f6rg"}])
@@ -49,14 +49,14 @@ class Encodings(Files):
                                (to_ndjson(ROWS).encode("utf-16-le"), "UTF-16"),
                                (b"\x1f\x8b\x08\x00" + b"x\n" * 50, "gunzip")):
             with self.subTest(words):
-                told = self.muster("submit", "--file", self.write(content), status=1)
+                told = self.muster("submit", "--file", self.write_input_file(content), status=1)
                 self.assertEqual((told.err.count("\n"), told.out), (1, ""))
                 self.assertIn(words, told.err)
                 self.assertIn(words, self.muster("submit", "work", "@jobs.json", status=2).err)
         self.assertEqual(self.submitted_args(), [])
 
     def test_a_code_page(self):
-        path = self.write(to_ndjson(ROWS).encode("latin-1"))
+        path = self.write_input_file(to_ndjson(ROWS).encode("latin-1"))
         told = self.muster("submit", "--file", path, status=1)
         self.assertRegex(told.err, r"^line 1: column 37: byte 0xf6 is not UTF-8; .*iconv")
         self.assertEqual(self.submitted_args(), [{"name": "Ann"}])
@@ -66,7 +66,7 @@ class Forms(Files):
     def test_arrays(self):
         """A JSON array gets one error, which names a command that can read it."""
         for indent in (None, 2):
-            path = self.write(json.dumps(ROWS * 500, indent=indent))
+            path = self.write_input_file(json.dumps(ROWS * 500, indent=indent))
             told = self.muster("submit", "--file", path, status=1)
             self.assertEqual((told.err.count("\n"), told.out), (1, ""))
             self.assertIn(f": muster import {path} --kind KIND --each\n", told.err)
@@ -87,17 +87,18 @@ class Forms(Files):
                      to_ndjson(rows, ",\r\n") + "\n"):
             with self.subTest(text):
                 before = len(self.submitted_args())
-                told = self.muster("submit", "--file", self.write(text, "my rows"), status=1)
+                told = self.muster("submit", "--file", self.write_input_file(text, "my rows"),
+                                   status=1)
                 self.assertEqual((told.err.count("\n"), told.out), (1, ""))
                 hint = told.err.partition("options to: muster ")[2].replace("KIND", "work")
-                self.paste(self.command_line(hint.strip() + " --again"))
+                self.paste(self.format_muster_command(hint.strip() + " --again"))
                 self.assertEqual(self.submitted_args()[before:], rows)
 
     def test_a_file_for_a_kind(self):
         """A file name given as the kind gets a hint, but is still submitted as a kind, because
         kinds may be named after their handlers' files."""
-        self.write(to_ndjson(ROWS), "rows.ndjson")
-        meant = f"did you mean: {self.command_line('submit --file rows.ndjson')}\n"
+        self.write_input_file(to_ndjson(ROWS), "rows.ndjson")
+        meant = f"did you mean: {self.format_muster_command('submit --file rows.ndjson')}\n"
         told = self.muster("submit", "rows.ndjson")
         self.assertEqual(told.out.strip(), self.json("list")[0]["id"])
         self.assertIn(meant, told.err)
@@ -105,7 +106,7 @@ class Forms(Files):
                              (["--queue", "q 1", "work", "rows.ndjson", "--priority=3"],
                               "submit --queue 'q 1' work --file rows.ndjson --priority=3")):
             self.assertIn(meant, self.muster("submit", *words, status=2).err)
-        self.write("", "work")
+        self.write_input_file("", "work")
         self.cluster.start_worker(kinds={"work": "cat >/dev/null"})
         self.assertEqual(self.muster("submit", "work", "--wait").err, "")
         (self.cluster.folder / "rows.ndjson").chmod(0o755)
@@ -113,7 +114,7 @@ class Forms(Files):
 
     def test_errors_are_capped(self):
         """The text shows the first errors, and the JSON shows more. Both count all of them."""
-        path = self.write(to_ndjson([{"to": n} for n in range(11000)]))
+        path = self.write_input_file(to_ndjson([{"to": n} for n in range(11000)]))
         told = self.muster("submit", "work", "--file", path, status=1)
         self.assertEqual(told.out, "0 submitted, 0 duplicates, 11000 refused\n")
         self.assertIn('line 1: unknown key "to"; use muster import, or put the job\'s data '
@@ -132,9 +133,9 @@ class LineKeys(Files):
     def submit_broken_then_fixed(self, *words):
         rows = [json.dumps({"kind": "work", "args": n}) + "\n" for n in range(6)]
         words = ["submit", "--file", "jobs.json", "--idempotency-key", "k", *words]
-        self.write("".join(rows[:2]) + "{broken\n" + "".join(rows[2:]))
+        self.write_input_file("".join(rows[:2]) + "{broken\n" + "".join(rows[2:]))
         first = self.muster(*words, status=1)
-        self.write("".join(rows))
+        self.write_input_file("".join(rows))
         return first, self.cluster.muster(*words)
 
     def test_by_place(self):
@@ -157,7 +158,7 @@ class LineKeys(Files):
         self.assertEqual((again["submitted"], again["duplicates"]), (1, 3))
 
     def test_options(self):
-        path = self.write(to_ndjson(ROWS))
+        path = self.write_input_file(to_ndjson(ROWS))
         for words in (["--file", path, "--key-by", "content"], ["work", "--ids"],
                       ["--file", path, "--idempotency-key", "k", "--key-by", "hash"],
                       ["--file", path, "--idempotency-key", "k" * 219, "--key-by", "content"]):
@@ -171,7 +172,8 @@ class Followed(Files):
         refused line gets no ID."""
         rows = [{"kind": f"k{n % 7}", "args": n, "priority": n % 10} for n in range(3000)]
         rows[5] = {"kind": "no kind"}
-        told = self.muster("submit", "--file", self.write(to_ndjson(rows)), "--ids", status=1)
+        told = self.muster("submit", "--file", self.write_input_file(to_ndjson(rows)), "--ids",
+                           status=1)
         self.assertIn("2999 submitted, 0 duplicates, 1 refused\n", told.err)
         by_id = {job["id"]: job["args"] for job in self.cluster.client().all_jobs()}
         self.assertEqual([by_id.get(one) for one in told.out.splitlines()],
@@ -196,7 +198,7 @@ class Followed(Files):
         """The exit status is the same as for `muster wait`, and jobs that did not complete are
         named."""
         self.cluster.start_worker(kinds={"work": "cat", "bad": "exit 65"})
-        good = self.write(to_ndjson(ROWS))
+        good = self.write_input_file(to_ndjson(ROWS))
         told = self.muster("submit", "--file", good, "--wait", "--idempotency-key", "k")
         self.assertEqual(told.out, "2 submitted, 0 duplicates, 0 refused, 2 completed\n")
         # --wait also covers jobs that existed already, and two that expire without a run.

@@ -10,7 +10,7 @@ NEW, DUPLICATE, CONFLICT = range(3)
 class FreedKeys(Case):
     settings = {"lease": "1m"}  # The raw workers here send no heartbeats.
 
-    def submit_with_key(self, body, key="k"):
+    def submit_for_key_outcome(self, body, key="k"):
         """Sends a SUBMIT with this key, and returns the answer's (outcome, job ID)."""
         client = self.cluster.client()
         client.send_raw(client.submit_message("work", [body], keys=[key]))
@@ -37,11 +37,11 @@ class FreedKeys(Case):
         """A job keeps its key if its handler completes or discards it, or if it expires."""
         worker = self.cluster.raw_worker(credit=1)
         for number, outcome in enumerate((wire.COMPLETED, wire.DISCARDED), 1):
-            job = self.submit_with_key({}, f"k{number}")[1]
+            job = self.submit_for_key_outcome({}, f"k{number}")[1]
             worker.results(number, worker.jobs(1), outcome=outcome)
             worker.expect("RESULTS_ACK")
             self.assertIn(self.show(job)["state"], ("completed", "cancelled"))
-            self.assertEqual(self.submit_with_key({}, f"k{number}"), (DUPLICATE, job))
+            self.assertEqual(self.submit_for_key_outcome({}, f"k{number}"), (DUPLICATE, job))
         expires = ("other", "--queue", "q", "--idempotency-key", "k", "--expires-in", "1ms")
         job = self.submit(*expires)
         self.wait_state(job, "expired")
@@ -51,35 +51,36 @@ class FreedKeys(Case):
         """A cancelled job keeps its key until its run has stopped, whatever args the new submit
         has."""
         worker = self.cluster.raw_worker(credit=1)
-        job = self.submit_with_key({})[1]
+        job = self.submit_for_key_outcome({})[1]
         runs = worker.jobs(1)
         self.muster("cancel", job)
         worker.expect("CANCEL")
         self.assertTrue(self.show(job)["stopping"])
-        self.assertEqual(self.submit_with_key({}), (DUPLICATE, job))
-        self.assertEqual(self.submit_with_key("other"), (CONFLICT, job))
+        self.assertEqual(self.submit_for_key_outcome({}), (DUPLICATE, job))
+        self.assertEqual(self.submit_for_key_outcome("other"), (CONFLICT, job))
         worker.results(1, runs)
         worker.expect("RESULTS_ACK")
-        self.assertEqual(self.submit_with_key("other")[0], NEW)
+        self.assertEqual(self.submit_for_key_outcome("other")[0], NEW)
 
     def test_over_a_restart(self):
         """After a restart, the broker tracks the cancelled run again as soon as its worker
         reconnects."""
         worker = self.cluster.raw_worker(credit=1)
-        job = self.submit_with_key({})[1]
+        job = self.submit_for_key_outcome({})[1]
         runs = worker.jobs(1)
         self.muster("cancel", job)
         worker.expect("CANCEL")
         self.cluster.restart_broker(restart_grace="1h")
-        self.assertEqual(self.submit_with_key({}), (DUPLICATE, job))
+        self.assertEqual(self.submit_for_key_outcome({}), (DUPLICATE, job))
         worker.hello(held=[(one, run, 10) for one, run in runs.items()], wait=False)
         worker.expect("CANCEL", timeout=30)
         worker.expect("WELCOME")
         self.assertTrue(self.show(job)["stopping"])
-        self.assertEqual(self.submit_with_key({}), (DUPLICATE, job))
+        self.assertEqual(self.submit_for_key_outcome({}), (DUPLICATE, job))
         worker.results(1, runs, outcome=wire.COMPLETED)
         worker.expect("RESULTS_ACK")
-        self.assertEqual((self.submit_with_key({})[0], self.show(job)["state"]), (NEW, "cancelled"))
+        self.assertEqual((self.submit_for_key_outcome({})[0], self.show(job)["state"]),
+                         (NEW, "cancelled"))
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ def make_csv(count: int) -> str:
 class Import(Case):
     settings = {"max-payload": "4KiB"}
 
-    def write(self, content: str | bytes, name: str = "a.csv") -> str:
+    def write_input_file(self, content: str | bytes, name: str = "a.csv") -> str:
         data = content if isinstance(content, bytes) else content.encode()
         (self.cluster.folder / name).write_bytes(data)
         return name
@@ -41,41 +41,42 @@ class Import(Case):
         # With this padding, a read ends inside the next gzip magic number.
         far = first + bytes((128 << 10) - 1 - len(first))
         for content in (first + second, first + second + bytes(512), far + second):
-            words = (*IMPORT, self.write(content), "--dry-run")
+            words = (*IMPORT, self.write_input_file(content), "--dry-run")
             self.assertIn("3 rows in 1 job", self.muster(*words).err)
         for content in (first + b"2,third\n", first + b"\x1f", far + bytes(9) + b"x"):
             self.assertIn("other data follows its gzip data",
-                          self.muster(*IMPORT, self.write(content), status=1).err)
+                          self.muster(*IMPORT, self.write_input_file(content), status=1).err)
         self.assertIn("cut or damaged",
-                      self.muster(*IMPORT, self.write(first + second[:-1]), status=1).err)
+                      self.muster(*IMPORT, self.write_input_file(first + second[:-1]),
+                                  status=1).err)
         self.assertEqual(self.jobs_of_kind(), [])
 
     def test_a_clean_run_leaves_no_rejected_rows(self) -> None:
         words = (*IMPORT, "a.csv", "--max-rejected=1")
         file = self.cluster.folder / "a.csv.rejected.csv"
-        self.write(make_csv(3) + "short\n")
+        self.write_input_file(make_csv(3) + "short\n")
         self.muster(*words)
-        self.write(make_csv(3) + '"never closed\n')
+        self.write_input_file(make_csv(3) + '"never closed\n')
         self.muster(*words, status=1)
         self.assertEqual(len(self.read_rejected_rows(file.name)), 1)
-        self.write(make_csv(4))
+        self.write_input_file(make_csv(4))
         self.muster(*words)
         self.assertFalse(file.exists())
-        self.muster(*words, "--rejected", self.write("notes", "other.txt"))
+        self.muster(*words, "--rejected", self.write_input_file("notes", "other.txt"))
         self.assertEqual((self.cluster.folder / "other.txt").read_text(), "notes")
 
     def test_only_a_real_import_changes_the_rejected_rows(self) -> None:
         words = (*IMPORT, "a.csv", "--max-rejected=1")
-        self.write(make_csv(3) + "first\n")
+        self.write_input_file(make_csv(3) + "first\n")
         self.muster(*words, "--dry-run")
         self.assertEqual(self.read_rejected_rows("a.csv.rejected.csv")[0][2], "first")
-        self.write(make_csv(3) + "real\n")
+        self.write_input_file(make_csv(3) + "real\n")
         self.muster(*words)
-        self.write(make_csv(3) + "other\n")
+        self.write_input_file(make_csv(3) + "other\n")
         said = self.muster(*words, "--dry-run").err
         self.assertIn("line 5: 1 field instead of 2", said)
         self.assertIn("1 rejected row; a.csv.rejected.csv is from an earlier run", said)
-        self.write(make_csv(3))
+        self.write_input_file(make_csv(3))
         self.muster(*words, "--dry-run")
         self.assertIn("submitted before", self.muster(*words).err)
         self.assertEqual([row[2] for row in self.read_rejected_rows("a.csv.rejected.csv")],
@@ -87,14 +88,14 @@ class Import(Case):
                                    ('a\tb\n1\t"x\n2\ty\n3\t12"\n', "--quoting on", 1),
                                    ("Report:,Users,\na,b,c\n1,2,3\n", "--skip 1", 1),
                                    ('{"data": [{}, {}]}', "--skip 0", 1)):
-            words = (*IMPORT, self.write(text))
+            words = (*IMPORT, self.write_input_file(text))
             self.assertIn(option.split()[0], self.muster(*words, "--max-rejected=9", status=1).err)
             self.assertEqual(self.json(*words, *option.split())["rows"], rows)
         self.muster(*IMPORT, "a.csv", "--quoting=maybe", status=2)
 
     def test_results_that_cannot_be_read(self) -> None:
         self.cluster.start_worker(kinds={"work": f"cat {self.cluster.folder}/result"})
-        words = (*IMPORT, self.write(make_csv(2)), "--rows=1", "--wait", "--again")
+        words = (*IMPORT, self.write_input_file(make_csv(2)), "--rows=1", "--wait", "--again")
         entry = '{"line": 2, "error": "wrong"}'
         for result, why in (('{"rejected": [%s]}' % ",".join([entry] * 999), "it was cut"),
                             ("x" * 5000, "it was cut"),
@@ -102,18 +103,18 @@ class Import(Case):
                             ('begun\n{"rejected": [%s]}' % entry, "it is not JSON"),
                             ("{'rejected': [2]}", "it is not JSON"),
                             ('{"rejected": %s}' % entry, "is not an array")):
-            self.write(result, "result")
+            self.write_input_file(result, "result")
             self.assertRegex(self.muster(*words, status=1).err,
                              rf"cannot read 2 results.* job \w+: .*{why}")
         for result in ("", "0 rejected", '{"rejected": null}', '{"rejected": 0}', "[1]"):
-            self.write(result, "result")
+            self.write_input_file(result, "result")
             self.assertNotIn("reject", self.muster(*words).err)
-        self.write('{"rejected": 1}', "result")
+        self.write_input_file('{"rejected": 1}', "result")
         self.assertIn("count 2 rejected rows", self.muster(*words).err)
 
     def test_results_of_each_row(self) -> None:
         self.cluster.start_worker(kinds={"work": "echo 1"})
-        words = (*IMPORT, self.write(make_csv(2)), "--each")
+        words = (*IMPORT, self.write_input_file(make_csv(2)), "--each")
         self.muster(*words, "--then=report", "--batch=reported")
         self.assertEqual(self.json("wait", "--batch=reported")["results"], 2)
         self.muster(*words)
@@ -121,7 +122,7 @@ class Import(Case):
 
     def test_a_file_without_rows_gets_its_report(self) -> None:
         self.cluster.start_worker(kinds={"report": f"touch {self.cluster.folder}/reported"})
-        words = (*IMPORT, self.write(make_csv(0)), "--then=report")
+        words = (*IMPORT, self.write_input_file(make_csv(0)), "--then=report")
         self.assertIsNone(self.json(*words[:-1])["batch"])
         self.assertIn('"kind":"report"', self.muster(*words, "--dry-run").out)
         self.assertNotIn("before", self.muster(*words, "--wait").err)
@@ -130,7 +131,8 @@ class Import(Case):
         self.assertEqual(self.muster("batch", "results", self.json(*words)["batch"]).out, "")
 
     def test_slices_and_repeats(self) -> None:
-        name = self.write(gzip.compress(make_csv(250).encode("utf-16")), "J\u00f6rg's list.csv.gz")
+        name = self.write_input_file(gzip.compress(make_csv(250).encode("utf-16")),
+                                     "J\u00f6rg's list.csv.gz")
         words = (*IMPORT, name, "--priority=2", "--then=report")
         first = self.json(*words)
         batch = first["batch"]
@@ -155,7 +157,7 @@ class Import(Case):
                          [[batch], [batch + "/2"]])
 
     def test_bad_rows(self) -> None:
-        name = self.write(make_csv(300) + '=1+1\n1,"2","3"\n2,' + "x" * 5000 + "\n")
+        name = self.write_input_file(make_csv(300) + '=1+1\n1,"2","3"\n2,' + "x" * 5000 + "\n")
         self.assertIn("a.csv: line 302: 1 field instead of 2",
                       self.muster(*IMPORT, name, status=1).err)
         self.assertIn("line 304", self.muster(*IMPORT, name, "--max-rejected=2", status=1).err)
@@ -201,7 +203,8 @@ class Import(Case):
         seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
         # The file has about 60,000 bytes for each kill.
         chance, rows = random.Random(seed), 2000 * (KILLS + 2)
-        words = (*IMPORT, self.write(make_csv(rows)), "--rows=2", "--batch=b", "--then=report")
+        words = (*IMPORT, self.write_input_file(make_csv(rows)), "--rows=2", "--batch=b",
+                 "--then=report")
         for _ in range(KILLS):
             # This is enough for at least one whole message.
             self.kill_import_after_bytes(chance.randrange(35_000, 60_000), words)
@@ -218,7 +221,7 @@ class Import(Case):
         folder = self.cluster.folder
         shutil.copytree(EXAMPLE, folder, dirs_exist_ok=True)
         users = (folder / "users.csv").read_text() + '"Two\nlines";two@example.org\n\nBob;-\n'
-        self.write(users.replace("Alan", "Al;an@example.org\nAlan"), "users.csv")
+        self.write_input_file(users.replace("Alan", "Al;an@example.org\nAlan"), "users.csv")
         self.cluster.start_worker(
             kinds={"user.import": f"cd {folder}; exec ./store.py",
                    "report.send": f"cd {folder}; exec ./report.py"},

@@ -86,32 +86,32 @@ def job_line(key, args):
     return f'{{"kind": "k", "idempotency_key": "{key}", "args": {args}}}\n'
 
 
-def submit_by_message(client, key, args, kind="k"):
+def outcome_by_message(client, key, args, kind="k"):
     client.send_raw(client.submit_message(kind, [args], keys=[key]))
     answer = client.expect("SUBMIT_ACK")
     return answer.outcomes[0] if answer.outcomes else NEW
 
 
 class Ways(WebCase):
-    def submit_by_flag(self, key, args):
+    def outcome_by_flag(self, key, args):
         answer = self.cluster.muster("--json", "submit", "--idempotency-key", key, "--", "k", args)
         if answer.status:
             self.assertEqual(answer.error()["code"], "key_conflict")
             return CONFLICT
         return DUPLICATE if answer.json().get("duplicate") else NEW
 
-    def submit_by_file(self, key, args):
+    def outcome_by_file(self, key, args):
         answer = self.cluster.muster("--json", "submit", "--file=-", stdin=job_line(key, args))
         if answer.status:
             self.assertIn("key_conflict", answer.err)
             return CONFLICT
         return DUPLICATE if answer.json()["duplicates"] else NEW
 
-    def submit_by_post(self, key, args):
+    def outcome_by_post(self, key, args):
         status = self.ask("POST", "/v1/jobs", job_line(key, args).encode()).status
         return {201: NEW, 200: DUPLICATE, 422: CONFLICT}[status]
 
-    def submit_by_bulk(self, key, args):
+    def outcome_by_bulk(self, key, args):
         told = json.loads(self.ask("POST", "/v1/jobs/bulk", job_line(key, args).encode()).body)
         if "error" in told:
             self.assertEqual(told["error"]["code"], "key_conflict")
@@ -122,11 +122,12 @@ class Ways(WebCase):
         """The pairs of submits rotate through the interfaces. Only a flag can carry the most deeply
         nested args."""
         ways = itertools.cycle(itertools.product(
-            (self.submit_by_flag, self.submit_by_file, self.submit_by_post, self.submit_by_bulk),
+            (self.outcome_by_flag, self.outcome_by_file, self.outcome_by_post,
+             self.outcome_by_bulk),
             repeat=2))
         for key, first, second, outcome in keyed_arg_pairs_with_outcomes(SAME_JSON, OTHER_JSON):
             one, other = \
-                (self.submit_by_flag, self.submit_by_flag) if "long" in first else next(ways)
+                (self.outcome_by_flag, self.outcome_by_flag) if "long" in first else next(ways)
             with self.subTest(first=first, second=second, ways=(one.__name__, other.__name__)):
                 self.assertEqual((one(key, first), other(key, second)), (NEW, outcome))
 
@@ -134,10 +135,10 @@ class Ways(WebCase):
         client = self.cluster.client()
         for key, first, second, outcome in keyed_arg_pairs_with_outcomes(SAME_PACKED, OTHER_PACKED):
             with self.subTest(first=first[:40], second=second[:40]):
-                self.assertEqual([submit_by_message(client, key, args)
+                self.assertEqual([outcome_by_message(client, key, args)
                                   for args in (first, second, first)],
                                  [NEW, outcome, DUPLICATE])
-                self.assertEqual(submit_by_message(client, key, second, kind="other"), CONFLICT)
+                self.assertEqual(outcome_by_message(client, key, second, kind="other"), CONFLICT)
 
 
 class Releases(Case):
@@ -146,13 +147,13 @@ class Releases(Case):
     def make_cluster(self):
         return Mixed()
 
-    def submit_to_release(self, commit, *submits):
+    def submit_outcomes_in_release(self, commit, *submits):
         """Sends the submits to a broker of the release `commit`, or the current one for None, and
         returns their outcomes."""
         self.cluster.commit, self.cluster.old = commit, ["musterd"] if commit else []
         broker = self.cluster.start_broker()
         client = self.cluster.client()
-        found = [submit_by_message(client, key, args) for key, args in submits]
+        found = [outcome_by_message(client, key, args) for key, args in submits]
         broker.stop()
         return found
 
@@ -162,8 +163,9 @@ class Releases(Case):
             for writer, reader in ((commit, None), (None, commit)):
                 with self.subTest(writer=writer, reader=reader):
                     key = f"{writer} to {reader}"
-                    self.assertEqual(self.submit_to_release(writer, (key, args)), [NEW])
-                    self.assertEqual(self.submit_to_release(reader, (key, args), (key, other)),
+                    self.assertEqual(self.submit_outcomes_in_release(writer, (key, args)), [NEW])
+                    self.assertEqual(self.submit_outcomes_in_release(reader, (key, args),
+                                                                     (key, other)),
                                      [DUPLICATE, CONFLICT])
 
 

@@ -182,23 +182,23 @@ class File(UpCase):
         return limits_by_target(self.json("limit", "list"))
 
     def test_up_replaces_limits_before_its_worker_starts(self):
-        self.save("app.py", APP % 1)
+        self.save_file("app.py", APP % 1)
         up = self.start("up", *ANY_PORT)
         job = self.post_job()
         up.stop()
-        self.save("muster.yaml", "limits:\n  kinds:\n    work: {rate: 5}\n")
+        self.save_file("muster.yaml", "limits:\n  kinds:\n    work: {rate: 5}\n")
         up = self.start_without_waiting("up", *ANY_PORT, *COMMAND)
         self.assertEqual(up.wait(), 2)
         self.assertIn('muster.yaml:3:18: rate: "5" has no period', up.log())
 
-        self.save("muster.yaml", "limits:\n  kinds: {work: {concurrency: 0}}\n"
-                                 "  queues: {q: {concurrency: 3, each_group: {rate: 5/s}}}\n")
+        self.save_file("muster.yaml", "limits:\n  kinds: {work: {concurrency: 0}}\n"
+                                      "  queues: {q: {concurrency: 3, each_group: {rate: 5/s}}}\n")
         up = self.start("up", *ANY_PORT, *COMMAND)
         self.assertEqual(self.call_api(f"jobs/{job}")["waits"]["reason"], "limit")
         self.assertEqual(self.current_limits(), {("work", False): (0, None, None),
                                                  ("q", False): (3, None, None),
                                                  ("q", True): (None, "5/1s", None)})
-        self.save("muster.yaml", "limits: {queues: {q: {rate: 1/1h}}}\n")
+        self.save_file("muster.yaml", "limits: {queues: {q: {rate: 1/1h}}}\n")
         up.signal(signal.SIGHUP)
         self.wait_job_state(job, "completed")
         wait_for(lambda: self.current_limits() == {("q", False): (None, "1/1h", None)},
@@ -206,15 +206,15 @@ class File(UpCase):
         self.wait_printed(up, "removed the limit of kind work, which is not in the file")
 
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
-        self.save("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
+        self.save_file("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
         dev = self.start_without_waiting("dev", *ANY_PORT)
         self.wait_printed(dev, "muster.yaml:1:24: burst needs a rate")
-        self.save("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
+        self.save_file("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
         self.wait_ready(dev)
         self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})
-        self.save("muster.yaml", "")
+        self.save_file("muster.yaml", "")
         self.wait_printed(dev, "the limits still apply; to remove them, write `limits: {}`")
-        self.save("muster.yaml", "limits: {}\n")
+        self.save_file("muster.yaml", "limits: {}\n")
         wait_for(lambda: not self.current_limits(), self.current_limits)
 
 

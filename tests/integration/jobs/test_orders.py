@@ -50,10 +50,10 @@ class Orders(Case):
         self.assertEqual(changed, [True, True, False, False, False])
         jobs = self.wait_for_states("parked", "scheduled", "completed", "scheduled", "running")
 
-        def first_two_ran_twice():
+        def first_two_if_rerun():
             found = self.client.all_jobs()[:2]
             return [len(job["attempts"]) for job in found] == [2, 2] and found
-        again = wait_for(first_two_ran_twice, "both ran once more")
+        again = wait_for(first_two_if_rerun, "both ran once more")
         self.assertEqual([job["failures"] for job in again], [1, 2], jobs)
         self.cluster.open_gate()
 

@@ -34,7 +34,7 @@ class Orders(Case):
             return shown["attempts"] and job
         return wait_for(submit_and_see_if_it_ran, "a job that failed in time")
 
-    def wait_for_attempts(self, job, count, failures):
+    def wait_attempts_assert_failures(self, job, count, failures):
         """Waits until the job has had `count` attempts, and asserts its number of failures."""
         def job_if_count_reached():
             shown = self.show(job)
@@ -57,8 +57,8 @@ class RunNow(Orders):
                                       "--max-attempts=1"), self.make_failed_job()
         self.muster("retry", delayed, status=5)
         self.muster("run-now", delayed, failed)
-        self.wait_for_attempts(delayed, 1, failures=1)
-        self.wait_for_attempts(failed, 2, failures=2)
+        self.wait_attempts_assert_failures(delayed, 1, failures=1)
+        self.wait_attempts_assert_failures(failed, 2, failures=2)
         self.assertIn("is parked: it does not wait for a time",
                       self.muster("run-now", delayed, status=5).err)
 
@@ -98,7 +98,7 @@ class Retry(Orders):
         self.make_parked_job()
         waits = self.make_failed_job()
         self.assertEqual(run_in_terminal(self.cluster, 80, "retry", "--all")[1], ["retried 2 jobs"])
-        self.wait_for_attempts(waits, 2, failures=2)
+        self.wait_attempts_assert_failures(waits, 2, failures=2)
         self.make_parked_job()
         wait_for(lambda: len(self.json("parked", "list")) == 2, "both are parked again")
         self.assertEqual(run_in_terminal(self.cluster, 80, "parked", "delete", "--all")[1],
@@ -112,7 +112,7 @@ class Retry(Orders):
             "muster: no failed jobs match these options"]))
         self.assertEqual(self.run_muster_for_lines("parked", "retry", "--all", "--text", "ann"),
                          ([f"{jobs[0]} ready"], []))
-        self.wait_for_attempts(jobs[0], 2, failures=1)
+        self.wait_attempts_assert_failures(jobs[0], 2, failures=1)
         self.assertEqual(self.run_muster_for_lines("retry", "--all", "--text", "ann")[0],
                          [f"{jobs[0]} ready", f"{waits} ready"])
         self.assertEqual(self.show(late)["state"], "scheduled")
@@ -131,8 +131,8 @@ class Retry(Orders):
         self.wait_state(running, "running")
         self.assertEqual(self.run_muster_for_lines("retry", waits, parked),
                          ([f"{waits} ready", f"{parked} ready"], []))
-        self.wait_for_attempts(waits, 2, failures=2)
-        self.wait_for_attempts(parked, 2, failures=1)
+        self.wait_attempts_assert_failures(waits, 2, failures=2)
+        self.wait_attempts_assert_failures(parked, 2, failures=1)
         self.assertEqual(self.run_muster_for_lines("retry", running, waits, late, status=5),
                          ([f"{waits} ready"],
                           [f"muster: job {running} is running: it has not failed",

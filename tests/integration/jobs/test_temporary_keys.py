@@ -28,7 +28,7 @@ class TemporaryKeys(WebCase):
         body = "".join(json.dumps(job) + "\n" for job in jobs)
         return self.ask("POST", f"/v1/jobs/bulk{query}", body, Idempotency_Key=key).json_lines()
 
-    def submit_and_find_duplicates(self):
+    def submit_each_way_for_duplicates(self):
         """Submits in every way, and returns which jobs were duplicates."""
         found = {}
         for way in (self.submit_single, self.submit_bulk):
@@ -53,21 +53,21 @@ class TemporaryKeys(WebCase):
 
     def test_how_long_they_last(self):
         waiting = self.submit_single("waiting", TEMPORARY, kind="unserved")[0]["id"]
-        self.assertEqual(self.submit_and_find_duplicates(),
+        self.assertEqual(self.submit_each_way_for_duplicates(),
                          {TEMPORARY: {False}, "?temporary_key=false": {False}, "": {False}})
         self.advance_clock_minutes(8)
-        self.assertEqual(self.submit_and_find_duplicates(),
+        self.assertEqual(self.submit_each_way_for_duplicates(),
                          {TEMPORARY: {True}, "?temporary_key=false": {True}, "": {True}})
         shown = self.json("show", "--idempotency-key", f"single{TEMPORARY}")
         self.assertEqual(shown["state"], "completed")
         self.advance_clock_minutes(3)
-        self.assertEqual(self.submit_and_find_duplicates(),
+        self.assertEqual(self.submit_each_way_for_duplicates(),
                          {TEMPORARY: {False}, "?temporary_key=false": {True}, "": {True}})
         self.assertEqual(self.json("show", "--idempotency-key=waiting")["id"], waiting)
         self.assertTrue(self.submit_single("waiting", TEMPORARY, kind="unserved")[0]["duplicate"])
 
     def test_a_backup_has_them_and_their_age(self):
-        self.submit_and_find_duplicates()
+        self.submit_each_way_for_duplicates()
         self.restart_from_backup()
         client = self.cluster.client()
         keys = [f"single{TEMPORARY}", "single"]

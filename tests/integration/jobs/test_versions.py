@@ -14,7 +14,7 @@ SCRIPT = "proto/base/commit.cmake"
 PROGRAMS = ("muster", "musterd", "muster-worker", "muster-web", "muster-alerts")
 
 
-def run(*command: object) -> str:
+def run_for_stdout(*command: object) -> str:
     return subprocess.run([str(word) for word in command], capture_output=True, text=True,
                           check=True).stdout
 
@@ -34,7 +34,7 @@ class Shown(Case):
         for name in PROGRAMS:
             # A build may leave out muster-web and muster-alerts.
             if (bin_folder() / name).exists():
-                self.assertEqual(run(bin_folder() / name, "--version"),
+                self.assertEqual(run_for_stdout(bin_folder() / name, "--version"),
                                  f"{name} {self.version} (commit {self.commit})\n")
 
     def test_broker_and_worker(self) -> None:
@@ -58,7 +58,7 @@ class Found(unittest.TestCase):
         self.copy_commit_script(self.repository)
         self.git("init")
         self.git("add", ".")
-        self.head = self.commit()
+        self.head = self.make_empty_commit()
 
     def copy_commit_script(self, tree: pathlib.Path) -> None:
         (tree / SCRIPT).parent.mkdir(parents=True)
@@ -66,16 +66,17 @@ class Found(unittest.TestCase):
             shutil.copy(SOURCE / name, tree / name)
 
     def git(self, *words: object) -> str:
-        return run("git", "-C", self.repository, "-c", "user.name=test", "-c",
-                   "user.email=test@example.org", "-c", "commit.gpgsign=false", *words)
+        return run_for_stdout("git", "-C", self.repository, "-c", "user.name=test", "-c",
+                              "user.email=test@example.org", "-c", "commit.gpgsign=false", *words)
 
-    def commit(self) -> str:
+    def make_empty_commit(self) -> str:
         self.git("commit", "--allow-empty", "-m", "Test")
         return self.git("rev-parse", "HEAD")[:7]
 
     def run_commit_script(self, tree: pathlib.Path, given: str = "") -> str:
-        run("cmake", f"-DSOURCE_DIR={tree}", f"-DOUTPUT={self.output}", f"-DMUSTER_COMMIT={given}",
-            "-P", tree / SCRIPT)
+        run_for_stdout("cmake", f"-DSOURCE_DIR={tree}", f"-DOUTPUT={self.output}",
+                       f"-DMUSTER_COMMIT={given}",
+                       "-P", tree / SCRIPT)
         return read_generated_commit(self.output)
 
     def test_only_a_new_commit_changes_the_file(self) -> None:
@@ -83,12 +84,12 @@ class Found(unittest.TestCase):
         written = self.output.stat().st_mtime_ns
         self.run_commit_script(self.repository)
         self.assertEqual(self.output.stat().st_mtime_ns, written)
-        newer = self.commit()
+        newer = self.make_empty_commit()
         self.assertEqual(self.run_commit_script(self.repository), newer)
 
     def test_worktree(self) -> None:
         self.git("worktree", "add", self.folder / "worktree")
-        self.commit()
+        self.make_empty_commit()
         self.assertEqual(self.run_commit_script(self.folder / "worktree"), self.head)
 
     def test_copy_inside_another_repository(self) -> None:
@@ -97,7 +98,7 @@ class Found(unittest.TestCase):
 
     def test_archive(self) -> None:
         self.git("archive", "--prefix=unpacked/", "-o", self.folder / "source.tar", "HEAD")
-        run("tar", "-C", self.folder, "-xf", self.folder / "source.tar")
+        run_for_stdout("tar", "-C", self.folder, "-xf", self.folder / "source.tar")
         self.assertEqual(self.run_commit_script(self.folder / "unpacked"), self.head)
 
     def test_given(self) -> None:

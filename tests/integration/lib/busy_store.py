@@ -47,7 +47,8 @@ class Builder:
         assert answer.status == 0, answer
         return answer.out
 
-    def submit(self, count: int, kind: str, *flags: str, options=lambda number: {}) -> list[str]:
+    def submit_numbered_jobs(self, count: int, kind: str, *flags: str,
+                             options=lambda number: {}) -> list[str]:
         lines = []
         for self.number in range(self.number + 1, self.number + 1 + count):
             padding = 6000 if self.number % 500 == 0 else self.number % 90
@@ -76,29 +77,32 @@ class Builder:
 
     def add_plain_jobs(self) -> None:
         unit = self.unit
-        self.submit(45 * unit, "mail.send", "--queue", "mail", "--backoff", "fixed:10h")
+        self.submit_numbered_jobs(45 * unit, "mail.send", "--queue", "mail", "--backoff",
+                                  "fixed:10h")
         self.fetch_jobs_and_report("mail", "mail.send", 15 * unit, wire.COMPLETED)
         self.fetch_jobs_and_report("mail", "mail.send", 4 * unit, wire.PARKED)
         self.fetch_jobs_and_report("mail", "mail.send", 4 * unit, wire.FAILED)
-        self.submit(10 * unit, "remind", "--delay", "30d")
-        self.submit(5 * unit, "crm.call", options=lambda n: {"idempotency_key": f"call-{n}"})
-        self.submit(2 * unit, "index", options=lambda n: {"unique_key": f"page-{n}"})
-        self.muster("cancel", *self.submit(unit, "regret"))
-        self.submit(unit, "late", "--expires-in", "1ms")
+        self.submit_numbered_jobs(10 * unit, "remind", "--delay", "30d")
+        self.submit_numbered_jobs(5 * unit, "crm.call",
+                                  options=lambda n: {"idempotency_key": f"call-{n}"})
+        self.submit_numbered_jobs(2 * unit, "index", options=lambda n: {"unique_key": f"page-{n}"})
+        self.muster("cancel", *self.submit_numbered_jobs(unit, "regret"))
+        self.submit_numbered_jobs(unit, "late", "--expires-in", "1ms")
 
     def add_groups(self) -> None:
-        self.submit(14 * self.unit, "sync.pull", "--queue", "sync",
-                    options=lambda n: {"group_key": f"tenant-{n % 40}"})
-        self.submit(5 * self.unit, "ledger.post", "--queue", "sync", "--ordered",
-                    options=lambda n: {"group_key": f"account-{n % 20}"})
+        self.submit_numbered_jobs(14 * self.unit, "sync.pull", "--queue", "sync",
+                                  options=lambda n: {"group_key": f"tenant-{n % 40}"})
+        self.submit_numbered_jobs(5 * self.unit, "ledger.post", "--queue", "sync", "--ordered",
+                                  options=lambda n: {"group_key": f"account-{n % 20}"})
         self.fetch_jobs_and_report("sync", "ledger.post", 5, wire.PARKED)
 
     def add_batches(self) -> None:
         for number in range(8):
             name = f"import-{number}"
-            self.submit(2 * self.unit - 1, "row", "--queue", "import", "--batch", name,
-                        "--keep-result")
-            self.submit(1, "summary", "--after", name)
+            self.submit_numbered_jobs(2 * self.unit - 1, "row", "--queue", "import", "--batch",
+                                      name,
+                                      "--keep-result")
+            self.submit_numbered_jobs(1, "summary", "--after", name)
         self.fetch_jobs_and_report("import", "row", 3 * self.unit, wire.COMPLETED)
 
     def add_wal_only_jobs(self) -> None:

@@ -74,10 +74,10 @@ class Reader(threading.Thread):
         """Returns the data of all events of this type that have arrived so far."""
         return [event.data for event in list(self.events) if event.type == kind]
 
-    def wait(self, condition, timeout=30):
+    def wait_until(self, condition, timeout=30):
         """Waits until condition(self) is true, and returns its value."""
         return wait_for(lambda: condition(self), lambda: f"the event; there are {self.events}",
                         timeout)
 
     def wait_end(self, timeout=30):
-        return self.wait(lambda reader: reader.over, timeout)
+        return self.wait_until(lambda reader: reader.over, timeout)

@@ -12,7 +12,7 @@ class Meta(NamedTuple):
     transaction: int
 
 
-def newer_meta(content: bytes) -> Meta:
+def parse_newer_meta_page(content: bytes) -> Meta:
     """Returns the newer of the file's two meta pages."""
     both = (Meta(*struct.unpack_from("3Q", content, page * PAGE + 128)) for page in (0, 1))
     return max(both, key=lambda meta: meta.transaction)

@@ -102,7 +102,7 @@ class Reader:
         self.shell = subprocess.Popen(
             ["bash", "--norc"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
             stderr=subprocess.STDOUT, cwd=self.folder, env={**os.environ, **self.environment})
-        self.run(OTHERS)
+        self.run_in_shell(OTHERS)
         self.programs = []
 
     def substitute_test_locations(self, command):
@@ -119,7 +119,7 @@ class Reader:
         self.cluster.remove()
         return wrong
 
-    def run(self, command):
+    def run_in_shell(self, command):
         """Runs a command to its end, and returns its output."""
         self.shell.stdin.write(f"{self.substitute_test_locations(command)}\necho $'\\036'$?\n")
         self.shell.stdin.flush()
@@ -160,7 +160,7 @@ class Reader:
         elif STAYS.match(command):
             self.start(command, "")
         else:
-            output = self.run(command)
+            output = self.run_in_shell(command)
             assert self.status == 0, f"{command}: status {self.status}\n{output}"
 
     def install_library_and_start(self, script):
@@ -171,13 +171,13 @@ class Reader:
         command = re.search("^npx --no (muster [^#\n]*)", script, re.M)[1]
         self.start(f"node_modules/.bin/{command} --data data", "")
         url = self.programs[-1].wait_ready("ready url=(.*)")[1]
-        self.run(f"export MUSTER_URL={url}")
+        self.run_in_shell(f"export MUSTER_URL={url}")
 
     def find_program(self, name):
         return next(one for one in reversed(self.programs)
                     if one.alive() and f"exec {name}" in one.command[2])
 
-    def kill(self, name):
+    def send_sigquit(self, name):
         program = self.find_program(name)
         program.signal(signal.SIGQUIT)
         program.wait()
@@ -187,13 +187,13 @@ class Reader:
         returns the whole log, for the failure message."""
         program, found = self.find_program(name), re.compile(f"^{line_pattern(line)}$", re.M)
 
-        def log():
+        def read_normalized_log():
             return program.log().replace(f"{self.folder}/var/", "/var/")
         try:
-            wait_for(lambda: found.search(log()), line)
+            wait_for(lambda: found.search(read_normalized_log()), line)
             return line
         except AssertionError:
-            return log()
+            return read_normalized_log()
 
     def save_file(self, name, text):
         path = self.folder / name
@@ -210,7 +210,7 @@ class Reader:
             elif part["file"]:
                 self.save_file(part["file"], part["text"])
             elif part["kill"]:
-                self.kill(part["kill"])
+                self.send_sigquit(part["kill"])
             elif part["run"]:
                 self.run_or_start(part["run"])
             elif part["script"]:
@@ -224,4 +224,4 @@ class Reader:
                 for command, expected in COMMAND.findall(part["console"]):
                     stays = STAYS.match(command)
                     yield command, expected, (self.start(command, expected) if stays
-                                              else self.run(command))
+                                              else self.run_in_shell(command))

@@ -70,6 +70,7 @@ class Mixed(Cluster):
         self.commit, self.old = commit, frozenset()
 
     def placed(self, name, command):
+        """Returns the command, with the release's binary if this program is to be an old one."""
         if name not in self.old:
             return command
         return [str(build_release(self.commit) / "build/bin" / os.path.basename(command[0])),

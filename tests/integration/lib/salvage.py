@@ -11,7 +11,7 @@ import tempfile
 
 from lib import busy_store, wire
 from lib.cluster import Case
-from lib.lmdb_file import PAGE, newer_meta
+from lib.lmdb_file import PAGE, parse_newer_meta_page
 from lib.programs import bin_folder
 
 BLOCK = 4096  # the block size of the write-ahead log
@@ -21,14 +21,15 @@ BEFORE = busy_store.Contents({}, {}, set(), [])
 FILES = {}
 
 
-def build_store():
+def build_intact_store():
     """Builds the intact store, and saves its contents in BEFORE and its files in FILES."""
     gc.disable()  # Collecting garbage among so many jobs would take most of the time.
     with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
         data = pathlib.Path(folder) / "data"
         vars(BEFORE).update(vars(busy_store.build_data_directory(20000, data)))
         FILES.update({name: (data / name).read_bytes() for name in ("data.mdb", "data.wal")})
-    FILES["data.mdb"] = FILES["data.mdb"][:(newer_meta(FILES["data.mdb"]).last_page + 1) * PAGE]
+    last_page = parse_newer_meta_page(FILES["data.mdb"]).last_page
+    FILES["data.mdb"] = FILES["data.mdb"][:(last_page + 1) * PAGE]
 
 
 def wal_end_offset():
@@ -39,28 +40,28 @@ def wal_end_offset():
     return at
 
 
-def flip_bit(data, at, bit=0):
+def with_bit_flipped(data, at, bit=0):
     """Returns `data` with one bit of the byte at offset `at` inverted."""
     return data[:at] + bytes([data[at] ^ 1 << bit]) + data[at + 1:]
 
 
-def zero_block(data, at, size):
+def with_block_zeroed(data, at, size):
     """Returns `data` with zeros in the aligned block of `size` bytes that contains offset `at`."""
     start = at - at % size
     return data[:start] + bytes(size) + data[start + size:]
 
 
-def find_jobs_before_damage(**fields):
+def filter_original_jobs(**fields):
     return [job for job in BEFORE.jobs.values() if fields.items() <= job.items()]
 
 
-def corrupt_args(*jobs):
+def data_file_with_corrupt_args(*jobs):
     """Returns the data file with one bit flipped in every copy of these jobs' args."""
     data = FILES["data.mdb"]
     for job in jobs:
         args = wire.msgpack.packb(job["args"])
         assert args in data and args not in FILES["data.wal"][:wal_end_offset()], job
-        data = data.replace(args, flip_bit(args, 3))
+        data = data.replace(args, with_bit_flipped(args, 3))
     return data
 
 
@@ -82,7 +83,7 @@ class Report:
         self.ranges = re.findall(
             rf"^may be lost: (?:ready jobs of kind (\S+) .*|jobs) with {bounds}$", text, re.M)
 
-    def admits_possible_loss(self, job):
+    def covers_lost_job(self, job):
         """Returns whether the report covers this job, by its ID or by a range of IDs."""
         return (job["id"] in self.named or job["id"] in self.doubted or
                 (self.sure_id and job["id"] > self.sure_id) or
@@ -157,7 +158,7 @@ class Salvaging(Case):
         report = self.report
         self.assertFalse(report.named & self.after.live_job_ids())
         for id in self.lost:
-            self.assertTrue(report.admits_possible_loss(BEFORE.jobs[id]),
+            self.assertTrue(report.covers_lost_job(BEFORE.jobs[id]),
                             (BEFORE.jobs[id], report.text[:3000]))
         if not report.uncounted and not report.commits_lost:
             self.assertLessEqual(report.named, self.lost)

@@ -13,18 +13,18 @@ LIBRARY = TOP / "client/sdk/typescript"
 PACKAGE = TOP / "client/package"
 
 
-def skip_without_tools():
+def skip_without_node_tools():
     """Skips the test where the library cannot be built."""
     if not (shutil.which("node") and shutil.which("npm")):
         raise unittest.SkipTest("node and npm are not installed")
-    version = run("node", "--version").strip()
+    version = run_for_stdout("node", "--version").strip()
     if int(version[1:].split(".")[0]) < 20:
         raise unittest.SkipTest(f"the TypeScript library needs Node.js 20, and this is {version}")
     if not (LIBRARY / "node_modules/typescript").exists():
         raise unittest.SkipTest("npm ci --prefix client/sdk/typescript has not been done")
 
 
-def run(*command, cwd=None):
+def run_for_stdout(*command, cwd=None):
     """Runs a command that must succeed, and returns its output."""
     done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False,
                           stdin=subprocess.DEVNULL)
@@ -57,24 +57,25 @@ def cached_folder(name, sources, make):
     return folder
 
 
-def ensure_bundle():
+def ensure_program_bundle():
     """Returns the folder of the bundled programs: the one from `./run release` if it exists, and
     otherwise a cached one."""
     programs = unsanitized_bin_folder()
     if (programs.parent / "static-bundle").exists():
         return programs.parent / "static-bundle"
     return cached_folder("bundle", [programs, PACKAGE],
-                         lambda folder: run("sh", PACKAGE / "bundle_programs.sh", programs, folder))
+                         lambda folder: run_for_stdout("sh", PACKAGE / "bundle_programs.sh",
+                                                       programs, folder))
 
 
 def pack_tarballs():
     """Packs the library and the programs for npm if needed, and returns the paths of both
     tarballs."""
-    skip_without_tools()
-    programs = ensure_bundle()
+    skip_without_node_tools()
+    programs = ensure_program_bundle()
     folder = cached_folder(
         "npm", [programs, LIBRARY / "scripts", LIBRARY / "src", LIBRARY / "package.json"],
-        lambda folder: run("sh", LIBRARY / "scripts/pack.sh", folder, programs))
+        lambda folder: run_for_stdout("sh", LIBRARY / "scripts/pack.sh", folder, programs))
     return sorted(folder.glob("*.tgz"))
 
 
@@ -83,4 +84,4 @@ def npm_install_offline(project, *packages):
     programs in $MUSTER_BIN, which tests set. Make it empty to run those of the tarball."""
     if not (project / "package.json").exists():
         (project / "package.json").write_text("{}\n")
-    run("npm", "install", "--offline", "--no-audit", "--no-fund", *packages, cwd=project)
+    run_for_stdout("npm", "install", "--offline", "--no-audit", "--no-fund", *packages, cwd=project)

@@ -27,7 +27,7 @@ class SteppedJob:
         row = self.write_step(name, step_type, "open", **more)
         self.end_run(wire.SNOOZED, delay_ms=row["left_ms"])
 
-    def fail_at_step(self, name, message):
+    def fail_step_and_await_retry(self, name, message):
         """Fails a step and its run, and waits for the next run."""
         error = {"code": "Error", "message": message}
         self.write_step(name, state="open", error=error)

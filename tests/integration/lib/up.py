@@ -50,7 +50,7 @@ class UpCase(Case):
         self.cluster.environment["HOME"] = str(self.folder)
         self.url = None
 
-    def save(self, name, text):
+    def save_file(self, name, text):
         """Saves a file as many editors do: writes it under another name, and then renames it."""
         path = self.folder / name
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -54,7 +54,7 @@ class Full(Shared):
         cls.disk.with_suffix(".img").unlink()
         cls.disk.rmdir()
 
-    def reserve_table_size(self):
+    def size_of_reserve_table(self):
         return int(self.postgres.sql("SELECT pg_relation_size('muster.reserve')", self.database))
 
     def test_jobs_end(self):
@@ -67,7 +67,7 @@ class Full(Shared):
         # would give the reserve back.
         vacuums = "SELECT pg_stat_get_vacuum_count('muster.reserve'::regclass)"
         wait_for(lambda: int(self.postgres.sql(vacuums, self.database)), "the reserve")
-        self.assertGreaterEqual(self.reserve_table_size(), RESERVE)
+        self.assertGreaterEqual(self.size_of_reserve_table(), RESERVE)
         taken = hog(self.disk)
         self.assertEqual(client.submit("work", [b"\xc0"] * 500).symbol, "BUSY")
         worker = self.cluster.raw_worker(credit=2000)
@@ -77,15 +77,16 @@ class Full(Shared):
             worker.results(number + 1, done, result_lengths=[len(RESULT)] * 50,
                            results=RESULT * 50)
             worker.expect("RESULTS_ACK", timeout=20)
-        self.assertEqual(self.reserve_table_size(), 0)
+        self.assertEqual(self.size_of_reserve_table(), 0)
         self.assertEqual(client.submit("work").reason, "disk_reserve")
         taken.unlink()
         wait_for(lambda: isinstance(client.submit("work"), list), "room for new jobs")
-        self.assertGreaterEqual(self.reserve_table_size(), RESERVE)
+        self.assertGreaterEqual(self.size_of_reserve_table(), RESERVE)
 
 
 class LocalCopy(test_small_disk.FinishedJobs, Shared):
     def check_good(self):
+        """Only asserts that the broker stops cleanly, and does not verify the local copy."""
         self.assertEqual(self.cluster.broker.stop(), 0)
 
 

@@ -30,7 +30,7 @@ class Moved(Shared):
     def restore_into_database(self, source, **more):
         return self.restore(source, f"--store={self.store}", **more)
 
-    def start_and_expect_refusal(self, **settings):
+    def capture_failed_start(self, **settings):
         with self.assertRaises(NotReady) as caught:
             self.cluster.start_broker(**settings)
         return caught.exception.status, str(caught.exception)
@@ -58,7 +58,7 @@ class Moves(Moved):
             broker.kill()
             self.assertIn(f"into the database: {len(jobs)} ready",
                           self.restore_into_database(self.cluster.data))
-            status, said = self.start_and_expect_refusal(store=None)
+            status, said = self.capture_failed_start(store=None)
             self.assertEqual(status, 3)
             self.assertIn("were moved to PostgreSQL", said)
             self.assertIn("were moved to PostgreSQL",
@@ -74,7 +74,7 @@ class Moves(Moved):
             self.assertIn("has jobs already", self.restore(self.store, status=2))
             self.assertIn("were already moved to", self.restore(
                 self.store, f"--data={self.cluster.folder}/standby", status=2))
-            status, said = self.start_and_expect_refusal(data=self.cluster.folder / "standby")
+            status, said = self.capture_failed_start(data=self.cluster.folder / "standby")
             self.assertEqual(status, 2)
             self.assertIn(f"were moved to {self.cluster.data} on ", said)
         start_check_and_submit(None)
@@ -128,7 +128,7 @@ class Moves(Moved):
         self.muster("backup", self.cluster.folder / "backup")
         broker.stop()
         self.restore_into_database(self.cluster.folder / "backup")
-        self.assertEqual(self.start_and_expect_refusal(store=None)[0], 3)
+        self.assertEqual(self.capture_failed_start(store=None)[0], 3)
         self.assertNotIn("data file", self.cluster.start_broker().log())
         self.assertEqual(self.job_ids(), [job])
 

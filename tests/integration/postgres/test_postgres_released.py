@@ -21,7 +21,7 @@ class Upgrade(Stored, FromSql):
     def drop_schemas(self) -> None:
         self.sql("DROP SCHEMA muster, muster_views CASCADE")
 
-    def kill_broker_and_drop_data(self) -> None:
+    def kill_broker_and_lose_stores(self) -> None:
         self.cluster.broker.kill()
         self.drop_schemas()
         self.cluster.data = self.cluster.folder / "another host"
@@ -61,7 +61,7 @@ class Upgrade(Stored, FromSql):
 
     def test_dump(self) -> None:
         dump = subprocess.check_output([f"{BINARIES}/pg_dump", "-n", "muster*", self.address])
-        self.kill_broker_and_drop_data()
+        self.kill_broker_and_lose_stores()
         subprocess.run([f"{BINARIES}/psql", "-Xq", "-v", "ON_ERROR_STOP=1", self.address],
                        input=dump, check=True, stdout=subprocess.DEVNULL)
         self.run_musterd_of_version(NEW, "--migrate")
@@ -70,7 +70,7 @@ class Upgrade(Stored, FromSql):
     def test_backup(self) -> None:
         backup = self.cluster.folder / "backup"
         self.muster("backup", backup)
-        self.kill_broker_and_drop_data()
+        self.kill_broker_and_lose_stores()
         self.run_musterd_of_version(NEW, "--migrate")
         self.run_musterd_of_version(NEW, f"--restore={backup}")
         self.start_and_assert_data_intact(NEW)

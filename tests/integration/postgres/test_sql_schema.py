@@ -46,7 +46,7 @@ class Empty(FromSql):
         """Runs the statements that --migrate has printed."""
         self.sql("\n".join(re.findall(r"^  (.*)$", advice, re.M)))
 
-    def is_allowed(self, role, statement):
+    def role_may_execute(self, role, statement):
         try:
             self.sql(f"SET ROLE {role}; {statement}")
         except RuntimeError as error:
@@ -67,17 +67,17 @@ class Rights(Empty):
         self.sql("CREATE ROLE app; GRANT USAGE ON SCHEMA muster TO app;"
                  "CREATE ROLE member IN ROLE app; CREATE ROLE other")
         for role in ("app", "member", "broker", "muster"):
-            self.assertTrue(self.is_allowed(role, SUBMIT), role)
+            self.assertTrue(self.role_may_execute(role, SUBMIT), role)
         for statement in ("TABLE muster.inbox", "TABLE muster.jobs", "TABLE muster_views.jobs",
                           "SELECT muster.take_over(0)",
                           "SELECT muster.read_inbox(0, '1:1:', '0', 0, 1, 1, 1)"):
-            self.assertFalse(self.is_allowed("app", statement), statement)
-        self.assertFalse(self.is_allowed("other", SUBMIT))
+            self.assertFalse(self.role_may_execute("app", statement), statement)
+        self.assertFalse(self.role_may_execute("other", SUBMIT))
         self.sql("CREATE FUNCTION public.order_it() RETURNS text LANGUAGE sql SECURITY DEFINER"
                  f" AS $$ {SUBMIT} $$; ALTER FUNCTION public.order_it OWNER TO app")
-        self.assertTrue(self.is_allowed("other", "SELECT public.order_it()"))
+        self.assertTrue(self.role_may_execute("other", "SELECT public.order_it()"))
         self.sql("GRANT USAGE ON SCHEMA muster TO PUBLIC")
-        self.assertTrue(self.is_allowed("other", SUBMIT))
+        self.assertTrue(self.role_may_execute("other", SUBMIT))
 
     def test_reading_all_data_changes_nothing(self):
         if not self.sql("SELECT to_regrole('pg_read_all_data')"):
@@ -92,15 +92,15 @@ class Rights(Empty):
                      f"enqueue(('{{t}}'::muster.permit[])[1], {job})", "take_over(0)",
                      "append(0, 0, 1, '')", "append(0, 0, 1, '', '{1}')",
                      "replace_job_rows(0, '', '', '{}', '[]', now())"):
-            self.assertFalse(self.is_allowed("reader", f"SELECT muster.{call}"), call)
+            self.assertFalse(self.role_may_execute("reader", f"SELECT muster.{call}"), call)
         # A plan that the session has cached for another role must not bypass the check of rights.
-        self.assertFalse(self.is_allowed("app", f"PREPARE p AS {SUBMIT}; {'EXECUTE p;' * 8}"
-                                                "SET ROLE reader; EXECUTE p"))
+        self.assertFalse(self.role_may_execute("app", f"PREPARE p AS {SUBMIT}; {'EXECUTE p;' * 8}"
+                                                      "SET ROLE reader; EXECUTE p"))
         self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE prosecdef"
                                   " AND pronamespace = 'muster'::regnamespace"), "enqueue")
-        self.assertTrue(self.is_allowed("reader", "TABLE muster.jobs"))
+        self.assertTrue(self.role_may_execute("reader", "TABLE muster.jobs"))
         self.sql("GRANT app TO reader")
-        self.assertTrue(self.is_allowed("reader", SUBMIT))
+        self.assertTrue(self.role_may_execute("reader", SUBMIT))
 
     def test_roles_that_read_and_submit_are_named(self):
         self.migrate()
@@ -114,9 +114,10 @@ class Rights(Empty):
         self.assertIn("FROM team; -- this also affects other roles", advice)
         self.run_advised_statements(advice)
         for role in ('"An Analyst"', "member"):
-            self.assertTrue(self.is_allowed(role, "TABLE muster_views.jobs"))
-            self.assertFalse(self.is_allowed(role, SUBMIT))
-            self.assertEqual(self.is_allowed(role, "TABLE muster_views.runs"), role != "member")
+            self.assertTrue(self.role_may_execute(role, "TABLE muster_views.jobs"))
+            self.assertFalse(self.role_may_execute(role, SUBMIT))
+            self.assertEqual(self.role_may_execute(role, "TABLE muster_views.runs"),
+                             role != "member")
         self.assertRegex(self.migrate(), r"\Athe database is ready \(version \d+\)\n\Z")
 
 
@@ -133,7 +134,7 @@ class Migrate(Empty):
         self.sql("CREATE SCHEMA muster_views")
         self.run_advised_statements(self.migrate())
         self.assertNotIn("administrator", self.migrate())
-        self.assertTrue(self.is_allowed("broker", "TABLE muster_views.runs"))
+        self.assertTrue(self.role_may_execute("broker", "TABLE muster_views.runs"))
 
     def restore_schema_only_dump(self):
         dump = subprocess.run([f"{BINARIES}/pg_dump", "-sxO", self.address], check=True,
@@ -178,16 +179,16 @@ class Migrate(Empty):
         self.assertEqual(old.stop(), 0)
         pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
         self.assertIn("before 3", self.migrate(store=self.address))
-        self.assertTrue(self.is_allowed("app", "SELECT muster.submit('k', backoff => 'fixed:1s')"))
-        self.assertTrue(self.is_allowed("app", "SELECT muster.submit('k', group_key => 'g')"))
-        self.assertFalse(self.is_allowed("app", "SELECT muster.submit_many('k', '[1]')"))
+        self.assertTrue(self.role_may_execute("app",
+                                              "SELECT muster.submit('k', backoff => 'fixed:1s')"))
+        self.assertTrue(self.role_may_execute("app", "SELECT muster.submit('k', group_key => 'g')"))
+        self.assertFalse(self.role_may_execute("app", "SELECT muster.submit_many('k', '[1]')"))
         self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
                          "submit_4")
         viewed = self.sql("TABLE public.uses_it")
-        self.assertTrue(self.is_allowed("analyst", "SELECT group_key FROM muster.jobs"))
-        self.assertFalse(self.is_allowed("analyst",
-                                         "SELECT muster.enqueue(true, 'k', '[1]', false, NULL,"
-                                         " '{}')"))
+        self.assertTrue(self.role_may_execute("analyst", "SELECT group_key FROM muster.jobs"))
+        self.assertFalse(self.role_may_execute(
+            "analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL, '{}')"))
         self.assert_sql_submit_works()
         self.assertEqual([self.job_by_key(key)["state"] for key in (stored, pending, viewed)],
                          ["ready", "scheduled", "ready"])

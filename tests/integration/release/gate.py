@@ -36,7 +36,7 @@ def files_shown_in_guide(page):
 
 
 def run_with_env(environment, *command, cwd=None):
-    return sdk.run("env", *map("=".join, environment.items()), *command, cwd=cwd)
+    return sdk.run_for_stdout("env", *map("=".join, environment.items()), *command, cwd=cwd)
 
 
 class Installed(UpCase):
@@ -59,8 +59,8 @@ class Npm(Installed):
     def setUpClass(cls):
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster-registry-"))
         cls.addClassCleanup(shutil.rmtree, cls.top)
-        sdk.run("npm", "install", "--prefix", cls.top, "--ignore-scripts", "--no-audit",
-                "verdaccio@6.1.6", "tsx")
+        sdk.run_for_stdout("npm", "install", "--prefix", cls.top, "--ignore-scripts", "--no-audit",
+                           "verdaccio@6.1.6", "tsx")
         (cls.top / "config.yaml").write_text(VERDACCIO)
         address = f"127.0.0.1:{free_ports(1)[0]}"
         server = Program("verdaccio", [cls.top / "node_modules/.bin/verdaccio", "--config",
@@ -80,16 +80,16 @@ class Npm(Installed):
     def setUp(self):
         super().setUp()
         self.cluster.environment |= self.settings
-        self.save("package.json", "{}")
+        self.save_file("package.json", "{}")
 
     def install_readme_example(self):
         self.sh("npm install muster-jobs")
         for language, code in FENCED.findall((TOP / "README.md").read_text(encoding="utf-8")):
             if language == "ts":
-                self.save(re.match("// (.*)", code)[1], code)
+                self.save_file(re.match("// (.*)", code)[1], code)
         os.symlink(self.top / "node_modules/tsx", self.folder / "node_modules/tsx")
         self.jobs = (self.folder / "jobs.ts").read_text() + MORE_JOBS
-        self.save("jobs.ts", self.jobs)
+        self.save_file("jobs.ts", self.jobs)
 
     def test_the_job_of_the_readme_a_timeout_and_a_reload(self):
         self.install_readme_example()
@@ -99,7 +99,7 @@ class Npm(Installed):
         endless = self.post_job("slow", run_timeout="200ms", max_attempts=1)
         self.assertIn("timeout", json.dumps(self.wait_job_state(endless, "parked")["error"]))
         self.assertEqual(self.run_for_result("word"), "old")
-        self.save("jobs.ts", self.jobs.replace('"old"', '"new"'))
+        self.save_file("jobs.ts", self.jobs.replace('"old"', '"new"'))
         wait_for(lambda: self.run_for_result("word") == "new", "the new code runs")
 
     def test_a_job_survives_kill_9(self):
@@ -133,13 +133,13 @@ class Gems(Installed):
         self.cluster.environment["BUNDLE_PATH"] = "installed"
         self.sh(f"mkdir -p index/gems; cp '{PACKAGES}'/*.gem index/gems")
         self.sh("gem generate_index --directory index")
-        self.save("Gemfile", f'source "file://{self.folder}/index"\n')
+        self.save_file("Gemfile", f'source "file://{self.folder}/index"\n')
 
     def test_the_first_job(self):
         self.sh("bundle add muster-jobs")
         self.assertInstalledPlatforms(self.folder / "installed", f"{ARCH} static")
         for name, text in files_shown_in_guide("docs/ruby.md").items():
-            self.save(name, text)
+            self.save_file(name, text)
         self.start_server("bundle", "exec", "muster", "dev", "jobs.rb")
         self.assertEqual(self.sh("bundle exec ruby submit.rb"), "Hello, Ada\n")
 
@@ -156,13 +156,13 @@ class Wheels(Installed):
     def setUp(self):
         super().setUp()
         self.cluster.environment |= {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": PACKAGES.as_uri()}
-        sdk.run(sys.executable, "-m", "venv", self.folder / "venv")
+        sdk.run_for_stdout(sys.executable, "-m", "venv", self.folder / "venv")
 
     def test_the_first_job(self):
         self.sh("venv/bin/pip install muster-jobs")
         self.assertInstalledPlatforms(self.folder / "venv/lib", f"{ARCH} static")
         for name, text in files_shown_in_guide("docs/python.md").items():
-            self.save(name, text)
+            self.save_file(name, text)
         self.start_server("venv/bin/muster", "dev", "jobs")
         self.assertEqual(self.sh("venv/bin/python submit.py"), "Hello, Ada\n")
 
@@ -179,7 +179,7 @@ class Wheels(Installed):
 class Archive(Installed):
     def test_a_command_runs(self):
         self.sh(f"tar -xzf '{PACKAGES}'/muster-*-linux-{ARCH}.tar.gz --strip-components=1")
-        self.save("muster.yaml", "worker: {exec: {work: echo 7}}")
+        self.save_file("muster.yaml", "worker: {exec: {work: echo 7}}")
         self.start_server("bin/muster", "up", "--data=data")
         self.assertEqual(self.run_for_result(), 7)
 

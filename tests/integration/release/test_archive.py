@@ -33,17 +33,17 @@ class Archive(UpCase):
         root = self.folder / "root"
         for folder in "proc", "dev", "tmp":
             (root / folder).mkdir(parents=True)
-        bundle = sdk.ensure_bundle()
+        bundle = sdk.ensure_program_bundle()
         if "static" in (bundle / "platform").read_text():
             (root / "bin").mkdir()
             shutil.copy("/bin/busybox", root / "bin/sh")  # Debian's busybox-static
         else:
             copy_shell_and_glibc(root)
-        sdk.run("sh", sdk.PACKAGE / "prefix.sh", bundle, root / "usr/local")
+        sdk.run_for_stdout("sh", sdk.PACKAGE / "prefix.sh", bundle, root / "usr/local")
 
     def test_every_part_runs_and_knows_time_zones(self):
         self.make_minimal_root()
-        self.save("root/muster.yaml", """
+        self.save_file("root/muster.yaml", """
 worker: {exec: {work: echo 7, bad: exit 65, tick: echo >/tmp/ticked}}
 schedules:
   noon: {cron: "0 12 * * *", timezone: Asia/Kolkata, kind: work}

@@ -10,7 +10,7 @@ import unittest
 from lib import sdk
 from lib.main import main
 
-VERSION = sdk.run("sh", sdk.PACKAGE / "version.sh").strip()
+VERSION = sdk.run_for_stdout("sh", sdk.PACKAGE / "version.sh").strip()
 TOOL = r"""#!/bin/sh
 has() { grep -qxF -- "$1" "$UPLOADS"; }
 add() { [ "$1" != "${FAILING:-}" ] && echo "$1" >>"$UPLOADS"; }
@@ -60,7 +60,7 @@ class Publish(unittest.TestCase):
         self.make_fake_packages(MANIFEST)
 
     def sh(self, script):
-        sdk.run("sh", "-ec", script, cwd=self.top / "packages")
+        sdk.run_for_stdout("sh", "-ec", script, cwd=self.top / "packages")
 
     def make_fake_packages(self, manifest):
         self.sh(f"""

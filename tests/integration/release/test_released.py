@@ -65,13 +65,13 @@ class Parts(Case):
         told = self.json("submit", "--file=-", "--idempotency-key=file", stdin=lines)
         self.assertEqual(told["duplicates"], 600)
         nap = self.submit("nap")
-        self.assert_job_survives_restart(nap)
+        self.assert_run_survives_broker_restart(nap)
         self.submit_until_monitor_reconnects(monitor)
         self.json("cancel", nap)
         self.wait_state(nap, "cancelled")
         self.assertTrue(worker.alive())
 
-    def assert_job_survives_restart(self, running):
+    def assert_run_survives_broker_restart(self, running):
         """The worker keeps its job over a restart of the broker."""
         self.wait_state(running, "running")
         self.cluster.restart_broker()

@@ -129,7 +129,8 @@ class Upgrade(Stored):
         self.assertEqual(self.cluster.broker.stop(), 0)
         path = self.cluster.data / "data.mdb"
         with open(path, "r+b") as file:
-            file.seek(lmdb_file.newer_meta(file.read(2 * lmdb_file.PAGE)).root * lmdb_file.PAGE)
+            meta = lmdb_file.parse_newer_meta_page(file.read(2 * lmdb_file.PAGE))
+            file.seek(meta.root * lmdb_file.PAGE)
             file.write(bytes(lmdb_file.PAGE))
         self.assertIn("saved: ", self.run_musterd_of_version(NEW, "--salvage"))
         self.start_and_assert_data_intact(self.reader)

@@ -17,7 +17,8 @@ class Refused(WithSteps):
         cluster.start_broker()
         [job] = cluster.client().submit("plain")
         run = cluster.raw_worker(slots=1, credit=1).jobs(1)[job]
-        self.assertEqual(self.ask(cluster.client(), "STEPS", id=job, run=run), [])
+        self.assertEqual(self.request_expecting_success(cluster.client(), "STEPS", id=job, run=run),
+                         [])
         self.assertEqual(cluster.client().ask("STEP", id=job, run=run + 1, name="late")[1].code,
                          "wrong_state")
         cluster.broker.stop()

@@ -40,23 +40,24 @@ def setUpModule():
         raise unittest.SkipTest("no library can run here")
 
 
-def fits(found, wanted):
+def matches_pattern(found, wanted):
     if isinstance(wanted, cases.Has):
         return isinstance(found, str) and wanted in found
     if isinstance(wanted, cases.Lacks):
         return isinstance(found, str) and wanted not in found
     if isinstance(wanted, dict):
-        return isinstance(found, dict) and all(key in found and fits(found[key], value)
+        return isinstance(found, dict) and all(key in found and matches_pattern(found[key], value)
                                                for key, value in wanted.items())
     if isinstance(wanted, list):
         return (isinstance(found, list) and len(found) == len(wanted)
-                and all(map(fits, found, wanted)))
+                and all(map(matches_pattern, found, wanted)))
     return found == wanted and isinstance(found, bool) == isinstance(wanted, bool)
 
 
 class Checks:
     def assertFits(self, found, wanted):
-        self.assertTrue(fits(found, wanted), f"\n found {found!r:.2000}\nwanted {wanted!r:.2000}")
+        self.assertTrue(matches_pattern(found, wanted),
+                        f"\n found {found!r:.2000}\nwanted {wanted!r:.2000}")
 
     def check_outcomes(self, client):
         jobs = [client.submit(kind, args, **options) for kind, args, options, _ in cases.OUTCOMES]
@@ -64,7 +65,7 @@ class Checks:
             with self.subTest(kind, **options):
                 self.assertFits(client.ask("wait", id=job), wanted)
 
-    def check_unstored_results(self, client, batch):
+    def check_unstorable_result_errors(self, client, batch):
         """Checks that a client that reads a result which was not stored learns why."""
         refused = {"thrown": {"code": "invalid_result", "message": cases.Has("result.at ")}}
         options = {"batch": batch, "keep_result": True}
@@ -89,7 +90,7 @@ class Checks:
         self.assertFits(client.ask("submit", kind="two words", args=1),
                         {"thrown": {"code": "invalid"}})
 
-    def check_merges(self, client, key):
+    def check_unique_key_merges(self, client, key):
         for options, kept in cases.MERGES:
             with self.subTest(**options):
                 first, second = (client.ask("submit", kind="echo", args=args,
@@ -141,9 +142,9 @@ class Scripted(Case, Checks):
                 check(subject, case)
 
     def test_channel(self):
-        self.check_each_case(cases.CHANNEL, self.check_channel)
+        self.check_each_case(cases.CHANNEL, self.play_channel_script)
 
-    def check_channel(self, subject, steps):
+    def play_channel_script(self, subject, steps):
         gate = self.cluster.folder / "gate"
         gate.unlink(missing_ok=True)
         worker = peers.Worker(self.cluster, [subject, "work", 7])
@@ -161,8 +162,8 @@ class Scripted(Case, Checks):
                 self.assertEqual(worker.receive(), {"draining": True})
             else:
                 said = worker.said.setdefault(step["expect"], {})
-                while not said.get("answered") and not fits(said, step["said"]):
-                    worker.record_report(worker.receive())
+                while not said.get("answered") and not matches_pattern(said, step["said"]):
+                    worker.merge_report_line(worker.receive())
                 self.assertFits(said, step["said"])
         worker.hang_up()
         self.assertEqual(worker.program.wait(), 0)
@@ -202,9 +203,9 @@ class Scripted(Case, Checks):
             with self.subTest(language):
                 client = peers.Client(self.cluster, [subject, "fake"])
                 self.check_outcomes(client)
-                self.check_unstored_results(client, "results")
+                self.check_unstorable_result_errors(client, "results")
                 self.check_keys_get_and_cancel(client, "key")
-                self.check_merges(client, "key")
+                self.check_unique_key_merges(client, "key")
                 self.check_ordered_group(client, "group")
                 self.check_batches(client, "batch")
 
@@ -253,9 +254,9 @@ class Real(WebCase, Checks):
         for _, own in self.each_language(slots=500):
             for subject in SUBJECTS.values():
                 self.check_outcomes(self.start_client(subject))
-            self.check_unstored_results(own, f"results-{own.program.pid}")
+            self.check_unstorable_result_errors(own, f"results-{own.program.pid}")
             self.check_keys_get_and_cancel(own, f"key-{own.program.pid}")
-            self.check_merges(own, f"key-{own.program.pid}")
+            self.check_unique_key_merges(own, f"key-{own.program.pid}")
             self.check_ordered_group(own, f"group-{own.program.pid}")
             self.check_batches(own, f"batch-{own.program.pid}")
             self.check_options_match_http(own)

@@ -19,7 +19,7 @@ def work_command(subject, slots, **settings):
     return [str(subject), "work", str(slots), json.dumps(settings)]
 
 
-def parse_hooks(*pairs):
+def make_hook_specs(*pairs):
     return [dict(zip(("start", "stop"), pair.split())) for pair in pairs]
 
 
@@ -49,7 +49,7 @@ class AppChecks(Checks):
 
     def check_failure_handlers(self, client, table):
         """Checks that a failure handler's job exists as soon as the failure does."""
-        def await_new_handlers():
+        def await_new_failure_jobs():
             jobs = client.ask("list_jobs", options={"kind": "guarded:failed"})
             new = [job["id"] for job in jobs if job["id"] not in seen]
             seen.update(new)
@@ -59,21 +59,21 @@ class AppChecks(Checks):
             job = client.submit("guarded", args, on_failure="guarded:failed", **options)
             return job, client.ask("wait", id=job)
         seen = set()
-        await_new_handlers()
+        await_new_failure_jobs()
         for args, options, state, failure in table:
             with self.subTest(**args, **options):
                 job, info = run_to_end(args, **options)
                 self.assertFits(info, {"state": state})
                 if options.get("max_attempts") == 2:
                     self.assertFits(info["attempts"][0], {"message": "attempt 1"})
-                self.assertFits(await_new_handlers(), [
+                self.assertFits(await_new_failure_jobs(), [
                     {"result": {"args": args, "failure": {"id": job, **failure}}}
                 ] if failure else [])
         run_to_end({"how": "park", "handler": "park"})
-        self.assertFits(await_new_handlers(), [{"state": "parked"}])
-        self.assertEqual(await_new_handlers(), [])
+        self.assertFits(await_new_failure_jobs(), [{"state": "parked"}])
+        self.assertEqual(await_new_failure_jobs(), [])
 
-    def check_lists(self, client):
+    def check_job_and_queue_listing(self, client):
         def list_job_ids(**options):
             return [job["id"] for job in client.ask("list_jobs", options=options)]
         jobs = [client.submit("remind", {"order": key}, queue="reports", unique_key=key,
@@ -103,7 +103,7 @@ class Scripted(Case, AppChecks):
         client = peers.Client(self.cluster, [subject, "fake"])
         self.check_schedules(client, lambda: client.ask("schedules"))
         self.check_failure_handlers(client, cases.FAILURES)
-        self.check_lists(client)
+        self.check_job_and_queue_listing(client)
         client.ask("put_schedule", name="nightly", entry=cases.NIGHTLY)
         client.submit("echo", 1, idempotency_key="key")
         client.ask("clear")
@@ -128,9 +128,9 @@ class Scripted(Case, AppChecks):
             self.assertIn("guarded:failed", worker.hello["kinds"])
             tokens = [f"{n:013}.1" for n in range(count)]
             for token in tokens:
-                worker.send(cases.job_line(token, "meet", {"count": count})["send"])
+                worker.send(cases.step_sending_job(token, "meet", {"count": count})["send"])
             for _ in tokens:
-                worker.record_report(worker.receive())
+                worker.merge_report_line(worker.receive())
             self.assertFits(worker.said, dict.fromkeys(tokens, {"ok": None}))
             worker.hang_up()
         self.assertWorkerFails(peers.Worker(self.cluster,
@@ -151,7 +151,7 @@ class Scripted(Case, AppChecks):
             with self.subTest(name):
                 file.write_text("")
                 worker = peers.Worker(self.cluster,
-                                      work_command(subject, 1, hooks=parse_hooks(*pairs),
+                                      work_command(subject, 1, hooks=make_hook_specs(*pairs),
                                                    file=str(file)))
                 if starts:
                     self.assertFits(worker.hello, {"hello": 1})
@@ -188,9 +188,9 @@ class Scripted(Case, AppChecks):
             {"path": "/v1/schedules/a/trigger", "headers": {"authorization": "Bearer other"}}])
 
     def test_page(self):
-        self.check_each_subject(self.check_page)
+        self.check_each_subject(self.check_page_forwarding)
 
-    def check_page(self, subject):
+    def check_page_forwarding(self, subject):
         client, web = self.start_client_with_recorder(subject)
         for name, case in cases.PAGE.items():
             with self.subTest(name):
@@ -238,15 +238,16 @@ class Real(WebCase, AppChecks):
         for language, subject in SUBJECTS.items():
             file = self.cluster.folder / f"hooks-{language}"
             worker = self.start_app_worker(language, work_command(
-                subject, 1, queue_slots={"video": 1}, hooks=parse_hooks("return hang"),
+                subject, 1, queue_slots={"video": 1}, hooks=make_hook_specs("return hang"),
                 file=str(file)))
             client = peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
             with self.subTest(language):
                 self.check_schedules(client, self.stored_schedules)
                 self.check_refused_schedules(client)
                 self.check_failure_handlers(client, cases.FAILURES + cases.SUPERVISED_FAILURES)
-                self.check_lists(client)
-                self.check_full_own_slots(client, self.cluster.folder / f"gate-{language}")
+                self.check_job_and_queue_listing(client)
+                self.check_own_slots_never_overflow(client,
+                                                    self.cluster.folder / f"gate-{language}")
                 self.check_api(client)
             self.post(f"/v1/workers/{language}/drain")
             worker.signal(signal.SIGTERM)
@@ -271,7 +272,7 @@ class Real(WebCase, AppChecks):
         self.assertEqual(self.stored_schedules(), before)
         client.ask("sync_schedules", name="other", entries={}, options={"allow_empty": True})
 
-    def check_full_own_slots(self, client, gate):
+    def check_own_slots_never_overflow(self, client, gate):
         """Checks that a queue whose own slots are full takes no shared slot."""
         videos = [client.submit("hold", {"file": str(gate)}, queue="video") for _ in range(2)]
         self.wait_state(videos[0], "running")

@@ -11,7 +11,8 @@ from typing import Any
 from conformance import peers, scripts
 from conformance.cases import SOON, Has
 from conformance.proxy import Proxy
-from conformance.scripts import (PARK, THROW, Action, attempt_outcomes, await_file, call, call_many,
+from conformance.scripts import (PARK, THROW, Action, expected_attempts, await_file, call,
+                                 call_many,
                                  completed, first_times, misuse_outcome, nap, run, together, value,
                                  wait)
 from lib.cluster import Case
@@ -149,12 +150,13 @@ class RealCase(StepChecks, WebCase):
     def fetch_job(self, job: str) -> Job:
         return self.get(f"/v1/jobs/{job}")
 
-    def wait_until(self, job: str, condition: Any) -> None:
+    def wait_until_job_matches(self, job: str, condition: Any) -> None:
         wait_for(lambda: condition(self.fetch_job(job)),
                  lambda: f"{self.fetch_job(job)} {self.read_notes(job)}")
 
     def wait_asleep(self, job: str, reason: str = "signal") -> None:
-        self.wait_until(job, lambda found: (found["waits"] or {}).get("reason") == reason)
+        self.wait_until_job_matches(job,
+                                    lambda found: (found["waits"] or {}).get("reason") == reason)
 
     def wait_ended(self, client: peers.Client, job: str) -> Job:
         # Wait over HTTP, because the library's wait has no timeout.
@@ -164,11 +166,11 @@ class RealCase(StepChecks, WebCase):
     def child_jobs(self, job: str) -> list[Job]:
         return self.get(f"/v1/jobs?batch={job}/*")["jobs"]
 
-    def collectors(self, job: str) -> list[Job]:
+    def collector_jobs(self, job: str) -> list[Job]:
         found = self.get("/v1/jobs?kind=muster.collect&limit=1000")["jobs"]
         return [one for one in found if one["after"][0].startswith(f"{job}/")]
 
-    def assert_no_repeat(self, job: str) -> None:
+    def assert_no_step_repeated(self, job: str) -> None:
         """Asserts that no step's work began again after the step had returned."""
         returned = set()
         for what, _, name in (line.partition(" ") for line in self.read_notes(job)):
@@ -185,7 +187,7 @@ class Real(RealCase):
 
     def test_edges(self) -> None:
         for subject, client in self.each_language():
-            for check in (self.check_parallel_steps, self.check_wait_beside_step,
+            for check in (self.check_parallel_steps, self.check_parallel_wait_is_misuse,
                           self.check_spurious_wakeups, self.check_cancel,
                           self.check_hide_spares_handlers,
                           self.check_parked_child, self.check_retry_from_start,
@@ -201,16 +203,17 @@ class Real(RealCase):
         """Checks that when one parallel step fails, the other still finishes and is stored."""
         job = self.submit_script(client, together(run("slow", await_file(self.gate)),
                                                   run("flaky", first_times(1, THROW, value(2)))))
-        self.wait_until(job, lambda found: found.get("steps") and "slow" in self.begun_steps(job))
+        self.wait_until_job_matches(job, lambda found: found.get("steps")
+                                    and "slow" in self.begun_steps(job))
         self.gate.touch()
         self.assertFits(self.wait_ended(client, job),
-                        completed([None, 2], attempts=attempt_outcomes("failed", "completed")))
+                        completed([None, 2], attempts=expected_attempts("failed", "completed")))
         self.assertCountEqual(self.begun_steps(job), ["slow", "flaky", "flaky"])
 
-    def check_wait_beside_step(self, client: peers.Client) -> None:
+    def check_parallel_wait_is_misuse(self, client: peers.Client) -> None:
         job = self.submit_script(client, together(run("step-a", await_file(self.gate)),
                                                   first_times(1, wait("step-b"))))
-        self.wait_until(job, lambda _: "first" in self.read_notes(job))
+        self.wait_until_job_matches(job, lambda _: "first" in self.read_notes(job))
         self.gate.touch()
         self.assertFits(self.wait_ended(client, job), misuse_outcome("step-"))
 
@@ -222,7 +225,8 @@ class Real(RealCase):
             self.wait_asleep(job, reason)
             before = self.fetch_job(job)["attempts"]
             self.muster("run-now", job)
-            self.wait_until(job, lambda found, before=before: found["attempts"] != before)
+            self.wait_until_job_matches(job, lambda found,
+                                        before=before: found["attempts"] != before)
             self.wait_asleep(job, reason)
             if name:
                 self.assertEqual(client.ask("signal", id=job, name=name), {"duplicate": False})
@@ -236,7 +240,7 @@ class Real(RealCase):
         asleep = self.submit_script(client, first_times(1, wait("go")), run("never"))
         busy = self.submit_script(client, run("slow", await_file(self.gate)), run("never"))
         self.wait_asleep(asleep)
-        self.wait_until(busy, lambda found: found["progress"])
+        self.wait_until_job_matches(busy, lambda found: found["progress"])
         for job, notes in (asleep, ["first"]), (busy, ["begin slow"]):
             client.ask("cancel", id=job)
             self.assertFits(self.wait_ended(client, job), {"state": "cancelled", "failures": 0})
@@ -259,9 +263,9 @@ class Real(RealCase):
         retry."""
         args = {"script": [first_times(1, PARK, value(7))], "file": str(self.gate)}
         job = self.submit_script(client, call("child", "steps", args))
-        collector, = wait_for(lambda: self.collectors(job), "a collector")
+        collector, = wait_for(lambda: self.collector_jobs(job), "a collector")
         wait_for(lambda: self.fetch_job(collector["id"])["attempts"], "the collector has looked")
-        self.assertFits(self.fetch_job(collector["id"]), {"attempts": attempt_outcomes("snoozed")})
+        self.assertFits(self.fetch_job(collector["id"]), {"attempts": expected_attempts("snoozed")})
         self.wait_asleep(job, "call")
         child, = self.child_jobs(job)
         self.muster("retry", child["id"])
@@ -290,9 +294,9 @@ class Real(RealCase):
         self.muster("run-now", job)
         self.assertFits(self.wait_ended(client, job), {"state": "parked"})
         old, = self.child_jobs(job)
-        outdated, = self.collectors(job)
+        outdated, = self.collector_jobs(job)
         self.muster("retry", "--from-start", job)
-        wait_for(lambda: len(self.collectors(job)) == 2, "the new call")
+        wait_for(lambda: len(self.collector_jobs(job)) == 2, "the new call")
         self.muster("run-now", old["id"])
         self.assertFits(self.wait_ended(client, outdated["id"]), {"state": "completed"})
         self.assertFits(self.fetch_job(job), {"steps": [{"name": "child", "state": "open"}]})
@@ -301,13 +305,13 @@ class Real(RealCase):
         """The running step is finished and stored, and the next one is left to another worker."""
         job = self.drained = self.submit_script(client, run("slow", await_file(self.gate)),
                                                 run("next"))
-        self.wait_until(job, lambda found: found["progress"])
+        self.wait_until_job_matches(job, lambda found: found["progress"])
         self.worker.signal(signal.SIGTERM)
         wait_for(lambda: "waiting up to" in self.worker.log(), "the drain")
         self.gate.touch()
         self.assertEqual(self.worker.wait(), 0)
         self.assertFits(self.fetch_job(job), {"state": "ready",
-                                              "attempts": attempt_outcomes("released"),
+                                              "attempts": expected_attempts("released"),
                                               "steps": [{"name": "slow", "state": "done"}]})
 
     def test_each_language_goes_on_for_another(self) -> None:
@@ -332,7 +336,7 @@ class Real(RealCase):
         for _, client in self.each_language():
             job = self.submit_script(client, call("child", "echo", 1, queue="unserved"))
             self.wait_asleep(job, "call")
-            collector, = self.collectors(job)
+            collector, = self.collector_jobs(job)
             self.assertGreater(collector["expires_at"][:4], collector["created_at"][:4])
             self.assertFits(collector, {"total_timeout": "3650d", "max_attempts": 1000})
 
@@ -352,8 +356,8 @@ class Real(RealCase):
         ended = self.wait_ended(client, job)
         self.assertFits(ended, completed("a", None, True, [1, 2], "b"))
         self.assertEqual(self.begun_steps(job), begun)
-        self.assert_no_repeat(job)
-        self.assertEqual((len(self.child_jobs(job)), len(self.collectors(job))), (2, 1))
+        self.assert_no_step_repeated(job)
+        self.assertEqual((len(self.child_jobs(job)), len(self.collector_jobs(job))), (2, 1))
         self.assertCountEqual([write for write, count in proxy.writes.items() if count > 1],
                               ["steps a", "steps nap", "steps go", "steps all", "submit echo",
                                "submit muster.collect", "signals all", "steps b"])
@@ -432,8 +436,8 @@ class StepKills(Kills):
                 ended = self.wait_ended(client, job)
                 cut += sum(one["outcome"] in ("lost", "failed") for one in ended["attempts"])
                 self.assertFits(ended, completed(*result))
-                self.assert_no_repeat(job)
-                self.assertEqual((len(self.child_jobs(job)), len(self.collectors(job))), (3, 2))
+                self.assert_no_step_repeated(job)
+                self.assertEqual((len(self.child_jobs(job)), len(self.collector_jobs(job))), (3, 2))
             print(f"{KILLS} kills, {len(results)} jobs, {cut} runs were cut off")
         self.verify_backup("backup")
 

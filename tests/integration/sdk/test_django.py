@@ -47,14 +47,14 @@ class Django(unittest.TestCase):
     def start_muster(self, command):
         self.reader.start(f"{command} --data data", "")
         program = self.reader.programs[-1]
-        self.reader.run(f"export MUSTER_URL={program.wait_ready('ready url=(.*)')[1]}")
+        self.reader.run_in_shell(f"export MUSTER_URL={program.wait_ready('ready url=(.*)')[1]}")
 
     def copy_project(self, settings=""):
         shutil.copytree(PROJECT, self.reader.folder, dirs_exist_ok=True)
         self.reader.save_file("settings.py", (PROJECT / "settings.py").read_text() + settings)
 
     def run_muster_json(self, *words):
-        return json.loads(self.reader.run(shlex.join(["muster", "--json", *words])))
+        return json.loads(self.reader.run_in_shell(shlex.join(["muster", "--json", *words])))
 
     def run_job(self, kind):
         job = self.run_muster_json("submit", kind, "--max-attempts=1", "--wait", "--timeout=60s")
@@ -173,9 +173,10 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
             return next(text for text in blocks if part in text)
 
         def wait_for_task(task):
-            [job] = json.loads(self.reader.run(f"muster --json list --kind shop.tasks.{task}"))
+            [job] = json.loads(
+                self.reader.run_in_shell(f"muster --json list --kind shop.tasks.{task}"))
             self.reader.run_or_start(f"muster wait {job['id']} --timeout 60s")
-            return json.loads(self.reader.run(f"muster --json show {job['id']}"))
+            return json.loads(self.reader.run_in_shell(f"muster --json show {job['id']}"))
         self.reader.run_or_start("python -m django startproject mysite . && mkdir shop")
         with open(self.reader.folder / "mysite/settings.py", "a") as settings:
             settings.write('INSTALLED_APPS += ["shop"]\n' + find_block("# settings.py"))
@@ -198,7 +199,7 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.assertEqual(wait_for_task("total")["result"], 3)
         self.reader.run_or_start("muster schedule trigger cleanup")
         self.assertEqual(wait_for_task("cleanup")["result"], [14])
-        self.assertIn("welcomed 7 at attempt 1", self.reader.run(
+        self.assertIn("welcomed 7 at attempt 1", self.reader.run_in_shell(
             """muster submit shop.tasks.welcome '{"kwargs": {"user": 7}}' --queue mail --wait"""))
         self.reader.run_or_start("python manage.py test shop.test_page </dev/null")
 

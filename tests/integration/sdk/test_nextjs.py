@@ -47,10 +47,10 @@ class Shop(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.shop = pathlib.Path(os.environ[INSTALLED])
-        sdk.run("npm", "run", "build", cwd=cls.shop)
+        sdk.run_for_stdout("npm", "run", "build", cwd=cls.shop)
 
     def test_unit_tests_pass(self):
-        self.assertRegex(sdk.run("npm", "test", cwd=self.shop), r"\bpass 8\b")
+        self.assertRegex(sdk.run_for_stdout("npm", "test", cwd=self.shop), r"\bpass 8\b")
 
     def test_web_process_lacks_the_dependencies_of_the_handlers(self):
         built = "".join(path.read_text() for path in self.shop.glob(".next/server/**/*.js*"))
@@ -78,7 +78,8 @@ class Shop(unittest.TestCase):
         self.assertEqual(self.query_one_row("SELECT count(DISTINCT id), sum(id = 1) FROM updates"),
                          (2000, 1))
 
-        self.assertRegex(self.get("schedules/daily-report")["next"][0]["local"], r"T09:00:00\+09")
+        self.assertRegex(self.get_muster_api("schedules/daily-report")["next"][0]["local"],
+                         r"T09:00:00\+09")
         self.check_approved_order()
         self.check_mounted_page()
 
@@ -96,27 +97,29 @@ class Shop(unittest.TestCase):
     def check_mounted_page(self):
         """Checks the mounted page: a mail fails, and its retry is held until the browser has seen
         its log."""
-        def hold_mails():
+        def stall_mail_server():
             self.mail_server.accepts.clear()
             self.mail_server.greeting = READY
         self.mail_server.greeting = b"554 not today\r\n"
         page.run_browser_script("nextjs_mount.js", f"{self.url}/admin", self.muster, PASSWORD,
-                                steps={"hold mails": hold_mails,
+                                steps={"hold mails": stall_mail_server,
                                        "accept mails": self.mail_server.accepts.set})
-        orders = [order["what"] for order in self.get("orders") if order.get("user") == "Zoë"]
+        orders = [order["what"]
+                  for order in self.get_muster_api("orders") if order.get("user") == "Zoë"]
         self.assertEqual(orders, ["pause", "retry"])
 
     def check_crm_syncs(self):
         """Checks that the second sync got neither of the CRM's failures, and then waited for the
         rate limit."""
-        syncs = sorted(job["id"] for job in self.get("jobs?kind=customers.sync")["jobs"])
-        first, second = (self.get(f"jobs/{job}")["attempts"] for job in syncs)
+        syncs = sorted(job["id"] for job in self.get_muster_api("jobs?kind=customers.sync")["jobs"])
+        first, second = (self.get_muster_api(f"jobs/{job}")["attempts"] for job in syncs)
         self.assertEqual([[attempt["message"] for attempt in sync] for sync in (first, second)],
                          [["the CRM answered 503", "the CRM answered 503", None], [None]])
         before, after = (datetime.datetime.fromisoformat(attempt["started_at"]).timestamp()
                          for attempt in (first[-1], second[0]))
         self.assertGreater(after - before, 0.15)
-        self.assertEqual([(limit["kind"], limit["rate"]) for limit in self.get("limits")],
+        self.assertEqual([(limit["kind"], limit["rate"])
+                          for limit in self.get_muster_api("limits")],
                          [("customers.sync", "5/1s")])
 
     def start_shop_and_muster(self):
@@ -132,7 +135,8 @@ class Shop(unittest.TestCase):
             "MUSTER_BIN": "",  # Use the programs of the tarball.
             "MUSTER_URL": self.muster, "MUSTER_PUBLIC_URL": self.muster,
             "ADMIN_PASSWORD": PASSWORD,
-            "CRM_URL": f"{self.url}/demo-crm", "SMTP_URL": f"smtp://127.0.0.1:{self.serve_mail()}"}
+            "CRM_URL": f"{self.url}/demo-crm",
+            "SMTP_URL": f"smtp://127.0.0.1:{self.start_mail_server()}"}
         jobs = self.start_npm_script("start:jobs", f"--listen 127.0.0.1:{muster} --data .muster")
         self.start_npm_script("start", f"--hostname 127.0.0.1 --port {web}").wait_ready("Ready")
         jobs.wait_ready("ready url=")
@@ -147,7 +151,7 @@ class Shop(unittest.TestCase):
         self.addCleanup(program.stop)
         return program
 
-    def serve_mail(self):
+    def start_mail_server(self):
         server = socketserver.TCPServer(("127.0.0.1", 0), MailServer)
         server.mails = self.mails = []
         server.greeting, server.accepts = READY, threading.Event()
@@ -163,20 +167,21 @@ class Shop(unittest.TestCase):
         with contextlib.closing(sqlite3.connect(self.shop / "data/shop.db", timeout=30)) as db:
             return db.execute(query).fetchone()
 
-    def get(self, path):
+    def get_muster_api(self, path):
         with urllib.request.urlopen(f"{self.muster}/v1/{path}", timeout=60) as answer:
             return json.load(answer)
 
     def newest_job(self, kind):
-        jobs = self.get(f"jobs?kind={kind}&limit=1")["jobs"]
-        return self.get(f"jobs/{jobs[0]['id']}") if jobs else {}
+        jobs = self.get_muster_api(f"jobs?kind={kind}&limit=1")["jobs"]
+        return self.get_muster_api(f"jobs/{jobs[0]['id']}") if jobs else {}
 
     def newest_job_attempts(self, kind):
         return self.newest_job(kind)["attempts"]
 
     def kill_worker_after_checkpoint(self):
         """kill -9 of muster-worker and its handlers, once the broker has a checkpoint."""
-        wait_for(lambda: len(self.get("jobs?kind=mail.send&state=completed")["jobs"]) == 2, "mails")
+        sent = "jobs?kind=mail.send&state=completed"
+        wait_for(lambda: len(self.get_muster_api(sent)["jobs"]) == 2, "mails")
         wait_for(lambda: self.newest_job("customers.tiers").get("checkpoint"), "a checkpoint")
         for pid, command in marked(self.cluster.marker):
             if re.match(r"\S*muster-worker |\S*node .*runner", command):
@@ -191,10 +196,11 @@ def install_example(shop):
     page.skip_without_browser()
     tarballs = sdk.pack_tarballs()
     shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
-    sdk.run("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund",
-            # By default, a stalled request takes 5 minutes.
-            "--fetch-timeout=45000", "--fetch-retries=4",
-            "--fetch-retry-maxtimeout=10000", *tarballs, cwd=shop)
+    sdk.run_for_stdout("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit",
+                       "--no-fund",
+                       # By default, a stalled request takes 5 minutes.
+                       "--fetch-timeout=45000", "--fetch-retries=4",
+                       "--fetch-retry-maxtimeout=10000", *tarballs, cwd=shop)
 
 
 def install_and_test():

@@ -145,10 +145,12 @@ def skip_without_modules(*modules):
 def install_in_venv(folder, *what, system=False):
     """Installs packages into a new virtual environment without asking a registry, and returns its
     bin folder."""
-    sdk.run(sys.executable, "-m", "venv", "--without-pip", *["--system-site-packages"] * system,
-            folder)
-    sdk.run(sys.executable, "-m", "pip", "--python", folder / "bin/python", "install", "--no-index",
-            "--no-cache-dir", *what)
+    sdk.run_for_stdout(sys.executable, "-m", "venv", "--without-pip",
+                       *["--system-site-packages"] * system,
+                       folder)
+    sdk.run_for_stdout(sys.executable, "-m", "pip", "--python", folder / "bin/python", "install",
+                       "--no-index",
+                       "--no-cache-dir", *what)
     return folder / "bin"
 
 
@@ -160,7 +162,7 @@ class Installed(Case):
         skip_without_modules("pip", "setuptools", "wheel")
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="muster's wheels "))
         cls.addClassCleanup(shutil.rmtree, cls.top)
-        sdk.run("sh", LIBRARY / "pack.sh", cls.top, sdk.ensure_bundle())
+        sdk.run_for_stdout("sh", LIBRARY / "pack.sh", cls.top, sdk.ensure_program_bundle())
         words = re.search("^pip install (.*)", PAGE, re.M)[1].split()
         cls.from_page = [cls.top if word.startswith("/path/to/") else word for word in words]
         cls.bare = install_in_venv(cls.top / "bare", *cls.from_page)
@@ -170,7 +172,8 @@ class Installed(Case):
         shutil.copytree(LIBRARY, source / "client/sdk/python")
         shutil.copy(TOP / "CMakeLists.txt", source)
         for words in ["init"], ["add", "."], ["commit", "--message=all"]:
-            sdk.run("git", "-c", "user.name=a", "-c", "user.email=a@a.test", *words, cwd=source)
+            sdk.run_for_stdout("git", "-c", "user.name=a", "-c", "user.email=a@a.test", *words,
+                               cwd=source)
         cls.full = install_in_venv(cls.top / "full", "--no-build-isolation",
                                    f"git+file://{source}#subdirectory=client/sdk/python",
                                    system=True)
@@ -181,17 +184,18 @@ class Installed(Case):
         for name, text in (FILES | OURS).items():
             (self.project / name).write_text(text, encoding="utf-8")
 
-    def start(self, *command, **environment):
+    def start_in_project(self, *command, **environment):
         return self.cluster.start(pathlib.Path(command[0]).name, command, environment,
                                   cwd=self.project)
 
     def run_python(self, *words, status=0):
-        program = self.start(self.full / "python", *words)
+        program = self.start_in_project(self.full / "python", *words)
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.out()
 
     def start_dev(self, folder, *words, **environment):
-        dev = self.start(folder / "muster", "dev", *words, "--listen=127.0.0.1:0", **environment)
+        dev = self.start_in_project(folder / "muster", "dev", *words, "--listen=127.0.0.1:0",
+                                    **environment)
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"^muster dev: ready url=(\S+)")[1]
         return dev
 
@@ -205,19 +209,19 @@ class Installed(Case):
         self.wait_until_job_returns("new")
 
     def test_first_example_with_the_programs_of_the_wheel(self):
-        version = sdk.run(bin_folder() / "muster", "--version").split()[1]
+        version = sdk.run_for_stdout(bin_folder() / "muster", "--version").split()[1]
         self.assertTrue((self.top / f"muster_jobs-{version}-py3-none-any.whl").exists())
         self.assertTrue(list(self.full.parent.rglob(f"muster_jobs-{version}.dist-info")), "git")
         dev = self.start_dev(self.bare, "jobs", "ours.py", MUSTER_BIN="")
         self.assertIn("_programs", os.readlink(f"/proc/{dev.pid}/exe"))
-        submit = self.start(self.bare / "python", "submit.py")
+        submit = self.start_in_project(self.bare / "python", "submit.py")
         self.assertEqual((submit.wait(), submit.out()), (0, "Hello, Ada\n"))
         self.check_reload()
         dev.stop()
 
     def test_the_first_command_gives_a_mac_the_library_alone(self):
-        sdk.run(sys.executable, "-m", "pip", "download", "--platform=macosx_14_0_arm64",
-                "--only-binary=:all:", "--dest", self.project, *self.from_page)
+        sdk.run_for_stdout(sys.executable, "-m", "pip", "download", "--platform=macosx_14_0_arm64",
+                           "--only-binary=:all:", "--dest", self.project, *self.from_page)
         self.assertEqual([path.stem[-4:] for path in self.project.glob("*.whl")], ["-any"])
 
     def test_dev_reloads_files_outside_of_its_folder(self):
@@ -229,7 +233,7 @@ class Installed(Case):
         (self.project / "ours.py").write_text("import shared\n" + OURS["ours.py"].replace(
             '"old"', 'shared.WORD + __import__("lazy").END'))
         self.cluster.environment["PYTHONPATH"] = str(package)
-        dev = self.start(self.full / "muster", "dev", "ours", "--listen=127.0.0.1:0")
+        dev = self.start_in_project(self.full / "muster", "dev", "ours", "--listen=127.0.0.1:0")
         wait_for(lambda: "SyntaxError" in dev.log(), "the import has failed")
         (package / "shared.py").write_text("WORD = 'old'")
         self.cluster.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
@@ -241,7 +245,7 @@ class Installed(Case):
     def test_sigterm_lets_a_job_on_the_main_thread_finish(self):
         self.cluster.start_broker()
         options = self.cluster.worker_command(name="worker", slots=1)[1:]
-        worker = self.start(self.full / "muster", "work", "ours", *options)
+        worker = self.start_in_project(self.full / "muster", "work", "ours", *options)
         job = self.submit("ours.meet")
         [met] = wait_for(lambda: [*self.project.glob("met-*")], "the job runs")
         pid = int(met.name.removeprefix("met-"))
@@ -270,8 +274,8 @@ class Installed(Case):
         address = f"127.0.0.1:{free_ports(1)[0]}"
         self.cluster.environment["MUSTER_CHANNEL_TOKEN"] = "a-token-for-this-test-only"
         dev = self.start_dev(self.full, f"--app-listen={address}")
-        handlers = self.start(self.full / "muster", "dev", "ours",
-                              MUSTER_CHANNEL=f"tcp://{address}")
+        handlers = self.start_in_project(self.full / "muster", "dev", "ours",
+                                         MUSTER_CHANNEL=f"tcp://{address}")
         self.check_reload()
         handlers.stop()
         dev.stop()
@@ -279,7 +283,7 @@ class Installed(Case):
     def test_work(self):
         self.cluster.start_broker()
         options = self.cluster.worker_command(name="worker")[1:]
-        worker = self.start(self.full / "muster", "work", "words", *options)
+        worker = self.start_in_project(self.full / "muster", "work", "words", *options)
         worker.wait_ready(WORKER_READY)
         job = self.json("submit", "words.count", '{"text": "a b"}', "--wait")
         self.assertEqual(job["result"], 2)
@@ -294,7 +298,7 @@ class Installed(Case):
                 (["python", "-m", "muster", "json"], {}, "there is no job to run"),
                 (["python", "submit.py"], {"MUSTER_URL": "host:1"}, "use one such as http://")):
             with self.subTest(told):
-                program = self.start(self.full / words[0], *words[1:], **environment)
+                program = self.start_in_project(self.full / words[0], *words[1:], **environment)
                 self.assertEqual(program.wait(), 1)
                 self.assertIn(told, program.log())
 
@@ -302,8 +306,9 @@ class Installed(Case):
         skip_without_modules("gunicorn")
         dev = self.start_dev(self.full)
         port = free_ports(1)[0]
-        server = self.start(self.full / "python", "-m", "gunicorn", "--preload", "--workers=3",
-                            f"--bind=127.0.0.1:{port}", "site_:app")
+        server = self.start_in_project(self.full / "python", "-m", "gunicorn", "--preload",
+                                       "--workers=3",
+                                       f"--bind=127.0.0.1:{port}", "site_:app")
         wait_for(lambda: "Listening at" in server.log(), "gunicorn listens")
         answers = []
 
@@ -311,11 +316,11 @@ class Installed(Case):
             with urllib.request.urlopen(f"http://127.0.0.1:{port}", timeout=40) as answer:
                 return answer.read().split()
 
-        def all_have_submitted():
+        def poll_for_all_server_pids():
             with concurrent.futures.ThreadPoolExecutor(6) as pool:
                 answers.extend(pool.map(fetch_pid_and_job, range(12)))
             return len({pid for pid, _ in answers}) == 3
-        wait_for(all_have_submitted, "three processes have submitted")
+        wait_for(poll_for_all_server_pids, "three processes have submitted")
         self.assertEqual(len({job for _, job in answers}), len(answers))
         server.stop()
         dev.stop()
@@ -342,7 +347,7 @@ class Installed(Case):
         skip_without_modules("psycopg2")
         postgres = Postgres()
         self.addCleanup(postgres.close)
-        sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
+        sdk.run_for_stdout(*self.cluster.broker_command(store=postgres.address), "--migrate")
         self.assertEqual(self.run_python("transactions.py", postgres.folder), "k%s\n")
         self.cluster.start_broker(store=postgres.address)
         wait_for(lambda: len(self.json("list")) == 3, "the committed jobs")

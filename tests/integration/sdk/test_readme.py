@@ -23,7 +23,7 @@ class Readme(unittest.TestCase):
                 reader.save_file(re.match("// (.*)", code)[1], code)
         reader.install_library_and_start(text)
         submit = re.search(r"^npx tsx (\S+)", text, re.M)[1]
-        self.assertEqual(reader.run(f"node --import tsx {submit}"), "Hello, Ada\n")
+        self.assertEqual(reader.run_in_shell(f"node --import tsx {submit}"), "Hello, Ada\n")
         wait_for(lambda: re.search("completed greet.*attempt 2", reader.programs[-1].out()),
                  "the second attempt")
 
@@ -38,12 +38,16 @@ class Readme(unittest.TestCase):
                 project = pathlib.Path(folder)
                 (project / "package.json").write_text("{}")
                 (project / "mac.cjs").write_text(MAC)
-                sdk.run("env", "npm_config_offline=true", "npm_config_audit=false", "sh", "-ec",
-                        script.replace("/path/to/muster/build/packages", f"'{packages}'"),
-                        cwd=project)
-                sdk.run("env", "MUSTER_BIN=", "node_modules/.bin/muster", "--version", cwd=project)
-                sdk.run("env", "NODE_OPTIONS=--require ./mac.cjs", "npm", "ci", "--offline",
-                        "--no-audit", cwd=project)
+                sdk.run_for_stdout("env", "npm_config_offline=true", "npm_config_audit=false", "sh",
+                                   "-ec",
+                                   script.replace("/path/to/muster/build/packages",
+                                                  f"'{packages}'"),
+                                   cwd=project)
+                sdk.run_for_stdout("env", "MUSTER_BIN=", "node_modules/.bin/muster", "--version",
+                                   cwd=project)
+                sdk.run_for_stdout("env", "NODE_OPTIONS=--require ./mac.cjs", "npm", "ci",
+                                   "--offline",
+                                   "--no-audit", cwd=project)
                 self.assertEqual([path.name for path in project.glob("node_modules/muster*")],
                                  ["muster-jobs"])
 

@@ -37,19 +37,20 @@ class Upgrade(WebCase):
     first, second = OLD, NEW
     kinds = {"unused": "false"}  # WebCase's own worker must not take any job.
 
-    def start(self, name: str, command: list[Any], **environment: str) -> Program:
+    def start_in_app_folder(self, name: str, command: list[Any], **environment: str) -> Program:
         return self.cluster.start(name, command, {"MUSTER_URL": self.url, **environment},
                                   cwd=self.app)
 
     def run_for_json(self, command: list[Any], **environment: str) -> Any:
         """Runs a script, and returns its output parsed as JSON."""
-        script = self.start("script", command, **environment)
+        script = self.start_in_app_folder("script", command, **environment)
         self.assertEqual(script.wait(), 0, script.log())
         return json.loads(script.out())
 
     def start_app_worker(self, command: list[Any], **environment: str) -> Program:
-        worker = self.start("app", [*command, f"--broker={self.cluster.endpoints['backend']}"],
-                            **environment)
+        worker = self.start_in_app_folder("app", [*command,
+                                                  f"--broker={self.cluster.endpoints['backend']}"],
+                                          **environment)
         worker.wait_ready(WORKER_READY)
         return worker
 

@@ -17,7 +17,7 @@ class WithOld(RealCase):
         cluster.old = frozenset([self.old])
         return cluster
 
-    def check_no_step_runs(self) -> None:
+    def check_steps_demand_upgrade(self) -> None:
         for _, client in self.each_language():
             job = self.submit_script(client, run("charge"), max_attempts=1)
             self.assertFits(self.wait_ended(client, job),
@@ -42,14 +42,14 @@ class OldWeb(WithOld):
     old = "web"
 
     def test_the_attempt_fails_before_any_step(self) -> None:
-        self.check_no_step_runs()
+        self.check_steps_demand_upgrade()
 
 
 class OldBroker(WithOld):
     old = "musterd"
 
     def test_the_attempt_fails_before_any_step(self) -> None:
-        self.check_no_step_runs()
+        self.check_steps_demand_upgrade()
 
 
 if __name__ == "__main__":

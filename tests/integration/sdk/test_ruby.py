@@ -97,7 +97,7 @@ def setUpModule():
 class Unit(unittest.TestCase):
     def test_library(self):
         for test in "library", "application", "steps", "page", "http", "open_telemetry":
-            self.assertRegex(sdk.run(*RUBY, LIBRARY / f"test/{test}_test.rb"),
+            self.assertRegex(sdk.run_for_stdout(*RUBY, LIBRARY / f"test/{test}_test.rb"),
                              r"(?m)^[1-9]\d* runs")
 
 
@@ -113,17 +113,18 @@ class Page(Case):
         self.variables = {"MUSTER_BIN": str(bin_folder()), "GEM_HOME": f"{self.project}/.gems",
                           "BUNDLE_USER_HOME": f"{self.project}/.bundler"}
 
-    def start(self, *command, **variables):
+    def start_in_project(self, *command, **variables):
         return self.cluster.start(f"ruby-{self.cluster.started}", command,
                                   self.variables | variables, cwd=self.project)
 
     def run_to_end(self, *command, status=0, **variables):
-        program = self.start(*command, **variables)
+        program = self.start_in_project(*command, **variables)
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.log() if status else program.out()
 
     def check_first_example(self):
-        dev = self.start("bundle", "exec", "muster", "dev", "jobs.rb", "--listen=127.0.0.1:0")
+        dev = self.start_in_project("bundle", "exec", "muster", "dev", "jobs.rb",
+                                    "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
         self.assertEqual(self.run_to_end("bundle", "exec", "ruby", "submit.rb", MUSTER_URL=url),
                          "Hello, Ada\n")
@@ -132,7 +133,8 @@ class Page(Case):
 
     def test_from_the_gem(self):
         source = self.project / ".source"
-        sdk.run("sh", LIBRARY / "pack.sh", source / "build/packages", sdk.ensure_bundle())
+        sdk.run_for_stdout("sh", LIBRARY / "pack.sh", source / "build/packages",
+                           sdk.ensure_program_bundle())
         self.variables["MUSTER_BIN"] = ""
         install = INSTALL["gem"].replace("/path/to/muster", str(source))
         self.run_to_end("sh", "-ec", install)
@@ -155,15 +157,17 @@ class Page(Case):
         source = self.project / ".source"
         shutil.copytree(LIBRARY, source / LIBRARY.relative_to(TOP))
         shutil.copy(TOP / "CMakeLists.txt", source)
-        sdk.run("sh", "-ec", "git init -q; git add .; git -c user.name=a -c user.email=a@a.invalid"
-                " -c commit.gpgsign=false commit -qm gem", cwd=source)
+        sdk.run_for_stdout("sh", "-ec",
+                           "git init -q; git add .; git -c user.name=a -c user.email=a@a.invalid"
+                           " -c commit.gpgsign=false commit -qm gem", cwd=source)
         (self.project / "Gemfile").write_text(
             INSTALL["git"].replace("/path/to/muster", str(source)))
         self.run_to_end("bundle", "install")
         self.check_first_example()
 
     def test_examples(self):
-        dev = self.start("ruby", LIBRARY / "exe/muster", "dev", "all.rb", "--listen=127.0.0.1:0")
+        dev = self.start_in_project("ruby", LIBRARY / "exe/muster", "dev", "all.rb",
+                                    "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
         out = self.run_to_end(*RUBY, "reader.rb", MUSTER_URL=url)
         self.assertEqual(out.splitlines()[:6], [
@@ -183,7 +187,8 @@ class Page(Case):
         shared.write_text("def broken(\n")
         (self.project / "word.rb").write_text(
             f'require "muster"\nrequire "{shared}"\nMuster.register("word") {{ WORD }}\n')
-        dev = self.start("ruby", LIBRARY / "exe/muster", "dev", "word.rb", "--listen=127.0.0.1:0")
+        dev = self.start_in_project("ruby", LIBRARY / "exe/muster", "dev", "word.rb",
+                                    "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
         wait_for(lambda: "did not start" in dev.out() + dev.log(), "the syntax error")
         ask = [*RUBY, "-rmuster", "-e", "print Muster.submit('word').result"]
@@ -195,7 +200,7 @@ class Page(Case):
     def test_forked_children_end_as_usual_and_leave_the_channel_alone(self):
         self.cluster.start_broker()
         command = shlex.quote(f"{LIBRARY}/exe/muster")
-        worker = self.start(*self.cluster.worker_command(
+        worker = self.start_in_project(*self.cluster.worker_command(
             f"--app=exec ruby {command} handle children.rb", name="ruby", kinds={}))
         job = self.wait_state(self.submit("children", "--max-attempts=1"), "completed", "parked")
         self.assertEqual(job.get("result"), ["TERM", 0, 0, 3, 1], job)
@@ -215,7 +220,7 @@ class Page(Case):
         (self.project / "jobs.rb").rename(self.project / "my jobs.rb")
         options = [word for word in self.cluster.worker_command(name="ruby")[1:]
                    if not str(word).startswith("--exec")]
-        worker = self.start(*muster, "my jobs.rb", *options)
+        worker = self.start_in_project(*muster, "my jobs.rb", *options)
         job = self.submit("GreetJob", '["Ada"]', "--backoff=fixed:1ms")
         self.assertEqual(self.wait_state(job, "completed")["result"], "Hello, Ada")
         self.assertEqual(worker.stop(), 0)
@@ -224,10 +229,11 @@ class Page(Case):
     def test_transactions(self):
         postgres = Postgres()
         self.addCleanup(postgres.close)
-        sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
+        sdk.run_for_stdout(*self.cluster.broker_command(store=postgres.address), "--migrate")
         script = self.project / "script.sql"
         script.write_text(self.run_to_end(*RUBY, "transactions.rb"))
-        sdk.run(f"{BINARIES}/psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", script, postgres.address)
+        sdk.run_for_stdout(f"{BINARIES}/psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", script,
+                           postgres.address)
         self.cluster.start_broker(store=postgres.address)
         wait_for(lambda: len(self.json("list")) == 5, "the committed jobs")
         self.assertEqual(self.json("list", "--kind=waiter")[0]["after"], ["null", "b"])

@@ -56,7 +56,7 @@ export default job("sum", {
 }
 
 
-def ask_job_source(expression, imports=""):
+def make_job_source(expression, imports=""):
     """Returns the source of a job `ask` whose result is this expression."""
     return (f'import {{ job }} from "muster-jobs";\n{imports}\n'
             f'export const ask = job("ask", {{ maxAttempts: 1, run: async () => {expression} }});')
@@ -79,7 +79,7 @@ class Command(Case):
         self.project = pathlib.Path(tempfile.mkdtemp(dir=self.top))
         self.cluster.environment["MUSTER_BIN"] = ""
 
-    def write(self, files):
+    def write_files(self, files):
         for name, text in files.items():
             (self.project / name).parent.mkdir(parents=True, exist_ok=True)
             (self.project / name).write_bytes(text.encode())
@@ -90,13 +90,13 @@ class Command(Case):
         for name in packages:
             (self.project / "node_modules" / name).symlink_to(sdk.LIBRARY / "node_modules" / name)
 
-    def start(self, *words, **environment):
+    def start_wrapper(self, *words, **environment):
         self.others = set(marked(self.cluster.marker))
         return self.cluster.start("wrapper", [self.wrapper, *words], environment, cwd=self.project)
 
     def run_to_end(self, *words, **environment):
         """Runs the command to its end, and returns its exit status and all its output."""
-        program = self.start(*words, **environment)
+        program = self.start_wrapper(*words, **environment)
         return program.wait(), program.out() + program.log()
 
     def wait_output(self, program, text):
@@ -109,9 +109,9 @@ class Command(Case):
         with urllib.request.urlopen(f"{url}/v1/jobs/{job}?wait=30s", timeout=40) as answer:
             return json.load(answer).get("result")
 
-    def run_ask_job(self, file):
+    def run_module_job(self, file):
         """Runs the file's job `ask`, and returns its result and the worker's log."""
-        worker = self.start("work", file, "--broker", self.cluster.endpoints["backend"])
+        worker = self.start_wrapper("work", file, "--broker", self.cluster.endpoints["backend"])
         worker.wait_ready(WORKER_READY)
         result = json.loads(self.muster("submit", "ask", "--wait").out)
         self.assertEqual(worker.stop(), 0)
@@ -133,7 +133,7 @@ class Command(Case):
                  lambda: f"all have ended: {set(marked(self.cluster.marker)) - self.others}")
 
     def test_tarballs_fetch_and_run_nothing(self):
-        version = sdk.run(bin_folder() / "muster", "--version").split()[1]
+        version = sdk.run_for_stdout(bin_folder() / "muster", "--version").split()[1]
         for path in self.tarballs:
             with tarfile.open(path) as tarball:
                 manifest = json.load(tarball.extractfile("package/package.json"))
@@ -141,7 +141,7 @@ class Command(Case):
             self.assertFalse({"scripts", "dependencies", "optionalDependencies"} & set(manifest))
 
     def test_programs_need_only_libc(self):
-        loaded = sdk.run("ldd", *self.programs.glob("bin/*")).splitlines()
+        loaded = sdk.run_for_stdout("ldd", *self.programs.glob("bin/*")).splitlines()
         outside = {line.split()[0].split(".")[0] for line in loaded
                    if " => " in line and str(self.programs) not in line}
         self.assertLessEqual(outside, {"libc", "libm", "libdl", "libpthread", "libresolv", "librt"})
@@ -149,16 +149,16 @@ class Command(Case):
         self.assertTrue((self.programs / "zoneinfo/Japan").is_file())
 
     def test_every_entry_point_loads_in_both_formats(self):
-        self.write({"load.cjs": """
+        self.write_files({"load.cjs": """
             const names = Object.keys(require("muster-jobs/package.json").exports)
               .filter((name) => !/json|react/.test(name))
               .map((name) => "muster-jobs" + name.slice(1));
             Promise.all(names.map(async (name) => require("node:assert").deepEqual(
               Object.keys(require(name)).sort(), Object.keys(await import(name)))));"""})
-        sdk.run("node", self.project / "load.cjs")
+        sdk.run_for_stdout("node", self.project / "load.cjs")
 
     def test_mistakes(self):
-        self.write({"jobs.tsx": "", "jobs.js": "", ".env.production": "A\0"})
+        self.write_files({"jobs.tsx": "", "jobs.js": "", ".env.production": "A\0"})
         for words, environment, told in (
                 (["dev", "none.ts"], {}, f"there is no file {self.project}/none.ts"),
                 (["work", "--slots", "2"], {}, "name the file that exports your jobs"),
@@ -186,41 +186,42 @@ class Command(Case):
         direct = self.cluster.muster("show", "--idempotency-key", "it's none")
         self.assertEqual(self.run_to_end(broker, "show", "--idempotency-key", "it's none"),
                          (direct.status, direct.err))
-        waiting = self.start(broker, "submit", "nobody", "--wait")
+        waiting = self.start_wrapper(broker, "submit", "nobody", "--wait")
         wait_for(lambda: "nobody" in self.muster("list").out, "the job is submitted")
         waiting.signal(signal.SIGUSR2)
         self.assertEqual(waiting.wait(), -signal.SIGUSR2)
 
     def test_dev_with_tsx(self):
         self.link_packages("tsx")
-        self.write({"jobs.ts": JOBS, "src/word.ts": "export const word = 1;", **ENV_FILES,
-                    "tsconfig.json": '{"compilerOptions": {"paths": {"@/*": ["./src/*"]}}}'})
-        dev = self.start("dev", "--listen", "127.0.0.1:0", "jobs.ts", REAL="real")
+        self.write_files({"jobs.ts": JOBS, "src/word.ts": "export const word = 1;", **ENV_FILES,
+                          "tsconfig.json": '{"compilerOptions": {"paths": {"@/*": ["./src/*"]}}}'})
+        dev = self.start_wrapper("dev", "--listen", "127.0.0.1:0", "jobs.ts", REAL="real")
         url = dev.wait_ready(READY)[1]
         self.assertEqual(self.run_job(url, "say", list(VARIABLES)), [1, *VARIABLES.values()])
-        self.write({"src/word.ts": "\nexport const word = ;"})
+        self.write_files({"src/word.ts": "\nexport const word = ;"})
         self.wait_output(dev, "word.ts:2:")
         self.assertNotIn("esbuild", dev.out() + dev.log())
-        self.write({".env.local": "B=new", "src/word.ts": "export const word = 2;"})
+        self.write_files({".env.local": "B=new", "src/word.ts": "export const word = 2;"})
         wait_for(lambda: self.run_job(url, "say", ["B"]) == [2, "new"], "the new code")
         self.kill_and_check_all_end(dev)
 
     def test_work_with_plain_javascript(self):
         self.cluster.start_broker()
-        self.write({"jobs.cjs": "exports.word = 1;",
-                    ".env.production": f"MUSTER_BACKEND={self.cluster.endpoints['backend']}"})
-        worker = self.start("work", "jobs.cjs", "--slots", "2")
+        self.write_files({"jobs.cjs": "exports.word = 1;",
+                          ".env.production": f"MUSTER_BACKEND={self.cluster.endpoints['backend']}"})
+        worker = self.start_wrapper("work", "jobs.cjs", "--slots", "2")
         self.wait_output(worker, "jobs.cjs exports no job")
-        self.write({"jobs.cjs": 'const cause = Object.assign(Error("refused"), { k: 47 + "11x" });'
-                                'throw Error("no settings", { cause });'})
+        self.write_files({
+            "jobs.cjs": 'const cause = Object.assign(Error("refused"), { k: 47 + "11x" });'
+                        'throw Error("no settings", { cause });'})
         worker.signal(signal.SIGHUP)
         self.wait_output(worker, "Caused by Error: refused")
-        self.write({"jobs.cjs": "\nmodule.exports = {;"})
+        self.write_files({"jobs.cjs": "\nmodule.exports = {;"})
         worker.signal(signal.SIGHUP)
         self.wait_output(worker, "jobs.cjs:2")
-        self.write({"jobs.cjs": 'const { job } = require("muster-jobs");\nmodule.exports = '
-                                '{ all: [job("mode", { run: () => '
-                                '(console.log("for the log"), process.env.NODE_ENV) })] };'})
+        self.write_files({"jobs.cjs": 'const { job } = require("muster-jobs");\nmodule.exports = '
+                                      '{ all: [job("mode", { run: () => '
+                                      '(console.log("for the log"), process.env.NODE_ENV) })] };'})
         worker.signal(signal.SIGHUP)
         worker.wait_ready(WORKER_READY)
         self.assertEqual(self.muster("submit", "mode", "--wait").out, '"production"\n')
@@ -230,93 +231,95 @@ class Command(Case):
 
     def test_handlers_on_a_laptop(self):
         channel = self.start_listening_worker()["MUSTER_CHANNEL"]
-        self.write({"jobs.mjs": 'import { job } from "muster-jobs";\n'
-                                'import { word } from "./lib/word.mjs";\n'
-                                'export default job("say", { run: () => word });',
-                    ".env.local": f"MUSTER_CHANNEL={channel}\nMUSTER_CHANNEL_TOKEN=old"})
-        laptop = self.start("dev", "jobs.mjs")
+        self.write_files({"jobs.mjs": 'import { job } from "muster-jobs";\n'
+                                      'import { word } from "./lib/word.mjs";\n'
+                                      'export default job("say", { run: () => word });',
+                          ".env.local": f"MUSTER_CHANNEL={channel}\nMUSTER_CHANNEL_TOKEN=old"})
+        laptop = self.start_wrapper("dev", "jobs.mjs")
         self.wait_output(laptop, "waiting for a file to change")
-        self.write({".env.development.local": f"MUSTER_CHANNEL_TOKEN={TOKEN}"})
+        self.write_files({".env.development.local": f"MUSTER_CHANNEL_TOKEN={TOKEN}"})
         for word in ("1", "2"):
-            self.write({"lib/word.mjs": f"export const word = {word};"})
+            self.write_files({"lib/word.mjs": f"export const word = {word};"})
             wait_for(lambda: self.muster("submit", "say", "--wait").out == f"{word}\n", word)
         self.kill_and_check_all_end(laptop)
 
     def test_server_only(self):
         self.cluster.start_broker()
-        self.write({"db.cjs": 'require("server-only");',
-                    "jobs.mjs": ask_job_source('(await import("server-only"), 1)',
-                                               'import "server-only"; import "./db.cjs";')})
-        self.assertEqual(self.run_ask_job("jobs.mjs")[0], 1)
+        self.write_files({"db.cjs": 'require("server-only");',
+                          "jobs.mjs": make_job_source('(await import("server-only"), 1)',
+                                                      'import "server-only"; import "./db.cjs";')})
+        self.assertEqual(self.run_module_job("jobs.mjs")[0], 1)
         self.link_packages("tsx")
-        self.write({"package.json": '{"type": "module"}',
-                    "node_modules/server-only/index.js": 'throw new Error("not in a client");',
-                    "jobs.ts": 'import "server-only"; export * from "./jobs.mjs";'})
-        self.assertEqual(self.run_ask_job("jobs.ts")[0], 1)
+        self.write_files({
+            "package.json": '{"type": "module"}',
+            "node_modules/server-only/index.js": 'throw new Error("not in a client");',
+            "jobs.ts": 'import "server-only"; export * from "./jobs.mjs";'})
+        self.assertEqual(self.run_module_job("jobs.ts")[0], 1)
 
     def test_jsx_needs_no_import_of_react(self):
         self.cluster.start_broker()
         self.link_packages("tsx", "react")
         component = "export const element = <>{[<p key='k'>hello</p>]}</>;"
-        self.write({
+        self.write_files({
             "base.json": '{"compilerOptions": {"jsx": "preserve"}}',
             "packages/package.json": '{"type": "module"}', "packages/shared.tsx": component,
             "app/tsconfig.json": '{"extends": "../base.json"}',
             "app/typed.tsx": component, "app/plain.jsx": component,
-            "app/jobs.ts": ask_job_source(
+            "app/jobs.ts": make_job_source(
                 "(await Promise.all([import('./typed'), import('./plain.jsx'), "
                 "import('../packages/shared')])).map(({ element }) => "
                 "[isValidElement(element), element.props.children[0].key])",
                 "import { isValidElement } from 'react';")})
         self.project /= "app"
-        self.assertEqual(self.run_ask_job("jobs.ts")[0], [[True, "k"]] * 3)
-        self.write({
+        self.assertEqual(self.run_module_job("jobs.ts")[0], [[True, "k"]] * 3)
+        self.write_files({
             "../base.json": '{"compilerOptions": {"jsx": "preserve", "jsxImportSource": "mine"}}',
             "node_modules/mine/index.js": "exports.createElement = (type) => 'my ' + type;",
             "node_modules/mine/jsx-runtime.js": "exports.Fragment = 'fragment';",
-            "jobs.tsx": ask_job_source("[<p />, <></>]")})
-        self.assertEqual(self.run_ask_job("jobs.tsx")[0], ["my p", "my fragment"])
+            "jobs.tsx": make_job_source("[<p />, <></>]")})
+        self.assertEqual(self.run_module_job("jobs.tsx")[0], ["my p", "my fragment"])
 
     def test_decorator_metadata_needs_compiled_files(self):
         self.cluster.start_broker()
         self.link_packages("tsx")
-        self.write({
+        self.write_files({
             "node_modules/shared/tsconfig.json":
                 '{"compilerOptions": {"emitDecoratorMetadata": true, /* "x": 1 */},} // why',
             "off.json": '{"compilerOptions": {"emitDecoratorMetadata": false}}',
-            "jobs.ts": ask_job_source("1"), "dist/jobs.mjs": ask_job_source("1")})
+            "jobs.ts": make_job_source("1"), "dist/jobs.mjs": make_job_source("1")})
         for bases, file, warnings in ((["./off", "shared/tsconfig.json"], "jobs.ts", 1),
                                       (["shared", "./off.json"], "jobs.ts", 0),
                                       ("shared", "dist/jobs.mjs", 0)):
             with self.subTest(bases=bases, file=file):
-                self.write({"tsconfig.json": json.dumps({"extends": bases})})
-                result, log = self.run_ask_job(file)
+                self.write_files({"tsconfig.json": json.dumps({"extends": bases})})
+                result, log = self.run_module_job(file)
                 self.assertEqual((result, log.count("emitDecoratorMetadata")), (1, warnings))
 
     def test_env_files_are_read_as_the_application_reads_them(self):
         self.cluster.start_broker()
-        self.write({
+        self.write_files({
             ".env": "".join(f"P{i}{text}\n" for i, text in enumerate(PASSWORDS)) + "Q=pa$sword",
-            "jobs.mjs": ask_job_source(f"Array.from(Array({len(PASSWORDS)}), "
-                                       "(_, i) => process.env[`P${i}`])")})
+            "jobs.mjs": make_job_source(f"Array.from(Array({len(PASSWORDS)}), "
+                                        "(_, i) => process.env[`P${i}`])")})
         with_dotenv, with_next = map(list, zip(*PASSWORDS.values()))
-        values, log = self.run_ask_job("jobs.mjs")
+        values, log = self.run_module_job("jobs.mjs")
         self.assertEqual(values, with_dotenv)
         self.assertEqual(log.count("single quotes"), 1)
         self.assertRegex(log, r"\bQ\b.*single quotes")
         self.assertNotIn("sword", log)
-        self.write({"package.json": '{"dependencies": {"next": "16"}}'})
-        values, log = self.run_ask_job("jobs.mjs")
+        self.write_files({"package.json": '{"dependencies": {"next": "16"}}'})
+        values, log = self.run_module_job("jobs.mjs")
         self.assertEqual(values, with_next)
         self.assertNotIn("single quotes", log)
 
     def check_reload_keeps_debugger(self, *options, **environment):
         """Returns the address of the handlers' debugger, and checks that a reload keeps it."""
         def save_version(version):
-            self.write({"jobs.mjs": ask_job_source(f"url() && [{version}, new URL(url()).host]",
-                                                   'import { url } from "node:inspector";')})
+            self.write_files({"jobs.mjs": make_job_source(
+                f"url() && [{version}, new URL(url()).host]",
+                'import { url } from "node:inspector";')})
         save_version(1)
-        dev = self.start("dev", *options, "jobs.mjs", "--listen=127.0.0.1:0", **environment)
+        dev = self.start_wrapper("dev", *options, "jobs.mjs", "--listen=127.0.0.1:0", **environment)
         url = dev.wait_ready(READY)[1]
         version, address = self.run_job(url, "ask")
         save_version(version + 1)
@@ -336,7 +339,7 @@ class Command(Case):
                                 address)
 
     def create_workspace(self):
-        self.write(WORKSPACE)
+        self.write_files(WORKSPACE)
         self.link_packages()
         for name in "prices", "unbuilt":
             (self.project / "node_modules" / name).symlink_to(f"../packages/{name}")
@@ -349,34 +352,34 @@ class Command(Case):
                    "../packages/early.mjs": "export default 1;",
                    "../packages/late.mjs": "export default 1;"}
         for count, (name, text) in enumerate(changes.items(), 1):
-            self.write({name: text})
+            self.write_files({name: text})
             wait_for(lambda count=count: total() == count, f"the new {name}")
         # The second save may come before `muster dev` has learned of the new file.
         for line in (1, 2):
-            self.write({"../packages/new.cjs": "\n" * (line - 1) + "module.exports = {;",
-                        "../packages/early.mjs": 'export { default } from "./new.cjs";'})
+            self.write_files({"../packages/new.cjs": "\n" * (line - 1) + "module.exports = {;",
+                              "../packages/early.mjs": 'export { default } from "./new.cjs";'})
             self.wait_output(dev, f"new.cjs:{line}")
-        self.write({"../packages/new.cjs": "module.exports = 2;"})
+        self.write_files({"../packages/new.cjs": "module.exports = 2;"})
         wait_for(lambda: total() == 6, "the file that could not be loaded")
-        self.write({"../packages/unbuilt/package.json": '{"exports": "./dist/a.js"}',
-                    "../packages/new.cjs": 'module.exports = require("unbuilt");'})
+        self.write_files({"../packages/unbuilt/package.json": '{"exports": "./dist/a.js"}',
+                          "../packages/new.cjs": 'module.exports = require("unbuilt");'})
         wait_for(lambda: re.search(r"(?s)dist/a\.js.*(did not start|waiting for a file)",
                                    dev.log() + dev.out()), "the failure")
-        self.write({"../packages/unbuilt/dist/a.js": "module.exports = 3;"})
+        self.write_files({"../packages/unbuilt/dist/a.js": "module.exports = 3;"})
         wait_for(lambda: total() == 7, "the package that was not built yet")
         self.kill_and_check_all_end(dev)
 
     def test_dev_reloads_for_every_imported_file(self):
         self.link_packages("tsx")
         self.create_workspace()
-        dev = self.start("dev", "jobs.mjs", "--listen=127.0.0.1:0")
+        dev = self.start_wrapper("dev", "jobs.mjs", "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
         self.check_reloads(dev, lambda: self.run_job(url, "sum"))
 
     def test_laptop_reloads_for_every_imported_file(self):
         self.create_workspace()
         variables = self.start_listening_worker()
-        self.check_reloads(self.start("dev", "jobs.mjs", **variables),
+        self.check_reloads(self.start_wrapper("dev", "jobs.mjs", **variables),
                            lambda: int(self.muster("submit", "sum", "--wait").out))
 
     def signal_all(self, number):
@@ -386,7 +389,7 @@ class Command(Case):
 
     def test_sigterm_to_every_process_lets_jobs_finish(self):
         self.cluster.start_broker()
-        self.write({"jobs.mjs": ask_job_source(
+        self.write_files({"jobs.mjs": make_job_source(
             '{ writeFileSync("steps", "begun"); '
             'while (readFileSync("steps", "utf8") !== "go") await setTimeout(10); '
             'writeFileSync("steps", "done"); }',
@@ -397,11 +400,12 @@ class Command(Case):
         def start_job_and_terminate(command):
             steps.write_text("")
             if command == "work":
-                program = self.start("work", "jobs.mjs", "--broker",
-                                     self.cluster.endpoints["backend"])
+                program = self.start_wrapper("work", "jobs.mjs", "--broker",
+                                             self.cluster.endpoints["backend"])
                 self.muster("submit", "ask")
             else:
-                program = self.start(command, "jobs.mjs", "--listen=127.0.0.1:0", "--data", command)
+                program = self.start_wrapper(command, "jobs.mjs", "--listen=127.0.0.1:0", "--data",
+                                             command)
                 url = program.wait_ready(r"ready url=(\S+)")[1]
                 urllib.request.urlopen(f"{url}/v1/jobs", b'{"kind": "ask"}', timeout=40).close()
             wait_for(lambda: steps.read_text() == "begun", "the job has begun")

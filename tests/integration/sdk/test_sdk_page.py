@@ -118,7 +118,7 @@ class Page(Case):
 
     def test_types(self):
         self.assertEqual(len(FILES), PAGE.count("```ts"))
-        sdk.run(sdk.LIBRARY / "node_modules/.bin/tsc", cwd=self.project)
+        sdk.run_for_stdout(sdk.LIBRARY / "node_modules/.bin/tsc", cwd=self.project)
 
     def test_examples(self):
         command = ["node_modules/.bin/muster", "dev", "worker.ts", "--listen=127.0.0.1:0"]
@@ -140,7 +140,7 @@ class Page(Case):
     def test_transactions(self):
         postgres = Postgres()
         self.addCleanup(postgres.close)
-        sdk.run(*self.cluster.broker_command(store=postgres.address), "--migrate")
+        sdk.run_for_stdout(*self.cluster.broker_command(store=postgres.address), "--migrate")
         out = self.run_node("transactions.ts", PGHOST=postgres.folder, PGUSER="muster",
                             PGDATABASE="postgres")
         self.assertEqual(out, "k/1 s/3\n")

@@ -53,18 +53,18 @@ class Leaving(WebCase):
     def query_redis(self, *words: str) -> int:
         return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))
 
-    def start(self, *command: Any, **more: str) -> Program:
+    def start_with_redis_env(self, *command: Any, **more: str) -> Program:
         return self.cluster.start(f"step{self.cluster.started}", command,
                                   {**self.environment, **more}, cwd=self.folder)
 
     def run_to_end(self, *command: Any, status: int = 0, **more: str) -> str:
-        program = self.start(*command, **more)
+        program = self.start_with_redis_env(*command, **more)
         self.assertEqual(program.wait(), status, program.out() + program.log())
         return program.out() + program.log()
 
     def fill_retry_and_dead_sets(self) -> None:
         self.run_to_end("ruby", JOBS, "failing")
-        sidekiq = self.start(*SIDEKIQ, "-r", JOBS)
+        sidekiq = self.start_with_redis_env(*SIDEKIQ, "-r", JOBS)
         wait_for(lambda: all(self.query_redis("exists", key)
                              for key in ("retry", "dead", "processes")),
                  lambda: f"both have failed: {sidekiq.out()}{sidekiq.log()}")
@@ -83,7 +83,8 @@ class Leaving(WebCase):
         self.assertEqual(self.query_redis("llen", "queue:mail"), count + 2)
         self.environment["MUSTER_TOKEN"] = self.token
         for _ in range(kills):
-            before, script = self.query_redis("llen", "queue:mail"), self.start(*SCRIPT)
+            before, script = self.query_redis("llen",
+                                              "queue:mail"), self.start_with_redis_env(*SCRIPT)
             wait_for(lambda: self.query_redis("llen", "queue:mail") < before or not script.alive(),
                      "it has begun to remove jobs")
             script.kill()
@@ -156,7 +157,8 @@ class Leaving(WebCase):
         self.write_file("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
         self.write_file("app/jobs/sync_job.rb", find_block("class SyncJob"))
         self.write_file("config/schedule.yml", find_block("class: ReportJob"))
-        dev = self.start(*shlex.split(find_block("muster dev")), "--listen=127.0.0.1:0")
+        dev = self.start_with_redis_env(*shlex.split(find_block("muster dev")),
+                                        "--listen=127.0.0.1:0")
         url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
         self.assertIn("3 moved, 0 dead",
                       self.run_to_end(*shlex.split(find_block("muster-from-sidekiq"))))

@@ -102,7 +102,7 @@ class Library(WebCase):
         wait_for(lambda: self.get(f"/v1/jobs/{job['id']}")["progress"], f"{kind} has begun")
         return job
 
-    def cancel(self, job):
+    def cancel_and_assert_cancelled(self, job):
         self.assertLess(self.ask("POST", f"/v1/jobs/{job['id']}/cancel").status, 300)
         self.assertEqual(self.wait_for_end(job)["state"], "cancelled")
 
@@ -114,7 +114,8 @@ class Library(WebCase):
             self.assertEqual(job["attempts"][0]["log"], "a line\na group\n")
             self.assertEqual(worker.log().count("a line\n"), 1)
         with self.subTest("AsyncLocalStorage"):
-            self.cancel(self.start_and_wait_for_progress("tenant", {"name": "acme"}))
+            self.cancel_and_assert_cancelled(self.start_and_wait_for_progress("tenant",
+                                                                              {"name": "acme"}))
             job = self.wait_for_end(self.submit_job("tenant"))
             self.assertEqual((job["state"], job["result"]), ("completed", None))
         with self.subTest("children that log, and that SIGTERM ends"):
@@ -179,7 +180,7 @@ class Library(WebCase):
         unique = {"unique_key": "k", "unique_until": "ended"}
         job = self.start_and_wait_for_progress("hold", {"file": self.gate}, **unique)
         self.assertEqual(self.post("/v1/jobs", {"kind": "hold", **unique})["id"], job["id"])
-        self.cancel(job)
+        self.cancel_and_assert_cancelled(job)
         self.assertFalse(self.submit_job("hold", {"file": self.gate}, **unique)["duplicate"])
 
     def test_sentry_gets_each_failure_once(self):
@@ -217,7 +218,8 @@ class Library(WebCase):
         jobs.append(self.submit_job("hold", {"file": self.gate}, run_timeout="50ms"))
         self.assertEqual([self.wait_for_end(job)["state"] for job in jobs],
                          ["parked"] * 4 + ["completed"] * 2 + ["cancelled", "parked"])
-        self.cancel(self.start_and_wait_for_progress("hold", {"file": self.gate}))
+        self.cancel_and_assert_cancelled(self.start_and_wait_for_progress("hold",
+                                                                          {"file": self.gate}))
         pid = self.handlers_pid()
         os.kill(pid, signal.SIGHUP)
         wait_for(lambda: pid not in dict(marked(self.cluster.marker)), "Sentry has sent all")

@@ -209,7 +209,7 @@ class Reach(TokenCase):
         looks missing, whether or not somebody else follows it."""
         follower = Reader(self, f"/v1/jobs/{self.jobs['other']}/events",
                           headers=self.auth_header("read"))
-        follower.wait(lambda r: r.data_of_type("state"))
+        follower.wait_until(lambda r: r.data_of_type("state"))
         self.cluster.broker.kill()
         jobs = (self.jobs["shop.a"], self.jobs["other"], wire.id_text(1 << 40))
         ours, *others = [Reader(self, f"/v1/jobs/{job}/events", headers=self.auth_header("shop"))
@@ -221,7 +221,7 @@ class Reach(TokenCase):
             absent = {"id": job, "state": None}
             self.assertEqual([(event.id, event.type, event.data) for event in reader.events],
                              [(None, "state", absent), (None, "end", absent)])
-        ours.wait(lambda r: r.data_of_type("state"), 60)
+        ours.wait_until(lambda r: r.data_of_type("state"), 60)
         self.post(f"/v1/jobs/{jobs[0]}/cancel", **self.auth_header("shop"))
         ours.wait_end()
         self.assertEqual(ours.data_of_type("end")[0]["state"], "cancelled")
@@ -290,10 +290,10 @@ class Reach(TokenCase):
         self.get(f"/v1/jobs/{self.jobs['other']}/events", 410, **self.auth_header("shop"))
         readers = [Reader(self, "/v1/events?topic=job.cancelled", headers=self.auth_header("shop")),
                    Reader(self, stream)]
-        readers[1].wait(lambda r: r.data_of_type("state"))
+        readers[1].wait_until(lambda r: r.data_of_type("state"))
         for job in (self.jobs["other"], made["id"]):
             self.post(f"/v1/jobs/{job}/cancel", **self.auth_header("operate"))
-        readers[0].wait(lambda r: r.data_of_type("message"))
+        readers[0].wait_until(lambda r: r.data_of_type("message"))
         self.assertEqual([event["id"] for event in readers[0].data_of_type("message")],
                          [made["id"]])
         readers[1].wait_end()

@@ -57,7 +57,7 @@ class Api(WebCase):
         status, headers, body = self.fetch_first_bytes("GET", path)
         return Told(status, headers, body)
 
-    def call_checked(self, operation, status, *, body=None, query="", endless=False, **path):
+    def call_and_validate(self, operation, status, *, body=None, query="", endless=False, **path):
         """Calls an operation, and checks the answer against the schema in openapi.json for its
         status."""
         method, address, told = openapi_operations()[operation]
@@ -106,130 +106,141 @@ class Api(WebCase):
                          {"kind", "args", *re.findall(r"^JOB_OPTION\((\w+),", table, re.M)})
 
     def test_calls(self):
-        job = self.call_checked("submit", 201, body={"kind": "good", "args": {"n": 1}})["id"]
+        job = self.call_and_validate("submit", 201, body={"kind": "good", "args": {"n": 1}})["id"]
         once = {"kind": "good", "idempotency_key": "k"}
-        other = self.call_checked("submit", 201, body=once)["id"]
-        self.call_checked("submit", 200, body=once)
-        self.call_checked("submit", 422, body={**once, "args": 2})
-        self.call_checked("submit", 400, body={"kid": "good"})
-        self.assertEqual(self.call_checked("job", 200, ID=job, query="?wait=30s")["result"], 5)
-        self.call_checked("job", 400, ID="x")
-        self.call_checked("jobs", 200, query="?limit=1&state=completed&kind=good&queue=default")
-        self.call_checked("jobs", 200,
-                          query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
-        self.call_checked("jobs", 400, query="?until=yesterday")
-        line, _ = self.call_checked("bulk", 200, body='{"kind":"good"}\n{"kid":1}\n').json_lines()
+        other = self.call_and_validate("submit", 201, body=once)["id"]
+        self.call_and_validate("submit", 200, body=once)
+        self.call_and_validate("submit", 422, body={**once, "args": 2})
+        self.call_and_validate("submit", 400, body={"kid": "good"})
+        self.assertEqual(self.call_and_validate("job", 200, ID=job, query="?wait=30s")["result"], 5)
+        self.call_and_validate("job", 400, ID="x")
+        self.call_and_validate("jobs", 200,
+                               query="?limit=1&state=completed&kind=good&queue=default")
+        self.call_and_validate("jobs", 200,
+                               query="?text=good&since=2026-01-01T00:00:00Z&ended=true&limit=1")
+        self.call_and_validate("jobs", 400, query="?until=yesterday")
+        line, _ = self.call_and_validate("bulk", 200,
+                                         body='{"kind":"good"}\n{"kid":1}\n').json_lines()
         # Wait for these jobs to end, so that the cancel below skips them.
         for one in (other, line["id"]):
-            self.call_checked("job", 200, ID=one, query="?wait=30s")
+            self.call_and_validate("job", 200, ID=one, query="?wait=30s")
 
-        later = self.call_checked("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
-        self.assertEqual(self.call_checked("cancel", 200, ID=later)["state"], "cancelled")
-        self.call_checked("cancel", 409, ID=job)
-        self.call_checked("run_now", 409, ID=later)
-        later = self.call_checked("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
-        self.assertTrue(self.call_checked("run_now", 200, ID=later)["changed"])
-        self.assertEqual(self.call_checked("job", 200, ID=later, query="?wait=30s")["state"],
+        later = self.call_and_validate("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
+        self.assertEqual(self.call_and_validate("cancel", 200, ID=later)["state"], "cancelled")
+        self.call_and_validate("cancel", 409, ID=job)
+        self.call_and_validate("run_now", 409, ID=later)
+        later = self.call_and_validate("submit", 201, body={"kind": "good", "delay": "1h"})["id"]
+        self.assertTrue(self.call_and_validate("run_now", 200, ID=later)["changed"])
+        self.assertEqual(self.call_and_validate("job", 200, ID=later, query="?wait=30s")["state"],
                          "completed")
-        bad = self.call_checked("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
-        self.assertEqual(self.call_checked("job", 200, ID=bad, query="?wait=30s")["state"],
+        bad = self.call_and_validate("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
+        self.assertEqual(self.call_and_validate("job", 200, ID=bad, query="?wait=30s")["state"],
                          "parked")
-        group = self.call_checked("errors", 200)["groups"][0]["group"]
+        group = self.call_and_validate("errors", 200)["groups"][0]["group"]
         self.assertEqual(len(
-            self.call_checked("errors", 200, query=f"?group={group}")["groups"]), 1)
-        self.call_checked("export", 200, body={"ids": [bad]})
+            self.call_and_validate("errors", 200, query=f"?group={group}")["groups"]), 1)
+        self.call_and_validate("export", 200, body={"ids": [bad]})
         for operation in ("retry_all", "cancel_all", "delete_all"):
-            self.call_checked(operation, 200, body={"ids": [job]})
-        self.assertEqual(self.call_checked("retry", 200, ID=bad)["failures"], 0)
-        self.call_checked("job", 200, ID=bad, query="?wait=30s")
-        self.assertEqual(self.call_checked("retry_all", 200, query="?kind=bad"), {"retried": 1})
-        self.call_checked("job", 200, ID=bad, query="?wait=30s")
-        self.assertEqual(self.call_checked("delete", 200, ID=bad), {"id": bad, "deleted": True})
-        self.assertEqual(self.call_checked("delete", 200, ID=later), {"id": later, "deleted": True})
-        self.call_checked("delete", 410, ID=later)
-        self.call_checked("delete_finished", 200, body={"ids": [later]})
-        self.call_checked("delete_finished", 400, query="?text=nobody")
-        self.assertEqual(self.call_checked("delete_all", 200, query="?all=true"), {"deleted": 0})
-        self.assertEqual(self.call_checked("cancel_all", 200, query="?queue=default"),
+            self.call_and_validate(operation, 200, body={"ids": [job]})
+        self.assertEqual(self.call_and_validate("retry", 200, ID=bad)["failures"], 0)
+        self.call_and_validate("job", 200, ID=bad, query="?wait=30s")
+        self.assertEqual(self.call_and_validate("retry_all", 200, query="?kind=bad"),
+                         {"retried": 1})
+        self.call_and_validate("job", 200, ID=bad, query="?wait=30s")
+        self.assertEqual(self.call_and_validate("delete", 200, ID=bad),
+                         {"id": bad, "deleted": True})
+        self.assertEqual(self.call_and_validate("delete", 200, ID=later),
+                         {"id": later, "deleted": True})
+        self.call_and_validate("delete", 410, ID=later)
+        self.call_and_validate("delete_finished", 200, body={"ids": [later]})
+        self.call_and_validate("delete_finished", 400, query="?text=nobody")
+        self.assertEqual(self.call_and_validate("delete_all", 200, query="?all=true"),
+                         {"deleted": 0})
+        self.assertEqual(self.call_and_validate("cancel_all", 200, query="?queue=default"),
                          {"cancelled": 0, "running": 0})
 
-        self.call_checked("submit", 201, body={"kind": "good", "batch": "a/b", "keep_result": True})
-        self.call_checked("bulk", 200, body='{"kind":"good","batch":"a/b"}',
-                          query="?watch_tokens=true")
-        self.call_checked("submit", 201, body={"kind": "none", "batch": "a/c", "after": ["a/b"]})
-        self.call_checked("batch", 200, NAME="a%2Fb", query="?wait=30s")
-        self.assertTrue(self.call_checked("batch", 200, NAME="a%2Fc")["held_by"])
-        self.assertTrue(self.call_checked("batch_results", 200, NAME="a%2Fb")["results"])
-        self.assertTrue(self.call_checked("batches", 200)["batches"])
-        self.assertTrue(self.call_checked("jobs", 200, query="?batch=a/c")["jobs"])
+        self.call_and_validate("submit", 201,
+                               body={"kind": "good", "batch": "a/b", "keep_result": True})
+        self.call_and_validate("bulk", 200, body='{"kind":"good","batch":"a/b"}',
+                               query="?watch_tokens=true")
+        self.call_and_validate("submit", 201,
+                               body={"kind": "none", "batch": "a/c", "after": ["a/b"]})
+        self.call_and_validate("batch", 200, NAME="a%2Fb", query="?wait=30s")
+        self.assertTrue(self.call_and_validate("batch", 200, NAME="a%2Fc")["held_by"])
+        self.assertTrue(self.call_and_validate("batch_results", 200, NAME="a%2Fb")["results"])
+        self.assertTrue(self.call_and_validate("batches", 200)["batches"])
+        self.assertTrue(self.call_and_validate("jobs", 200, query="?batch=a/c")["jobs"])
 
-        held = self.call_checked("submit", 201, body={"kind": "hold"})["id"]
+        held = self.call_and_validate("submit", 201, body={"kind": "hold"})["id"]
         self.wait_state(held, "running")
         run = {"token": f"{held}.1"}
-        self.call_checked("step", 200, ID=held,
-                          body={**run, "name": "a", "type": "run", "state": "failed",
-                                "error": {"code": "no"}})
-        self.call_checked("step", 200, ID=held,
-                          body={**run, "name": "b", "type": "wait", "state": "open"})
-        self.call_checked("signal", 200, ID=held, body={"name": "b"})
-        self.assertEqual(self.call_checked("replay", 200, ID=held, body=run)["steps"],
-                         self.call_checked("job", 200, ID=held)["steps"])
+        self.call_and_validate("step", 200, ID=held,
+                               body={**run, "name": "a", "type": "run", "state": "failed",
+                                     "error": {"code": "no"}})
+        self.call_and_validate("step", 200, ID=held,
+                               body={**run, "name": "b", "type": "wait", "state": "open"})
+        self.call_and_validate("signal", 200, ID=held, body={"name": "b"})
+        self.assertEqual(self.call_and_validate("replay", 200, ID=held, body=run)["steps"],
+                         self.call_and_validate("job", 200, ID=held)["steps"])
         self.cluster.open_gate()
 
-        self.call_checked("queues", 200)
-        self.call_checked("history", 200)
-        self.call_checked("history", 200, query="?queue=default&span=3d&points=60")
-        self.call_checked("history", 400, query="?span=1w")
-        self.call_checked("pause", 200, NAME="default")
-        self.call_checked("resume", 200, NAME="default")
+        self.call_and_validate("queues", 200)
+        self.call_and_validate("history", 200)
+        self.call_and_validate("history", 200, query="?queue=default&span=3d&points=60")
+        self.call_and_validate("history", 400, query="?span=1w")
+        self.call_and_validate("pause", 200, NAME="default")
+        self.call_and_validate("resume", 200, NAME="default")
         limit = {"queue": "default", "each_group": True, "concurrency": 0, "rate": "5/s"}
-        self.call_checked("limit_set", 200, body=limit)
-        self.call_checked("submit", 201, body={"kind": "good", "group_key": "g", "unique_key": "u"})
-        self.assertTrue(self.call_checked("jobs", 200, query="?group_key=g")["jobs"])
-        self.assertTrue(self.call_checked("groups", 200, NAME="default")["groups"])
-        self.assertTrue(self.call_checked("limits", 200))
-        self.call_checked("limit_unset", 200, query="?queue=default&each_group=true")
-        self.call_checked("workers", 200)
-        self.assertTrue(self.call_checked("drain", 200, NAME="worker")[0]["drained"])
-        self.assertFalse(self.call_checked("worker_resume", 200, NAME="worker")[0]["drained"])
-        self.call_checked("drain", 404, NAME="nobody")
-        self.call_checked("workers_history", 200)
-        self.call_checked("stats", 200)
-        self.assertEqual(len(self.call_checked("stats", 200, query="?all=true")), 1)
-        self.assertEqual(self.call_checked("info", 200), {"max_payload": 262144})
-        self.call_checked("orders", 200, query="?limit=3")
-        self.call_checked("openapi", 200)
-        self.assertEqual(self.call_checked("session", 200)["role"], "operate")
-        self.call_checked("session_begin", 200)
-        self.call_checked("session_end", 200)
-        self.assertEqual(self.call_checked("session", 200)["role"], "operate")
-        self.call_checked("session_begin", 200)
-        self.call_checked("session_end", 200)
-        self.call_checked("metrics", 200)
-        self.call_checked("healthz", 200)
-        self.call_checked("readyz", 200)
+        self.call_and_validate("limit_set", 200, body=limit)
+        self.call_and_validate("submit", 201,
+                               body={"kind": "good", "group_key": "g", "unique_key": "u"})
+        self.assertTrue(self.call_and_validate("jobs", 200, query="?group_key=g")["jobs"])
+        self.assertTrue(self.call_and_validate("groups", 200, NAME="default")["groups"])
+        self.assertTrue(self.call_and_validate("limits", 200))
+        self.call_and_validate("limit_unset", 200, query="?queue=default&each_group=true")
+        self.call_and_validate("workers", 200)
+        self.assertTrue(self.call_and_validate("drain", 200, NAME="worker")[0]["drained"])
+        self.assertFalse(self.call_and_validate("worker_resume", 200, NAME="worker")[0]["drained"])
+        self.call_and_validate("drain", 404, NAME="nobody")
+        self.call_and_validate("workers_history", 200)
+        self.call_and_validate("stats", 200)
+        self.assertEqual(len(self.call_and_validate("stats", 200, query="?all=true")), 1)
+        self.assertEqual(self.call_and_validate("info", 200), {"max_payload": 262144})
+        self.call_and_validate("orders", 200, query="?limit=3")
+        self.call_and_validate("openapi", 200)
+        self.assertEqual(self.call_and_validate("session", 200)["role"], "operate")
+        self.call_and_validate("session_begin", 200)
+        self.call_and_validate("session_end", 200)
+        self.assertEqual(self.call_and_validate("session", 200)["role"], "operate")
+        self.call_and_validate("session_begin", 200)
+        self.call_and_validate("session_end", 200)
+        self.call_and_validate("metrics", 200)
+        self.call_and_validate("healthz", 200)
+        self.call_and_validate("readyz", 200)
 
         self.muster("schedule", "put", "a/b", "--every", "1h", "--kind", "good")
-        self.assertEqual(self.call_checked("schedules", 200)[0]["name"], "a/b")
-        self.assertEqual(self.call_checked("schedule", 200, NAME="a%2Fb")["entry"].keys(),
+        self.assertEqual(self.call_and_validate("schedules", 200)[0]["name"], "a/b")
+        self.assertEqual(self.call_and_validate("schedule", 200, NAME="a%2Fb")["entry"].keys(),
                          API["components"]["schemas"]["ScheduleEntry"]["properties"].keys())
-        self.call_checked("schedule", 404, NAME="b")
-        run = self.call_checked("trigger", 201, NAME="a%2Fb")["job"]
-        self.assertEqual(self.call_checked("runs", 200, NAME="a%2Fb")["runs"][0]["job"], run)
+        self.call_and_validate("schedule", 404, NAME="b")
+        run = self.call_and_validate("trigger", 201, NAME="a%2Fb")["job"]
+        self.assertEqual(self.call_and_validate("runs", 200, NAME="a%2Fb")["runs"][0]["job"], run)
         day = "?from=2026-01-01T00:00:00Z&until=2026-01-01T23:59:59Z"
-        told = self.call_checked("backfill", 200, NAME="a%2Fb", query=f"{day}&dry_run=true")
+        told = self.call_and_validate("backfill", 200, NAME="a%2Fb", query=f"{day}&dry_run=true")
         self.assertEqual(told["would_fire"], 24)
-        self.assertEqual(self.call_checked("backfill", 200, NAME="a%2Fb", query=day)["fired"], 24)
-        self.call_checked("calendar", 200, query="?timezone=UTC")
-        self.assertTrue(self.call_checked("schedule_pause", 200, NAME="a%2Fb")["paused"])
-        self.assertFalse(self.call_checked("schedule_resume", 200, NAME="a%2Fb")["paused"])
+        self.assertEqual(self.call_and_validate("backfill", 200, NAME="a%2Fb", query=day)["fired"],
+                         24)
+        self.call_and_validate("calendar", 200, query="?timezone=UTC")
+        self.assertTrue(self.call_and_validate("schedule_pause", 200, NAME="a%2Fb")["paused"])
+        self.assertFalse(self.call_and_validate("schedule_resume", 200, NAME="a%2Fb")["paused"])
         entry = {"every": "1h", "kind": "good"}
-        self.assertEqual(self.call_checked("schedule_put", 200, NAME="c", body=entry)["source"],
+        self.assertEqual(self.call_and_validate("schedule_put", 200, NAME="c",
+                                                body=entry)["source"],
                          "app")
-        self.call_checked("schedule_delete", 200, NAME="c")
-        self.call_checked("schedules_sync", 200, query="?source=app/shop", body={"c": entry})
-        self.assertIn("event: end\n", self.call_checked("job_events", 200, ID=job).body)
-        self.assertIn("retry: ", self.call_checked("events", 200, endless=True).body)
+        self.call_and_validate("schedule_delete", 200, NAME="c")
+        self.call_and_validate("schedules_sync", 200, query="?source=app/shop", body={"c": entry})
+        self.assertIn("event: end\n", self.call_and_validate("job_events", 200, ID=job).body)
+        self.assertIn("retry: ", self.call_and_validate("events", 200, endless=True).body)
         self.assertEqual(self.called, {row[0] for row in read_routes()},
                          "each call has its line here")
 
@@ -238,6 +249,7 @@ class Printed(io.BytesIO):
     """Wraps the output of `curl -i` so that http.client can parse it like a socket."""
 
     def makefile(self, _):
+        """Returns these bytes as the file from which HTTPResponse reads."""
         return self
 
 
@@ -311,7 +323,7 @@ class ByFetch(Api):
     def test_another_site(self):
         """Another site's pages can read and change nothing, except a job whose watch token they
         have."""
-        made = self.call_checked("submit", 201, body={"kind": "none"})
+        made = self.call_and_validate("submit", 201, body={"kind": "none"})
         job = f"/v1/jobs/{made['id']}"
         for path, options in (("/v1/jobs", {}), (job, {}), (f"{job}/events", {}),
                               ("/v1/jobs", {"method": "POST", "body": '{"kind":"good"}'}),
@@ -323,7 +335,7 @@ class ByFetch(Api):
                     # The request was sent, but the page cannot read its answer.
                     if "refused" not in answer:
                         self.assertEqual((answer["status"], answer["body"]), (0, ""))
-        [only] = self.call_checked("jobs", 200)["jobs"]
+        [only] = self.call_and_validate("jobs", 200)["jobs"]
         self.assertEqual((only["id"], only["state"]), (made["id"], "ready"))
         self.assertIn(f'audit: refused order="POST {job}/cancel"', self.web.log())
         answer = self.fetch_in_browser(f"{job}?token={made['watch_token']}", origin="elsewhere")

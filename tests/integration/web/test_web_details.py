@@ -27,7 +27,7 @@ for end in ends:
 """
 
 
-def wait_seconds(seconds):
+def sleep_seconds(seconds):
     """Waits for a fixed time, in tests that are about elapsed time itself."""
     until = time.monotonic() + seconds
     wait_for(lambda: time.monotonic() > until, f"{seconds} s")
@@ -168,7 +168,7 @@ class Suspended(Alone):
         wait_for(lambda: self.ask("GET", "/v1/schedules/s").status == 200, "the broker")
         self.connection.request("POST", "/v1/schedules/s/backfill?from=2026-01-01T00:00:00Z")
         for seconds, number in ((0.4, signal.SIGSTOP), (0.9, signal.SIGCONT)):
-            wait_seconds(seconds)
+            sleep_seconds(seconds)
             self.web.signal(number)
         self.assertIn(Answer(self.connection.getresponse()).status, (200, 503, 504))
         self.get("/healthz")
@@ -178,7 +178,7 @@ class Streams(Alone):
     def first_event_id(self, path):
         reader = Reader(self, path)
         # The ID must come before the first heartbeat.
-        last_id = reader.wait(lambda _: reader.last_id, 10)
+        last_id = reader.wait_until(lambda _: reader.last_id, 10)
         reader.close()
         return last_id
 
@@ -187,38 +187,38 @@ class Streams(Alone):
         last_id = self.first_event_id(path)
         job = self.post("/v1/jobs", JOB, 201)["id"]
         reader = Reader(self, path, last_id)
-        self.assertEqual(reader.wait(lambda _: reader.data_of_type("message"))[0]["id"], job)
+        self.assertEqual(reader.wait_until(lambda _: reader.data_of_type("message"))[0]["id"], job)
 
         # The feed is interrupted, and no event is numbered during the interruption.
         path = "/v1/events?topic=job.failed"
         last_id, staying = self.first_event_id(path), Reader(self, path)
         self.cluster.restart_broker()
-        staying.wait(lambda _: staying.data_of_type("gap"))
+        staying.wait_until(lambda _: staying.data_of_type("gap"))
         back = Reader(self, path, last_id)
-        back.wait(lambda _: back.data_of_type("gap"))
+        back.wait_until(lambda _: back.data_of_type("gap"))
 
     def test_characters_stay_whole(self):
         script = self.cluster.folder / "writer.py"
         script.write_text(WRITER)
         self.cluster.start_worker(kinds={"write": f"exec {sys.executable} {script}"})
 
-        def submit_write_job(text, *ends):
+        def submit_logging_job(text, *ends):
             return self.post("/v1/jobs", {"kind": "write", "args": [text, *ends]}, 201)["id"]
 
         def follow_log(job):
             reader = Reader(self, f"/v1/jobs/{job}/events?log=true")
             return reader, lambda: "".join(part["text"] for part in reader.data_of_type("log"))
 
-        job = submit_write_job("a😀b😀", 2, 9, 10)
+        job = submit_logging_job("a😀b😀", 2, 9, 10)
         reader, text = follow_log(job)
         for end, shown in ((2, "a"), (9, "a😀b"), (10, "a😀b😀")):
             self.cluster.open_gate(f"to-{end}")
             wait_for(lambda: text() == shown, lambda: f"{shown}, not {text()}", 10)
-            wait_seconds(0.35)  # In this time, muster web asks again for the rest of the log.
+            sleep_seconds(0.35)  # In this time, muster web asks again for the rest of the log.
 
         # Only 65,536 bytes are kept, so the log is cut in the middle of a character.
         self.cluster.open_gate("to-90000")
-        job = submit_write_job("€" * 30000, 90000)
+        job = submit_logging_job("€" * 30000, 90000)
         attempt = self.get(f"/v1/jobs/{job}?wait=30s")["attempts"][0]
         reader, text = follow_log(job)
         reader.wait_end()

@@ -78,10 +78,10 @@ class Job(EventsCase):
         job = self.pause_and_submit("export")
         reader, silent = self.follow_job(job, log=True), self.follow_job(job)
         for one in (reader, silent):
-            one.wait(lambda r: r.data_of_type("state"))
+            one.wait_until(lambda r: r.data_of_type("state"))
         self.resume_default_queue()
-        reader.wait(lambda r: r.data_of_type("progress")
-                    and r.data_of_type("progress")[-1]["done"] == 3)
+        reader.wait_until(lambda r: r.data_of_type("progress")
+                          and r.data_of_type("progress")[-1]["done"] == 3)
         self.assertEqual(reader.data_of_type("progress")[-1]["percent"], 100)
         self.assertEqual(reader.data_of_type("progress")[-1]["text"], "pages")
         self.assertFalse(reader.data_of_type("end"))
@@ -116,7 +116,7 @@ class Job(EventsCase):
         self.assertEqual(reader.data_of_type("end")[0]["error"]["code"], "exit_65")
         waiting = self.submit("never")
         reader = self.follow_job(waiting)
-        reader.wait(lambda r: r.data_of_type("state"))
+        reader.wait_until(lambda r: r.data_of_type("state"))
         self.json("cancel", waiting)
         reader.wait_end()
         self.assertEqual(reader.data_of_type("end")[0]["state"], "cancelled")
@@ -128,7 +128,7 @@ class Job(EventsCase):
     def test_attempts(self):
         job = self.pause_and_submit("twice", "--backoff", "fixed:1s")
         reader = self.follow_job(job, log=True)
-        reader.wait(lambda r: r.data_of_type("state"))
+        reader.wait_until(lambda r: r.data_of_type("state"))
         self.resume_default_queue()
         reader.wait_end()
         self.assertEqual(reader.data_of_type("end")[0]["state"], "completed")
@@ -149,7 +149,7 @@ class Job(EventsCase):
         job = self.submit("gate")
         self.wait_handled("start", job)
         reader = self.follow_job(job, log=True)
-        reader.wait(lambda r: r.data_of_type("state"))
+        reader.wait_until(lambda r: r.data_of_type("state"))
         self.cluster.broker.kill()
         # Pages are opened and reloaded meanwhile. They must not be refused, because a refused
         # browser never reconnects.
@@ -165,7 +165,7 @@ class Job(EventsCase):
     def test_web_restarted(self):
         job = self.submit("export")
         reader = self.follow_job(job, log=True)
-        reader.wait(lambda r: r.data_of_type("log"))
+        reader.wait_until(lambda r: r.data_of_type("log"))
         self.restart_web()
         reader.wait_end()
         again = self.follow_job(job, log=True, last_id=reader.last_id)
@@ -185,8 +185,8 @@ class All(EventsCase):
         self.json("submit", "work", "--wait")
         self.json("submit", "work", "--wait", "--queue", "mail")
         self.json("pause", "mail")
-        some.wait(lambda r: count_topics(r)["queue.paused.mail"])
-        everything.wait(lambda r: count_topics(r)["queue.paused.mail"])
+        some.wait_until(lambda r: count_topics(r)["queue.paused.mail"])
+        everything.wait_until(lambda r: count_topics(r)["queue.paused.mail"])
         self.assertEqual(count_topics(some), {"job.completed.default": 1, "job.completed.mail": 1,
                                               "queue.paused.mail": 1})
         self.assertLessEqual({"job.submitted.mail", "job.started.default"},
@@ -198,46 +198,46 @@ class All(EventsCase):
     def test_last_event_id(self):
         reader = self.open_event_reader("/v1/events?topic=job.submitted")
         jobs = [self.submit("never") for _ in range(3)]
-        reader.wait(lambda r: len(r.events) == 3)
+        reader.wait_until(lambda r: len(r.events) == 3)
         reader.close()
         jobs += [self.submit("never") for _ in range(5)]
         again = self.open_event_reader("/v1/events?topic=job.submitted", reader.last_id)
         jobs.append(self.submit("never"))
-        again.wait(lambda r: len(r.events) == 6)
+        again.wait_until(lambda r: len(r.events) == 6)
         messages = reader.data_of_type("message") + again.data_of_type("message")
         self.assertEqual([data["id"] for data in messages], jobs)
         # muster web did not receive other topics while nobody subscribed to them, so there is a
         # gap.
         other = self.open_event_reader("/v1/events?topic=queue.paused", reader.last_id)
-        other.wait(lambda r: r.data_of_type("gap"))
+        other.wait_until(lambda r: r.data_of_type("gap"))
         for invented in ("x", f"{reader.last_id}0", "-", "0" * 500):
-            self.open_event_reader("/v1/events?topic=job.submitted", invented).wait(
+            self.open_event_reader("/v1/events?topic=job.submitted", invented).wait_until(
                 lambda r: r.data_of_type("gap"))
 
     def test_web_restarted(self):
         reader = self.open_event_reader("/v1/events?topic=job.submitted")
         self.submit("never")
-        reader.wait(lambda r: r.events)
+        reader.wait_until(lambda r: r.events)
         self.restart_web()
         again = self.open_event_reader("/v1/events?topic=job.submitted", reader.last_id)
-        again.wait(lambda r: r.events)
+        again.wait_until(lambda r: r.events)
         self.assertEqual([event.type for event in again.events], ["gap"])
         job = self.submit("never")
-        again.wait(lambda r: [data["id"] for data in r.data_of_type("message")] == [job])
+        again.wait_until(lambda r: [data["id"] for data in r.data_of_type("message")] == [job])
 
     def test_broker_killed_and_back(self):
         reader = self.open_event_reader("/v1/events?topic=job")
         self.submit("never")
-        reader.wait(lambda r: r.events)
+        reader.wait_until(lambda r: r.events)
         self.cluster.restart_broker()
-        reader.wait(lambda r: r.data_of_type("gap"), 60)
+        reader.wait_until(lambda r: r.data_of_type("gap"), 60)
         job = self.submit("never")
-        reader.wait(lambda r: job in [data["id"] for data in r.data_of_type("message")])
+        reader.wait_until(lambda r: job in [data["id"] for data in r.data_of_type("message")])
         self.assertEqual(len(reader.data_of_type("gap")), 1)
 
     def test_connection_is_kept(self):
         reader = self.open_event_reader("/v1/events?topic=queue")
-        reader.wait(lambda r: r.comments or r.last_id, 40)
+        reader.wait_until(lambda r: r.comments or r.last_id, 40)
 
 
 class Two(EventsCase):
@@ -256,17 +256,17 @@ class Two(EventsCase):
         reader = self.open_event_reader("/v1/events?topic=job.submitted")
         jobs = [wire.id_text(cluster.client().submit("never")[0])
                 for cluster in (self.cluster, self.other)]
-        reader.wait(lambda r: sorted(data["id"]
-                                     for data in r.data_of_type("message")) == sorted(jobs))
+        reader.wait_until(lambda r: sorted(data["id"]
+                                           for data in r.data_of_type("message")) == sorted(jobs))
         self.assertFalse(reader.data_of_type("gap"))
         followers = [self.follow_job(job) for job in jobs]
         for one in followers:
-            one.wait(lambda r: r.data_of_type("state"))
+            one.wait_until(lambda r: r.data_of_type("state"))
         self.other.broker.kill()
         self.json("cancel", jobs[0])
         followers[0].wait_end()
         self.other.start_broker(shard=1)
-        reader.wait(lambda r: r.data_of_type("gap"), 60)
+        reader.wait_until(lambda r: r.data_of_type("gap"), 60)
         self.other.client().ask("CANCEL", ids=[wire.id_number(jobs[1])])
         followers[1].wait_end(60)
 
@@ -294,7 +294,7 @@ class Crowd(EventsCase):
         names = {"kind": "never-" + 100 * "k", "queue": 120 * "q"}
         for count in range(500, 19001, 500):
             client.submit(args=[{}] * 500, **names)
-            quick.wait(lambda r, count=count: len(r.events) >= count)
+            quick.wait_until(lambda r, count=count: len(r.events) >= count)
         self.assertFalse(quick.data_of_type("gap"))
         text = b""
         slow.settimeout(30)
@@ -367,7 +367,7 @@ class PageCase(WebCase):
                                       {"MUSTER_WEB": self.url, "PORT": "0"}, **here)
         self.page = self.app.wait_ready(r"^(http:.*)/$")[1]
 
-    def run_page_script(self, job=""):
+    def render_example_page(self, job=""):
         """Runs the page's script, and returns the [text, link] that the page shows at the end."""
         if not shutil.which("node"):
             self.skipTest("there is no node")
@@ -392,18 +392,18 @@ class ExportPage(PageCase):
         with self.assertRaises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"{self.page}/files/none.csv")
         self.assertEqual(refused.exception.code, 404)
-        self.assertEqual(self.run_page_script(job), ["", url])
+        self.assertEqual(self.render_example_page(job), ["", url])
 
     def test_no_longer_kept(self):
-        self.assertEqual(self.run_page_script("0" * 13),
+        self.assertEqual(self.render_example_page("0" * 13),
                          ["This export is no longer available.", ""])
 
     def test_broker_away(self):
         self.cluster.broker.kill()
-        self.assertEqual(self.run_page_script(),
+        self.assertEqual(self.render_example_page(),
                          ["The export could not be started. Please try again.", ""])
         self.web.kill()
-        self.assertEqual(self.run_page_script(),
+        self.assertEqual(self.render_example_page(),
                          ["The export could not be started. Please try again.", ""])
         self.assertNotIn("Traceback", self.app.log())
 
@@ -412,7 +412,7 @@ class FailedExport(PageCase):
     export = "echo 'progress 300/500 300 of 500 customers' >&3; exit 65"
 
     def test_page(self):
-        self.assertEqual(self.run_page_script(), ["The export failed.", ""])
+        self.assertEqual(self.render_example_page(), ["The export failed.", ""])
 
 
 class WithKeys(KeyCase):
@@ -423,7 +423,7 @@ class WithKeys(KeyCase):
         self.start_web(environment=self.keys.admin.environment())
         reader = Reader(self, "/v1/events?topic=job.submitted")
         self.admin.submit("never")
-        reader.wait(lambda r: r.events)
+        reader.wait_until(lambda r: r.events)
 
     def test_refused_by_the_feed(self):
         """muster web learns that it may not read the feed only when a client asks for events, and
@@ -437,7 +437,7 @@ class WithKeys(KeyCase):
         self.start_web(environment=self.some.environment())
         [job] = self.admin.submit("never")
         reader = Reader(self, f"/v1/jobs/{wire.id_text(job)}/events")
-        reader.wait(lambda r: r.data_of_type("state"))
+        reader.wait_until(lambda r: r.data_of_type("state"))
         wait_for(lambda: "refuses this key" in self.web.log(), self.web.log)
         self.assertEqual(self.ask("GET", "/v1/events").status, 502)
         self.admin.ask("CANCEL", ids=[job])

@@ -22,7 +22,7 @@ class History(WebCase):
         self.assertEqual(status, -9 if kill else 0)
         self.start_web(f"--data={self.data}")
 
-    def read_history(self, queue, figure="ready"):
+    def read_queue_figure_history(self, queue, figure="ready"):
         """Returns the history of one figure of a queue, as {Unix time of the sample: value}."""
         told = self.get(f"/v1/history?queue={queue}")
         begin = datetime.datetime.fromisoformat(told["begin"]).timestamp()
@@ -35,14 +35,15 @@ class History(WebCase):
         self.restart_web()
         for _ in range(3):
             self.submit("nobody", "--queue", "mail")
-        wait_for(lambda: 3 in self.read_history("mail").values(), "a sample with the three jobs")
-        before = self.read_history("mail")
+        wait_for(lambda: 3 in self.read_queue_figure_history("mail").values(),
+                 "a sample with the three jobs")
+        before = self.read_queue_figure_history("mail")
         self.restart_web()
-        wait_for(lambda: len(self.read_history("mail")) > len(before), "it goes on")
-        self.assertLess(before.items(), self.read_history("mail").items())
+        wait_for(lambda: len(self.read_queue_figure_history("mail")) > len(before), "it goes on")
+        self.assertLess(before.items(), self.read_queue_figure_history("mail").items())
         self.cluster.broker.kill()
         self.restart_web(kill=False)
-        self.assertIn(3, self.read_history("mail").values())
+        self.assertIn(3, self.read_queue_figure_history("mail").values())
         [queue] = self.get("/v1/history?queue=mail&span=3d")["queues"]
         self.assertEqual(queue["ready"][-1], 3)
         self.assertEqual(queue["completed_per_s"][-1], 0)
@@ -54,16 +55,18 @@ class History(WebCase):
         self.muster("limit", "set", "--queue", "mail", "--each-group", "--concurrency", "0")
         for _ in range(2):
             self.submit("nobody", "--queue", "mail", "--group", "g")
-        wait_for(lambda: 2 in self.read_history("mail", "blocked").values(), "a sample with both")
+        wait_for(lambda: 2 in self.read_queue_figure_history("mail", "blocked").values(),
+                 "a sample with both")
         self.cluster.broker.kill()
         self.restart_web(kill=False)
-        self.assertIn(2, self.read_history("mail", "blocked").values())
-        before = self.read_history("mail")
+        self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
+        before = self.read_queue_figure_history("mail")
         with mock.patch("lib.web.bin_folder", return_value=build_release(THIRD) / "build/bin"):
             self.restart_web()
-        self.assertEqual(self.read_history("mail"), before)
+        self.assertEqual(self.read_queue_figure_history("mail"), before)
         self.restart_web()
-        self.assertEqual((self.read_history("mail"), self.read_history("mail", "blocked")),
+        self.assertEqual((self.read_queue_figure_history("mail"),
+                          self.read_queue_figure_history("mail", "blocked")),
                          (before, {}))
         self.assertNotIn(str(self.data), self.web.log())
 
@@ -81,11 +84,11 @@ class History(WebCase):
         self.muster("schedule", "backfill", "tick", f"--from={start:%FT%TZ}", f"--to={end:%FT%TZ}")
         with mock.patch("lib.web.bin_folder", return_value=build_release(commit) / "build/bin"):
             self.restart_web()
-        before = wait_for(lambda: self.read_history("mail"), "a sample")
+        before = wait_for(lambda: self.read_queue_figure_history("mail"), "a sample")
         [schedule] = self.get("/v1/calendar")["schedules"]
         self.assertTrue(any(day["fired"] for day in schedule["days"]))
         self.restart_web(kill=False)
-        self.assertLessEqual(before.items(), self.read_history("mail").items())
+        self.assertLessEqual(before.items(), self.read_queue_figure_history("mail").items())
         self.assertNotIn(str(self.data), self.web.log())  # There is no warning about either file.
         # The calendar is also in the broker's ledger, so only the file shows a change of format.
         old = (self.data / "calendar").stat().st_size
@@ -100,22 +103,22 @@ class History(WebCase):
         self.assertIn("history is no history of muster web", self.web.log())
         self.assertEqual((self.data / "history.old").read_text(), "a letter to Ada\n")
         self.submit("nobody")
-        wait_for(lambda: self.read_history("default"), "a sample")
+        wait_for(lambda: self.read_queue_figure_history("default"), "a sample")
         self.restart_web()
-        self.assertTrue(self.read_history("default"))
+        self.assertTrue(self.read_queue_figure_history("default"))
 
     def test_two_processes(self):
         """A second muster web waits until the file is free, and then continues the history."""
         self.restart_web()
         self.submit("nobody")
-        wait_for(lambda: self.read_history("default"), "a sample")
+        wait_for(lambda: self.read_queue_figure_history("default"), "a sample")
         first = self.web
         self.connection.close()
         self.start_web(f"--data={self.data}")
         self.assertIn("another muster web has", self.web.log())
-        self.assertFalse(self.read_history("default"))
+        self.assertFalse(self.read_queue_figure_history("default"))
         first.kill()
-        wait_for(lambda: self.read_history("default"), "the second one has the file")
+        wait_for(lambda: self.read_queue_figure_history("default"), "the second one has the file")
 
     def test_parameters(self):
         for query, word in (("span=1w", "1h or 3d"), ("figure=size", "wait_ms"),

@@ -258,9 +258,9 @@ class Plain(WebCase):
         self.cluster.broker.kill()
         wait_for(lambda: self.fetch_first_bytes("GET", "/readyz")[0] == 503, "it is away")
         answer = Answer(self.connection.getresponse())
-        self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
+        self.assert_error_tells_if_sent(answer, answer.json()["code"], answer.json()["detail"])
         [line] = Answer(connection.getresponse()).json_lines()
-        self.assert_consistent_outcome(None, line["error"]["code"], line["error"]["message"])
+        self.assert_error_tells_if_sent(None, line["error"]["code"], line["error"]["message"])
 
     def test_second_signal(self):
         """After a second signal, muster web does not wait for the broker, but tells waiting clients
@@ -272,12 +272,12 @@ class Plain(WebCase):
         wait_for(self.refuses_connections, "the signal has come")
         self.web.signal(signal.SIGTERM)
         answer = Answer(self.connection.getresponse())
-        self.assert_consistent_outcome(answer, answer.json()["code"], answer.json()["detail"])
+        self.assert_error_tells_if_sent(answer, answer.json()["code"], answer.json()["detail"])
         self.assertIn("this server is stopping", answer.json()["detail"])
         self.assertEqual(self.web.wait(), 0)
         self.cluster.broker.signal(signal.SIGCONT)
 
-    def assert_consistent_outcome(self, answer, code, text):
+    def assert_error_tells_if_sent(self, answer, code, text):
         """Asserts that the answer is consistent about whether the job was sent before the broker
         was lost. On a busy machine, it may not have been."""
         left = code == "timeout"

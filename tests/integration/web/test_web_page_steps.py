@@ -15,7 +15,7 @@ class Page(TokenCase, PageCase):
     def test_from_the_first_step_to_the_last(self):
         job = SteppedJob(self, "order")
         job.write_step("invoice", result="x" * 2000, took_ms=20)
-        job.fail_at_step("charge", "declined")
+        job.fail_step_and_await_retry("charge", "declined")
         job.write_step("charge", result={"paid": "<b>12</b>"})
         job.snooze_at_step("cool-off", "sleep", timeout_ms=WEEK_MS)
 

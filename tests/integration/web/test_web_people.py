@@ -24,9 +24,9 @@ class Hidden(WebCase):
         job = self.post("/v1/jobs", {"kind": "echo", "args": args}, 201)["id"]
         self.assertEqual(self.get(f"/v1/jobs/{job}?wait=30s")["result"], shown)
         follower = Reader(self, f"/v1/jobs/{job}/events")
-        follower.wait(lambda r: r.data_of_type("end"))
-        reader.wait(lambda r: any(data["topic"].startswith("job.completed")
-                                  for data in r.data_of_type("message")))
+        follower.wait_until(lambda r: r.data_of_type("end"))
+        reader.wait_until(lambda r: any(data["topic"].startswith("job.completed")
+                                        for data in r.data_of_type("message")))
         for one in (reader, follower):
             self.assertNotIn(SECRET, str([event.data for event in one.events]))
         self.assertEqual(self.muster("show", later, "--json").json()["args"], args)

@@ -50,7 +50,7 @@ class Pictures(PageCase):
         signal."""
         job = SteppedJob(self, "order.fulfil", {"id": 4711})
         job.write_step("reserve", result={"warehouse": "north"}, took_ms=20)
-        job.fail_at_step("charge", "the gateway did not answer")
+        job.fail_step_and_await_retry("charge", "the gateway did not answer")
         job.write_step("charge", result={"charge": "ch_3Nq8", "cents": 12900})
         job.snooze_at_step("cool-off", "sleep", timeout_ms=300)
         job.await_next_run()

@@ -240,15 +240,16 @@ class Page(PageCase):
         and drains a worker."""
         self.muster("schedule", "put", "nightly", "--kind", "good", "--cron", "30 2 * * *",
                     "--timezone", "Europe/Berlin")
-        self.run_browser_script("recurring.js", steps={"trouble": self.trigger_stuck_runs,
-                                                       "resume": lambda: self.muster("resume",
-                                                                                     "reports")})
+        self.run_browser_script("recurring.js",
+                                steps={"trouble": self.trigger_paused_and_failing_schedules,
+                                       "resume": lambda: self.muster("resume",
+                                                                     "reports")})
         self.assertRegex(self.muster("schedule", "history", "sync").out, r"fired .* failing\n")
         runs = self.get("/v1/schedules/nightly/runs")["runs"]
         self.assertEqual([run["reason"] for run in runs], ["trigger"] + ["backfill"] * 3)
         self.assertFalse(self.get("/v1/workers")[0]["drained"])
 
-    def trigger_stuck_runs(self):
+    def trigger_paused_and_failing_schedules(self):
         self.cluster.start_worker(name="other", queues=["reports", "crm"],
                                   kinds={"report": "true", "sync": "exit 1"})
         self.submit("report", "--queue", "reports")

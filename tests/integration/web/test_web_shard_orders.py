@@ -21,7 +21,7 @@ class Orders(ShardsCase):
         jobs.write_text((json.dumps({"kind": kind}) + "\n") * count)
         self.muster(*self.broker_flag(shard), "submit", "--file", jobs)
 
-    def queue_counts(self, name, *shards, queue="default"):
+    def queue_field_per_shard(self, name, *shards, queue="default"):
         return [row[name] for shard in shards
                 for row in self.json(*self.broker_flag(shard), "queues")
                 if row["queue"] == queue]
@@ -54,16 +54,16 @@ class Orders(ShardsCase):
         self.start_shard(2)
         for queue in "ab":
             self.submit("k", f"--queue={queue}", *self.broker_flag(2))
-            self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue=queue), [True] * 3)
+            self.assertEqual(self.queue_field_per_shard("paused", 0, 1, 2, queue=queue), [True] * 3)
         self.muster(*self.broker_flag(), "resume", "a")
-        self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="a"), [False] * 3)
+        self.assertEqual(self.queue_field_per_shard("paused", 0, 1, 2, queue="a"), [False] * 3)
         self.muster(*self.broker_flag(), "resume", "c")
-        self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="c"), [False])
+        self.assertEqual(self.queue_field_per_shard("paused", 0, 1, 2, queue="c"), [False])
         self.muster(*self.broker_flag(), "pause", "typo", status=3)
         self.connection.close()
         self.start_web_for_all_shards()
         self.expect_status_and_parse(404, self.ask("POST", "/v1/queues/typo/pause"))
-        self.assertEqual(self.queue_counts("paused", 0, 1, 2, queue="typo"), [])
+        self.assertEqual(self.queue_field_per_shard("paused", 0, 1, 2, queue="typo"), [])
 
     def test_pause_without_a_shard(self):
         self.start_web_for_all_shards()
@@ -73,7 +73,7 @@ class Orders(ShardsCase):
         self.muster(*self.broker_flag(), "--timeout=2s", "pause", "a", status=4)
         self.assert_shard_away_error(0, "/v1/queues/b/pause")
         for queue in "ab":
-            self.assertEqual(self.queue_counts("paused", 1, 2, queue=queue), [True] * 2)
+            self.assertEqual(self.queue_field_per_shard("paused", 1, 2, queue=queue), [True] * 2)
 
     def test_cancel_without_a_shard(self):
         self.start_web_for_all_shards()
@@ -89,7 +89,7 @@ class Orders(ShardsCase):
         self.assert_shard_away_error(1, "/v1/jobs/export", body={"ids": listed})
         self.assert_shard_away_error(1, "/v1/jobs/cancel", "2 cancelled", body={"ids": listed})
         self.assert_shard_away_error(1, f"/v1/jobs/{listed[1]}", method="GET")
-        self.assertEqual(self.queue_counts("ready", 0, 2), [0, 0])
+        self.assertEqual(self.queue_field_per_shard("ready", 0, 2), [0, 0])
 
     def test_retry_and_delete_without_a_shard(self):
         self.start_web_for_all_shards()
@@ -99,7 +99,8 @@ class Orders(ShardsCase):
         for kind in "abc":
             self.fill_shard(1, kind, 3)
             self.fill_shard(2, kind, MANY if kind == "a" else 4)
-        wait_for(lambda: self.queue_counts("parked", 1, 2) == [9, MANY + 8], "all are parked")
+        wait_for(lambda: self.queue_field_per_shard("parked", 1, 2) == [9, MANY + 8],
+                 "all are parked")
         worker.kill()
         self.kill_shard(0)
         self.assert_shard_away_error(0, "/v1/jobs/delete?kind=a", f"{MANY + 3} deleted")
@@ -107,7 +108,7 @@ class Orders(ShardsCase):
         told = self.muster(*self.broker_flag(), "--timeout=2s", "--json", "retry", "--all",
                            status=4)
         self.assertEqual([job["kind"] for job in told.json()], ["c"] * 7)
-        self.assertEqual(self.queue_counts("parked", 1, 2), [0, 0])
+        self.assertEqual(self.queue_field_per_shard("parked", 1, 2), [0, 0])
 
     def test_an_order_that_was_sent_may_have_been_done(self):
         job = self.submit("k", *self.broker_flag(0))

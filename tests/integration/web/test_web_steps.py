@@ -199,13 +199,13 @@ class Access(StepsCase):
     def test_watch_token_sees_no_steps(self):
         path, query = f"/v1/jobs/{self.job}", f"?token={self.made['watch_token']}"
         watcher = Reader(self, f"{path}/events{query}")
-        watcher.wait(lambda reader: reader.data_of_type("state"))
+        watcher.wait_until(lambda reader: reader.data_of_type("state"))
         self.expect_status_and_parse(200, self.write_step("private-1", **DONE, result="private"))
         step = self.expect_status_and_parse(200,
                                             self.write_step("private-2", type="wait", state="open"))
         self.end_run(wire.SNOOZED, delay_ms=step["left_ms"])
         self.assertIn("private-2", self.get(path, **self.auth_header("read"))["waits"]["text"])
-        watcher.wait(lambda reader: reader.data_of_type("state")[-1]["state"] == "scheduled")
+        watcher.wait_until(lambda reader: reader.data_of_type("state")[-1]["state"] == "scheduled")
         seen = self.get(path + query)
         self.muster("cancel", self.job)
         watcher.wait_end()
@@ -233,9 +233,9 @@ class Shards(ShardsCase):
 
 class Dev(UpCase):
     def test_line_says_what_the_job_waits_for(self):
-        self.save("app.py", APP)
+        self.save_file("app.py", APP)
         dev = self.start("dev", *ANY_PORT, *COMMAND)
-        job = self.post_to_job()
+        job = self.post_job()
         self.wait_printed(dev, rf" waiting +work: .*approved.*/job\?id={job}$")
 
 

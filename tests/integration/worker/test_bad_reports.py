@@ -41,7 +41,7 @@ for line in sys.stdin:
 
 
 class Reports(Case):
-    def run_script(self, script, state="completed", **environment):
+    def run_script_as_job(self, script, state="completed", **environment):
         """Runs a script as a job, and returns the ended job and the lines of its log."""
         self.cluster.start_worker(kinds={"say": script}, slots=1,
                                   environment={"PATH": f"{bin_folder()}:/usr/bin:/bin",
@@ -59,7 +59,7 @@ class Reports(Case):
 class Bad(Reports):
     def test_lines(self):
         """Valid lines between the malformed ones still take effect."""
-        job, log = self.run_script(r"""
+        job, log = self.run_script_as_job(r"""
             say() { printf '%s\n' "$@" >&3; }
             say 'progres 1/2' 'progress much' 'progress 5/0' 'progress 7/10' 'progress 3/10 three'
             say '' 'progress 2/10 two' 'what?' 'checkpoint {"page": 7}' 'checkpoint {page: 8}'
@@ -72,7 +72,7 @@ class Bad(Reports):
                          [2, 10, "two"])
 
     def test_what_is_too_long(self):
-        job, log = self.run_script(r"""
+        job, log = self.run_script_as_job(r"""
             echo 'checkpoint 1' >&3
             { head -c 500000 /dev/zero | tr '\0' x; echo; } >&3
             { printf 'checkpoint "'; head -c 70000 /dev/zero | tr '\0' y; echo '"'; } >&3
@@ -98,14 +98,14 @@ class Bad(Reports):
     def test_before_a_long_log(self):
         """A complaint also appears at the end of the log, so that a long log does not push it
         out."""
-        job, log = self.run_script("echo 'again soon' >&3; sleep 0.3; seq 20000 >&2; exit 65",
-                                   "parked")
+        job, log = self.run_script_as_job(
+            "echo 'again soon' >&3; sleep 0.3; seq 20000 >&2; exit 65", "parked")
         self.assertEqual(log[-2:], ["20000", RULES["again"]])
         self.assertEqual(job["error"]["message"], "20000")
 
     def test_another_job(self):
         other = self.submit("nobody")
-        _, log = self.run_script('echo "$WORDS" >&3', WORDS=json.dumps(
+        _, log = self.run_script_as_job('echo "$WORDS" >&3', WORDS=json.dumps(
             {"id": other, "checkpoint": 9, "progress": {"percent": 9}}))
         self.assert_complaints(log, "other")
         told = self.show(other)
@@ -153,7 +153,7 @@ class Command(Reports):
     def test_in_a_job(self):
         """`muster job` works without a broker or key, and from a child without descriptor 3. A
         wrong argument does not end a script that has `set -e`."""
-        job, log = self.run_script("""set -eu
+        job, log = self.run_script_as_job("""set -eu
             exec 3>&-
             export MUSTER_BROKER=ipc:///nowhere MUSTER_KEY=/nowhere
             if [ -z "${MUSTER_CHECKPOINT:-}" ]; then
@@ -176,7 +176,7 @@ class Command(Reports):
     def test_lines_do_not_mix(self):
         """Long concurrent reports are not interleaved, although a pipe splits writes above 4,096
         bytes."""
-        _, log = self.run_script("""
+        _, log = self.run_script_as_job("""
             long=$(head -c 60000 /dev/zero | tr '\\0' x)
             for one in 1 2 3 4 5 6; do muster job checkpoint "\\"$long\\"" & done
             wait

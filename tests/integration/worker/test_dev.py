@@ -37,14 +37,14 @@ class Dev(UpCase):
         return [one["name"] for one in self.call_api("schedules")]
 
     def test_code_and_jobs(self):
-        self.save("app.py", "print('tries', flush=True); exec('this is no Python')")
+        self.save_file("app.py", "print('tries', flush=True); exec('this is no Python')")
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual((self.folder / ".muster/.gitignore").read_text(), "*\n")
         job = self.post_job()
         self.wait_printed(dev, "^tries$", 3)
         self.assertEqual(dev.log().count("SyntaxError"), 1)
         self.wait_printed(dev, r":\d\d your code did not start; jobs wait")
-        self.save("app.py", APP % 1)
+        self.save_file("app.py", APP % 1)
         done = self.wait_job_state(job, "completed")
         self.assertEqual((len(done["attempts"]), done["args"]), (1, {}))
         link = re.escape(f"{self.url}/job?id=")
@@ -61,15 +61,15 @@ class Dev(UpCase):
 
         for name in ("node_modules/a/b.js", ".next/a.js", "app.db", "out.json", "src/notes",
                      "env.d.ts"):
-            self.save(name, "")
-        self.save("app.py", APP % 2)
+            self.save_file(name, "")
+        self.save_file("app.py", APP % 2)
         self.assert_within_a_second(lambda: self.run_for_result() == [2], "new code")
-        self.save("src/new/deep.py", "")
+        self.save_file("src/new/deep.py", "")
         self.wait_printed(dev, "application 2 starts", 2)
         (self.folder / "src/new/deep.py").write_text("# in place")
         self.wait_printed(dev, "application 2 starts", 3)
         errors = dev.log().count("SyntaxError")
-        self.save("app.py", "nor is this, either:")
+        self.save_file("app.py", "nor is this, either:")
         self.wait_printed(dev, "SyntaxError", errors + 1)
         self.wait_printed(dev, r":\d\d your new code did not start; the previous version runs")
         self.assertEqual(self.run_for_result(), [2])
@@ -87,34 +87,34 @@ class Dev(UpCase):
         self.assertNothingRuns()
         self.assertNotRegex(dev.log(), r" info |joined|\d{4}-\d\d-\d\dT")
 
-        self.save("app.py", APP % 3)
-        self.save("gate", "")
+        self.save_file("app.py", APP % 3)
+        self.save_file("gate", "")
         self.start("dev", *ANY_PORT, *COMMAND)
         self.assertEqual(self.wait_job_state(job, "completed")["failures"], 0)
 
     def test_files_that_the_application_has_loaded(self):
-        self.save("app/app.py", LISTS_ITS_FILES + APP % 1)
-        self.save("app/texts.json", "1")
-        self.save("common/dist/lib.txt", "1")
+        self.save_file("app/app.py", LISTS_ITS_FILES + APP % 1)
+        self.save_file("app/texts.json", "1")
+        self.save_file("common/dist/lib.txt", "1")
         dev = self.start("dev", *ANY_PORT, *COMMAND, cwd=self.folder / "app")
 
         self.wait_printed(dev, "application 1 starts")
         # This may happen before `muster dev` has read the list of files.
-        self.save("app/texts.json", "2")
+        self.save_file("app/texts.json", "2")
         self.wait_printed(dev, "texts.json changed; reloading")
         self.wait_printed(dev, "application 1 starts", 2)
-        self.save("common/dist/lib.txt", "2")
+        self.save_file("common/dist/lib.txt", "2")
         self.wait_printed(dev, "lib.txt changed; reloading")
         shutil.rmtree(self.folder / "common/dist")
         self.wait_printed(dev, "lib.txt changed; reloading", 2)
-        self.save("common/dist/lib.txt", "3")
+        self.save_file("common/dist/lib.txt", "3")
         self.wait_printed(dev, "lib.txt changed; reloading", 3)
         # One reload is allowed, because the file may at first have the same timestamp as the list.
         self.assertLessEqual(dev.log().count("generated.json"), 1)
 
     def test_mistyped_kinds(self):
-        self.save("app.py", "this is no Python:")
-        self.save("muster.yaml", "schedules:\n  tick: {every: 1s, kind: wrok}\n")
+        self.save_file("app.py", "this is no Python:")
+        self.save_file("muster.yaml", "schedules:\n  tick: {every: 1s, kind: wrok}\n")
         dev = self.start("dev", *ANY_PORT, *COMMAND)
         self.post_job()
         stray = self.post_job("stray")
@@ -123,44 +123,44 @@ class Dev(UpCase):
         wait_for(lambda: self.call_api("stats")["schedule_skipped"] >= 2, "time for two looks")
         self.assertNotIn(" waiting ", dev.out())
 
-        self.save("app.py", APP % 1)
+        self.save_file("app.py", APP % 1)
         self.wait_printed(dev,
                           rf" waiting +stray: no worker runs this kind .*the queue.*id={stray}$")
         self.wait_printed(dev, r" waiting +wrok: .*id=\w+$")
         skipped, blocker = re.findall(r"wrok.*id=(\w+)$", dev.out(), re.M)
         self.assertEqual(skipped, blocker)
-        self.save("muster.yaml", "schedules:\n  tick: {every: 1s, kind: work}\n")
+        self.save_file("muster.yaml", "schedules:\n  tick: {every: 1s, kind: work}\n")
         self.wait_printed(dev, "1 new or changed", 2)
         self.call_api(f"jobs/{blocker}/cancel", {})
-        self.save("app.py", "nor is this, either:")
+        self.save_file("app.py", "nor is this, either:")
         self.wait_printed(dev, "your new code did not start")
         self.post_job("unfinished")
         self.wait_printed(dev, " completed work", dev.out().count(" completed work") + 3)
         self.assertEqual(dev.out().count(" waiting "), 2)
-        self.save("app.py", APP % 2)
+        self.save_file("app.py", APP % 2)
         self.wait_printed(dev, " waiting +unfinished")
 
     def test_muster_yaml(self):
-        self.save("muster.yaml", "worker: [")
+        self.save_file("muster.yaml", "worker: [")
         dev = self.start_without_waiting("dev", *ANY_PORT)
         self.wait_printed(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
-        self.save("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
+        self.save_file("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
         self.wait_printed(dev, "dev does not use the `store`")
         (self.folder / "muster.yaml").unlink()
         self.wait_ready(dev)
         for name in "aba":
-            self.save("muster.yaml", SCHEDULE % name)
+            self.save_file("muster.yaml", SCHEDULE % name)
             self.assert_within_a_second(lambda name=name: self.schedule_names() == [name],
                                         f"schedule {name}")
 
-        self.save("muster.yaml", SCHEDULE % "c" + "worker: {\n")
+        self.save_file("muster.yaml", SCHEDULE % "c" + "worker: {\n")
         self.wait_printed(dev, "muster.yaml:4:1: ")
         self.assertEqual(self.schedule_names(), ["a"])
-        self.save("muster.yaml", "worker:\n  exec: {work: echo 1}\n  slots: many\n")
+        self.save_file("muster.yaml", "worker:\n  exec: {work: echo 1}\n  slots: many\n")
         self.wait_printed(dev, "muster.yaml:3:10: ")
-        self.save("muster.yaml", "worker: {exec: {work: echo 1}}\ndefaults:\n  kinds:\n"
-                                 "    work: {priority: 1, max_attempts: 3}\n"
-                                 "    other: {priority: 2}\n")
+        self.save_file("muster.yaml", "worker: {exec: {work: echo 1}}\ndefaults:\n  kinds:\n"
+                                      "    work: {priority: 1, max_attempts: 3}\n"
+                                      "    other: {priority: 2}\n")
         self.assertEqual(self.run_for_result(), 1)
         self.assertEqual(self.schedule_names(), [])
 
@@ -170,8 +170,8 @@ class Dev(UpCase):
         wait_for(lambda: (options_of_new_job("work"), options_of_new_job("other")) ==
                  ((1, 3), (2, 25)), "defaults")
         old = self.find_child_pid(dev, "^muster-worker")
-        self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
-                                 "defaults: {kinds: {work: {priority: 7}}}\n")
+        self.save_file("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
+                                      "defaults: {kinds: {work: {priority: 7}}}\n")
         wait_for(lambda: self.find_child_pid(dev, "^muster-worker") not in (old, None),
                  "a new worker")
         self.assertEqual(self.run_for_result(), 2)
@@ -179,12 +179,12 @@ class Dev(UpCase):
                  ((7, 25), (5, 25)), "defaults")
         self.assertEqual(dev.log().count("muster.yaml:4:1: "), 1)
 
-        self.save("muster.yaml", "worker: {\n")
+        self.save_file("muster.yaml", "worker: {\n")
         self.wait_printed(dev, "muster.yaml:2:1: ")
         os.kill(self.find_child_pid(dev, " scheduler"), signal.SIGKILL)
         self.wait_printed(dev, "starts again in 1s600ms")
-        self.save("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
-                  + SCHEDULE % "a")
+        self.save_file("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
+                       + SCHEDULE % "a")
         self.assert_within_a_second(lambda: self.schedule_names() == ["a"], "the corrected file")
         self.wait_printed(dev, "the defaults still apply")
         self.assertEqual(dev.stop(), 0)
@@ -192,11 +192,11 @@ class Dev(UpCase):
     def test_beyond_the_limit_of_inotify(self):
         if subprocess.run([*FEW_WATCHES, "true"], capture_output=True, check=False).returncode:
             self.skipTest("needs a user namespace")
-        self.save("src/work.sh", "echo 1")
-        self.save("app.py", APP % 1)
+        self.save_file("src/work.sh", "echo 1")
+        self.save_file("app.py", APP % 1)
         dev = self.start("dev", *ANY_PORT, *COMMAND, before=FEW_WATCHES)
         self.wait_printed(dev, "the limit of inotify is reached")
-        self.save("src/work.sh", "echo 2")
+        self.save_file("src/work.sh", "echo 2")
         self.assert_within_a_second(lambda: "src/work.sh changed" in dev.log(), "the change")
 
     def test_in_a_container_everything_needs_the_token(self):

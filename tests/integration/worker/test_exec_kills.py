@@ -61,7 +61,7 @@ class Kills(Case):
     def logged_starts(self):
         return [words[1:] for words in self.cluster.handled() if words[0] == "start"]
 
-    def replace_workers_and_check_start(self, before):
+    def replace_workers_and_poll_start(self, before):
         """Replaces dead workers, and returns whether a new job has started. A worker may exit some
         time after the kill, when it misses its supervisor."""
         self.replace_dead_workers()
@@ -81,7 +81,7 @@ class Kills(Case):
                     send_signal_if_alive(victim, chance.choice((signal.SIGKILL, signal.SIGSTOP)))
                 before = len(self.logged_starts())
                 client.submit("once", [{}], **PATIENT)
-                wait_for(lambda before=before: self.replace_workers_and_check_start(before),
+                wait_for(lambda before=before: self.replace_workers_and_poll_start(before),
                          "another job begins")
                 if victim:
                     send_signal_if_alive(victim, signal.SIGCONT)

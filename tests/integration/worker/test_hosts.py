@@ -55,10 +55,10 @@ class Hosts(Case):
         program.write_text("#!/bin/sh\necho sent\n")
         program.chmod(0o755)
 
-        def run_job_and_check_recovery():
+        def run_job_and_poll_recovery():
             self.json("submit", "mail", "--wait")
             return not self.worker_failing_field()
-        wait_for(run_job_and_check_recovery, lambda: f"a trial: {self.worker_failing_field()}",
+        wait_for(run_job_and_poll_recovery, lambda: f"a trial: {self.worker_failing_field()}",
                  timeout=60)
         wait_for(lambda: "worker.recovered" in monitor.out(), monitor.out)
         wait_for(lambda: "worker.recovered" in text.out(), text.out)

@@ -16,19 +16,20 @@ SIGNALS = "grep -E '^Sig(Blk|Ign):' /proc/self/status | tr -d '\\n\\t'"
 class Launched(Case):
     broker_first = False
 
-    def start_with_signal_flags(self, how, name, command):
+    def start_ignoring_or_blocking_signals(self, how, name, command):
         """Starts the command through `env`, whose flags `how` ignore or block signals."""
         return self.cluster.start(name, ["env", *how, *command])
 
     def start_broker(self, how=()):
-        broker = self.start_with_signal_flags(how, "musterd", self.cluster.broker_command())
+        broker = self.start_ignoring_or_blocking_signals(how, "musterd",
+                                                         self.cluster.broker_command())
         ready = broker.wait_ready(READY)
         self.cluster.endpoints = dict(zip(("frontend", "backend", "feed"), ready.groups()))
         return broker
 
     def start_worker(self, how, *flags, **more):
         command = self.cluster.worker_command(*flags, name="worker", slots=1, **more)
-        worker = self.start_with_signal_flags(how, "worker", command)
+        worker = self.start_ignoring_or_blocking_signals(how, "worker", command)
         worker.wait_ready(WORKER_READY)
         return worker
 
@@ -36,8 +37,8 @@ class Launched(Case):
         """Starts `muster wait JOB`, and returns it once it has connected to the broker."""
         client = self.cluster.client()
         before = client.stats()["clients"]
-        program = self.start_with_signal_flags(how, "wait",
-                                               self.cluster.muster_command("wait", job))
+        program = self.start_ignoring_or_blocking_signals(how, "wait",
+                                                          self.cluster.muster_command("wait", job))
         wait_for(lambda: client.stats()["clients"] > before, "it is connected")
         return program
 

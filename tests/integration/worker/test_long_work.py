@@ -118,10 +118,10 @@ class LongWork(Case):
         self.outages.append(time.time())
         self.cluster.broker.kill()
         if self.random.random() < 0.3:
-            self.pause_randomly(0.5)
+            self.sleep_random_time(0.5)
         self.cluster.start_broker()
 
-    def pause_randomly(self, most):
+    def sleep_random_time(self, most):
         until = time.monotonic() + self.random.uniform(0, most)
         wait_for(lambda: time.monotonic() > until, "time")
 
@@ -142,11 +142,11 @@ class LongWork(Case):
             runs = self.wait_all_advance(time.time())
             self.check_rework_after_handler_kills(runs)
             self.check_checkpoints_never_regress()
-            self.pause_randomly(2)
+            self.sleep_random_time(2)
             blow = self.random.sample(PARTS, min(left, self.random.choice((1, 1, 2))))
             for part in blow:
                 getattr(self, f"kill_{part}")(runs)
-                self.pause_randomly(0.2)
+                self.sleep_random_time(0.2)
             counted.update(blow)
             left -= len(blow)
         self.check_rework_after_handler_kills(self.wait_all_advance(time.time()))

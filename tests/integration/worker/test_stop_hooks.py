@@ -16,7 +16,8 @@ KILLING = "killing a process that has not exited"
 class StopHooks(UpCase):
     def setUp(self):
         super().setUp()
-        self.save("hello.json", json.dumps({"hello": 1, "kinds": ["a"], "stop_hook": "flushed"}))
+        self.save_file("hello.json",
+                       json.dumps({"hello": 1, "kinds": ["a"], "stop_hook": "flushed"}))
 
     def start_worker(self, timeout="10m"):
         self.cluster.start_broker()

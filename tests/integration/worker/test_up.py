@@ -18,7 +18,7 @@ EXAMPLE = re.search(r"tested: up -->\n```yaml\n(.*?)```", PAGE.read_text(), re.S
 
 class Up(UpCase):
     def test_restarts_parts_reloads_and_stops_the_worker_first(self):
-        self.save("app.py", APP % 1)
+        self.save_file("app.py", APP % 1)
         words = ["it's", "a b", "$HOME;*", "", "--slots"]
         up = self.start("up", *ANY_PORT, "--queue", "a", "--queue", "default", *COMMAND, *words)
         self.assertEqual(self.run_for_result(queue="a"), [1, *words])
@@ -35,9 +35,9 @@ class Up(UpCase):
         self.assertEqual(self.call_api("jobs/{id}?token={watch_token}".format(**watched))["state"],
                          "ready")
 
-        self.save("app.py", APP % 2)
-        self.save("muster.yaml", "schedules: {a: {every: 1h, kind: other}}\n"
-                                 "defaults: {kinds: {work: {priority: 1}}}\n")
+        self.save_file("app.py", APP % 2)
+        self.save_file("muster.yaml", "schedules: {a: {every: 1h, kind: other}}\n"
+                                      "defaults: {kinds: {work: {priority: 1}}}\n")
         up.signal(signal.SIGHUP)
         wait_for(lambda: self.run_for_result()[0] == 2, "new code")
         wait_for(lambda: self.call_api("schedules"), "the new file's schedule")
@@ -49,7 +49,7 @@ class Up(UpCase):
         wait_for((self.folder / "gate.reached").exists, "its start")
         up.signal(signal.SIGTERM)
         self.wait_printed(up, "waiting up to 25s")
-        self.save("gate", "")
+        self.save_file("gate", "")
         self.assertEqual(up.wait(), 0)
         self.assertNothingRuns()
         self.assertEqual(up.out().count("ready"), 1)
@@ -60,7 +60,7 @@ class Up(UpCase):
         self.assertIsNone(self.find_child_pid(up, "^muster-worker"))
 
     def test_sigterm_to_every_process(self):
-        self.save("app.py", APP % 1)
+        self.save_file("app.py", APP % 1)
         up = self.start("up", *ANY_PORT, *COMMAND)
         job = self.post_job(args={"gate": "gate"})
         wait_for((self.folder / "gate.reached").exists, "its start")
@@ -73,7 +73,7 @@ class Up(UpCase):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, 0 if pid == worker else signal.SIGTERM)
         self.wait_printed(up, " stopping signal=15")
-        self.save("gate", "")
+        self.save_file("gate", "")
         self.assertEqual(up.wait(), 0)
         self.assertNotIn("starts again", up.log())
         self.start("up", *ANY_PORT)
@@ -81,7 +81,7 @@ class Up(UpCase):
                          ["completed"])
 
     def test_jobs_without_a_worker_are_reported_once(self):
-        self.save("app.py", APP % 1)
+        self.save_file("app.py", APP % 1)
         up = self.start("up", *ANY_PORT, *COMMAND)
         self.post_job("wrok")
         self.wait_printed(up, "warn +jobs wait: wrok: no worker runs this kind in queue default;")
@@ -97,8 +97,8 @@ class Up(UpCase):
         self.wait_printed(self.start("up", *ANY_PORT), "jobs wait: wrok")
 
     def test_jobs_that_name_no_queue(self):
-        self.save("app.py", APP.replace('["default"]', '["mail"]') % 1)
-        self.save("muster.yaml", "schedules:\n  digest: {every: 1s, kind: work, args: {}}\n")
+        self.save_file("app.py", APP.replace('["default"]', '["mail"]') % 1)
+        self.save_file("muster.yaml", "schedules:\n  digest: {every: 1s, kind: work, args: {}}\n")
         up = self.start("up", *ANY_PORT, "--queue-slots", "mail=1", *COMMAND)
         self.run_for_result()
         worker, = self.call_api("workers")
@@ -112,8 +112,8 @@ class Up(UpCase):
                          "served in mail, bulk$")
 
     def test_each_section_applies_and_nothing_survives_kill_9(self):
-        self.save("muster.yaml", EXAMPLE)
-        self.save("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")
+        self.save_file("muster.yaml", EXAMPLE)
+        self.save_file("report.sh", "#!/bin/sh\nsetsid sleep 1000 & touch begun; sleep 1000\n")
         (self.folder / "report.sh").chmod(0o755)
         up = self.start("up", *ANY_PORT)
         job = self.wait_job_state(self.post_job("report.daily", {"password": "secret"}), "running")
@@ -138,7 +138,7 @@ class Up(UpCase):
         one = "broker: {restart-grace: 1h}\nschedules: {%s: {every: 1h, kind: other}}"
         for text, names in ((one % "a", ["a"]), (one % "b", ["b"]), (one % "a", ["a"]),
                             ("", ["a"]), ("broker:\nschedules:\n  # a: {}\n", [])):
-            self.save("muster.yaml", text)
+            self.save_file("muster.yaml", text)
             up = self.start("up", *ANY_PORT)
             self.assertEqual([each["name"] for each in self.call_api("schedules")], names)
             self.assertEqual(up.stop(), 0)
@@ -157,7 +157,7 @@ class Up(UpCase):
         }
         for text, told in cases.items():
             with self.subTest(text):
-                self.save("muster.yaml", text)
+                self.save_file("muster.yaml", text)
                 up = self.start_without_waiting("up", *ANY_PORT)
                 self.assertEqual((up.wait(), up.out()), (2, ""))
                 self.assertIn(f"muster.yaml:{told}", up.log())
@@ -167,20 +167,20 @@ class Up(UpCase):
         for name, text, told in (("muster.yml", "web: {}", "there is muster.yml; rename that"),
                                  ("muster.yaml", "broker: {data: ~/jobs}", "instead of ~"),
                                  ("muster.yaml", "broker: {key: a, keys: b}", "need keys too")):
-            self.save(name, text)
+            self.save_file(name, text)
             up = self.start_without_waiting("up", *ANY_PORT)
             self.assertEqual(up.wait(), 2)
             self.assertIn(told, up.log())
-        self.save("jobs.ts", "")
+        self.save_file("jobs.ts", "")
         dev = self.start_without_waiting("dev", "jobs.ts")
         self.assertEqual(dev.wait(), 2)
         self.assertIn("running a file of jobs comes with the libraries", dev.log())
-        self.save("muster.yaml", "worker: {command: ./work}")
+        self.save_file("muster.yaml", "worker: {command: ./work}")
         self.wait_printed(self.start("up", *ANY_PORT),
                           "no worker runs: `worker` in muster.yaml has no")
 
     def test_the_broker_is_closed_to_other_hosts(self):
-        self.save("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")
+        self.save_file("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")
         up = self.start_without_waiting("up", *ANY_PORT, "--config", "open.yaml")
         self.assertEqual(up.wait(), 2)
         self.assertIn("from other machines", up.log())
@@ -215,7 +215,8 @@ class Up(UpCase):
         self.assertFalse(file.exists())
 
     def test_a_command_gets_the_api_token_beside_that_of_its_run(self):
-        self.save("muster.yaml", "worker: {exec: {work: echo $MUSTER_API_TOKEN $MUSTER_TOKEN}}")
+        self.save_file("muster.yaml",
+                       "worker: {exec: {work: echo $MUSTER_API_TOKEN $MUSTER_TOKEN}}")
         for variables, wanted in (({}, None), ({"MUSTER_TOKEN": "a"}, "a"),
                                   ({"MUSTER_API_TOKEN": "b"}, "b"),
                                   ({"MUSTER_TOKEN": "a", "MUSTER_API_TOKEN": "b"}, "b"),
@@ -231,7 +232,7 @@ class Up(UpCase):
     def test_with_keys(self):
         keys = Keys(self.cluster)
         worker, server = keys.add("worker", "worker"), keys.broker.public
-        self.save("muster.yaml", f"""
+        self.save_file("muster.yaml", f"""
 broker: {{key: {keys.broker.path}, keys: {keys.file}}}
 web: {{key: {keys.admin.path}, server-key: "{server}"}}
 worker: {{key: {worker.path}, server-key: "{server}", exec: {{work: echo 7}}}}

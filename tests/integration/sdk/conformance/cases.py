@@ -23,16 +23,16 @@ WIDE = [2**53 + 1, -2**63, 2**64 - 1]
 # second answer, and the process must exit when the channel closes.
 
 
-def job_line(token, kind, args=None, **more):
+def step_sending_job(token, kind, args=None, **more):
     return {"send": {"id": token.split(".")[0], "kind": kind, "queue": "default", "attempt": 1,
                      "token": token, "run_timeout_ms": 60000, "args": args, "reports": 1, **more}}
 
 
-def stop_line(token, reason):
+def step_sending_stop(token, reason):
     return {"send": {"stop": reason, "token": token}}
 
 
-def expect(token, **said):
+def step_expecting_report(token, **said):
     return {"expect": token, "said": said}
 
 
@@ -45,62 +45,82 @@ ABOUT = {"queue": "mail", "attempt": 3, "meta": "é", "traceparent": TRACEPARENT
          "batch": "a/1", "after": ["b", "c"]}
 
 CHANNEL = {
-    "values": [job_line(A, "echo", VALUES + WIDE), expect(A, ok=VALUES + WIDE)],
-    "a line split everywhere": [{**job_line(A, "echo", TEXT), "split": True}, expect(A, ok=TEXT)],
-    "a long line": [job_line(A, "echo", "😀" * 60000), expect(A, ok="😀" * 60000)],
+    "values": [step_sending_job(A, "echo", VALUES + WIDE),
+               step_expecting_report(A, ok=VALUES + WIDE)],
+    "a line split everywhere": [{**step_sending_job(A, "echo", TEXT), "split": True},
+                                step_expecting_report(A, ok=TEXT)],
+    "a long line": [step_sending_job(A, "echo", "😀" * 60000),
+                    step_expecting_report(A, ok="😀" * 60000)],
     "what a handler knows": [
-        job_line(A, "describe", nominal_time="2026-03-29T01:00:00Z", **ABOUT),
-        expect(A, ok={"id": A[:13], "kind": "describe", **ABOUT})],
+        step_sending_job(A, "describe", nominal_time="2026-03-29T01:00:00Z", **ABOUT),
+        step_expecting_report(A, ok={"id": A[:13], "kind": "describe", **ABOUT})],
     "unknown keys and lines": [
         {"send": {"news": 1}}, {"send": {"news": 1, "token": B}},
-        job_line(A, "echo", 1, news={"stop": "cancel"}), expect(A, ok=1)],
-    "a kind without a handler": [job_line(A, "constructor"), expect(A, error={})],
+        step_sending_job(A, "echo", 1, news={"stop": "cancel"}), step_expecting_report(A, ok=1)],
+    "a kind without a handler": [step_sending_job(A, "constructor"),
+                                 step_expecting_report(A, error={})],
     "answers": [
-        job_line(A, "fail", {"times": 1}), expect(A, error={"message": "failed on purpose"}),
-        job_line(A2, "park"), expect(A2, park={"message": "parked on purpose"}),
-        job_line(B, "discard"), expect(B, discard=True)],
+        step_sending_job(A, "fail", {"times": 1}),
+        step_expecting_report(A, error={"message": "failed on purpose"}),
+        step_sending_job(A2, "park"),
+        step_expecting_report(A2, park={"message": "parked on purpose"}),
+        step_sending_job(B, "discard"), step_expecting_report(B, discard=True)],
     "a hold": [
-        job_line(A, "throttled", {"delay": "1ms"}), expect(A, hold="1ms"),
-        job_line(B, "throttled", {"delay": "1ms", "scope": "queue"}),
-        expect(B, hold="1ms", scope="queue")],
+        step_sending_job(A, "throttled", {"delay": "1ms"}), step_expecting_report(A, hold="1ms"),
+        step_sending_job(B, "throttled", {"delay": "1ms", "scope": "queue"}),
+        step_expecting_report(B, hold="1ms", scope="queue")],
     "reports come before the answer": [
-        job_line(A, "checkpoint", {"steps": 50}, checkpoint=7),
-        expect(A, ok=7, checkpoint=50, progress={"done": 50, "total": 50})],
+        step_sending_job(A, "checkpoint", {"steps": 50}, checkpoint=7),
+        step_expecting_report(A, ok=7, checkpoint=50, progress={"done": 50, "total": 50})],
     "each job has its log": [
-        job_line(A, "log", {"text": "one"}), job_line(B, "log", {"text": TEXT}),
-        expect(A, ok=None, log="one\n"), expect(B, ok=None, log=TEXT + "\n")],
+        step_sending_job(A, "log", {"text": "one"}), step_sending_job(B, "log", {"text": TEXT}),
+        step_expecting_report(A, ok=None, log="one\n"),
+        step_expecting_report(B, ok=None, log=TEXT + "\n")],
     "a short job passes a long one": [
-        job_line(A, "hold", GATE), job_line(B, "echo", 1), expect(B, ok=1), {"open": True},
-        expect(A, ok=None)],
+        step_sending_job(A, "hold", GATE), step_sending_job(B, "echo", 1),
+        step_expecting_report(B, ok=1), {"open": True},
+        step_expecting_report(A, ok=None)],
     **{f"{reason} stops one of two runs of a job": [
-        job_line(A, "hold", GATE), job_line(A2, "hold", GATE), expect(A, progress=HELD),
-        stop_line(A, reason), expect(A, answered=True), {"open": True}, expect(A2, ok=None)]
+        step_sending_job(A, "hold", GATE), step_sending_job(A2, "hold", GATE),
+        step_expecting_report(A, progress=HELD),
+        step_sending_stop(A, reason), step_expecting_report(A, answered=True), {"open": True},
+        step_expecting_report(A2, ok=None)]
        for reason in ("timeout", "cancel", "abandon", "a_new_reason")},
     "drain releases": [
-        job_line(A, "checkpoint", {"steps": 9, **GATE}), expect(A, checkpoint=1),
-        stop_line(A, "drain"), stop_line(A, "drain"), expect(A, release=True, checkpoint=1)],
+        step_sending_job(A, "checkpoint", {"steps": 9, **GATE}),
+        step_expecting_report(A, checkpoint=1),
+        step_sending_stop(A, "drain"), step_sending_stop(A, "drain"),
+        step_expecting_report(A, release=True, checkpoint=1)],
     "a stop right behind its job": [
-        job_line(A, "hold", GATE), stop_line(A, "drain"), expect(A, release=True)],
+        step_sending_job(A, "hold", GATE), step_sending_stop(A, "drain"),
+        step_expecting_report(A, release=True)],
     "a stop after the answer, and for no job": [
-        job_line(A, "echo", 1), expect(A, ok=1), stop_line(A, "cancel"), stop_line(B, "timeout"),
-        job_line(A2, "sleep", {"ms": 1}), expect(A2, ok={"ms": 1})],
+        step_sending_job(A, "echo", 1), step_expecting_report(A, ok=1),
+        step_sending_stop(A, "cancel"), step_sending_stop(B, "timeout"),
+        step_sending_job(A2, "sleep", {"ms": 1}), step_expecting_report(A2, ok={"ms": 1})],
     "draining stops no job": [
-        job_line(A, "hold", GATE), {"send": {"draining": True}}, expect(A, progress=HELD),
-        {"open": True}, expect(A, ok=None)],
+        step_sending_job(A, "hold", GATE), {"send": {"draining": True}},
+        step_expecting_report(A, progress=HELD),
+        {"open": True}, step_expecting_report(A, ok=None)],
     "SIGTERM stops no job": [
-        job_line(A, "hold", GATE), expect(A, progress=HELD), {"terminate": True},
-        job_line(B, "echo", 1), expect(B, ok=1), {"open": True}, expect(A, ok=None)],
+        step_sending_job(A, "hold", GATE), step_expecting_report(A, progress=HELD),
+        {"terminate": True},
+        step_sending_job(B, "echo", 1), step_expecting_report(B, ok=1), {"open": True},
+        step_expecting_report(A, ok=None)],
     "a result that cannot be stored": [
-        job_line(A, "unstorable", {}), expect(A, ok=NOT_STORABLE, log=Has(".at "))],
+        step_sending_job(A, "unstorable", {}),
+        step_expecting_report(A, ok=NOT_STORABLE, log=Has(".at "))],
     "a stopped run stays so, whatever it returns": [
-        job_line(A, "unstorable", GATE), expect(A, progress=HELD), stop_line(A, "drain"),
-        expect(A, release=True)],
+        step_sending_job(A, "unstorable", GATE), step_expecting_report(A, progress=HELD),
+        step_sending_stop(A, "drain"),
+        step_expecting_report(A, release=True)],
     "the log has an error's causes, and not what is attached": [
-        job_line(A, "fail_with_cause", {"secret": "Bearer 4711"}),
-        expect(A, error={"message": Has("failed on purpose")}, log=Has("the cause")),
-        expect(A, log=Lacks("Bearer 4711"))],
+        step_sending_job(A, "fail_with_cause", {"secret": "Bearer 4711"}),
+        step_expecting_report(A, error={"message": Has("failed on purpose")}, log=Has("the cause")),
+        step_expecting_report(A, log=Lacks("Bearer 4711"))],
     "the channel closes under jobs, within a line": [
-        job_line(A, "ignore_stop"), job_line(B, "hold", GATE), expect(B, progress=HELD),
+        step_sending_job(A, "ignore_stop"), step_sending_job(B, "hold", GATE),
+        step_expecting_report(B, progress=HELD),
         {"bytes": b'{"id":"6h'}],
 }
 
@@ -285,23 +305,25 @@ PAUSE = {"method": "POST", "path": "/v1/queues/a~b/pause"}
 EVENTS = f"/v1/jobs/{A[:13]}/events"
 
 
-def forwarded_case(**request):
+def case_that_is_forwarded(**request):
     return {**request, "status": 200,
             "sent": {key: request[key] for key in request.keys() & {"method", "path", "body"}}}
 
 
 PAGE = {
-    "a query": forwarded_case(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
-    "a file": forwarded_case(path="/page/1a2b/main.js"),
-    "the session": forwarded_case(path="/v1/session"),
-    "a command": forwarded_case(**PAUSE, headers=OWN),
-    "a body": forwarded_case(method="PUT", path="/v1/limits", body='{"group_key":"é"}',
-                             headers=OWN),
-    "a browser without Sec-Fetch-Site": forwarded_case(**PAUSE, headers={"origin": OWN["origin"]}),
-    "a page that keeps its address secret": forwarded_case(**PAUSE,
-                                                           headers={**OWN, "origin": "null"}),
-    "a link from another site": forwarded_case(path="/home",
-                                               headers={"sec-fetch-site": "cross-site"}),
+    "a query": case_that_is_forwarded(path="/v1/jobs?text=a%26b%20wait%3D1&limit=5"),
+    "a file": case_that_is_forwarded(path="/page/1a2b/main.js"),
+    "the session": case_that_is_forwarded(path="/v1/session"),
+    "a command": case_that_is_forwarded(**PAUSE, headers=OWN),
+    "a body": case_that_is_forwarded(method="PUT", path="/v1/limits", body='{"group_key":"é"}',
+                                     headers=OWN),
+    "a browser without Sec-Fetch-Site": case_that_is_forwarded(**PAUSE,
+                                                               headers={"origin": OWN["origin"]}),
+    "a page that keeps its address secret": case_that_is_forwarded(**PAUSE,
+                                                                   headers={**OWN,
+                                                                            "origin": "null"}),
+    "a link from another site": case_that_is_forwarded(path="/home",
+                                                       headers={"sec-fetch-site": "cross-site"}),
     "a submit's key": {"method": "POST", "path": "/v1/jobs", "body": "{}", "status": 200,
                        "headers": {**OWN, "idempotency-key": "k"},
                        "sent": {"headers": {"idempotency-key": "k"}}},

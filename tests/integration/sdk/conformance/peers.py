@@ -89,7 +89,7 @@ class Worker(Lines):
     def hello(self):
         return self.receive()
 
-    def record_report(self, line):
+    def merge_report_line(self, line):
         said = self.said.setdefault(line["token"], {})
         answers = len(ANSWERS & line.keys())
         assert answers + said.get("answered", 0) <= 1, f"a second answer: {line}"
@@ -100,7 +100,7 @@ class Worker(Lines):
         """Closes the channel, and reads until the subject has closed its end too."""
         self.socket.shutdown(socket.SHUT_WR)
         for line in self.reader:
-            self.record_report(json.loads(line))
+            self.merge_report_line(json.loads(line))
 
 
 class Web(http.server.ThreadingHTTPServer):

@@ -21,7 +21,7 @@ class Proxy(peers.Web):
 class Forwarded(peers.Request):
     server: Proxy
 
-    def count_write(self, body: bytes) -> int:
+    def count_same_write(self, body: bytes) -> int:
         """Counts this request, and returns how often the same write has arrived. Returns 0 for a
         read."""
         if self.command == "GET" or self.path.endswith("/replay"):
@@ -33,7 +33,7 @@ class Forwarded(peers.Request):
             self.server.writes[write] += 1
             return self.server.writes[write]
 
-    def interrupt_if_due(self, is_due: bool) -> bool:
+    def cause_trouble_and_hang_up(self, is_due: bool) -> bool:
         if not (is_due and self.server.trouble):
             return False
         self.server.trouble()
@@ -42,8 +42,8 @@ class Forwarded(peers.Request):
 
     def forward(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        count = self.count_write(body)
-        if self.interrupt_if_due(count == 1):
+        count = self.count_same_write(body)
+        if self.cause_trouble_and_hang_up(count == 1):
             return
         for old, new in self.server.replaced.items():
             body = body.replace(old, new)
@@ -56,7 +56,7 @@ class Forwarded(peers.Request):
             answer = reply.read()
         finally:
             web.close()
-        if not self.interrupt_if_due(count == 2):
+        if not self.cause_trouble_and_hang_up(count == 2):
             self.write_response(reply.status, answer)
 
     do_GET = do_POST = forward

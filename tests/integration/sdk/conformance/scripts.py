@@ -67,7 +67,7 @@ def misuse_outcome(word: str) -> dict[str, Any]:
     return {"state": "parked", "error": {"code": "invalid_step", "message": Has(word)}}
 
 
-def attempt_outcomes(*names: str) -> list[dict[str, str]]:
+def expected_attempts(*names: str) -> list[dict[str, str]]:
     return [{"outcome": name} for name in names]
 
 
@@ -84,7 +84,7 @@ CASES = {
     "a replay gives what the first run got": Case(
         [run("values", value(VALUES)), run("nothing", value(None)), run(LONGEST),
          first_times(1, THROW)],
-        completed(VALUES, None, LONGEST, None, attempts=attempt_outcomes("failed", "completed")),
+        completed(VALUES, None, LONGEST, None, attempts=expected_attempts("failed", "completed")),
         ["values", "nothing", LONGEST]),
     "the first run": Case(
         [run("values", value(VALUES))],

@@ -36,7 +36,7 @@ class Program
   Failure = Class.new(StandardError)
   Submit = Struct.new(:number, :models, :bulks, :in_callback)
   ACTIONS = %i[submit submit submit transaction transaction transaction save_with_callbacks
-               save_with_callbacks bulk fail_transaction].freeze
+               save_with_callbacks run_actions_in_bulk fail_transaction].freeze
 
   attr_reader :submits, :faults
 
@@ -101,7 +101,7 @@ class Program
     @callbacks -= 1
   end
 
-  def bulk
+  def run_actions_in_bulk
     @bulks.push(bulk = {})
     Muster.bulk do
       run_random_actions

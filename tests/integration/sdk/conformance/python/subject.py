@@ -34,7 +34,7 @@ def describe_run():
 
 
 @muster.job("log")
-async def log(text: str):
+async def write_to_job_log(text: str):
     muster.current().log(text)
     if ROLE == "work":
         os.write(1, b"noise\n")
@@ -134,7 +134,7 @@ async def block_event_loop(ms: int):
 
 
 @muster.job("ignore_stop")
-def ignore_stop():
+def hang_ignoring_stop():
     threading.Event().wait()
 
 
@@ -144,7 +144,7 @@ def crash():
 
 
 @muster.job("guarded")
-def guarded(args, /):
+def fail_as_asked(args, /):
     run = muster.current()
     if args["how"] == "error":
         raise RuntimeError(f"{'last ' * run.last_attempt}attempt {run.attempt}")
@@ -153,7 +153,7 @@ def guarded(args, /):
     return {"park": park, "discard": discard, "crash": crash}[args["how"]]()
 
 
-@guarded.on_failure
+@fail_as_asked.on_failure
 async def echo_failure_and_args(failure, args):
     if args.get("handler") == "park":
         await park()
@@ -223,6 +223,7 @@ class Script:
             return "other"
 
     def do_first(self, times, **actions):
+        """Performs `then` the first `times` times that the job gets here, and later `else`."""
         self.append_note("first")
         count = self.file.read_text().splitlines().count("first")
         action = actions.get("then" if count <= times else "else")
@@ -244,6 +245,7 @@ class Script:
         crash()
 
     def do_hold(self, file, **_):
+        """Reports progress, and blocks until the file exists."""
         self.run.progress(0, 1)
         while not os.path.exists(file):
             self.run.sleep(0.02)
@@ -279,7 +281,7 @@ def find_job_definition(kind):
     return next((job for job in muster.registered_jobs() if job.kind == kind), None)
 
 
-def schedule_of(entry):
+def with_job_definition(entry):
     return {**entry, "job": find_job_definition(entry["job"]), "args": [entry["args"]]}
 
 
@@ -290,11 +292,11 @@ def request_page(method, path, headers, body, user):
     return {"status": status, "headers": headers, "body": body.decode()}
 
 
-def run_app_command(do, options, name=None, entry=None, entries=None, **request):
+def run_management_command(do, options, name=None, entry=None, entries=None, **request):
     calls = {
-        "put_schedule": lambda: muster.put_schedule(name, schedule_of(entry)),
+        "put_schedule": lambda: muster.put_schedule(name, with_job_definition(entry)),
         "sync_schedules": lambda: outcome_as_dict(muster.sync_schedules(
-            name, {key: schedule_of(one) for key, one in entries.items()}, **options)),
+            name, {key: with_job_definition(one) for key, one in entries.items()}, **options)),
         "delete_schedule": lambda: muster.delete_schedule(name),
         "list_jobs": lambda: [*map(outcome_as_dict,
                                    muster.list_jobs(find_job_definition(options.pop("job", None)),
@@ -337,8 +339,10 @@ def run_command(do, options, kind=None, args=None, id=None, name=None, **more):
             results = [result for _, result in muster.batch_results(name)]
             return {**outcome_as_dict(muster.get_batch(name)), "results": results}
         calls = {"get": muster.get_job, "wait": muster.wait_for, "cancel": muster.cancel}
-        return outcome_as_dict(calls[do](id)) if do in calls else run_app_command(do, options,
-                                                                                  name, **more)
+        return outcome_as_dict(calls[do](id)) if do in calls else run_management_command(do,
+                                                                                         options,
+                                                                                         name,
+                                                                                         **more)
     except muster.SubmitManyError as error:
         return [*map(outcome_as_dict, error.results)]
     except muster.MusterError as error:

@@ -46,6 +46,7 @@ class Script
     e.is_a?(Muster::StepError) ? { step: e.step, code: e.code, message: e.message } : "other"
   end
 
+  # Performs `then` the first `times` times that the job gets here, and later `else`.
   def do_first(action)
     append_note("first")
     perform(action[File.readlines(@file).count("first\n") <= action["times"] ? "then" : "else"])

@@ -34,11 +34,11 @@ class Program:
         self.random, self.fake = random.Random(seed), fake
         self.around, self.steps, self.mistimed = {}, [], []
 
-    def run(self, depth=0):
+    def run_random_steps(self, depth=0):
         nesting = [self.run_in_atomic] * 4 + [self.run_in_savepoint, self.run_without_autocommit,
                                               self.run_on_commit, self.run_on_commit]
         failures = [self.fail, self.fail_in_sql, self.mark_for_rollback]
-        steps = [self.submit] * 5 + failures + nesting * (depth < 4)
+        steps = [self.enqueue_and_note_timing] * 5 + failures + nesting * (depth < 4)
         for _ in range(self.random.randint(1, 4)):
             step, database = self.random.choice(steps), self.random.choice(DATABASES)
             self.steps.append(f"{'  ' * depth}{step.__name__} {database}")
@@ -46,7 +46,7 @@ class Program:
             with contextlib.suppress(*caught * (not depth or self.random.random() < 0.6)):
                 step(database, depth + 1)
 
-    def submit(self, _database, _depth):
+    def enqueue_and_note_timing(self, _database, _depth):
         name = str(len(self.steps))
         around = self.around[name] = [one for one in DATABASES if connections[one].in_atomic_block]
         self.random.choice([tasks.echo.enqueue] * 9 + [async_to_sync(tasks.echo.aenqueue)])(name)
@@ -66,11 +66,11 @@ class Program:
 
     def run_in_atomic(self, database, depth):
         with transaction.atomic(database, savepoint=self.random.random() < 0.7):
-            self.run(depth)
+            self.run_random_steps(depth)
 
     def run_in_savepoint(self, database, depth):
         savepoint = transaction.savepoint(database)
-        self.run(depth)
+        self.run_random_steps(depth)
         end = self.random.choice([transaction.savepoint_commit, transaction.savepoint_rollback])
         end(savepoint, database)
 
@@ -83,16 +83,17 @@ class Program:
                 # SQLite's driver does not send BEGIN itself.
                 connections[database].cursor().execute("BEGIN")
                 with transaction.atomic(database):
-                    self.run(depth)
+                    self.run_random_steps(depth)
                 self.random.choice([transaction.commit, transaction.rollback])(database)
         finally:
             transaction.rollback(database)
             transaction.set_autocommit(True, database)
 
     def run_on_commit(self, database, depth):
-        transaction.on_commit(lambda: self.run(depth), database, self.random.random() < 0.2)
+        transaction.on_commit(lambda: self.run_random_steps(depth), database,
+                              self.random.random() < 0.2)
 
-    def committed_submits(self):
+    def submits_expected_sent(self):
         rows = {one: {order.item for order in Order.objects.using(one)} for one in DATABASES}
         return [name for name, around in self.around.items()
                 if all(name in rows[database] for database in around)]
@@ -108,10 +109,10 @@ class Transactions(TransactionTestCase):
         for seed in range(SEED, SEED + 300):
             with Fake() as fake:
                 program = Program(seed, fake)
-                program.run()
+                program.run_random_steps()
             steps = "\n".join([f"MUSTER_SEED={seed}", *(
                 f"{number:3} {step}" for number, step in enumerate(program.steps, 1))])
-            self.assertEqual(sorted(sent_echo_args(fake), key=int), program.committed_submits(),
+            self.assertEqual(sorted(sent_echo_args(fake), key=int), program.submits_expected_sent(),
                              steps)
             self.assertEqual(program.mistimed, [], steps)
             for database in DATABASES:
