@@ -20,7 +20,8 @@ struct group_state {
 
 /* Returns the limit that applies to the group. The group's own concurrency and its own rate each
  * override those of `each_group`. */
-static inline struct limit group_limit(const struct group_state *g, const struct limit *each_group)
+static inline struct limit group_merge_limits(const struct group_state *g,
+                                              const struct limit *each_group)
 {
     struct limit l = g->own.rate_count ? g->own : *each_group;
     const struct limit *cap = g->own.capped ? &g->own : each_group;
@@ -68,7 +69,7 @@ static inline uint64_t group_hash(struct slice queue, struct slice name)
 struct group_view {
     struct slice name;
     struct group_state state; /* a hold that is over is 0 */
-    struct limit limit;       /* the result of group_limit() */
+    struct limit limit;       /* the result of group_merge_limits() */
     /* Only for the group of a blocked job: */
     struct job_head first;        /* the group's owner, or else the first job in its line */
     struct group_verdict verdict; /* what `first` waits for; GROUP_OWNED: it is not in the line */

@@ -34,7 +34,7 @@ struct verdict_op {
 
 /* Whether a run that finds its queue at max_waiting is recorded as missed. A run that a person has
  * asked for is refused instead. */
-static inline bool verdict_is_missed_when_full(const struct verdict_op *v)
+static inline bool full_queue_counts_as_missed(const struct verdict_op *v)
 {
     return v->chained || v->over & 1u << VERDICT_WAITING;
 }

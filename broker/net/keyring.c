@@ -93,7 +93,7 @@ static int take_key(struct keyring *keys, struct access_file *f, struct slice li
         return access_file_refuse(
             f, "%s: the %s is missing: a line is NAME ROLE PUBLIC-KEY [QUEUE-PATTERN...]",
             key->name, role.len ? "public key" : "role");
-    int which = access_file_parse_role(f, role, role_names, ROLE_COUNT);
+    int which = access_file_parse_role_index(f, role, role_names, ROLE_COUNT);
     if (which < 0)
         return which;
     key->roles = (uint8_t)(1u << which);
@@ -136,14 +136,14 @@ int keyring_read(const char *path, struct keyring **ret, char *why, size_t why_s
     struct keyring *keys = calloc(1, sizeof *keys);
     struct access_file file;
     struct slice line;
-    int error = access_file_open(&file, path, why, why_size);
+    int error = access_file_load(&file, path, why, why_size);
     if (!keys)
         error = MUSTER_ENOMEM;
     while (!error && access_file_next_line(&file, &line, &error))
         error = take_line(keys, &file, line);
     if (!error)
         error = check_whole(keys, &file);
-    access_file_close(&file);
+    access_file_wipe_and_free(&file);
     if (error == MUSTER_ENOMEM)
         (void)snprintf(why, why_size, "%s: out of memory", path);
     if (error)

@@ -208,7 +208,7 @@ static void read_intake(struct broker *b)
     uint32_t count = intake_poll_pending_submits(b->intake);
     b->translator.key_rate = 0; /* the limit is for clients */
     for (uint32_t i = 0; i < count; i++)
-        take_sql_submit(b, intake_get_or_withhold_frame(b->intake, i));
+        take_sql_submit(b, intake_get_submit_unless_withheld(b->intake, i));
     b->translator.key_rate = key_rate;
 }
 

@@ -154,7 +154,7 @@ static void print_summary(const struct inspection *x, const char *data, const st
 static void advise(int error, const struct inspection *found, const char *directory, char *why)
 {
     if (found->is_backup)
-        salvage_append_backup_advice(error, why, REASON_BYTES);
+        salvage_append_damaged_backup_advice(error, why, REASON_BYTES);
     else
         salvage_append_advice(error, directory, why, REASON_BYTES);
 }

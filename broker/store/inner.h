@@ -325,7 +325,7 @@ int schedule_state_get(struct store *s, uint32_t number,
  * MUSTER_EINUSE if only the schedule's chain advanced. */
 int verdict_carry_out(struct store *s, const struct verdict_op *v,
                       int *ret_result) MUSTER_MUSTCHECK;
-/* The same for a run whose queue is full: see verdict_is_missed_when_full(). Instead of 0,
+/* The same for a run whose queue is full: see full_queue_counts_as_missed(). Instead of 0,
  * *ret_result is MUSTER_EQUEUE_FULL. */
 int verdict_queue_full(struct store *s, const struct verdict_op *fired,
                        int *ret_result) MUSTER_MUSTCHECK;

@@ -335,7 +335,7 @@ int store_open_lmdb(struct store **ret, const struct store_options *options, cha
     struct engine *engine;
     struct store_options o = *options;
     char reason[STORE_WHY_BYTES];
-    int error = wal_open_lmdb(&engine, &o, why, why_size);
+    int error = wal_open_and_recover_lmdb(&engine, &o, why, why_size);
     if (error)
         return error;
     error = store_open_engine(ret, engine, &o, reason, sizeof(reason));

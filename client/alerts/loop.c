@@ -80,8 +80,8 @@ static void on_stats_reply(void *user, int error, muster_reply_t *reply)
     b->down = false;
     b->silent_ms = 0;
     for (size_t i = 0; i < a->rules->count; i++)
-        watch_on_broker_time(&a->runners[i]->watch, b->index, broker_ms,
-                             scan_sum_trigger_counters(a->rules->list[i].on, stats));
+        watch_update_clock_and_counter(&a->runners[i]->watch, b->index, broker_ms,
+                                       scan_sum_trigger_counters(a->rules->list[i].on, stats));
 }
 
 static void poll_broker_stats(struct broker *b, uint64_t now_ms)

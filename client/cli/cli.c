@@ -277,7 +277,7 @@ void cli_tell_alike(const struct cli *cli)
 
 void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms)
 {
-    const char *warning = brokers_shard_order_warning(cli->client, wait_ms);
+    const char *warning = brokers_shard_order_warning_once(cli->client, wait_ms);
     if (warning)
         cli_remark(cli, "warning: %s", warning);
 }

@@ -75,7 +75,8 @@ static bool dispatch_frame(struct slice frame, feed_message_fn *on_message, void
     return on_message(user, topic, &message);
 }
 
-int feed_receive(struct conn *c, int max_messages, feed_message_fn *on_message, void *user)
+int feed_dispatch_pending_messages(struct conn *c, int max_messages, feed_message_fn *on_message,
+                                   void *user)
 {
     int count = 0;
     for (bool more = true; more && count < max_messages; count++) {

@@ -26,6 +26,7 @@ void feed_unsubscribe(struct conn *c, const char *topic);
 /* Reads up to `max_messages` without blocking, and returns how many it read. Each valid message
  * goes to `on_message`, which returns false to stop the reading. */
 typedef bool feed_message_fn(void *user, struct slice topic, const struct msg *message);
-int feed_receive(struct conn *c, int max_messages, feed_message_fn *on_message, void *user);
+int feed_dispatch_pending_messages(struct conn *c, int max_messages, feed_message_fn *on_message,
+                                   void *user);
 
 #endif

@@ -31,7 +31,7 @@ static bool split_job_and_data_pairs(struct slice line, row_hint_fn *classify, v
         if (pair_class == PAIR_DATA && !any)
             *ret_first = key.bytes;
         any = any || pair_class == PAIR_DATA;
-        put_pair(pair_class == PAIR_OF_JOB ? job : data, key.bytes, value);
+        put_raw_pair(pair_class == PAIR_OF_JOB ? job : data, key.bytes, value);
     }
     return any;
 }

@@ -164,7 +164,7 @@ static const char *shard_order_warning(const struct client *c)
                            : NULL;
 }
 
-const char *brokers_shard_order_warning(muster_client_t *handle, uint64_t wait_ms)
+const char *brokers_shard_order_warning_once(muster_client_t *handle, uint64_t wait_ms)
 {
     struct client *c;
     uint64_t until_ms = client_until(wait_ms);

@@ -43,6 +43,6 @@ bool brokers_find_duplicate_shard(muster_client_t *handle, const char *ret_endpo
 /* Returns a warning if the list of brokers does not begin with shard 0, at most once per handle,
  * and otherwise NULL. Waits up to wait_ms to learn the shards; if that is too short, a later call
  * may return the warning. */
-const char *brokers_shard_order_warning(muster_client_t *handle, uint64_t wait_ms);
+const char *brokers_shard_order_warning_once(muster_client_t *handle, uint64_t wait_ms);
 
 #endif

@@ -5,7 +5,7 @@
 
 struct log_part log_part_parse(struct slice body)
 {
-    struct wire_token log = field_token(body, "log");
+    struct wire_token log = field_wire_token(body, "log");
     return (struct log_part){.state = field_job_state(body),
                              .attempt = (uint32_t)field_number(body, "attempt"),
                              .outcome = field_text(body, "outcome"),

@@ -26,7 +26,7 @@ static int open_source(struct source *s, const muster_reply_t *reply)
     if (wire_read(&s->at, &array) || array.kind != WIRE_ARRAY)
         return MUSTER_EPROTO;
     s->left = array.count;
-    s->id = s->left ? field_id(s->at.left) : 0;
+    s->id = s->left ? field_job_id(s->at.left) : 0;
     return 0;
 }
 
@@ -38,7 +38,7 @@ static int take_entry(struct source *s, struct buf *out)
         return MUSTER_EPROTO;
     wire_raw(out, entry);
     s->left--;
-    s->id = s->left ? field_id(s->at.left) : 0;
+    s->id = s->left ? field_job_id(s->at.left) : 0;
     return out->error;
 }
 

@@ -372,8 +372,8 @@ bool question_has_sent_unanswered_call(const struct question *q)
     return sent;
 }
 
-int client_stop_asking_partial(muster_client_t *client, struct question *q,
-                               muster_reply_t **ret_part)
+int client_stop_asking_keep_partial(muster_client_t *client, struct question *q,
+                                    muster_reply_t **ret_part)
 {
     struct client *c;
     muster_reply_t *reply;
@@ -390,5 +390,5 @@ int client_stop_asking_partial(muster_client_t *client, struct question *q,
 
 int client_stop_asking(muster_client_t *client, struct question *q)
 {
-    return client_stop_asking_partial(client, q, NULL);
+    return client_stop_asking_keep_partial(client, q, NULL);
 }

@@ -109,8 +109,8 @@ int client_ask_async(muster_client_t *client, const struct ask *a, question_fn *
 int client_stop_asking(muster_client_t *client, struct question *q);
 /* Like client_stop_asking(), but hands over a `partial` reply, if there is one and `ret_part` is
  * not NULL. */
-int client_stop_asking_partial(muster_client_t *client, struct question *q,
-                               muster_reply_t **ret_part);
+int client_stop_asking_keep_partial(muster_client_t *client, struct question *q,
+                                    muster_reply_t **ret_part);
 /* Whether the question was sent to a broker that has not answered, and so may yet be carried
  * out. */
 bool question_has_sent_unanswered_call(const struct question *q);

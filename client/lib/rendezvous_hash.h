@@ -7,9 +7,10 @@
 #include "proto/base/slice.h"
 
 /* Returns one hash for a queue and a key; it does not depend on the broker. */
-uint64_t rendezvous_key(struct slice queue, struct slice key);
-/* Returns a broker's weight for a rendezvous_key(). `endpoint` is the hash_bytes() of its endpoint.
- * The results must never change, because clients of all versions have to choose the same broker. */
-uint64_t rendezvous_weight(uint64_t endpoint, uint64_t key);
+uint64_t rendezvous_hash_queue_and_key(struct slice queue, struct slice key);
+/* Returns a broker's weight for a rendezvous_hash_queue_and_key(). `endpoint` is the hash_bytes()
+ * of its endpoint. The results must never change, because clients of all versions have to choose
+ * the same broker. */
+uint64_t rendezvous_endpoint_weight(uint64_t endpoint, uint64_t key);
 
 #endif

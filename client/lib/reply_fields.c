@@ -99,7 +99,7 @@ struct slice field_value(struct slice map, const char *name)
     return SLICE_EMPTY;
 }
 
-struct wire_token field_token(struct slice map, const char *name)
+struct wire_token field_wire_token(struct slice map, const char *name)
 {
     struct wire_reader r = {field_value(map, name)};
     struct wire_token token;
@@ -108,11 +108,11 @@ struct wire_token field_token(struct slice map, const char *name)
 
 struct slice field_text(struct slice entry, const char *name)
 {
-    struct wire_token token = field_token(entry, name);
+    struct wire_token token = field_wire_token(entry, name);
     return token.kind == WIRE_STR ? token.bytes : SLICE_EMPTY;
 }
 
-uint64_t field_id(struct slice job)
+uint64_t field_job_id(struct slice job)
 {
     struct slice id = field_text(job, "id");
     char text[JOB_ID_TEXT_BYTES] = "";
@@ -124,13 +124,13 @@ uint64_t field_id(struct slice job)
 
 uint64_t field_number(struct slice map, const char *name)
 {
-    struct wire_token token = field_token(map, name);
+    struct wire_token token = field_wire_token(map, name);
     return token.kind == WIRE_UINT ? token.uint : 0;
 }
 
 double field_real(struct slice map, const char *name, double absent)
 {
-    struct wire_token token = field_token(map, name);
+    struct wire_token token = field_wire_token(map, name);
     return token.kind == WIRE_FLOAT  ? token.real
            : token.kind == WIRE_UINT ? (double)token.uint
                                      : absent;
@@ -138,7 +138,7 @@ double field_real(struct slice map, const char *name, double absent)
 
 bool field_bool(struct slice entry, const char *name, bool absent)
 {
-    struct wire_token token = field_token(entry, name);
+    struct wire_token token = field_wire_token(entry, name);
     return token.kind == WIRE_BOOL ? token.boolean : absent;
 }
 
@@ -166,11 +166,11 @@ enum job_state field_job_state(struct slice entry)
     return job_state_parse(field_text(entry, "state"), &state) ? JOB_STATE_COUNT : state;
 }
 
-bool field_job_lacks_args(struct slice job)
+bool field_job_ended_without_args(struct slice job)
 {
     enum job_state state = field_job_state(job);
     return (state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED) &&
-           field_token(job, "args").kind == WIRE_NIL;
+           field_wire_token(job, "args").kind == WIRE_NIL;
 }
 
 uint64_t field_time_ms(struct slice map, const char *name)

@@ -27,11 +27,11 @@ struct slice field_first_entry(const muster_reply_t *reply);
 /* Returns the encoded value of a key, or an empty slice if the map lacks the key. */
 struct slice field_value(struct slice map, const char *name);
 /* Returns the decoded value of a key; its kind is WIRE_NIL if the map lacks the key. */
-struct wire_token field_token(struct slice map, const char *name);
+struct wire_token field_wire_token(struct slice map, const char *name);
 /* Returns the string under a key, or an empty slice. */
 struct slice field_text(struct slice entry, const char *name);
 /* Returns the ID in a job's map, or 0. */
-uint64_t field_id(struct slice job);
+uint64_t field_job_id(struct slice job);
 /* Returns the unsigned integer under a key, or 0. */
 uint64_t field_number(struct slice map, const char *name);
 /* Returns the number under a key, which may have a fraction, or `absent`. */
@@ -48,7 +48,7 @@ bool field_job_is_gone(struct slice entry, const muster_reply_t *reply);
 /* Returns the job's state, or JOB_STATE_COUNT if this program does not know that state. */
 enum job_state field_job_state(struct slice entry);
 /* Whether the broker may have dropped the job's args when it ended. */
-bool field_job_lacks_args(struct slice job);
+bool field_job_ended_without_args(struct slice job);
 /* Whether an attempt failed or timed out. */
 bool field_attempt_failed(struct slice attempt);
 

@@ -19,9 +19,10 @@ static struct route *owner_of(const struct client *c, const struct new_job *job)
     struct slice key = slice_of(own->text, own->number);
     if (c->route_count == 1 || key.len == 0)
         return NULL;
-    uint64_t hash = rendezvous_key(slice_of(queue->text, queue->number), key), most = 0;
+    uint64_t hash = rendezvous_hash_queue_and_key(slice_of(queue->text, queue->number), key),
+             most = 0;
     for (size_t i = 0; i < c->route_count; i++) {
-        uint64_t weight = rendezvous_weight(c->routes[i].endpoint_hash, hash);
+        uint64_t weight = rendezvous_endpoint_weight(c->routes[i].endpoint_hash, hash);
         if (best && weight <= most)
             continue;
         best = &c->routes[i];

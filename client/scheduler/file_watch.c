@@ -12,7 +12,7 @@
 static struct file_stamp look(const char *path)
 {
     struct stat st;
-    return stat(path, &st) ? (struct file_stamp){0} : file_stamp_of(&st);
+    return stat(path, &st) ? (struct file_stamp){0} : file_stamp_from_stat(&st);
 }
 
 /* Pipes are not read. */

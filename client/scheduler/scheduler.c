@@ -189,7 +189,7 @@ static void serve(struct scheduler *s)
     struct session *session = &s->session;
     while (!session->stop && !session->failed) {
         bool asked = session->reload;
-        const char *warning = brokers_shard_order_warning(session->client, 0);
+        const char *warning = brokers_shard_order_warning_once(session->client, 0);
         if (warning)
             tell(s, "warn", warning);
         if (file_changed(s) || asked)
@@ -217,7 +217,7 @@ static int begin(struct scheduler *s)
     }
     if (error && error != MUSTER_ESTATE) /* then the newer file's schedules are in force */
         return error;
-    json_t *twice = survey_find_duplicate_schedule(s->session.client, clock_ms() + SURVEY_MS);
+    json_t *twice = survey_duplicate_schedule_warning(s->session.client, clock_ms() + SURVEY_MS);
     if (twice)
         tell(s, "warn", json_string_value(twice));
     json_decref(twice);

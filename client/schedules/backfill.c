@@ -31,7 +31,8 @@ uint32_t backfill_refill_pending_times(struct backfill *b)
     return b->count;
 }
 
-void backfill_settle_unsure_time(struct backfill *b, uint64_t nominal_ms, enum fire_verdict verdict)
+void backfill_count_verdict_from_ledger(struct backfill *b, uint64_t nominal_ms,
+                                        enum fire_verdict verdict)
 {
     for (uint32_t i = 0; i < b->unsure_count; i++) {
         if (b->unsure_ms[i] != nominal_ms)
@@ -44,7 +45,7 @@ void backfill_settle_unsure_time(struct backfill *b, uint64_t nominal_ms, enum f
     }
 }
 
-void backfill_settle_unsure_as_known(struct backfill *b)
+void backfill_count_unsure_as_known(struct backfill *b)
 {
     b->verdicts[VERDICT_KNOWN] += b->unsure_count;
     b->unsure_count = 0;
@@ -54,7 +55,7 @@ struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice ve
 {
     struct backfill_step step = {0};
     uint32_t left = 0;
-    backfill_settle_unsure_as_known(b);
+    backfill_count_unsure_as_known(b);
     for (uint32_t i = 0; i < b->count; i++) {
         uint8_t verdict = i < verdicts.len ? verdicts.data[i] : VERDICT_LATER;
         if (verdict <= VERDICT_KNOWN || verdict == VERDICT_EARLY) {
@@ -98,7 +99,7 @@ uint32_t backfill_find_time_index(const struct backfill *b, uint64_t nominal_ms)
 
 /* ---- asking the broker ---- */
 
-uint64_t backfill_ledger_start_ms(const struct schedule_status *status)
+uint64_t backfill_ledger_retention_start_ms(const struct schedule_status *status)
 {
     uint64_t window = status->definition.has & MSG_BIT(schedule, catch_up_window_ms)
                           ? status->definition.catch_up_window_ms
@@ -120,7 +121,7 @@ void backfill_begin(struct backfill_run *run, const struct schedule_status *stat
     run->revision = status->stored.revision;
     run->epoch = status->epoch;
     run->begun_ms = status->now_ms;
-    run->remembered_ms = backfill_ledger_start_ms(status);
+    run->remembered_ms = backfill_ledger_retention_start_ms(status);
     backfill_init(&run->work, &status->plan, from_ms,
                   to_ms < status->now_ms ? to_ms : status->now_ms);
 }
@@ -174,9 +175,9 @@ static void recover_lost_verdict_from_row(struct backfill *b, struct slice row, 
         field_number(row, "judged") < begun_ms)
         return;
     if (slice_is(verdict, fire_verdict_name(VERDICT_FIRED)))
-        backfill_settle_unsure_time(b, field_number(row, "nominal"), VERDICT_FIRED);
+        backfill_count_verdict_from_ledger(b, field_number(row, "nominal"), VERDICT_FIRED);
     else if (slice_is(verdict, fire_verdict_name(VERDICT_WAITING)))
-        backfill_settle_unsure_time(b, field_number(row, "nominal"), VERDICT_WAITING);
+        backfill_count_verdict_from_ledger(b, field_number(row, "nominal"), VERDICT_WAITING);
 }
 
 static void record_existing_verdict(struct backfill_run *run, struct slice row)
@@ -216,7 +217,7 @@ static int on_ledger_page(struct backfill_run *run, struct slice body, bool more
     if (!run->paging && run->dry_run)
         report_times_that_would_fire(run);
     else if (!run->paging)
-        backfill_settle_unsure_as_known(&run->work);
+        backfill_count_unsure_as_known(&run->work);
     return 0;
 }
 
@@ -234,7 +235,7 @@ int backfill_on_reply(struct backfill_run *run, struct slice body, bool more)
     return 0;
 }
 
-json_t *backfill_time_json(const struct occurrence *o, const char *was)
+json_t *backfill_dry_run_time_json(const struct occurrence *o, const char *was)
 {
     json_t *one = occurrence_to_json(o);
     (void)json_object_set_new(one, "was", *was ? json_string(was) : json_null());

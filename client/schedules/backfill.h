@@ -42,10 +42,10 @@ uint32_t backfill_refill_pending_times(struct backfill *b);
 struct backfill_step backfill_apply_verdicts(struct backfill *b, struct slice verdicts);
 /* Counts a time in `unsure_ms` under the verdict that the ledger has for it, and removes it from
  * that list. Does nothing for other times. */
-void backfill_settle_unsure_time(struct backfill *b, uint64_t nominal_ms,
-                                 enum fire_verdict verdict);
+void backfill_count_verdict_from_ledger(struct backfill *b, uint64_t nominal_ms,
+                                        enum fire_verdict verdict);
 /* Counts all times that are still in `unsure_ms` as "known", and empties that list. */
-void backfill_settle_unsure_as_known(struct backfill *b);
+void backfill_count_unsure_as_known(struct backfill *b);
 /* Writes the open times as a wire column of 64-bit Unix ms. */
 void backfill_write_times_column(const struct backfill *b, uint8_t column[8 * FIRE_MAX]);
 /* Returns the index of this time among the open ones, or FIRE_MAX if it is not open. */
@@ -55,7 +55,7 @@ uint32_t backfill_find_time_index(const struct backfill *b, uint64_t nominal_ms)
 
 /* Returns the time, in Unix ms, from which on the ledger still has the schedule's verdicts. A
  * backfill of earlier times may repeat runs. */
-uint64_t backfill_ledger_start_ms(const struct schedule_status *status);
+uint64_t backfill_ledger_retention_start_ms(const struct schedule_status *status);
 /* Parses the overlap policy of a backfill; returns 0 or MUSTER_EINVAL. It refuses cancel_old, since
  * each run would cancel the previous one. */
 int backfill_parse_overlap(const char *name, enum overlap *ret);
@@ -102,6 +102,6 @@ int backfill_on_reply(struct backfill_run *run, struct slice body, bool more);
 
 /* Returns a dry run's time as a new JSON object with "utc", "local", "dst" and "was" (its earlier
  * verdict), or NULL when out of memory. */
-json_t *backfill_time_json(const struct occurrence *o, const char *was);
+json_t *backfill_dry_run_time_json(const struct occurrence *o, const char *was);
 
 #endif

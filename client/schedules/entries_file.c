@@ -302,7 +302,7 @@ static int read_tree(struct yaml_tree *ret, const char *path, struct yaml_faults
     struct buf bytes;
     struct crontab_entry first;
     *ret = (struct yaml_tree){0};
-    int error = yaml_file_read(path, &bytes, faults);
+    int error = yaml_file_read_bytes(path, &bytes, faults);
     if (!error)
         error = crontab_parse_first_entry(buf_slice(&bytes), &first)
                     ? refuse_crontab(&first, faults)

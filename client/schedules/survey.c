@@ -42,7 +42,7 @@ static int check_for_duplicate(void *user, const struct schedule_status *status)
 }
 
 /* The first broker has many schedules, so it is read last, and only if another one has any. */
-json_t *survey_find_duplicate_schedule(muster_client_t *client, uint64_t until_ms)
+json_t *survey_duplicate_schedule_warning(muster_client_t *client, uint64_t until_ms)
 {
     struct muster_broker_info info;
     struct duplicate_search s = {.shards = json_object()};

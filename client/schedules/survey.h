@@ -10,6 +10,6 @@ void survey_read_broker_schedules(muster_client_t *client, size_t broker, struct
                                   const struct schedules_reader *reader, uint64_t until_ms);
 /* Returns a warning about a schedule that exists at two shards, as a new JSON string, or NULL if
  * there is no such schedule. */
-json_t *survey_find_duplicate_schedule(muster_client_t *client, uint64_t until_ms);
+json_t *survey_duplicate_schedule_warning(muster_client_t *client, uint64_t until_ms);
 
 #endif

@@ -41,7 +41,7 @@ enum trigger_step trigger_on_fire_reply(struct trigger *t, struct slice body)
     }
 }
 
-enum trigger_step trigger_on_ledger_row(struct trigger *t, struct slice row)
+enum trigger_step trigger_read_job_from_ledger(struct trigger *t, struct slice row)
 {
     struct slice job = field_text(row, "job");
     if (!job.len)

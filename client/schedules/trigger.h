@@ -29,6 +29,6 @@ struct msg trigger_make_fire_request(struct trigger *t, const struct schedule_st
 enum trigger_step trigger_on_fire_reply(struct trigger *t, struct slice body);
 /* Takes the job's ID from the ledger's row for this run. Returns TRIGGER_AGAIN if the row is empty
  * or has no job yet. */
-enum trigger_step trigger_on_ledger_row(struct trigger *t, struct slice row);
+enum trigger_step trigger_read_job_from_ledger(struct trigger *t, struct slice row);
 
 #endif

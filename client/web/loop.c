@@ -119,7 +119,7 @@ static void start_deadline_polling(struct web *w, uint64_t until_ms)
 
 static void housekeeping_tick(struct web *w, uint64_t now_ms)
 {
-    const char *warning = brokers_shard_order_warning(w->client, 0);
+    const char *warning = brokers_shard_order_warning_once(w->client, 0);
     if (warning)
         log_line("warn", "%s", warning);
     notify_alive(now_ms);
@@ -172,8 +172,8 @@ static int init_loop(struct web *w, int signal_fd)
     error = error ? error : add_poller(w, http_linger_fd(w->http), on_http_readable);
     error = error ? error : add_poller(w, muster_client_fd(w->client), on_broker_client_readable);
     error = error ? error : add_poller(w, signal_fd, on_signal);
-    error = error ? error : events_begin(w);
-    error = error ? error : samplers_begin(w);
+    error = error ? error : events_init(w);
+    error = error ? error : samplers_init(w);
     return error || zloop_timer(w->loop, WEB_TICK_MS, 0, on_tick, w) < 0 ? MUSTER_EIO : 0;
 }
 

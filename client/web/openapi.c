@@ -9,6 +9,6 @@ extern const char openapi_begin[], openapi_end[];
 
 void web_openapi(struct request *r)
 {
-    http_answer_text(r, 200, "application/json",
-                     slice_of(openapi_begin, (size_t)(openapi_end - openapi_begin)));
+    http_answer_without_copy(r, 200, "application/json",
+                             slice_of(openapi_begin, (size_t)(openapi_end - openapi_begin)));
 }

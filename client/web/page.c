@@ -93,7 +93,7 @@ static void serve_file(struct request *r)
     bool gzip = accepts_gzip(r);
     const char *begin = gzip ? file->gzip_begin : file->begin;
     const char *end = gzip ? file->gzip_end : file->end;
-    http_answer_text(r, 200, file->type, slice_of(begin, (size_t)(end - begin)));
+    http_answer_without_copy(r, 200, file->type, slice_of(begin, (size_t)(end - begin)));
     if (gzip)
         http_add_header(r, "Content-Encoding", "gzip");
     http_add_header(r, "Vary", "Accept-Encoding");
@@ -119,8 +119,9 @@ static void add_preload_headers(struct request *r)
 
 static void serve_index_html(struct request *r)
 {
-    http_answer_text(r, 200, "text/html; charset=utf-8",
-                     slice_of(page_index_begin, (size_t)(page_index_end - page_index_begin)));
+    http_answer_without_copy(
+        r, 200, "text/html; charset=utf-8",
+        slice_of(page_index_begin, (size_t)(page_index_end - page_index_begin)));
     http_add_header(r, "Content-Security-Policy", POLICY);
     http_add_header(r, "Referrer-Policy", "no-referrer");
     add_preload_headers(r);

@@ -196,7 +196,7 @@ int wire_value_check(struct slice bytes)
     return check_single_value(bytes, VALUE_DEPTH_MAX);
 }
 
-int wire_answer_check(struct slice bytes)
+int wire_reply_body_check(struct slice bytes)
 {
     return check_single_value(bytes, ANSWER_DEPTH_MAX);
 }

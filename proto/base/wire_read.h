@@ -9,7 +9,7 @@
  * without ext types; otherwise MUSTER_EPROTO. */
 int wire_value_check(struct slice bytes) MUSTER_MUSTCHECK;
 /* Like wire_value_check(), for a reply body, which contains such values a few levels deeper. */
-int wire_answer_check(struct slice bytes) MUSTER_MUSTCHECK;
+int wire_reply_body_check(struct slice bytes) MUSTER_MUSTCHECK;
 
 /* A pull reader for untrusted msgpack. Every call checks how much is left. */
 enum wire_kind {

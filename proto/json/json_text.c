@@ -289,7 +289,7 @@ static int put_value(struct wire_reader *r, const struct writer *w)
 
 static int put_checked(struct slice value, const struct writer *w)
 {
-    int error = wire_answer_check(value);
+    int error = wire_reply_body_check(value);
     if (error)
         return error;
     struct wire_reader r = {value};

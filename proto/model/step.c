@@ -14,7 +14,7 @@ const char *const step_state_names[STEP_STATE_COUNT] = {[STEP_OPEN] = "open",
                                                         [STEP_FAILED] = "failed",
                                                         [STEP_TIMEOUT] = "timeout"};
 
-void step_origin_format(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES])
+void step_format_run_and_number(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES])
 {
     (void)snprintf(out, STEP_ORIGIN_BYTES, "%" PRIu32 ".%" PRIu32, run, number);
 }

@@ -21,7 +21,7 @@ extern const char *const step_type_names[STEP_TYPE_COUNT];
 extern const char *const step_state_names[STEP_STATE_COUNT];
 
 /* Writes "RUN.NUMBER", which no other step of the job has, even after a retry from the start. */
-void step_origin_format(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES]);
+void step_format_run_and_number(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES]);
 /* Whether UTF-8 text obeys STEP_NAME_RULE. */
 bool step_name_valid(struct slice name);
 

@@ -14,7 +14,7 @@
 
 #define FILE_MAX_BYTES (64u << 20)
 
-int access_file_open(struct access_file *f, const char *path, char *why, size_t why_size)
+int access_file_load(struct access_file *f, const char *path, char *why, size_t why_size)
 {
     struct stat about;
     *f = (struct access_file){.path = path, .why = why, .why_size = why_size};
@@ -34,7 +34,7 @@ int access_file_open(struct access_file *f, const char *path, char *why, size_t 
     return MUSTER_EINVAL;
 }
 
-void access_file_close(struct access_file *f)
+void access_file_wipe_and_free(struct access_file *f)
 {
     if (f->text.data)
         explicit_bzero(f->text.data, f->text.len);
@@ -81,8 +81,8 @@ bool access_file_next_line(struct access_file *f, struct slice *ret_line, int *r
     return false;
 }
 
-int access_parse_role(struct slice word, const char *const *roles, size_t count, char *why,
-                      size_t why_size)
+int access_parse_role_index(struct slice word, const char *const *roles, size_t count, char *why,
+                            size_t why_size)
 {
     struct nearest nearest;
     char all[200] = "";
@@ -105,11 +105,11 @@ int access_parse_role(struct slice word, const char *const *roles, size_t count,
     return MUSTER_EINVAL;
 }
 
-int access_file_parse_role(struct access_file *f, struct slice word, const char *const *roles,
-                           size_t count)
+int access_file_parse_role_index(struct access_file *f, struct slice word, const char *const *roles,
+                                 size_t count)
 {
     char why[400];
-    int which = access_parse_role(word, roles, count, why, sizeof why);
+    int which = access_parse_role_index(word, roles, count, why, sizeof why);
     return which < 0 ? access_file_refuse(f, "%s", why) : which;
 }
 

@@ -25,11 +25,11 @@ struct patterns {
 };
 
 /* Reads a file of up to 64 MiB. Returns MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM with `why`. Call
- * access_file_close() in any case. */
-int access_file_open(struct access_file *f, const char *path, char *why,
+ * access_file_wipe_and_free() in any case. */
+int access_file_load(struct access_file *f, const char *path, char *why,
                      size_t why_size) MUSTER_MUSTCHECK;
 /* Wipes and frees the text. */
-void access_file_close(struct access_file *f);
+void access_file_wipe_and_free(struct access_file *f);
 
 /* Returns the next line that has a word; false at the end, and after an error, which is in
  * *ret_error. */
@@ -39,11 +39,11 @@ int access_file_refuse(struct access_file *f, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Returns the index of the word among the `count` roles, or MUSTER_EINVAL, which is negative, with
  * `why`. */
-int access_parse_role(struct slice word, const char *const *roles, size_t count, char *why,
-                      size_t why_size) MUSTER_MUSTCHECK;
-/* Like access_parse_role(), with the file and line in the error. */
-int access_file_parse_role(struct access_file *f, struct slice word, const char *const *roles,
-                           size_t count) MUSTER_MUSTCHECK;
+int access_parse_role_index(struct slice word, const char *const *roles, size_t count, char *why,
+                            size_t why_size) MUSTER_MUSTCHECK;
+/* Like access_parse_role_index(), with the file and line in the error. */
+int access_file_parse_role_index(struct access_file *f, struct slice word, const char *const *roles,
+                                 size_t count) MUSTER_MUSTCHECK;
 /* Adds a pattern for names of a `thing`, such as "queue", if it is valid. */
 int access_file_add_pattern(struct access_file *f, const char *thing, struct slice word,
                             struct patterns *to) MUSTER_MUSTCHECK;

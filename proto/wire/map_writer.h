@@ -82,7 +82,7 @@ static inline void put_value(struct map_writer *map, const char *key, struct sli
 }
 
 /* Copies a pair that was read from another map. */
-static inline void put_pair(struct map_writer *map, struct slice key, struct slice value)
+static inline void put_raw_pair(struct map_writer *map, struct slice key, struct slice value)
 {
     map->pairs++;
     wire_str(map->out, key);

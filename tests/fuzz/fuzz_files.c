@@ -98,8 +98,8 @@ static void fuzz_verdict_calendar_file(struct slice content)
     size_t cursor = 0;
     for (struct calendar_entry *e; (e = strmap_next(&calendar.entries, &cursor));) {
         const struct calendar_entry *twin = calendar_find_or_add(&again, slice_str(e->name), false);
-        json_t *shown = calendar_json(e, NULL, NOW_S * 1000);
-        json_t *twin_shown = twin ? calendar_json(twin, NULL, NOW_S * 1000) : NULL;
+        json_t *shown = calendar_schedule_days_json(e, NULL, NOW_S * 1000);
+        json_t *twin_shown = twin ? calendar_schedule_days_json(twin, NULL, NOW_S * 1000) : NULL;
         CHECK(shown && (!e->since_ms || json_equal(shown, twin_shown)));
         json_decref(shown);
         json_decref(twin_shown);

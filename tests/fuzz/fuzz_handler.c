@@ -123,7 +123,7 @@ static struct buf parse_reports_into_summary(struct slice text, bool in_pieces)
     CHECK(is_msgpack_or_empty(slice_of(report.checkpoint, report.checkpoint_len)));
     struct buf all;
     buf_init(&all, MAX_BYTES);
-    wire_bin(&all, capture_kept_bytes(&log));
+    wire_bin(&all, capture_kept_output(&log));
     wire_uint(&all, lines.snooze.delay_ms);
     wire_uint(&all, lines.snooze.hold);
     wire_uint(&all, progress->done);

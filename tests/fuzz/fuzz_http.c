@@ -112,7 +112,7 @@ static void start_web(void)
     web.line.only = true;
     set_up_tokens_and_rules();
     CHECK(muster_client_new(&client, &web.client, why, sizeof why) == 0);
-    CHECK(!zones_new(&web.zones, NULL) && !events_begin(&web) && !samplers_begin(&web));
+    CHECK(!zones_new(&web.zones, NULL) && !events_init(&web) && !samplers_init(&web));
 }
 
 /* ---- requests ---- */

@@ -64,7 +64,7 @@ static void check_as_msgpack(struct slice value)
 {
     struct buf text;
     buf_init(&text, MAX_BYTES);
-    if (wire_answer_check(value) == 0) {
+    if (wire_reply_body_check(value) == 0) {
         CHECK(msgpack_to_json(value, &text) == 0);
         CHECK(text.len <= GROWTH_MAX * value.len);
         struct buf again = parse_json_with(json_to_msgpack_near, buf_slice(&text));

@@ -46,7 +46,7 @@ static void check_as_schedules_reply(struct slice body)
         return;
     CHECK(zones_new(&zones, FUZZ_NO_FOLDER) == 0);
     while (schedule_status_read_next(&answer, zones, &status) == 1) {
-        CHECK(schedule_state(&status) != NULL);
+        CHECK(schedule_state_name(&status) != NULL);
         (void)schedule_first_overdue_ms(&status);
         json_decref(schedule_json(&status, 2));
     }

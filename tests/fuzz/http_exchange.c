@@ -31,7 +31,8 @@ unsigned http_response_status(const struct request *r)
 }
 
 /* No request may get status 500, which would mean an internal error in muster web. */
-void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text)
+void http_answer_without_copy(struct request *r, unsigned status, const char *type,
+                              struct slice text)
 {
     CHECK(!http_response_status(r) && status != 500);
     exchange_of(r)->status = status;
@@ -44,14 +45,14 @@ void http_answer_text(struct request *r, unsigned status, const char *type, stru
 
 void http_answer(struct request *r, unsigned status, const char *type, struct buf *body)
 {
-    http_answer_text(r, status, type, body ? buf_slice(body) : SLICE_EMPTY);
+    http_answer_without_copy(r, status, type, body ? buf_slice(body) : SLICE_EMPTY);
     if (body)
         buf_fini(body);
 }
 
 void http_answer_stream(struct request *r, const char *type, http_fill_fn *fill)
 {
-    http_answer_text(r, 200, type, SLICE_EMPTY);
+    http_answer_without_copy(r, 200, type, SLICE_EMPTY);
     exchange_of(r)->fill = fill;
 }
 

@@ -186,7 +186,7 @@ void rehearse_with_faults(struct store *store, int (*work)(struct store *, void 
     *engine = before;
 }
 
-int rehearse_commit(struct store *store, void *batch)
+int commit_and_restore_batch(struct store *store, void *batch)
 {
     struct batch *b = batch;
     char why[STORE_WHY_BYTES] = "";

@@ -17,6 +17,6 @@ uint32_t sweep_engine_take_commit_count(void);
 void rehearse_with_faults(struct store *store, int (*work)(struct store *, void *arg), void *arg);
 /* A `work` function for rehearse_with_faults(): commits a struct batch, and then removes the
  * store's answers from it, so that it can be committed again. */
-int rehearse_commit(struct store *store, void *batch);
+int commit_and_restore_batch(struct store *store, void *batch);
 
 #endif

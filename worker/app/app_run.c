@@ -92,7 +92,7 @@ static void store_log_in_job(struct app_run *r)
     struct slice log;
 
     report_lines_repeat_warnings(&r->reports);
-    log = capture_kept_bytes(&r->log);
+    log = capture_kept_output(&r->log);
     if (log.len)
         muster_run_set_log(run_of(r->job), log.data, log.len);
     run_hide_log(&r->log);

@@ -78,14 +78,14 @@ void capture_add(struct capture *c, const void *data, size_t len)
 /* Converts a position in the kept bytes to one in everything that was added. */
 static uint64_t place_of(const struct capture *c, const uint8_t *at)
 {
-    struct slice kept = capture_kept_bytes(c);
+    struct slice kept = capture_kept_output(c);
 
     return c->total - (uint64_t)(kept.data + kept.len - at);
 }
 
 void capture_remark(struct capture *c, size_t at, struct slice line)
 {
-    struct slice kept = capture_kept_bytes(c);
+    struct slice kept = capture_kept_output(c);
 
     if (c->remarks[at] && c->remarks[at] > place_of(c, kept.data))
         return;
@@ -203,7 +203,7 @@ static bool json_result(struct slice value, uint64_t total, bool cut, size_t max
 
 int capture_result(const struct capture *c, size_t max, struct buf *out, char *why, size_t why_size)
 {
-    struct slice all = capture_kept_bytes(c), value;
+    struct slice all = capture_kept_output(c), value;
     const char *other = encoding_check_and_skip_bom(&all);
     bool cut = c->total > c->limit;
 
@@ -227,7 +227,7 @@ int capture_result(const struct capture *c, size_t max, struct buf *out, char *w
 /* Returns the log as far as the line that it has copied. */
 static struct slice last_line(const struct capture *c, char *out, size_t out_size)
 {
-    struct slice left = capture_kept_bytes(c);
+    struct slice left = capture_kept_output(c);
 
     (void)encoding_check_and_skip_bom(&left);
     *out = 0;

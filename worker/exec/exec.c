@@ -48,7 +48,7 @@ struct exec {
 
 static void close_all(struct exec *x)
 {
-    reaper_ends_close(&x->reaper);
+    reaper_close_fds(&x->reaper);
     close_fd(&x->in);
     close_fd(&x->out);
     close_fd(&x->err);
@@ -354,7 +354,7 @@ static void conclude(struct exec *x)
 {
     report_lines_repeat_warnings(&x->reports);
     if (!x->ended || x->end_unknown) {
-        struct slice said = capture_kept_bytes(&x->log);
+        struct slice said = capture_kept_output(&x->log);
         muster_run_set_log(x->run, said.data, said.len);
         muster_run_fail(x->run, "supervision_lost",
                         "the process that watched the command was killed", 0);

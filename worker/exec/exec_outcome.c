@@ -174,7 +174,7 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, struct
                   const struct capture *output, const struct capture *log)
 {
     enum job_stop stop = run_stop(run);
-    struct slice said = capture_kept_bytes(log);
+    struct slice said = capture_kept_output(log);
     enum outcome outcome = row_for(status)->outcome;
     bool counts = (outcome == OUTCOME_COMPLETED && stop != STOP_TIMEOUT) ||
                   (outcome == OUTCOME_SNOOZED && stop <= STOP_DRAIN);

@@ -24,7 +24,7 @@ struct idle_reapers *idle_reapers_new(void)
     return i;
 }
 
-void reaper_ends_close(struct reaper_ends *ends)
+void reaper_close_fds(struct reaper_ends *ends)
 {
     close_fd(&ends->control);
     close_fd(&ends->reports);
@@ -67,14 +67,14 @@ void idle_reapers_push(struct idle_reapers *i, struct reaper_ends ends)
         i->ends[i->count++] = ends;
     pthread_mutex_unlock(&i->lock);
     if (!kept)
-        reaper_ends_close(&ends);
+        reaper_close_fds(&ends);
 }
 
 void idle_reapers_close_all(struct idle_reapers *i)
 {
     pthread_mutex_lock(&i->lock);
     while (i->count)
-        reaper_ends_close(&i->ends[--i->count]);
+        reaper_close_fds(&i->ends[--i->count]);
     pthread_mutex_unlock(&i->lock);
 }
 

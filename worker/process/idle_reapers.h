@@ -12,7 +12,7 @@ struct reaper_ends {
     int reports; /* the pipe that its commands have as descriptor 3 */
 };
 
-void reaper_ends_close(struct reaper_ends *ends);
+void reaper_close_fds(struct reaper_ends *ends);
 
 struct idle_reapers;
 

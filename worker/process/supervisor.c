@@ -237,7 +237,7 @@ static int ask_supervisor(const struct supervisor *s, uint32_t command, const st
     err = spawn_request_send(s->fd, command, job, fds, SPAWN_REQUEST_STREAMS + count);
     spawn_request_close_fds(fds, SPAWN_REQUEST_STREAMS);
     if (err)
-        reaper_ends_close(ret);
+        reaper_close_fds(ret);
     return err;
 }
 
@@ -252,7 +252,7 @@ int supervisor_spawn(const struct supervisor *s, size_t index, const struct job_
         if (spawn_request_send(ret->control, command, job, streams,
                                spawn_request_stream_count(job)) == 0)
             return 0;
-        reaper_ends_close(ret); /* somebody has killed it */
+        reaper_close_fds(ret); /* somebody has killed it */
     }
     return ask_supervisor(s, command, job, streams, ret);
 }

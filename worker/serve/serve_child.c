@@ -372,7 +372,7 @@ void serve_child_job_begins(struct serve_child *c, size_t line_max)
 
 void serve_child_job_ends(struct serve_child *c, muster_run_t *run)
 {
-    struct slice log = capture_kept_bytes(&c->log);
+    struct slice log = capture_kept_output(&c->log);
 
     if (log.len && run)
         muster_run_set_log(run, log.data, log.len);

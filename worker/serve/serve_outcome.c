@@ -122,7 +122,7 @@ void serve_outcome_end(muster_run_t *run, const struct serve_child *c)
 
 void serve_outcome_unbegun(muster_run_t *run, const struct serve_child *c)
 {
-    struct slice log = capture_kept_bytes(&c->opening);
+    struct slice log = capture_kept_output(&c->opening);
     char why[MESSAGE_MAX_BYTES + 1];
     bool failed = !c->up && c->in_vain;
 

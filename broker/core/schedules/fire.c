@@ -578,7 +578,7 @@ static void on_missed(struct core *core, struct fire_note *note)
 
 void fire_submitted(struct core *core, const struct op *op)
 {
-    if (op->result == MUSTER_EQUEUE_FULL && verdict_is_missed_when_full(op->submit.verdict))
+    if (op->result == MUSTER_EQUEUE_FULL && full_queue_counts_as_missed(op->submit.verdict))
         on_missed(core, op->submit.verdict->owner);
     else
         on_verdict(core, op->submit.verdict->owner, op->result);

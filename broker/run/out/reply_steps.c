@@ -5,7 +5,7 @@
 void put_step(struct buf *out, const struct step *step)
 {
     char origin[STEP_ORIGIN_BYTES];
-    step_origin_format(step->first_run, step->number, origin);
+    step_format_run_and_number(step->first_run, step->number, origin);
     struct map_writer map = wire_map_begin(out);
     put_text(&map, "name", step->name);
     put_cstr(&map, "type", step_type_names[step->type]);

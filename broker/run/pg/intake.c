@@ -501,7 +501,7 @@ uint32_t intake_poll_pending_submits(struct intake *x)
     return count;
 }
 
-struct intake_frame intake_get_or_withhold_frame(struct intake *x, uint32_t at)
+struct intake_frame intake_get_submit_unless_withheld(struct intake *x, uint32_t at)
 {
     struct submit *s = &x->submits[at];
     if (s->follows && x->any_refused) {

@@ -37,10 +37,10 @@ struct intake_frame {
 
 /* Returns a descriptor that is readable when there are new SUBMITs; -1 without an intake. */
 int intake_fd(const struct intake *x);
-/* Returns the number of new SUBMITs. Get each once with intake_get_or_withhold_frame(), and answer
- * it. Give them to the core in order and in one turn. */
+/* Returns the number of new SUBMITs. Get each once with intake_get_submit_unless_withheld(), and
+ * answer it. Give them to the core in order and in one turn. */
 uint32_t intake_poll_pending_submits(struct intake *x);
-struct intake_frame intake_get_or_withhold_frame(struct intake *x, uint32_t at);
+struct intake_frame intake_get_submit_unless_withheld(struct intake *x, uint32_t at);
 
 /* Answers a SUBMIT that translate() has refused. */
 void intake_on_invalid(struct intake *x, uint64_t number, const struct refusal *refusal);

@@ -78,7 +78,7 @@ static int verify_group_is_indexed(struct verify *v, struct slice key, struct sl
     /* After the limit for each group has changed, one row stands for all groups that are not yet
      * reindexed. */
     struct slice index_row =
-        g->index_key_len ? key_group_index(&k, g, key) : key_queue_sweep(&k, queue);
+        g->index_key_len ? group_current_index_key(&k, g, key) : key_queue_sweep(&k, queue);
     error = row_get(v->reader, TABLE_TURN, index_row, &d);
     return verify_report_unless(v, TABLE_GROUP, key, error, !error, "its turn is not there");
 }
@@ -162,7 +162,7 @@ int verify_flow_index_row(struct verify *v, struct slice key, struct slice value
     else if (key_u32_at(key, 0) == 0)
         return verify_sweep_position(v, key, r.group);
     int error = group_read(v->reader, r.group, &g);
-    good = !error && slice_eq(key_group_index(&k, &g, r.group), key);
+    good = !error && slice_eq(group_current_index_key(&k, &g, r.group), key);
     return verify_report_unless(v, TABLE_TURN, key, error, good, "no group has this turn");
 }
 

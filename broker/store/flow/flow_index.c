@@ -64,7 +64,7 @@ static int move_index_row(struct store *s, struct group_edit *g, struct slice ke
                           const struct flow_index_record *record)
 {
     struct key k;
-    struct slice old = key_group_index(&k, &g->record, g->key);
+    struct slice old = group_current_index_key(&k, &g->record, g->key);
     if (slice_eq(old, key))
         return 0;
     uint8_t kept_bytes = record ? KEY_BAND_INDEX_BYTES : KEY_AGENDA_BYTES;

@@ -25,7 +25,8 @@ bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *re
     return ret_queue->len <= NAME_MAX_BYTES && ret_name->len <= KEY_MAX_BYTES;
 }
 
-struct slice key_group_index(struct key *k, const struct group_record *r, struct slice group)
+struct slice group_current_index_key(struct key *k, const struct group_record *r,
+                                     struct slice group)
 {
     k->len = 0;
     key_add_bytes(k, slice_of(r->index_key, r->index_key_len));

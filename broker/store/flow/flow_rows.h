@@ -141,7 +141,8 @@ static inline struct slice agenda_key_batch_name(struct slice key)
 /* Splits a group's key into the names of queue and group. Returns false if the key is malformed. */
 bool key_group_split(struct slice key, struct slice *ret_queue, struct slice *ret_name);
 /* Builds the key of the group's current row in the flow index; empty if the group has none. */
-struct slice key_group_index(struct key *k, const struct group_record *r, struct slice group);
+struct slice group_current_index_key(struct key *k, const struct group_record *r,
+                                     struct slice group);
 
 /* Decoders return false for damaged records; slices borrow from the record. */
 #define GROUP_BOUND 168

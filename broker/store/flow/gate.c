@@ -89,7 +89,7 @@ void gate_mark_ready(struct group_edit *g, struct job_head *head, bool ordered)
 {
     head->state = JOB_READY;
     head->flags &= ~(uint32_t)GATE_FLAGS;
-    if (group_limit(&g->record.state, &g->each_group).rate_count)
+    if (group_merge_limits(&g->record.state, &g->each_group).rate_count)
         head->flags |= JOB_RESERVED;
     if (ordered)
         g->record.state.owner = head->id;
@@ -127,7 +127,7 @@ static void confirm_start_or_block(const struct store *s, struct group_edit *g,
                                    struct job_head *head, const struct job_spec *spec)
 {
     struct group_state *state = &g->record.state;
-    struct limit limit = group_limit(state, &g->each_group);
+    struct limit limit = group_merge_limits(state, &g->each_group);
     if (group_verdict(s, g, head->id, spec->ordered).obstacle != GROUP_FREE ||
         (limit.rate_count && !(head->flags & JOB_RESERVED))) {
         gate_mark_blocked(head);

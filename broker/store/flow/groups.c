@@ -24,14 +24,14 @@ int group_effective_limit(struct store *s, struct slice queue, const struct grou
 {
     struct limit each_group;
     int error = limit_read_group_default(s, queue, &each_group);
-    *ret = group_limit(state, &each_group);
+    *ret = group_merge_limits(state, &each_group);
     return error;
 }
 
 struct group_verdict group_verdict(const struct store *s, const struct group_edit *g, uint64_t id,
                                    bool ordered)
 {
-    struct limit limit = group_limit(&g->record.state, &g->each_group);
+    struct limit limit = group_merge_limits(&g->record.state, &g->each_group);
     return group_find_obstacle(&g->record.state, &limit, id, ordered, s->smooth_ms);
 }
 
@@ -39,7 +39,7 @@ struct group_verdict group_verdict(const struct store *s, const struct group_edi
 static void expire_hold_and_clamp_rate(const struct store *s, struct group_edit *g)
 {
     struct group_state *state = &g->record.state;
-    struct limit limit = group_limit(state, &g->each_group);
+    struct limit limit = group_merge_limits(state, &g->each_group);
     uint64_t most_ns = limit.rate_count ? rate_max_paid_ns(&limit, s->smooth_ms) : 0;
     if (state->paid_ns > most_ns)
         state->paid_ns = most_ns;

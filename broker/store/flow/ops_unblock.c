@@ -181,7 +181,7 @@ static int unblock_jobs_of_group(struct unblocking *u, const struct key *row, st
     struct group_edit *g;
     struct line_record first;
     int error = group_open_for_edit(u->s, key, &g);
-    if (!error && !slice_eq(key_group_index(&k, &g->record, g->key), key_slice(row)))
+    if (!error && !slice_eq(group_current_index_key(&k, &g->record, g->key), key_slice(row)))
         return store_damaged(u->s, TABLE_TURN, key_slice(row));
     for (; !error && share > 0 && u->steps_left > 0; share--) {
         u->steps_left--;

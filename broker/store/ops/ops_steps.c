@@ -332,7 +332,7 @@ static bool is_array(struct slice value)
 static bool signal_origin_matches_step(const struct step_edit *x)
 {
     char origin[STEP_ORIGIN_BYTES];
-    step_origin_format(x->step->first_run, x->step->number, origin);
+    step_format_run_and_number(x->step->first_run, x->step->number, origin);
     return x->request->origin.len == 0 || slice_is(x->request->origin, origin);
 }
 

@@ -243,7 +243,7 @@ static int open_engine(struct pg_engine *p, const struct store_options *options,
     int error = open_connections(p, pg);
     if (error)
         return error;
-    error = local_copy_open(&p->copy, options);
+    error = local_copy_open_if_trusted(&p->copy, options);
     p->copy.warn = pg->warn;
     p->copy.user = pg->user;
     if (!error)

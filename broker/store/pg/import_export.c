@@ -185,7 +185,7 @@ static int load_and_verify_copy(struct moving *x, struct local_copy *c)
 {
     struct store_options options = STORE_OPTIONS_DEFAULT;
     options.directory = x->m->data;
-    int error = local_copy_open(c, &options);
+    int error = local_copy_open_if_trusted(c, &options);
     c->warn = x->m->warn;
     c->user = x->m->user;
     if (!error)

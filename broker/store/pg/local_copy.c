@@ -163,7 +163,7 @@ static int recreate_empty_copy(struct local_copy *c)
     return error ? error : open_engine(c);
 }
 
-int local_copy_open(struct local_copy *c, const struct store_options *options)
+int local_copy_open_if_trusted(struct local_copy *c, const struct store_options *options)
 {
     *c = (struct local_copy){.options = *options, .data = options->directory};
     buf_init(&c->position_row, 64);

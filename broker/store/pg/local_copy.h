@@ -18,7 +18,8 @@ struct local_copy {
     uint64_t epoch, number; /* of its last commit; 0: it is empty */
     bool matches;           /* the log contains this commit */
     struct buf position_row;
-    /* Called when the copy is kept aside. Set it after local_copy_open(); it may be NULL. */
+    /* Called when the copy is kept aside. Set it after local_copy_open_if_trusted(); it may be
+     * NULL. */
     void (*warn)(void *user, const char *text);
     void *user;
     char why[256];
@@ -26,9 +27,10 @@ struct local_copy {
 
 /* Opens the existing copy, if it can be trusted. Errors as in store_open_lmdb(), with the reason in
  * c->why. */
-int local_copy_open(struct local_copy *c, const struct store_options *options) MUSTER_MUSTCHECK;
+int local_copy_open_if_trusted(struct local_copy *c,
+                               const struct store_options *options) MUSTER_MUSTCHECK;
 void local_copy_close(struct local_copy *c);
-/* Makes the next local_copy_open() in this data directory start with an empty copy. */
+/* Makes the next local_copy_open_if_trusted() in this data directory start with an empty copy. */
 void local_copy_invalidate(const char *data);
 
 /* Applies new commits from the log, and rebuilds the copy if it does not match the log. A copy with

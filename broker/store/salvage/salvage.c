@@ -226,7 +226,7 @@ void salvage_append_advice(int error, const char *data, char *why, size_t why_si
              quote_mark_if_needed(data), data, quote_mark_if_needed(data));
 }
 
-void salvage_append_backup_advice(int error, char *why, size_t why_size)
+void salvage_append_damaged_backup_advice(int error, char *why, size_t why_size)
 {
     size_t len = strlen(why);
     if (error == MUSTER_EDAMAGED)
@@ -247,7 +247,7 @@ int salvage_run(struct salvage *x, char *why, size_t why_size)
     }
     if (!error && x->damaged.is_backup) {
         snprintf(why, why_size, "%.150s is a backup", x->data);
-        salvage_append_backup_advice(MUSTER_EDAMAGED, why, why_size);
+        salvage_append_damaged_backup_advice(MUSTER_EDAMAGED, why, why_size);
         return MUSTER_EINVAL;
     }
     if (!error)

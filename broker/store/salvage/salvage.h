@@ -44,6 +44,6 @@ struct salvage {
 int salvage_run(struct salvage *x, char *why, size_t why_size) MUSTER_MUSTCHECK;
 /* If `error` is MUSTER_EDAMAGED, appends to `why` how to save the directory's jobs. */
 void salvage_append_advice(int error, const char *data, char *why, size_t why_size);
-void salvage_append_backup_advice(int error, char *why, size_t why_size);
+void salvage_append_damaged_backup_advice(int error, char *why, size_t why_size);
 
 #endif

@@ -217,7 +217,7 @@ int verdict_queue_full(struct store *s, const struct verdict_op *fired, int *ret
     *ret_result = 0;
     v.run_count -= v.run_count && v.runs[v.run_count - 1] == v.row.job;
     ledger_row_set_queue_full(&v.row);
-    int error = verdict_is_missed_when_full(&v) ? verdict_carry_out(s, &v, ret_result) : 0;
+    int error = full_queue_counts_as_missed(&v) ? verdict_carry_out(s, &v, ret_result) : 0;
     if (!*ret_result)
         *ret_result = MUSTER_EQUEUE_FULL;
     return error;

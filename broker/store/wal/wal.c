@@ -293,8 +293,8 @@ static int replay_log_after_crash(struct engine *lmdb, const struct store_option
     return error;
 }
 
-int wal_open_lmdb(struct engine **ret, const struct store_options *options, char *why,
-                  size_t why_size)
+int wal_open_and_recover_lmdb(struct engine **ret, const struct store_options *options, char *why,
+                              size_t why_size)
 {
     struct guard g;
     guard_arm(&g);
@@ -322,7 +322,7 @@ int wal_recover(const char *directory, char *why, size_t why_size)
     int error = file_find(directory, WAL_FILE, why, why_size);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    error = wal_open_lmdb(&lmdb, &options, why, why_size);
+    error = wal_open_and_recover_lmdb(&lmdb, &options, why, why_size);
     engine_destroy(lmdb);
     return error;
 }

@@ -7,8 +7,8 @@
 #include "broker/store/engine/store_options.h"
 
 /* Like engine_lmdb(), but first commits what a crash has left in the directory's log. */
-int wal_open_lmdb(struct engine **ret, const struct store_options *options, char *why,
-                  size_t why_size) MUSTER_MUSTCHECK;
+int wal_open_and_recover_lmdb(struct engine **ret, const struct store_options *options, char *why,
+                              size_t why_size) MUSTER_MUSTCHECK;
 /* Commits what a crash has left in the log, for programs that read the data file directly. The
  * caller must not hold the directory's lock. */
 int wal_recover(const char *directory, char *why, size_t why_size) MUSTER_MUSTCHECK;

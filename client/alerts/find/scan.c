@@ -49,7 +49,7 @@ static struct message_group job_to_message_group(const struct scan *scan, struct
                                   .kind = field_text(job, "kind"),
                                   .code = field_text(error, "code"),
                                   .error = field_text(error, "message"),
-                                  .job = field_id(job),
+                                  .job = field_job_id(job),
                                   .args = scan->watch->rule->args ? field_value(job, "args")
                                                                   : SLICE_EMPTY};
 }
@@ -255,7 +255,7 @@ static scan_reply_fn on_schedules_reply, on_missed_runs_ledger_reply;
 static bool decode_and_match_schedule(const struct scan *scan, struct message_group *ret)
 {
     struct msg_schedule schedule;
-    if (wire_decode_schedule(field_token(scan->entry, "definition").bytes, &schedule, NULL, 0))
+    if (wire_decode_schedule(field_wire_token(scan->entry, "definition").bytes, &schedule, NULL, 0))
         return false;
     *ret = (struct message_group){
         .name = schedule.name, .queue = schedule.queue, .kind = schedule.kind};

@@ -55,7 +55,8 @@ void watch_apply_reloaded_rule(struct watch *w, const struct rule *rule, uint64_
 
 /* ---- scans ---- */
 
-void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t counter)
+void watch_update_clock_and_counter(struct watch *w, size_t broker, uint64_t broker_ms,
+                                    uint64_t counter)
 {
     struct position *p = &w->positions[broker];
     /* The broker's clock was set back, or a standby with a slower clock has taken over. Without

@@ -73,7 +73,8 @@ void watch_fini(struct watch *w);
 void watch_apply_reloaded_rule(struct watch *w, const struct rule *rule, uint64_t now_ms);
 
 /* Records a broker's time, and a counter that usually changes when there is an event. */
-void watch_on_broker_time(struct watch *w, size_t broker, uint64_t broker_ms, uint64_t counter);
+void watch_update_clock_and_counter(struct watch *w, size_t broker, uint64_t broker_ms,
+                                    uint64_t counter);
 
 /* Returns whether a scan of this broker is useful now, and begins it if so. The caller then reports
  * what it finds, and calls watch_end_scan() if it has read everything. */

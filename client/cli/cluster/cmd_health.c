@@ -98,7 +98,7 @@ static void warn_of_schedules(struct cli *cli, json_t *health, uint64_t until_ms
                                found.name, text),
                   NULL);
     add_entry(health, "warnings", "schedule_duplicate",
-              survey_find_duplicate_schedule(cli->client, until_ms), NULL);
+              survey_duplicate_schedule_warning(cli->client, until_ms), NULL);
 }
 
 /* ---- brokers ---- */

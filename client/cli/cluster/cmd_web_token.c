@@ -59,7 +59,7 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
     token.schedules = (struct access){.patterns = schedules.each, .count = schedules.count};
     if (token_generate(text, token.hash))
         return cli_error(cli, MUSTER_EIO, "the system provides no random numbers");
-    int error = tokens_add(v->file, &token, why, sizeof why);
+    int error = tokens_append_to_file(v->file, &token, why, sizeof why);
     if (error)
         return cli_error(cli, error == MUSTER_EINVAL ? MUSTER_EIO : error, "%s", why);
     if (cli->json)

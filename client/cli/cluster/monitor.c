@@ -261,7 +261,7 @@ static int run(struct monitor *m)
     begin_round(m);
     while (m->shown < m->options->count && !ferror(stdout)) {
         wait_for_feed(m);
-        (void)feed_receive(&m->conn, FRAMES_A_TURN, on_message, m);
+        (void)feed_dispatch_pending_messages(&m->conn, FRAMES_A_TURN, on_message, m);
         status = turn(m);
         if (status)
             return status;

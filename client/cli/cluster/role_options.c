@@ -7,7 +7,7 @@ int role_option_parse(const struct cli *cli, const char *command, const char *ro
                       const char *const *roles, size_t count, size_t *ret)
 {
     char why[400];
-    int which = access_parse_role(slice_str(role), roles, count, why, sizeof why);
+    int which = access_parse_role_index(slice_str(role), roles, count, why, sizeof why);
     if (which < 0)
         return cli_usage(cli, command, "--role: %s", why);
     *ret = (size_t)which;

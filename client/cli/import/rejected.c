@@ -132,7 +132,7 @@ static int find_and_write_rejected_row(struct import *im, const struct rejection
 static const char *why_result_unreadable(struct slice member)
 {
     struct slice text = field_text(member, "result");
-    struct wire_token rejected = field_token(field_value(member, "result"), "rejected");
+    struct wire_token rejected = field_wire_token(field_value(member, "result"), "rejected");
     if (text_contains(text, "[cut: the output had "))
         return "it was cut; return less, or import fewer --rows in a job";
     if (text_contains(text, "[not stored: "))

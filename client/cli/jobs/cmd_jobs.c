@@ -92,7 +92,7 @@ static int show_by_key(struct cli *cli, const struct show_values *v)
         return status;
     int error = client_list(cli->client, &filter, &search, 0, cli_timeout_ms(cli), &reply);
     uint32_t count = error ? 0 : field_list_of(reply).count;
-    uint64_t id = field_id(field_first_entry(reply));
+    uint64_t id = field_job_id(field_first_entry(reply));
     if (error)
         status = cli_reply_error(cli, error, reply, v->key);
     else if (count == 0)
@@ -230,8 +230,8 @@ struct cancelled { /* so far */
 
 static int add_slice(struct cli *cli, struct cancelled *c, const muster_reply_t *reply)
 {
-    struct wire_token count = field_token(reply_body(reply), "cancelled");
-    struct wire_token running = field_token(reply_body(reply), "running");
+    struct wire_token count = field_wire_token(reply_body(reply), "cancelled");
+    struct wire_token running = field_wire_token(reply_body(reply), "running");
     if (count.kind != WIRE_UINT || running.kind != WIRE_UINT)
         return cli_unreadable(cli);
     c->count += count.uint;

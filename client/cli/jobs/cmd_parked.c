@@ -138,7 +138,7 @@ static int tell_deleted(struct jobs_out *out, const muster_reply_t *before,
         if (field_bool(is, "changed", true)) /* older brokers do not say it */
             jobs_take(out, was);
         else if (named)
-            jobs_miss(out, field_id(was), MUSTER_EGONE);
+            jobs_miss(out, field_job_id(was), MUSTER_EGONE);
     }
     jobs_flush(out);
     return 0;
@@ -154,7 +154,7 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
     struct slice entry;
     for (uint32_t i = 0; i < IDS_PER_REQUEST && field_list_next(&entries, &entry); i++) {
         int error = MUSTER_EPROTO;
-        uint64_t id = field_id(entry);
+        uint64_t id = field_job_id(entry);
         if (!field_is_job(entry, list, &error) || !id) {
             if (ids)
                 jobs_miss(out, ids[i], error);

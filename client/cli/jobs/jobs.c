@@ -118,7 +118,7 @@ static void print_set_by(const struct cli *cli, json_t *set_by)
 static void print_value(const struct cli *cli, struct slice entry, const char *key)
 {
     struct buf text;
-    if (field_token(entry, key).kind == WIRE_NIL)
+    if (field_wire_token(entry, key).kind == WIRE_NIL)
         return;
     buf_init(&text, SIZE_MAX / 2);
     if (!msgpack_to_json(field_value(entry, key), &text) && !buf_append(&text, "", 1)) {
@@ -186,7 +186,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     table_print_field(cli, TABLE_FIELD_WIDTH, "", json_object_get(error, "message"));
     print_set_by(cli, json_object_get(job, "set_by"));
     print_value(cli, entry, "args");
-    if (field_job_lacks_args(entry))
+    if (field_job_ended_without_args(entry))
         printf("%s%-*s%s null, or not kept (see the broker's retain-args)\n",
                cli_colour(cli, "dim"), TABLE_FIELD_WIDTH, "args", cli_colour(cli, "reset"));
     print_value(cli, entry, "checkpoint");

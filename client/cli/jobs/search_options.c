@@ -76,7 +76,7 @@ static void append_reply_ids(const muster_reply_t *list, struct buf *ids)
     struct field_list entries = field_list_of(list);
     struct slice entry;
     while (field_list_next(&entries, &entry)) {
-        uint64_t id = field_id(entry);
+        uint64_t id = field_job_id(entry);
         if (id)
             (void)buf_append(ids, &id, sizeof id);
     }

@@ -39,7 +39,7 @@ static json_t *format_step_result(struct slice step)
         return field_time_ms(step, "ended_at") < field_time_ms(step, "until")
                    ? json_string("skipped")
                    : NULL;
-    if (field_token(step, "result").kind == WIRE_NIL && bytes > 1)
+    if (field_wire_token(step, "result").kind == WIRE_NIL && bytes > 1)
         return json_sprintf("(%llu bytes, not shown)", (unsigned long long)bytes);
     return msgpack_to_json_string(field_value(step, "result"));
 }

@@ -151,7 +151,7 @@ static int fire_all(struct filling *f)
         if (!status && !f->run.paging)
             status = take_answer(f);
     }
-    backfill_settle_unsure_as_known(&f->run.work);
+    backfill_count_unsure_as_known(&f->run.work);
     progress_clear(&f->progress);
     return status;
 }
@@ -185,7 +185,7 @@ static void tell_time(void *filling, const struct occurrence *o, const char *was
 {
     const struct filling *f = filling;
     if (f->cli->json) {
-        table_print_entry(backfill_time_json(o, was), f->run.would_fire);
+        table_print_entry(backfill_dry_run_time_json(o, was), f->run.would_fire);
         return;
     }
     char utc[OCCURRENCE_TEXT_BYTES], local[OCCURRENCE_TEXT_BYTES];

@@ -302,7 +302,7 @@ static int run(struct cli *cli, const void *values, char **args, int count)
         tell_overdue(&l);
     json_t *twice =
         status ? NULL
-               : survey_find_duplicate_schedule(cli->client, client_until(cli_timeout_ms(cli)));
+               : survey_duplicate_schedule_warning(cli->client, client_until(cli_timeout_ms(cli)));
     if (twice)
         cli_remark(cli, "warning: %s", json_string_value(twice));
     json_decref(twice);

@@ -20,7 +20,7 @@ struct triggering {
 /* Without a job in the row, it is tried again. */
 static int look(void *trigger, struct slice row)
 {
-    (void)trigger_on_ledger_row(trigger, row);
+    (void)trigger_read_job_from_ledger(trigger, row);
     return 0;
 }
 

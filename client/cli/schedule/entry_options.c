@@ -17,7 +17,7 @@ static int take_args(struct entry *e, const char *text, struct buf *args, char w
     if (error)
         (void)snprintf(
             why, ENTRY_WHY_SIZE, "%s is not JSON: %s%s", entry_field_name(e, ENTRY_args), reason,
-            lookalike_is_reported_in(reason) ? "" : " (a string needs quotes: '\"text\"')");
+            message_reports_lookalike(reason) ? "" : " (a string needs quotes: '\"text\"')");
     else
         entry_set_args(e, buf_slice(args));
     return error;

@@ -54,7 +54,7 @@ static const char *find_advice(struct slice text, const char *why)
         {'{',
          " (the shell removes double quotes; put single quotes around them: '{\"to\": \"Ada\"}')"},
     };
-    if (lookalike_is_reported_in(why))
+    if (message_reports_lookalike(why))
         return "";
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (text.len && memchr(text.data, rows[i].has, text.len))

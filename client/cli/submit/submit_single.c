@@ -235,7 +235,7 @@ static void print_json_with_duplicate_flag(const struct single *s, struct slice 
     buf_init(&extended, SIZE_MAX / 2);
     struct map_writer map = wire_map_begin(&extended);
     while (field_pair_next(&pairs, &key, &value))
-        put_pair(&map, key, value);
+        put_raw_pair(&map, key, value);
     put_bool(&map, "duplicate", true);
     wire_map_end(&map);
     cli_print_json(buf_slice(&extended));

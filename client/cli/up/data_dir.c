@@ -139,7 +139,7 @@ static int create_and_save_admin_token(struct up *up)
         return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
     (void)unlink(data_dir_tokens_path(up, path));
     int status = write_one_line_file(up, plain_token_file_name(up), up->token, 0600);
-    if (!status && tokens_add(path, &token, why, sizeof why))
+    if (!status && tokens_append_to_file(path, &token, why, sizeof why))
         return cli_error(up->cli, MUSTER_EIO, "%s", why);
     return status;
 }

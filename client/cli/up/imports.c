@@ -18,7 +18,7 @@
 static struct file_stamp stat_file_stamp(const char *path)
 {
     struct stat about;
-    return stat(path, &about) ? (struct file_stamp){0} : file_stamp_of(&about);
+    return stat(path, &about) ? (struct file_stamp){0} : file_stamp_from_stat(&about);
 }
 
 static json_int_t hash_file_stamp(struct file_stamp stamp)

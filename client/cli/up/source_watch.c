@@ -70,7 +70,7 @@ static void add_file_to_checksum(struct source_watch *w, const char *path, const
     if (!may_be_source_file(name) || stat(path, &about) || !S_ISREG(about.st_mode) ||
         (!strchr(name, '.') && !(about.st_mode & S_IXUSR)))
         return;
-    struct file_stamp stamp = file_stamp_of(&about);
+    struct file_stamp stamp = file_stamp_from_stat(&about);
     w->sum += hash_bytes(slice_str(path)) ^ hash_bytes(slice_of(&stamp, sizeof stamp));
     if (stamp.changed_ns <= w->newest_ns)
         return;

@@ -34,12 +34,12 @@ int zone_file_read(const char *path, struct buf *ret, struct file_stamp *ret_sta
     close(fd);
     errno = why;
     if (!error)
-        *ret_stamp = file_stamp_of(&st);
+        *ret_stamp = file_stamp_from_stat(&st);
     return error;
 }
 
 bool zone_file_changed(const char *path, const struct file_stamp *stamp)
 {
     struct stat st;
-    return stat(path, &st) || !file_stamp_eq(file_stamp_of(&st), *stamp);
+    return stat(path, &st) || !file_stamp_eq(file_stamp_from_stat(&st), *stamp);
 }

@@ -78,7 +78,7 @@ static void send_next_request(struct request *r);
 
 static void append_dry_run_time(void *times, const struct occurrence *o, const char *was)
 {
-    (void)json_array_append_new(times, backfill_time_json(o, was));
+    (void)json_array_append_new(times, backfill_dry_run_time_json(o, was));
 }
 
 static void answer_error(struct request *r, int error, const muster_reply_t *reply)
@@ -103,7 +103,7 @@ static void on_backfill_reply(struct request *r, int error, muster_reply_t *repl
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");
     } else if (f->run.step.stale) {
         /* The schedule has changed: end this request. The client's next call reads it anew. */
-        backfill_settle_unsure_as_known(&f->run.work);
+        backfill_count_unsure_as_known(&f->run.work);
         answer_partial_result(r, 0);
     } else if (f->run.dry_run || f->run.step.judged) {
         retry_delay_reset(&f->pause);

@@ -154,7 +154,7 @@ static void on_results_reply(struct request *r, int error, muster_reply_t *reply
         answer_broker_error(r, error, reply, "");
         return;
     }
-    struct id_page page = {.shown = field_id(token_scope_last_entry(r, reply_body(reply))),
+    struct id_page page = {.shown = field_job_id(token_scope_last_entry(r, reply_body(reply))),
                            .examined = reply->after};
     if (!parse_after_param(r, &page.from))
         return;

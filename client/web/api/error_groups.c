@@ -121,7 +121,7 @@ static struct failure_info failure_info_of(struct slice job)
         .worker = field_text(failure.len ? failure : job, "worker"),
         .code = field_text(error, "code"),
         .message = field_text(error, "message"),
-        .id = field_id(job),
+        .id = field_job_id(job),
         .at_ms = finished_ms ? finished_ms : field_time_ms(job, "created_at"),
     };
 }

@@ -79,7 +79,7 @@ static void on_page_reply(struct request *r, int error, muster_reply_t *reply)
             continue;
         l->left--;
         l->looked++;
-        l->page.shown = field_id(job);
+        l->page.shown = field_job_id(job);
         error = error_groups_add(l->groups, job);
     }
     if (error) {

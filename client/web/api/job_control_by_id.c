@@ -300,7 +300,7 @@ static void on_delete_finished_reply(struct request *r, int error, muster_reply_
         if (field_bool(job, "deleted", false))
             c->done++;
         else if (!field_is_job(job, reply, &why))
-            add_refusal(c, field_id(job), why,
+            add_refusal(c, field_job_id(job), why,
                         why == MUSTER_ESTATE ? "it has not finished" : problem_text(why));
     }
     answer_counts_or_error(r, error);
@@ -360,7 +360,7 @@ static void on_export_reply(struct request *r, int error, muster_reply_t *reply)
     while (field_list_next(&jobs, &job)) {
         if (!job_exists_in_scope(r, job, reply, &error))
             continue;
-        if (field_job_lacks_args(job))
+        if (field_job_ended_without_args(job))
             lacking = field_text(job, "id");
         write_export_line(job, &map, &lines);
     }

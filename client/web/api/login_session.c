@@ -53,6 +53,6 @@ void web_session_begin(struct request *r)
 
 void web_session_end(struct request *r)
 {
-    http_answer_text(r, 200, "application/json", slice_str("{\"ended\":true}\n"));
+    http_answer_without_copy(r, 200, "application/json", slice_str("{\"ended\":true}\n"));
     set_session_cookie(r, NULL);
 }

@@ -248,7 +248,7 @@ static void on_ledger_reply(struct request *r, int error, muster_reply_t *reply)
     if (error)
         answer_schedule_error(r, error, reply);
     else
-        continue_trigger(r, trigger_on_ledger_row(&t->trigger, field_first_entry(reply)));
+        continue_trigger(r, trigger_read_job_from_ledger(&t->trigger, field_first_entry(reply)));
 }
 
 static void ask_trigger_ledger_row(struct request *r)

@@ -12,7 +12,7 @@
 /* Answers as long as this process works. /readyz also checks the broker. */
 void web_healthz(struct request *r)
 {
-    http_answer_text(r, 200, "application/json", slice_str("{\"healthy\":true}\n"));
+    http_answer_without_copy(r, 200, "application/json", slice_str("{\"healthy\":true}\n"));
 }
 
 void web_readyz(struct request *r)
@@ -20,7 +20,7 @@ void web_readyz(struct request *r)
     struct muster_client_status status;
     int error = muster_client_status(r->web->client, &status);
     if (!error && status.connected)
-        http_answer_text(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
+        http_answer_without_copy(r, 200, "application/json", slice_str("{\"ready\":true}\n"));
     else
         answer_broker_error(r, error ? error : MUSTER_ENOBROKER, NULL, "");
 }

@@ -45,7 +45,7 @@ __attribute__((format(printf, 2, 3))) static bool refuse_body(const struct body 
  * null. */
 static struct wire_token body_field(const struct body *b, const char *key)
 {
-    return field_token(buf_slice(&b->packed), key);
+    return field_wire_token(buf_slice(&b->packed), key);
 }
 
 static bool is_key_in_list(struct slice key, const char *keys)
@@ -159,7 +159,7 @@ static bool parse_error_field(struct body *b, struct slice *ret_code, struct sli
         return true;
     if (!check_allowed_keys(b, "error", error, "code,message"))
         return false;
-    enum wire_kind message = field_token(error, "message").kind;
+    enum wire_kind message = field_wire_token(error, "message").kind;
     if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
         return refuse_body(b, "an error needs a code; its code and message must be strings");
     *ret_code = mend_and_truncate_utf8(field_text(error, "code"), CODE_MAX_BYTES, &b->code);

@@ -139,7 +139,7 @@ static int parse_token_line(struct reader *r, struct slice line, struct token *t
     if (!role.len || !hash.len)
         return access_file_refuse(f, "%s: the %s is missing: " LINE_FORMAT, token->name,
                                   role.len ? "hash" : "role");
-    int which = access_file_parse_role(f, role, web_role_names, WEB_ROLE_COUNT);
+    int which = access_file_parse_role_index(f, role, web_role_names, WEB_ROLE_COUNT);
     if (which < 0)
         return which;
     token->role = (enum web_role)which;
@@ -192,7 +192,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
 {
     struct reader r = {.tokens = calloc(1, sizeof *r.tokens)};
     struct slice line;
-    int error = access_file_open(&r.file, path, why, why_size);
+    int error = access_file_load(&r.file, path, why, why_size);
     if (!error)
         error = check_file_is_private(&r.file);
     if (!r.tokens || sodium_init() < 0)
@@ -201,7 +201,7 @@ int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why, si
         error = add_token_from_line(&r, line);
     if (!error && r.file.text.len)
         error = access_file_check_final_newline(&r.file);
-    access_file_close(&r.file);
+    access_file_wipe_and_free(&r.file);
     strmap_fini(&r.by_hash);
     if (error == MUSTER_ENOMEM)
         (void)snprintf(why, why_size, "%s: out of memory", path);

@@ -74,7 +74,7 @@ int token_generate(char ret_text[TOKEN_TEXT_BYTES],
                    uint8_t ret_hash[TOKEN_HASH_BYTES]) MUSTER_MUSTCHECK;
 /* Adds a token to the file, and creates the file if necessary. On an error, nothing changes:
  * MUSTER_EINUSE (the name exists), MUSTER_EINVAL, MUSTER_EIO or MUSTER_ENOMEM, with `why`. */
-int tokens_add(const char *path, const struct token *token, char *why,
-               size_t why_size) MUSTER_MUSTCHECK;
+int tokens_append_to_file(const char *path, const struct token *token, char *why,
+                          size_t why_size) MUSTER_MUSTCHECK;
 
 #endif

@@ -124,7 +124,7 @@ static int rewrite_file_with_token(struct file_update *a, const struct token *to
     return error ? error : sync_directory(a);
 }
 
-int tokens_add(const char *path, const struct token *token, char *why, size_t why_size)
+int tokens_append_to_file(const char *path, const struct token *token, char *why, size_t why_size)
 {
     struct file_update a = {.fd = -1, .why = why, .why_size = why_size};
     struct tokens *existing = NULL;

@@ -340,7 +340,7 @@ static uint64_t add_gap_marker(void *user)
     return e->ring.last;
 }
 
-int events_begin(struct web *w)
+int events_init(struct web *w)
 {
     uint64_t start = clock_ms();
     struct events *e = w->events = calloc(1, sizeof *e);

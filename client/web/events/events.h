@@ -20,7 +20,7 @@ struct events {
 };
 
 /* Sets up w->events; the loop must exist already. Returns 0, MUSTER_EIO or MUSTER_ENOMEM. */
-int events_begin(struct web *w) MUSTER_MUSTCHECK;
+int events_init(struct web *w) MUSTER_MUSTCHECK;
 void events_tick(struct web *w, uint64_t now_ms);
 /* Call before the loop ends. Open streams then remain silent until they are closed. */
 void events_fini(struct web *w);

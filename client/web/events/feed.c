@@ -268,7 +268,7 @@ void feed_read(struct feed *f, const zmq_pollitem_t *item)
     for (struct broker_feed *l = f->brokers; l < f->brokers + f->broker_count; l++) {
         if (!has_poll_item(l, item))
             continue;
-        (void)feed_receive(&l->conn, FRAMES_PER_TURN, on_message, l);
+        (void)feed_dispatch_pending_messages(&l->conn, FRAMES_PER_TURN, on_message, l);
         advance_connection(l, clock_ms());
         return;
     }

@@ -352,7 +352,7 @@ static void on_progress(struct follow *f, struct slice item)
 
 void follows_on_event(struct follows *all, struct slice topic, struct slice item)
 {
-    uint64_t id = all->jobs.count ? field_id(item) : 0;
+    uint64_t id = all->jobs.count ? field_job_id(item) : 0;
     struct follow *f = id ? idmap_get(&all->jobs, id) : NULL;
     if (!f)
         return;

@@ -31,7 +31,7 @@ static int format_streamed_job(struct slice job, bool some_queues, struct buf *o
     struct map_writer map = wire_map_begin(&fields);
     while (field_pair_next(&pairs, &key, &value))
         if (is_streamed_field(key, value))
-            put_pair(&map, key, value);
+            put_raw_pair(&map, key, value);
     wire_map_end(&map);
     int error = fields.error ? fields.error
                              : redact_to_json_for_scope(buf_slice(&fields), some_queues, out);

@@ -252,7 +252,8 @@ static json_t *upcoming_run_dates_json(const struct calendar_entry *e, const str
     return dates;
 }
 
-json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, uint64_t now_ms)
+json_t *calendar_schedule_days_json(const struct calendar_entry *e, const struct zone *zone,
+                                    uint64_t now_ms)
 {
     json_t *days = json_array();
     char since[TIME_TEXT_BYTES];

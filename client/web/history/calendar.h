@@ -69,6 +69,7 @@ int calendar_count_row(struct calendar_entry *e, struct slice row) MUSTER_MUSTCH
 /* Returns {"name", "known_since", "days": [{"date", "fired", "skipped", "missed", "waiting",
  * "completed"}], "due": [date]}. Dates are in `zone` (NULL: UTC); days without any counts are left
  * out. */
-json_t *calendar_json(const struct calendar_entry *e, const struct zone *zone, uint64_t now_ms);
+json_t *calendar_schedule_days_json(const struct calendar_entry *e, const struct zone *zone,
+                                    uint64_t now_ms);
 
 #endif

@@ -65,7 +65,8 @@ static void answer_calendar(struct request *r)
         if (e->since_ms &&
             (grant_is_unrestricted(&r->grant) ||
              grant_reaches_schedule(&r->grant, slice_str(e->name), slice_str(e->queue))))
-            (void)json_array_append_new(list, calendar_json(e, zone, clock_wall_ms()));
+            (void)json_array_append_new(list,
+                                        calendar_schedule_days_json(e, zone, clock_wall_ms()));
     answer_json(r, json_pack("{s:s, s:o}", "timezone", place ? place : "UTC", "schedules", list));
 }
 
@@ -213,7 +214,8 @@ static void plan_ledger_read(struct calendar_sampler *s, const struct schedule_s
     struct calendar_entry *e = calendar_find_or_add(&s->calendar, status->stored.name, true);
     if (!e)
         return;
-    uint64_t status_hash = hash_bytes(status->raw), kept_ms = backfill_ledger_start_ms(status);
+    uint64_t status_hash = hash_bytes(status->raw),
+             kept_ms = backfill_ledger_retention_start_ms(status);
     bool known = e->since_ms && e->read_ms >= kept_ms;
     bool whole = !known || status->now_ms >= e->whole_ms + FULL_READ_MS;
     uint64_t begin_ms = whole ? kept_ms : earliest_ledger_change_ms(s, e, status_hash);

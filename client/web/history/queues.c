@@ -203,9 +203,9 @@ void queue_history_update_coarse_row(struct queue_history *h)
 
 /* ---- reading ---- */
 
-struct queue_history_view queue_history_view_of(const struct queue_history *h,
-                                                const struct queue_history_span *span,
-                                                uint64_t unix_s, uint32_t points)
+struct queue_history_view queue_history_lay_out_points(const struct queue_history *h,
+                                                       const struct queue_history_span *span,
+                                                       uint64_t unix_s, uint32_t points)
 {
     /* the current step may not have a sample yet */
     bool sampled = h->rows[queue_history_row_index(span, unix_s)].step == unix_s / span->step_s;

@@ -83,9 +83,9 @@ struct queue_history_view {
     uint32_t points, merged;
 };
 /* Returns the whole span up to now, with at most this many points. */
-struct queue_history_view queue_history_view_of(const struct queue_history *h,
-                                                const struct queue_history_span *span,
-                                                uint64_t unix_s, uint32_t points);
+struct queue_history_view queue_history_lay_out_points(const struct queue_history *h,
+                                                       const struct queue_history_span *span,
+                                                       uint64_t unix_s, uint32_t points);
 /* Returns a figure of a queue's column at one point of the view, or NAN if it is unknown. */
 float queue_history_value_at(const struct queue_history *h, const struct queue_history_view *view,
                              uint32_t point, uint32_t column, enum queue_history_figure figure);

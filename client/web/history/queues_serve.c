@@ -251,10 +251,10 @@ void web_history(struct request *r)
     const struct queue_sampler *s = r->web->samplers[SAMPLER_QUEUES];
     const struct queue_history *h = &s->history;
     const char *figure = http_param(r, "figure");
-    struct answer a = {.history = h,
-                       .view =
-                           queue_history_view_of(h, span, clock_wall_ms() / 1000, (uint32_t)points),
-                       .figure = figure || http_param(r, "queue") ? figure : figure_keys[0].key};
+    struct answer a = {
+        .history = h,
+        .view = queue_history_lay_out_points(h, span, clock_wall_ms() / 1000, (uint32_t)points),
+        .figure = figure || http_param(r, "queue") ? figure : figure_keys[0].key};
     buf_init(&a.text, TEXT_MAX);
     write_history_json(&a, r);
     if (a.text.error)

@@ -29,7 +29,7 @@ void sampler_ask(struct sampler *s, struct ask question, sampler_reply_fn *then)
         on_reply(s, error, NULL);
 }
 
-int samplers_begin(struct web *w)
+int samplers_init(struct web *w)
 {
     int error = 0;
     for (size_t i = 0; i < SAMPLERS && !error; i++) {

@@ -35,7 +35,7 @@ struct sampler {
 void sampler_ask(struct sampler *s, struct ask question, sampler_reply_fn *then);
 
 /* These three functions create, run and free w->samplers. */
-int samplers_begin(struct web *w) MUSTER_MUSTCHECK;
+int samplers_init(struct web *w) MUSTER_MUSTCHECK;
 void samplers_tick(struct web *w, uint64_t now_ms);
 void samplers_fini(struct web *w);
 

@@ -219,7 +219,8 @@ void http_answer(struct request *r, unsigned status, const char *type, struct bu
     set_response(r, status, type, response);
 }
 
-void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text)
+void http_answer_without_copy(struct request *r, unsigned status, const char *type,
+                              struct slice text)
 {
     set_response(r, status, type,
                  MHD_create_response_from_buffer(text.len, (void *)(uintptr_t)text.data,

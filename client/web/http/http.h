@@ -102,7 +102,8 @@ unsigned http_response_status(const struct request *r);
  * no body. `type` is its Content-Type. */
 void http_answer(struct request *r, unsigned status, const char *type, struct buf *body);
 /* Like http_answer(), but borrows the text, which must stay valid until it is sent. */
-void http_answer_text(struct request *r, unsigned status, const char *type, struct slice text);
+void http_answer_without_copy(struct request *r, unsigned status, const char *type,
+                              struct slice text);
 /* Adds a header to the answer. Call right after answering. */
 void http_add_header(struct request *r, const char *name, const char *value);
 /* Allows caching the answer forever, since the content at this address never changes. Call right

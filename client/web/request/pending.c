@@ -178,9 +178,10 @@ static void on_timeout(struct pending *p, int error)
     muster_reply_t **wanted = a->is_order && !error ? &part : NULL;
     if (a->is_order && a->question && question_has_sent_unanswered_call(a->question))
         p->request->in_doubt = true;
-    int why = a->question ? client_stop_asking_partial(p->request->web->client, a->question, wanted)
-              : a->error  ? a->error
-                          : MUSTER_EBUSY;
+    int why = a->question
+                  ? client_stop_asking_keep_partial(p->request->web->client, a->question, wanted)
+              : a->error ? a->error
+                         : MUSTER_EBUSY;
     finish_question(a, error ? error : why, part);
 }
 

@@ -116,7 +116,7 @@ int redact_to_json_for_scope(struct slice value, bool some_queues, struct buf *o
     struct buf shown;
     if (!hidden_keys && !some_queues)
         return msgpack_to_json(value, out);
-    int error = wire_answer_check(value); /* also limits its depth */
+    int error = wire_reply_body_check(value); /* also limits its depth */
     if (error)
         return error;
     buf_init(&shown, value.len * sizeof REDACT_TEXT + 16); /* one-byte values become longer */

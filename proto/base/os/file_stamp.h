@@ -12,7 +12,7 @@ struct file_stamp {
     int64_t size, modified_ns, changed_ns;
 };
 
-static inline struct file_stamp file_stamp_of(const struct stat *st)
+static inline struct file_stamp file_stamp_from_stat(const struct stat *st)
 {
     return (struct file_stamp){
         .device = (uint64_t)st->st_dev,

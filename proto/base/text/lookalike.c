@@ -95,7 +95,7 @@ void lookalike_describe(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]
                    *instead ? "write " : "delete it", instead);
 }
 
-bool lookalike_is_reported_in(const char *message)
+bool message_reports_lookalike(const char *message)
 {
     return strstr(message, NOT_ALLOWED) != NULL;
 }

@@ -19,6 +19,6 @@ bool lookalike_find(struct slice text, size_t from, struct lookalike *ret);
 /* Writes a message such as "U+2013 (en dash) is not allowed here; write -". */
 void lookalike_describe(const struct lookalike *l, char ret[LOOKALIKE_TEXT_SIZE]);
 /* Whether a message contains a text from lookalike_describe(), and so needs no further advice. */
-bool lookalike_is_reported_in(const char *message);
+bool message_reports_lookalike(const char *message);
 
 #endif

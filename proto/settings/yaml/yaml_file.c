@@ -6,7 +6,7 @@
 
 #include "proto/base/os/file.h"
 
-int yaml_file_read(const char *path, struct buf *ret, struct yaml_faults *faults)
+int yaml_file_read_bytes(const char *path, struct buf *ret, struct yaml_faults *faults)
 {
     buf_init(ret, YAML_FILE_MAX);
     int error = file_read(path, ret);

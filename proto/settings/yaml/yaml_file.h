@@ -10,6 +10,7 @@
 
 /* Returns 0, or MUSTER_EIO, MUSTER_ETOOBIG or MUSTER_ENOMEM with an error in `faults`. Call
  * buf_fini() in any case. */
-int yaml_file_read(const char *path, struct buf *ret, struct yaml_faults *faults) MUSTER_MUSTCHECK;
+int yaml_file_read_bytes(const char *path, struct buf *ret,
+                         struct yaml_faults *faults) MUSTER_MUSTCHECK;
 
 #endif

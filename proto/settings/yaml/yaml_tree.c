@@ -510,7 +510,7 @@ int yaml_tree_read(struct yaml_tree *ret, const char *path, struct yaml_faults *
 {
     struct buf bytes;
     *ret = (struct yaml_tree){0};
-    int error = yaml_file_read(path, &bytes, faults);
+    int error = yaml_file_read_bytes(path, &bytes, faults);
     if (!error)
         error = yaml_tree_parse(ret, buf_slice(&bytes), faults);
     buf_fini(&bytes);

@@ -366,7 +366,7 @@ void check_shown_jobs_awake(const struct oracle *o, struct slice body)
 {
     struct field_list jobs = field_entries_of(body);
     for (struct slice shown; field_list_next(&jobs, &shown);) {
-        const struct seen_job *j = idmap_get(&o->jobs, field_id(shown));
+        const struct seen_job *j = idmap_get(&o->jobs, field_job_id(shown));
         const struct seen_step *s = j ? awaited_step(j) : NULL;
         struct slice row =
             s ? find_step_row_by_name(field_value(shown, "steps"), s->name) : SLICE_EMPTY;

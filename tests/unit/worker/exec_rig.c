@@ -129,7 +129,7 @@ void exec_rig_end_idle(const struct exec_rig *r)
     struct reaper_ends ends;
 
     while (idle_reapers_pop(r->supervisor.reapers, &ends))
-        reaper_ends_close(&ends);
+        reaper_close_fds(&ends);
 }
 
 pid_t noted_pid(const char *dir, const char *name)

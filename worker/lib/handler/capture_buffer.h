@@ -20,7 +20,7 @@ struct capture {
 };
 
 /* Returns the bytes that are kept, which are borrowed until more are added. */
-static inline struct slice capture_kept_bytes(const struct capture *c)
+static inline struct slice capture_kept_output(const struct capture *c)
 {
     size_t len = c->len < c->limit ? c->len : c->limit;
 

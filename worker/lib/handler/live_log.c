@@ -60,7 +60,7 @@ void live_log_read(struct live_log *l, const struct job *job, size_t max, uint64
 {
     pthread_mutex_lock(&l->lock);
     if (l->job == job && l->log) {
-        struct slice kept = capture_kept_bytes(l->log);
+        struct slice kept = capture_kept_output(l->log);
         uint64_t all = l->log->total, first = all - kept.len;
         if (*offset < first || *offset > all)
             *offset = first;

@@ -162,7 +162,7 @@ int fx_try_commit(struct fixture *fx)
 {
     fx->b->wall_ms = fx->wall_ms;
     fx->b->id_high = fx->id;
-    try_failures(fx, rehearse_commit, fx->b);
+    try_failures(fx, commit_and_restore_batch, fx->b);
     int error = store_commit(fx->store, &fx->b, 1, fx->why, sizeof(fx->why));
     fx->b->number = 1; /* the next operation begins anew */
     return error;

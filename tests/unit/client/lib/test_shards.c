@@ -373,11 +373,11 @@ static const char *key_of(const struct auto_broker *b)
         endpoint[i] = hash_bytes(slice_str(brokers[i].endpoint));
     for (int n = 0;; n++) {
         (void)snprintf(key, sizeof key, "%d", n);
-        uint64_t hash = rendezvous_key(slice_str("default"), slice_str(key));
-        uint64_t own = rendezvous_weight(endpoint[b - brokers], hash);
+        uint64_t hash = rendezvous_hash_queue_and_key(slice_str("default"), slice_str(key));
+        uint64_t own = rendezvous_endpoint_weight(endpoint[b - brokers], hash);
         bool most = true;
         for (int i = 0; i < BROKERS; i++)
-            most = most && rendezvous_weight(endpoint[i], hash) <= own;
+            most = most && rendezvous_endpoint_weight(endpoint[i], hash) <= own;
         if (most)
             return key;
     }
@@ -537,9 +537,9 @@ static void test_an_old_broker_gets_no_group(void **state)
 static void test_weights_never_change(void **state)
 {
     (void)state;
-    uint64_t key = rendezvous_key(slice_str("default"), slice_str("import-1/1"));
+    uint64_t key = rendezvous_hash_queue_and_key(slice_str("default"), slice_str("import-1/1"));
     assert_int_equal(key, 0x5be165d69788f989);
-    assert_int_equal(rendezvous_weight(hash_bytes(slice_str("tcp://a:7670")), key),
+    assert_int_equal(rendezvous_endpoint_weight(hash_bytes(slice_str("tcp://a:7670")), key),
                      0x4cfc360b05b857d8);
 }
 

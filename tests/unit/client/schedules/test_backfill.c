@@ -129,14 +129,14 @@ static void test_who_has_judged_what_was_asked_again(void **state)
     assert_int_equal(work.verdicts[VERDICT_KNOWN], 1);
     assert_int_equal(take_all(VERDICT_KNOWN).judged, 4);
     assert_int_equal(work.unsure_count, 4);
-    backfill_settle_unsure_time(&work, (uint64_t)(NOON + 2) * 1000, VERDICT_FIRED);
-    backfill_settle_unsure_time(&work, (uint64_t)(NOON + 2) * 1000,
-                                VERDICT_FIRED); /* no longer unsure */
-    backfill_settle_unsure_time(&work, (uint64_t)(NOON + 4) * 1000, VERDICT_WAITING);
-    backfill_settle_unsure_time(&work, (uint64_t)(NOON + 1) * 1000, VERDICT_FIRED);
+    backfill_count_verdict_from_ledger(&work, (uint64_t)(NOON + 2) * 1000, VERDICT_FIRED);
+    backfill_count_verdict_from_ledger(&work, (uint64_t)(NOON + 2) * 1000,
+                                       VERDICT_FIRED); /* no longer unsure */
+    backfill_count_verdict_from_ledger(&work, (uint64_t)(NOON + 4) * 1000, VERDICT_WAITING);
+    backfill_count_verdict_from_ledger(&work, (uint64_t)(NOON + 1) * 1000, VERDICT_FIRED);
     assert_int_equal(work.unsure_count, 1);
     assert_int_equal(work.unsure_ms[0], (uint64_t)(NOON + 3) * 1000);
-    backfill_settle_unsure_as_known(&work);
+    backfill_count_unsure_as_known(&work);
     assert_int_equal(work.verdicts[VERDICT_FIRED], 2);
     assert_int_equal(work.verdicts[VERDICT_WAITING], 1);
     assert_int_equal(work.verdicts[VERDICT_KNOWN], 2);

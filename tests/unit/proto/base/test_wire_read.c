@@ -110,10 +110,10 @@ static void test_depth(void **state)
     bytes[33] = 0xc0;
     assert_int_equal(wire_value_check(slice_of(bytes, 34)), MUSTER_EPROTO);
     /* Such a value stands in a map, in an array of maps. */
-    assert_int_equal(wire_answer_check(slice_of(bytes, 34)), 0);
+    assert_int_equal(wire_reply_body_check(slice_of(bytes, 34)), 0);
     memset(bytes, 0x91, sizeof(bytes));
     bytes[39] = 0xc0;
-    assert_int_equal(wire_answer_check(slice_of(bytes, 40)), MUSTER_EPROTO);
+    assert_int_equal(wire_reply_body_check(slice_of(bytes, 40)), MUSTER_EPROTO);
 }
 
 static void test_skip(void **state)

@@ -160,7 +160,7 @@ static void remarks_are_not_the_commands_last_line(void **state)
         capture_remark(&c, 0, slice_str(first));
         capture_remark(&c, 1, slice_str(second));
     }
-    assert_true(slice_is(capture_kept_bytes(&c), all));
+    assert_true(slice_is(capture_kept_output(&c), all));
     capture_reason(&c, line, sizeof line);
     assert_string_equal(line, "its own");
     capture_add(&c, "muster: by itself\n", 18);

@@ -230,7 +230,7 @@ static uint32_t store_all_and_count_commits(void)
         struct pollfd given = {.fd = intake_fd(intake), .events = POLLIN};
         assert_int_equal(poll(&given, 1, 10000), 1);
         for (uint32_t at = 0, count = intake_poll_pending_submits(intake); at < count; at++) {
-            struct intake_frame submit = intake_get_or_withhold_frame(intake, at);
+            struct intake_frame submit = intake_get_submit_unless_withheld(intake, at);
             for (size_t n = 0; n < submit.rows.len / 8; n++, stored++)
                 table.stored[slice_u64_at(submit.rows, n)] = true;
             blob_unref(submit.frame);

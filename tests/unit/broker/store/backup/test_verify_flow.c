@@ -143,7 +143,8 @@ static void put_group(struct fixture *fx, const char *name, const struct group_r
 static void delete_turn_row(struct fixture *fx, struct group_record *g, const char *name)
 {
     struct key group, k;
-    struct slice key = key_group_index(&k, g, key_group(&group, slice_str("q"), slice_str(name)));
+    struct slice key =
+        group_current_index_key(&k, g, key_group(&group, slice_str("q"), slice_str(name)));
     assert_int_equal(row_del(fx->store, TABLE_TURN, key), 0);
     g->index_key_len = 0;
 }

@@ -119,7 +119,7 @@ static void an_interrupted_load_of_a_snapshot_can_be_repeated(void **state)
     uint32_t sum = checksum_of_rows(fx);
     engine_destroy(store_detach(&fx->store));
     local_copy_invalidate(fx->dir);
-    assert_int_equal(local_copy_open(&copy, &fx->options), 0);
+    assert_int_equal(local_copy_open_if_trusted(&copy, &fx->options), 0);
     assert_int_equal(db_run(&db,
                             "INSERT INTO muster.snap SELECT shard, number, -1, epoch, '\\xff'"
                             " FROM muster.snap WHERE shard = %u",

@@ -376,7 +376,7 @@ static void random_transactions_match_a_model_across_crashes(void **state)
     assert_int_equal(engine_mem(&model, 0), 0);
     store_close(&fx->store);
     for (int life = 0; life < 12; life++) {
-        if (wal_open_lmdb(&lmdb, &fx->options, fx->why, sizeof fx->why) != 0)
+        if (wal_open_and_recover_lmdb(&lmdb, &fx->options, fx->why, sizeof fx->why) != 0)
             fail_msg("%s", fx->why);
         struct engine *e = wal_wrap_engine(lmdb, &fx->options, fx->why, sizeof fx->why);
         for (int n = 0; n < 100; n++) {

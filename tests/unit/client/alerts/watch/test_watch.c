@@ -100,8 +100,8 @@ static void simulate_scan_if_due(struct world *x, size_t broker)
 {
     char name[16];
     /* With faults, the counter may miss events. */
-    watch_on_broker_time(&x->watch, broker, x->now_ms,
-                         x->faults ? x->event_count / 4 : x->event_count);
+    watch_update_clock_and_counter(&x->watch, broker, x->now_ms,
+                                   x->faults ? x->event_count / 4 : x->event_count);
     if (!watch_begin_scan_if_due(&x->watch, broker, x->now_ms))
         return;
     if (triggers[x->rule.on].condition)

@@ -201,7 +201,7 @@ static int add_token(const char *name, const char *pattern)
     if (pattern)
         token.queues = (struct access){.patterns = &queue, .count = 1};
     token.schedules = token.queues;
-    return tokens_add(path, &token, why, sizeof why);
+    return tokens_append_to_file(path, &token, why, sizeof why);
 }
 
 static void tokens_are_added(void **state)

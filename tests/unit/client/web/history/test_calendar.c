@@ -59,7 +59,9 @@ static void count_ledger_row(const char *verdict, const char *reason, int64_t at
 /* Compares the verdicts; returns the number of completed runs. */
 static json_int_t assert_days_and_count_completed(const char *days, const char *due)
 {
-    json_t *shown = calendar_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000), *day;
+    json_t *shown =
+               calendar_schedule_days_json(entry, NULL, (uint64_t)(MIDNIGHT + 3 * HOUR) * 1000),
+           *day;
     json_int_t completed = 0;
     size_t i;
     json_array_foreach(json_object_get(shown, "days"), i, day)

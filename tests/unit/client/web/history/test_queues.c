@@ -95,14 +95,14 @@ static void test_samples_are_aggregated_for_each_span(void **state)
         uint64_t minutes = (t - BEGIN) / 60;
         record_sample(h, t, "mail", (float)minutes, 2, (float)(t % 600));
     }
-    struct queue_history_view hour = queue_history_view_of(h, fine, end, UINT32_MAX);
+    struct queue_history_view hour = queue_history_lay_out_points(h, fine, end, UINT32_MAX);
     assert_int_equal(hour.points, 360);
     assert_int_equal(hour.begin_s, end - HOUR + 10);
     assert_float_equal(queue_figure_at_time(h, &hour, "mail", end, QUEUE_HISTORY_ready), 240, 0);
     assert_float_equal(queue_figure_at_time(h, &hour, "mail", hour.begin_s, QUEUE_HISTORY_ready),
                        180, 0);
 
-    struct queue_history_view days = queue_history_view_of(h, coarse, end, UINT32_MAX);
+    struct queue_history_view days = queue_history_lay_out_points(h, coarse, end, UINT32_MAX);
     assert_int_equal(days.points, 432);
     /* ten minutes: the most that was ready, the mean rate, the median, the longest */
     assert_float_equal(queue_figure_at_time(h, &days, "mail", BEGIN + HOUR, QUEUE_HISTORY_ready),
@@ -117,7 +117,7 @@ static void test_samples_are_aggregated_for_each_span(void **state)
 
     /* fewer points: each begins at a round time, so they stay while time goes on */
     for (uint64_t t = end; t < end + 50; t += 10) {
-        struct queue_history_view few = queue_history_view_of(h, fine, t, 60);
+        struct queue_history_view few = queue_history_lay_out_points(h, fine, t, 60);
         assert_int_equal(few.points, 60);
         assert_int_equal(few.begin_s % 60, 0);
         assert_float_equal(queue_figure_at_time(h, &few, "mail", end - 60, QUEUE_HISTORY_ready),
@@ -131,18 +131,18 @@ static void test_missing_samples_leave_gaps(void **state)
     struct queue_history *h = &((struct fixture *)*state)->history;
     record_sample(h, BEGIN, "mail", 1, 0, 0);
     record_sample(h, BEGIN + 30, "mail", 4, 0, 0);
-    struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 30, UINT32_MAX);
+    struct queue_history_view view = queue_history_lay_out_points(h, fine, BEGIN + 30, UINT32_MAX);
     assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 1, 0);
     assert_true(isnan(queue_figure_at_time(h, &view, "mail", BEGIN + 10, QUEUE_HISTORY_ready)));
     assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN + 30, QUEUE_HISTORY_ready), 4,
                        0);
     /* the step that runs has no sample yet, and is no point */
-    view = queue_history_view_of(h, fine, BEGIN + 41, UINT32_MAX);
+    view = queue_history_lay_out_points(h, fine, BEGIN + 41, UINT32_MAX);
     assert_int_equal(view.begin_s + HOUR, BEGIN + 40);
 
     record_sample(h, BEGIN + 30 * DAY, "mail", 7, 0, 0);
     record_sample(h, BEGIN + 60, "mail", 5, 0, 0);
-    view = queue_history_view_of(h, fine, BEGIN + 60, UINT32_MAX);
+    view = queue_history_lay_out_points(h, fine, BEGIN + 60, UINT32_MAX);
     assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN + 60, QUEUE_HISTORY_ready), 5,
                        0);
     assert_true(isnan(queue_figure_at_time(h, &view, "mail", BEGIN + 50, QUEUE_HISTORY_ready)));
@@ -156,7 +156,7 @@ static void test_the_figures_of_two_brokers_are_combined(void **state)
     add_queue_figures(h, "mail", 10, 3, 100);
     add_queue_figures(h, "mail", 5, 1, 500);
     queue_history_update_coarse_row(h);
-    struct queue_history_view view = queue_history_view_of(h, fine, BEGIN, UINT32_MAX);
+    struct queue_history_view view = queue_history_lay_out_points(h, fine, BEGIN, UINT32_MAX);
     assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_ready), 15, 0);
     assert_float_equal(queue_figure_at_time(h, &view, "mail", BEGIN, QUEUE_HISTORY_completed), 4,
                        0);
@@ -181,7 +181,7 @@ static void test_queues_beyond_the_limit_share_one_column(void **state)
         }
         add_queue_figures(h, "idle", 0, 0, 0); /* needs no room */
         queue_history_update_coarse_row(h);
-        struct queue_history_view view = queue_history_view_of(h, fine, t, UINT32_MAX);
+        struct queue_history_view view = queue_history_lay_out_points(h, fine, t, UINT32_MAX);
         bool room = t > BEGIN + 3 * DAY;
         assert_float_equal(queue_history_value_at(h, &view, view.points - 1, QUEUE_HISTORY_OTHERS,
                                                   QUEUE_HISTORY_ready),
@@ -192,7 +192,7 @@ static void test_queues_beyond_the_limit_share_one_column(void **state)
     }
     /* The new queue has not inherited the figures of its column's last queue. */
     struct queue_history_view days =
-        queue_history_view_of(h, coarse, BEGIN + 3 * DAY + HOUR, UINT32_MAX);
+        queue_history_lay_out_points(h, coarse, BEGIN + 3 * DAY + HOUR, UINT32_MAX);
     assert_true(
         isnan(queue_figure_at_time(h, &days, "q500", BEGIN + 2 * DAY, QUEUE_HISTORY_ready)));
     assert_float_equal(queue_figure_at_time(h, &days, "q8", BEGIN + 2 * DAY, QUEUE_HISTORY_ready),
@@ -223,7 +223,7 @@ static void write_sample_history(struct fixture *f, struct queue_history_file *f
 
 static size_t count_points_with_three_ready(struct queue_history *h, const char *queue)
 {
-    struct queue_history_view view = queue_history_view_of(h, fine, BEGIN + 600, UINT32_MAX);
+    struct queue_history_view view = queue_history_lay_out_points(h, fine, BEGIN + 600, UINT32_MAX);
     size_t count = 0;
     for (uint32_t i = 0; i < view.points; i++)
         count += column_index_of_queue(h, queue) &&
@@ -241,7 +241,7 @@ static void test_the_file_restores_the_history_and_is_locked(void **state)
     assert_int_equal(count_points_with_three_ready(&f->history, "mail"), 30);
     assert_int_equal(count_points_with_three_ready(&f->history, "web"), 30);
     struct queue_history_view days =
-        queue_history_view_of(&f->history, coarse, BEGIN + 600, UINT32_MAX);
+        queue_history_lay_out_points(&f->history, coarse, BEGIN + 600, UINT32_MAX);
     assert_float_equal(
         queue_figure_at_time(&f->history, &days, "mail", BEGIN, QUEUE_HISTORY_completed), 1, 0);
 
