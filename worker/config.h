@@ -14,7 +14,7 @@ struct exec_setting {
     bool serve; /* the command keeps running, and takes one job after another */
 };
 
-/* The types of the fields depend on their kind in config.def. */
+/* Written by hand: each field must have the C type that its kind in config.def needs. */
 struct config {
     struct endpoints brokers;
     struct exec_setting *execs;

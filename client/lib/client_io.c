@@ -259,7 +259,7 @@ static void pause_until(struct client *c, uint64_t deadline_ms)
     int count = 1;
     items[0] = (zmq_pollitem_t){.fd = c->wake_fd, .events = ZMQ_POLLIN};
     for (size_t i = 0; i < c->route_count; i++)
-        count += conn_poll_items(&c->routes[i].conn, items + count);
+        count += conn_fill_poll_items(&c->routes[i].conn, items + count);
     (void)transport_poll(items, count, timeout);
     if (items[0].revents & ZMQ_POLLIN)
         (void)thread_clear_wakeup(c->wake_fd);

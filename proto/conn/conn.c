@@ -308,7 +308,7 @@ uint64_t conn_deadline(const struct conn *c)
     return c->due_ms;
 }
 
-int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
+int conn_fill_poll_items(const struct conn *c, zmq_pollitem_t *items)
 {
     if (c->resolving) {
         items[0] = (zmq_pollitem_t){.fd = dns_lookup_fd(c->lookup), .events = ZMQ_POLLIN};

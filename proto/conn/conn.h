@@ -61,13 +61,13 @@ void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
 /* Starts connecting, and closes an existing connection. conn_step() then returns CONN_UP or
  * CONN_DOWN, and later CONN_DOWN when a connection is lost. */
 void conn_open(struct conn *c, uint64_t now);
-/* Call this when an item of conn_poll_items() is ready, and at conn_deadline(). Read received
+/* Call this when an item of conn_fill_poll_items() is ready, and at conn_deadline(). Read received
  * messages first, since they arrived before the connection broke. */
 enum conn_event conn_step(struct conn *c, uint64_t now);
 /* Returns when conn_step() must be called even if no item is ready; UINT64_MAX: never. */
 uint64_t conn_deadline(const struct conn *c);
 /* Fills in up to CONN_ITEMS items and returns their number. */
-int conn_poll_items(const struct conn *c, zmq_pollitem_t *items);
+int conn_fill_poll_items(const struct conn *c, zmq_pollitem_t *items);
 /* Closes the socket without blocking. Queued messages may still be sent for `linger_ms`. */
 void conn_close(struct conn *c, int linger_ms);
 /* Like conn_close(), and also abandons a lookup in progress. */

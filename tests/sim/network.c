@@ -234,7 +234,7 @@ uint64_t conn_deadline(const struct conn *c)
     return NEVER; /* network_next_event_ms() wakes the process instead */
 }
 
-int conn_poll_items(const struct conn *c, zmq_pollitem_t *items)
+int conn_fill_poll_items(const struct conn *c, zmq_pollitem_t *items)
 {
     (void)c;
     (void)items;

@@ -255,7 +255,7 @@ static int fill_items(struct worker *w, zmq_pollitem_t *items)
     items[n++] = (zmq_pollitem_t){.fd = w->order_fd, .events = ZMQ_POLLIN};
     items[n++] = (zmq_pollitem_t){.fd = w->pool->fd, .events = ZMQ_POLLIN};
     for (size_t i = 0; i < w->link_count; i++)
-        n += conn_poll_items(&w->links[i].conn, items + n);
+        n += conn_fill_poll_items(&w->links[i].conn, items + n);
     return n;
 }
 

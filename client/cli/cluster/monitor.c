@@ -250,7 +250,8 @@ static void wait_for_feed(struct monitor *m)
     due = m->reopen_ms < due ? m->reopen_ms : due;
     due = now + TURN_MS < due ? now + TURN_MS : due;
     (void)fflush(stdout);
-    (void)zmq_poll(items, conn_poll_items(&m->conn, items), due <= now ? 0 : (long)(due - now));
+    (void)zmq_poll(items, conn_fill_poll_items(&m->conn, items),
+                   due <= now ? 0 : (long)(due - now));
 }
 
 static int run(struct monitor *m)

@@ -46,7 +46,7 @@ static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
         answer_broker_error(r, error, reply, "");
         return;
     }
-    struct slice name = field_text(token_scope_last_entry(r, reply_body(reply)), "name");
+    struct slice name = field_text(token_scope_last_visible_entry(r, reply_body(reply)), "name");
     (void)snprintf(last, sizeof last, "%.*s", SLICE_FMT(name));
     if (grant_is_unrestricted(&r->grant))
         answer_token_visible_entries(r, "batches", reply, reply->after_name);
@@ -154,7 +154,8 @@ static void on_results_reply(struct request *r, int error, muster_reply_t *reply
         answer_broker_error(r, error, reply, "");
         return;
     }
-    struct id_page page = {.shown = field_job_id(token_scope_last_entry(r, reply_body(reply))),
+    struct id_page page = {.shown =
+                               field_job_id(token_scope_last_visible_entry(r, reply_body(reply))),
                            .examined = reply->after};
     if (!parse_after_param(r, &page.from))
         return;

@@ -112,7 +112,7 @@ static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
         return;
     page.examined = reply->after;
     if (!grant_is_unrestricted(&r->grant))
-        page.shown = field_job_id(token_scope_last_entry(r, reply_body(reply)));
+        page.shown = field_job_id(token_scope_last_visible_entry(r, reply_body(reply)));
     uint64_t cursor = token_scope_next_cursor(r, &page);
     if (reply->more && cursor == page.from && cursor != page.examined)
         ask_jobs_page(r, page.examined, page.falling);

@@ -279,7 +279,7 @@ static void update_pollers(struct broker_feed *l)
 {
     struct web *w = l->feed->options.web;
     zmq_pollitem_t items[CONN_ITEMS] = {{0}};
-    int count = conn_poll_items(&l->conn, items);
+    int count = conn_fill_poll_items(&l->conn, items);
     if (count == l->item_count && memcmp(items, l->items, sizeof items) == 0)
         return;
     for (int i = 0; i < l->item_count; i++)

@@ -109,7 +109,7 @@ void token_scope_filter_list(const struct request *r, struct slice array, struct
         wire_raw(to, entry);
 }
 
-struct slice token_scope_last_entry(const struct request *r, struct slice array)
+struct slice token_scope_last_visible_entry(const struct request *r, struct slice array)
 {
     struct field_list entries = field_entries_of(array);
     struct slice last = SLICE_EMPTY;

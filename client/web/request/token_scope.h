@@ -25,7 +25,7 @@ bool token_scope_allows_submit(const struct request *r, const struct new_job *jo
 /* Appends a msgpack array of maps to a buffer, without those whose "queue" is out of scope. */
 void token_scope_filter_list(const struct request *r, struct slice array, struct buf *to);
 /* Returns the last entry of such an array that is in scope; empty if there is none. */
-struct slice token_scope_last_entry(const struct request *r, struct slice array);
+struct slice token_scope_last_visible_entry(const struct request *r, struct slice array);
 
 /* A page of a list by ID, after which the broker has more. */
 struct id_page {

@@ -93,7 +93,7 @@ class Leaving(WebCase):
         self.assertEqual([self.query_redis("llen", "queue:mail"),
                           self.query_redis("llen", "queue:no name"),
                           self.query_redis("exists", "retry", "schedule")], [2, 1, 0])
-        self.check_moved(count)
+        self.check_jobs_arrived(count)
 
     def make_tokens_file(self) -> pathlib.Path:
         path = self.folder / "tokens"
@@ -101,7 +101,7 @@ class Leaving(WebCase):
                                      "submit", "--tokens", path).split()[0]
         return path
 
-    def check_moved(self, count: int) -> None:
+    def check_jobs_arrived(self, count: int) -> None:
         waiting = self.json("list", "--queue", "mail", "--limit", str(2 * count))
         self.assertEqual(len(waiting), count)
         ends = [self.show(job["id"]) for job in (waiting[0], waiting[-1])]
