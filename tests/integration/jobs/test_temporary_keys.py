@@ -58,7 +58,7 @@ class TemporaryKeys(WebCase):
         self.advance_clock_minutes(8)
         self.assertEqual(self.submit_each_way_for_duplicates(),
                          {TEMPORARY: {True}, "?temporary_key=false": {True}, "": {True}})
-        shown = self.json("show", "--idempotency-key", f"single{TEMPORARY}")
+        shown = self.json("show", "--idempotency-key", f"submit_single{TEMPORARY}")
         self.assertEqual(shown["state"], "completed")
         self.advance_clock_minutes(3)
         self.assertEqual(self.submit_each_way_for_duplicates(),
@@ -70,7 +70,7 @@ class TemporaryKeys(WebCase):
         self.submit_each_way_for_duplicates()
         self.restart_from_backup()
         client = self.cluster.client()
-        keys = [f"single{TEMPORARY}", "single"]
+        keys = [f"submit_single{TEMPORARY}", "submit_single"]
         first = client.submit("good", [{}, {}], keys=keys)
         self.assertEqual(client.submit("good", [{}, {}], keys=keys), first)
         self.assertEqual(client.stats()["jobs_submitted"], 0)
