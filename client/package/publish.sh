@@ -41,12 +41,12 @@ print_release_state() {
     fi
 }
 
-check_changelog_and_tag() {
+step_check_tag() {
     [ -n "$(print_release_notes)" ] || die "CHANGELOG.md has no section \"## $version\""
     git -C "$top" tag --points-at HEAD | grep -qxF "$tag" || die "this commit lacks the tag $tag"
 }
 
-check_packages() {
+step_check_packages() {
     [ ! -e OUTDATED ] || die "the libraries lack Debian's security updates: see the file OUTDATED"
     sha256sum --check --quiet SHA256SUMS || die "the packages have changed since they were built"
     [ -e "muster-jobs-$version.tgz" ] || die "these are not the packages of version $version"
@@ -58,7 +58,8 @@ check_packages() {
     : "${MUSTER_IMAGE:?is the name under which the image is published}"
 }
 
-upload_to_draft_release() {
+# Creates the release as a draft, and uploads the packages to it.
+step_draft() {
     state=$(print_release_state)
     # Two builds of a commit differ, and the registries may already have files of the first.
     sums=$(gh release download "$tag" --pattern SHA256SUMS --output - 2>/dev/null || true)
@@ -75,7 +76,7 @@ upload_to_draft_release() {
 }
 
 # The programs go first, so that the library never depends on something that is not there.
-publish_to_npm() {
+step_npm() {
     for file in muster-jobs-linux-*.tgz "muster-jobs-$version.tgz"; do
         if [ -n "$(npm view "${file%-"$version".tgz}@$version" version 2>/dev/null)" ]; then
             say "$file is there already"
@@ -87,11 +88,11 @@ publish_to_npm() {
 
 # The wheel and the gem without programs go last. If they went first, a Linux user could get them
 # before those with programs are there.
-publish_to_pypi() {
+step_pypi() {
     twine upload --non-interactive --skip-existing ./*linux*.whl ./*-any.whl
 }
 
-publish_to_rubygems() {
+step_rubygems() {
     for file in muster-jobs-*-linux.gem "muster-jobs-$version.gem"; do
         platform=$(basename "$file" .gem | cut -d - -f 4-)
         rm -rf fetched && mkdir fetched
@@ -103,7 +104,7 @@ publish_to_rubygems() {
 }
 
 # Each architecture's image was built on such a machine, and saved as image-ARCHITECTURE.tar.
-push_container_images() {
+step_image() {
     if docker manifest inspect "$MUSTER_IMAGE:$version" >/dev/null 2>&1; then
         say "$MUSTER_IMAGE:$version is there already"
         return
@@ -121,7 +122,8 @@ push_container_images() {
     done
 }
 
-make_draft_public() {
+# Makes the draft public.
+step_release() {
     state=$(print_release_state)
     [ "$state" = public ] || gh release edit "$tag" --draft=false
 }
@@ -136,14 +138,5 @@ for step; do
     *" $step "*) say "$step" ;;
     *) die "no such step: $step; there are: $STEPS" ;;
     esac
-    case $step in
-    check_tag) check_changelog_and_tag ;;
-    check_packages) check_packages ;;
-    draft) upload_to_draft_release ;;
-    npm) publish_to_npm ;;
-    pypi) publish_to_pypi ;;
-    rubygems) publish_to_rubygems ;;
-    image) push_container_images ;;
-    release) make_draft_public ;;
-    esac
+    "step_$step"
 done
