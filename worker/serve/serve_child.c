@@ -393,8 +393,8 @@ void serve_child_stray(struct serve_child *c, uint64_t now)
     char excerpt[EXCERPT_BYTES + 1];
     struct slice output = buf_slice(&c->output);
 
-    (void)encoding_check_and_skip_bom(
-        &output); /* some runtimes write a byte-order mark at their start */
+    /* Some runtimes write a byte-order mark at their start. */
+    (void)encoding_check_and_skip_bom(&output);
     clean_line(output, excerpt, sizeof excerpt);
     buf_clear(&c->output, KEEP_BYTES);
     if (!*excerpt || c->ending)

@@ -144,9 +144,9 @@ int lmdb_grow_and_measure_room(struct engine *e, uint64_t need, struct room *ret
     uint64_t wanted = used + need + l->reserve, ahead = wanted + GROW_STEP - wanted % GROW_STEP;
     uint64_t size = lmdb_file_size(l->data_fd, &disk);
     bool grow = size < wanted && wanted <= l->map_bytes;
+    /* Growing would take back the space that lmdb_truncate_unused_end() has freed. */
     if (l->copies && disk.free < ahead - size + 2 * RELEASE_STEP)
-        grow =
-            false; /* growing would take back the space that lmdb_truncate_unused_end() has freed */
+        grow = false;
     if (grow)
         (void)mdb_reader_check(l->env, NULL); /* a killed reader may be the reason for growing */
     if (grow)

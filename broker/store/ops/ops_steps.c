@@ -254,9 +254,10 @@ static int write_step_for_run(struct step_edit *x)
             x, MUSTER_EINVAL,
             "the job has a step of another type with this name, or has got a signal "
             "with it; rename the step");
+    /* A closed step stays as it is, but the job is updated: if only signals came before, it still
+     * has its expiry. */
     if (step->state != STEP_OPEN)
-        return update_job_after_step(
-            x); /* if only signals came before, the job still has its expiry */
+        return update_job_after_step(x);
     if (step->type == STEP_RUN && step->last_run != x->request->run)
         step->tries++;
     step->last_run = x->request->run;

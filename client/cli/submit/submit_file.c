@@ -239,8 +239,8 @@ static int check_begin(struct bulk *b, const char *kind)
     int error = lines_ahead(&b->lines, &begin);
     if (error == MUSTER_EINVAL)
         return cli_error_code(b->cli, EXIT_JOBS, err_code(error), "%s is %s", name, b->lines.other);
-    const char *what =
-        error ? NULL : format_hint_detect(begin); /* reading on will report the error */
+    /* An error is not reported here, since the next read will report it. */
+    const char *what = error ? NULL : format_hint_detect(begin);
     if (!what)
         return 0;
     return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL),

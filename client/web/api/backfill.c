@@ -102,7 +102,8 @@ static void on_backfill_reply(struct request *r, int error, muster_reply_t *repl
     } else if (backfill_on_reply(&f->run, reply_body(reply), muster_reply_more(reply, NULL))) {
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");
     } else if (f->run.step.stale) {
-        /* The schedule has changed: end this request. The client's next call reads it anew. */
+        /* The schedule has changed, so answer with what has been done. The client's next call
+         * uses the new definition. */
         backfill_count_unsure_as_known(&f->run.work);
         answer_partial_result(r, 0);
     } else if (f->run.dry_run || f->run.step.judged) {

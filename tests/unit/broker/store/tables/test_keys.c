@@ -207,8 +207,8 @@ static void a_temporary_key_lasts_ten_minutes_and_as_long_as_its_job(void **stat
     uint64_t chosen = submit_expecting_new(fx, "chosen");
     end_job(fx, ended, JOB_COMPLETED, false);
     end_job(fx, chosen, JOB_COMPLETED, false);
-    submit_with_key(fx, "chosen", "a")->submit.temporary_keys =
-        true; /* a duplicate changes nothing */
+    /* A duplicate changes nothing. */
+    submit_with_key(fx, "chosen", "a")->submit.temporary_keys = true;
     fx_commit(fx);
     fx_reopen(fx);
     fx_verify(fx);
