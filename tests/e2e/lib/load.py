@@ -4,12 +4,13 @@ import json
 import subprocess
 import threading
 
+from lib.handler_log import read_log
 from lib.programs import wait_for
 
 EVERY = 0.1  # seconds; handlers take 1 s
 # The args of a job are its line, a number from 0. Handlers note which job was made of which line.
 # They wait while their worker has a file `hold`, and note that, too.
-HANDLER = ('read -r n; echo "$n $MUSTER_JOB_ID" >>"$GATES/lines"; '
+HANDLER = ('read -r n; echo "start $n $MUSTER_JOB_ID" >>"$GATES/lines"; '
            'while [ -e "$GATES/$WORKER.hold" ]; do : >"$GATES/$WORKER.held"; sleep 0.1; done; '
            'exec sh "$HANDLERS/work.sh" 1')
 
@@ -51,8 +52,7 @@ class Load:
     def jobs(self):
         """{line: ids of its jobs}, of those that have begun."""
         found = collections.defaultdict(set)
-        for line in self.noted.read_text().splitlines():
-            number, job = line.split()
+        for _, number, job in read_log(self.noted):
             found[int(number)].add(job)
         return found
 

@@ -14,6 +14,7 @@ import unittest
 
 from lib import wire
 from lib.cluster import Case
+from lib.handler_log import read_log
 from lib.main import main
 from lib.oracle import Oracle
 from lib.programs import wait_for
@@ -24,7 +25,7 @@ KINDS = {"short": 'exec sh "$HANDLERS/work.sh"', "long": 'exec sh "$HANDLERS/wor
          "flaky": 'exec sh "$HANDLERS/exit.sh" 3 3', "bad": 'exec sh "$HANDLERS/exit.sh" 65',
          "later": 'exec sh "$HANDLERS/later.sh"'}
 BULK = 1500
-LINE = 'read -r n; echo "$n $MUSTER_JOB_ID" >>"$GATES/lines"; exec sh "$HANDLERS/work.sh"'
+LINE = 'read -r n; echo "start $n $MUSTER_JOB_ID" >>"$GATES/lines"; exec sh "$HANDLERS/work.sh"'
 
 
 class Submitter(threading.Thread):
@@ -154,8 +155,8 @@ class CrashLoop(Case):
         bulk = [job["id"] for job in jobs if job["kind"] == "line"]
         self.assertEqual(len(bulk), BULK)
         self.oracle.acknowledged.update(bulk)
-        lines = [line.split() for line in (self.cluster.folder / "lines").read_text().splitlines()]
-        jobs_of_line = collections.Counter(n for n, _ in {tuple(line) for line in lines})
+        lines = read_log(self.cluster.folder / "lines")
+        jobs_of_line = collections.Counter(n for _, n, _ in {tuple(line) for line in lines})
         self.assertEqual(jobs_of_line, collections.Counter(map(str, range(BULK))))
         wrong = self.oracle.judge(jobs, self.cluster.handled())
         self.assertFalse(wrong, f"{len(wrong)} findings:\n" + "\n".join(wrong[:30]))

@@ -11,6 +11,7 @@ import unittest
 import uuid
 
 from lib import wire
+from lib.handler_log import read_log
 from lib.programs import NotReady, Program, bin_folder, marked, wait_for
 
 READY = r"^musterd: ready frontend=(\S+) backend=(\S+) feed=(\S+)$"
@@ -162,7 +163,7 @@ class Cluster:
 
     def handled(self):
         """The handlers' log as lists of words."""
-        return [line.split() for line in self.handler_log.read_text().splitlines()]
+        return read_log(self.handler_log)
 
     def open_gate(self, name="gate"):
         """Lets handlers that run `gate.sh NAME` continue."""

@@ -65,8 +65,7 @@ class LongWork(Case):
         self.dead = set()  # names of workers and tokens of runs that were killed
         self.stored = collections.Counter()
         self.found, self.by_token = collections.defaultdict(list), {}
-        self.notes = open(self.cluster.handler_log, encoding="ascii")
-        self.addCleanup(self.notes.close)
+        self.lines_read = 0
 
     def start_worker(self):
         self.started += 1
@@ -75,8 +74,8 @@ class LongWork(Case):
 
     def read_runs(self):
         """Returns {job: its runs}, from the handlers' log."""
-        for line in self.notes:  # This reads only the new lines.
-            what, token, number, seconds, quiet, *more = line.split()
+        for what, token, number, seconds, quiet, *more in self.cluster.handled()[self.lines_read:]:
+            self.lines_read += 1
             if what == "start":
                 run = Run(token, int(number), float(seconds), float(quiet), more[0], int(more[1]))
                 self.by_token[token] = run
