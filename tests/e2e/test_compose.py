@@ -11,12 +11,15 @@ import os
 import re
 import shlex
 import statistics
+import subprocess
+import sys
 import time
+import unittest
 import urllib.error
 import urllib.request
 
 from lib.cluster import Case
-from lib.compose import FOLDER, Containers, Pair, build_image, find_compose
+from lib.compose import FOLDER, LABEL, Containers, Pair, build_image, find_compose
 from lib.fleet import FleetCase
 from lib.main import main
 from lib.programs import bin_folder, wait_for
@@ -38,6 +41,22 @@ class ComposeCase(FleetCase):
 
     def make_cluster(self):
         return Containers()
+
+
+class KilledTest(unittest.TestCase):
+    def test_leaves_nothing_in_the_engine(self):
+        script = ("from lib.compose import Containers; cluster = Containers(); cluster.remove(); "
+                  "cluster.compose('up', '--no-start', 'broker'); print(cluster.project); input()")
+        with subprocess.Popen([sys.executable, "-Buc", script], cwd=os.path.dirname(__file__),
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as test:
+            label = LABEL + test.stdout.readline().strip()
+
+            def leftovers():
+                return [subprocess.check_output(["docker", *what, "-q", "--filter", label])
+                        for what in (["ps", "-a"], ["volume", "ls"], ["network", "ls"])]
+            self.assertTrue(all(leftovers()))
+            test.kill()
+        wait_for(lambda: not any(leftovers()), lambda: f"removed: {leftovers()}")
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):

@@ -13,7 +13,7 @@ import unittest
 import urllib.request
 from typing import Any
 
-from lib.compose import FOLDER, IMAGE, answers, build_image, find_compose
+from lib.compose import FOLDER, IMAGE, answers, build_image, find_compose, remove_at_exit
 from lib.main import main
 from lib.programs import wait_for
 
@@ -42,12 +42,13 @@ class Pods(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="muster-")))
         self.name = self.folder.name
         self.label = f"--label=muster-test={self.name}"
+        remove_at_exit(self.label.removeprefix("--"))
         self.pods: dict[str, Object] = {}
         self.objects = self.render_manifests()
         self.data = {name: one["data"] for (kind, name), one in self.objects.items()
                      if kind == "ConfigMap"}
         self.data["muster-keys"] = self.generate_secret_data()
-        run_for_stdout("docker", "network", "create", "--internal", self.name)
+        run_for_stdout("docker", "network", "create", "--internal", self.label, self.name)
         self.addCleanup(self.remove_docker_objects)
 
     def remove_docker_objects(self) -> None:

@@ -25,6 +25,12 @@ PORTS = ("MUSTER_PORT", "MUSTER_FEED_PORT", "MUSTER_WEB_PORT", "MUSTER_STANDBY_P
 WORKER = f"""export WORKER="worker-$(hostname).$(date +%s%N)"
 exec "$@" --name="$WORKER" --slots=8 --exec={shlex.quote('line=' + HANDLER)}"""
 
+# Waits for the end of its input, then removes what has the label $1.
+REMOVER = """cat
+docker ps -aq --filter "$1" | xargs -r docker rm --force --volumes
+docker volume ls -q --filter "$1" | xargs -r docker volume rm
+docker network ls -q --filter "$1" | xargs -r docker network rm"""
+
 
 def answers(command):
     try:
@@ -49,6 +55,15 @@ def find_compose(engine=True):
     sys.exit(77)
 
 
+def remove_at_exit(label):
+    """Removes what has this label ("label=KEY=VALUE") when this process ends, even by Ctrl-C or a
+    kill. Otherwise the engine would run and restart those containers for ever."""
+    reading, _ = os.pipe()  # the other end stays open as long as this process lives
+    subprocess.run(["setsid", "--fork", "sh", "-c", REMOVER, "sh", label], stdin=reading,
+                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+    os.close(reading)
+
+
 def build_image():
     """Builds IMAGE, without optimization, unless MUSTER_IMAGE names one that is built already."""
     if not os.environ.get("MUSTER_IMAGE"):
@@ -67,6 +82,7 @@ class Containers(Cluster):
         super().__init__()
         self.compose_words = find_compose()
         self.project = self.folder.name.lower()
+        remove_at_exit(LABEL + self.project)
         self.environment.update(zip(PORTS, map(str, free_ports(len(PORTS)))),
                                 COMPOSE_PROJECT_NAME=self.project, MUSTER_IMAGE=IMAGE,
                                 MUSTER_BUILD_TYPE="None")
