@@ -16,7 +16,7 @@ DOWNLOAD_S=240
 
 get_python() {
     # shellcheck disable=SC2086  # a list of words
-    timeout $DOWNLOAD_S micromamba create --quiet --yes --no-pyc --prefix "$1" \
+    timeout $DOWNLOAD_S micromamba create --quiet --yes --prefix "$1" \
         --override-channels --channel conda-forge $PYTHON
 }
 
