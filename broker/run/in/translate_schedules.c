@@ -277,7 +277,7 @@ static int check_item(struct translation *r, uint32_t i)
     if (!nominal_fits(e->fire.mode, ask, nominal_ms, first_ms || count))
         return record_refusal(r, MUSTER_EINVAL,
                               "nominals_ms: entry %u, %" PRIu64
-                              ", is no nominal time of what is asked",
+                              ", does not fit the mode and the entry's ask and count",
                               i, nominal_ms);
     return 0;
 }
