@@ -24,6 +24,10 @@ class ShardsCase(WebCase):
         if self.cluster.broker:
             super().start_web(*flags, broker=self.endpoint_list(), **more)
 
+    def start_web_for_all_shards(self, *flags):
+        self.start_web(*flags)
+        self.await_all_shards()
+
     def setUp(self):
         super().setUp()
         self.brokers, self.endpoints = {}, {}

@@ -6,7 +6,7 @@ import re
 import socket
 
 from lib.cluster import Case
-from lib.programs import bin_folder
+from lib.programs import bin_folder, wait_for
 
 READY = r"^muster web: ready url=(http://([^:/]+):(\d+)\S*)$"
 SOURCE = pathlib.Path(__file__).resolve().parents[3] / "client" / "web"
@@ -58,6 +58,13 @@ class WebCase(Case):
         self.port = int(port)
         self.addCleanup(lambda: self.connection and self.connection.close())
         self.connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
+
+    def await_all_shards(self):
+        """Waits until muster web has reached each broker. It is ready once the first answers."""
+        def is_complete():
+            answer = self.ask("GET", "/v1/queues")
+            return answer.status == 200 and not answer.headers["Muster-Missing-Shards"]
+        wait_for(is_complete, "muster web has reached all brokers")
 
     def ask(self, method, path, body=None, **headers):
         """Sends a request on one persistent connection. In names of headers, _ stands for -."""

@@ -26,7 +26,7 @@ class ShardAway(ShardsCase):
                       if args and args[0] == language)
 
     def test_plain_jobs_go_to_the_others_once(self):
-        self.start_web()
+        self.start_web_for_all_shards()
         self.kill_shards(0, 1)
         for language, client in self.start_clients("20s").items():
             with self.subTest(language):
@@ -44,7 +44,7 @@ class ShardAway(ShardsCase):
             self.assertEqual(self.stored_numbers(language), list(range(2500)))
 
     def test_others_are_reported_as_not_stored(self):
-        self.start_web()
+        self.start_web_for_all_shards()
         key = self.find_key_for_shard(0)
         self.kill_shards(0)
         for language, client in self.start_clients("2s").items():
@@ -57,7 +57,7 @@ class ShardAway(ShardsCase):
     def test_no_job_waits_for_those_of_another_shard(self):
         """Jobs for other shards do not wait for those of the missing shard, which fill more than
         one request and keep their order."""
-        self.start_web()
+        self.start_web_for_all_shards()
         key = self.find_key_for_shard(0)
         self.kill_shards(0)
         waiting = {}
@@ -82,7 +82,7 @@ class ShardAway(ShardsCase):
             self.assertEqual(self.stored_numbers(language), list(range(1500)))
 
     def test_a_key_of_many_stops_no_later_request(self):
-        self.start_web()
+        self.start_web_for_all_shards()
         self.kill_shards(1)
         for language, client in self.start_clients("2s").items():
             told = client.ask("submit_many", kind="echo", args=list(range(3000)),

@@ -253,6 +253,7 @@ class Two(EventsCase):
         return cluster
 
     def test_both(self):
+        self.await_all_shards()
         reader = self.open_event_reader("/v1/events?topic=job.submitted")
         jobs = [wire.id_text(cluster.client().submit("never")[0])
                 for cluster in (self.cluster, self.other)]

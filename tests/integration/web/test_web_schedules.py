@@ -185,7 +185,7 @@ class NoScheduler(Changes, WebCase):
 
 class Shards(Changes, ShardsCase):
     def test_the_first_broker_has_them(self):
-        self.start_web()
+        self.start_web_for_all_shards()
         self.put(SHOP, {"a": DAILY, "b": DAILY})
         self.assertEqual(self.put(SHOP, {"a": DAILY})["deleted"], ["b"])
         self.assertEqual([len(self.json(*self.broker_flag(shard), "schedule", "list"))

@@ -43,7 +43,7 @@ class ShardAway(ShardsCase):
                          sorted(set(range(20000)) - {job["args"] for job in refused}))
 
     def test_groups_and_batches_need_the_lowest(self):
-        self.start_web("--timeout=60s")
+        self.start_web_for_all_shards("--timeout=60s")
         key = self.find_key_for_shard(0)
         self.post("/v1/jobs", {"kind": "k", "group_key": "g"}, 201)
         self.brokers[0].kill()

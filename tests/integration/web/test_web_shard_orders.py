@@ -26,10 +26,6 @@ class Orders(ShardsCase):
                 for row in self.json(*self.broker_flag(shard), "queues")
                 if row["queue"] == queue]
 
-    def start_web_for_all_shards(self):
-        self.start_web("--timeout=2s")
-        wait_for(lambda: not self.ask("GET", "/v1/queues").headers["Muster-Missing-Shards"], "all")
-
     def kill_shard(self, shard):
         self.brokers[shard].kill()
         wait_for(lambda: self.ask("GET", "/v1/history").headers["Muster-Missing-Shards"], "missed")
@@ -45,7 +41,7 @@ class Orders(ShardsCase):
                          f"{self.endpoint_list(shard)};shard={shard}")
 
     def test_pause_where_the_queue_is_new(self):
-        self.start_web_for_all_shards()
+        self.start_web_for_all_shards("--timeout=2s")
         for queue in "abc":
             self.submit("k", f"--queue={queue}", *self.broker_flag(1))
         self.muster(*self.broker_flag(), "pause", "a")
@@ -61,12 +57,12 @@ class Orders(ShardsCase):
         self.assertEqual(self.queue_field_per_shard("paused", 0, 1, 2, queue="c"), [False])
         self.muster(*self.broker_flag(), "pause", "typo", status=3)
         self.connection.close()
-        self.start_web_for_all_shards()
+        self.start_web_for_all_shards("--timeout=2s")
         self.expect_status_and_parse(404, self.ask("POST", "/v1/queues/typo/pause"))
         self.assertEqual(self.queue_field_per_shard("paused", 0, 1, 2, queue="typo"), [])
 
     def test_pause_without_a_shard(self):
-        self.start_web_for_all_shards()
+        self.start_web_for_all_shards("--timeout=2s")
         for queue in "ab":
             self.submit("k", f"--queue={queue}", *self.broker_flag(1))
         self.kill_shard(0)
@@ -76,7 +72,7 @@ class Orders(ShardsCase):
             self.assertEqual(self.queue_field_per_shard("paused", 1, 2, queue=queue), [True] * 2)
 
     def test_cancel_without_a_shard(self):
-        self.start_web_for_all_shards()
+        self.start_web_for_all_shards("--timeout=2s")
         for kind in "ab":
             self.fill_shard(0, kind, 3)
             self.fill_shard(2, kind, MANY)
@@ -92,7 +88,7 @@ class Orders(ShardsCase):
         self.assertEqual(self.queue_field_per_shard("ready", 0, 2), [0, 0])
 
     def test_retry_and_delete_without_a_shard(self):
-        self.start_web_for_all_shards()
+        self.start_web_for_all_shards("--timeout=2s")
         worker = self.cluster.start("worker", self.cluster.worker_command(
             f"--broker={self.endpoint_list(1, 2, socket='backend')}", name="w", slots=8,
             kinds=dict.fromkeys("abc", "exit 65")))
@@ -113,7 +109,7 @@ class Orders(ShardsCase):
     def test_an_order_that_was_sent_may_have_been_done(self):
         job = self.submit("k", *self.broker_flag(0))
         self.submit("k", *self.broker_flag(1))
-        self.start_web("--timeout=7s")
+        self.start_web_for_all_shards("--timeout=7s")
         self.get(f"/v1/jobs/{job}")
         self.brokers[0].signal(signal.SIGSTOP)
         try:
@@ -143,7 +139,7 @@ class Orders(ShardsCase):
                          f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
             return peer
 
-        self.start_web_for_all_shards()
+        self.start_web_for_all_shards("--timeout=2s")
         self.web.signal(signal.SIGSTOP)
         try:
             gone = [send_raw_submit(path, "gone") for path in ("/v1/jobs", "/v1/jobs/bulk")]

@@ -217,7 +217,7 @@ class Shards(ShardsCase):
     settings = SILENT
 
     def test_each_request_goes_to_the_broker_of_its_job(self):
-        self.start_web()
+        self.start_web_for_all_shards()
         for shard, endpoints in self.endpoints.items():
             worker = wire.Worker(endpoints["backend"])
             self.cluster.peers.append(worker)
