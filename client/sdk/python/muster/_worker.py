@@ -218,8 +218,8 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     """
     kinds = index_by_kind(registered_jobs() if jobs is None else jobs)
     if not kinds:
-        raise InvalidError("there is no job to run; decorate a function with @muster.job, and "
-                           "import its module")
+        raise InvalidError("there is no job to run; decorate a function with @muster.job and "
+                           "make sure that the worker imports the module it is in")
     own = dict(queue_slots or {})
     for name, count in own.items():
         if type(count) is not int or count < 1:
