@@ -545,7 +545,7 @@ static void what_cannot_be_fired(void **state)
     for (size_t i = 0; i < sizeof strange / sizeof strange[0]; i++)
         expect_refused(fire(strange[i].mode, strange[i].mode == FIRE_DUE, NOMINAL + strange[i].past,
                             strange[i].ask, strange[i].first_ms, strange[i].count),
-                       MUSTER_EINVAL, "does not fit the mode");
+                       MUSTER_EINVAL, "does not fit the mode and the entry's ask and count");
 }
 
 /* ---- the boot ---- */
