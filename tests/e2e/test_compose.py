@@ -19,7 +19,7 @@ import urllib.error
 import urllib.request
 
 from lib.cluster import Case
-from lib.compose import FOLDER, LABEL, Containers, Pair, build_image, find_compose
+from lib.compose import FOLDER, IMAGE, LABEL, Containers, Pair, build_image, find_compose
 from lib.fleet import FleetCase
 from lib.main import main
 from lib.programs import bin_folder, wait_for
@@ -44,7 +44,7 @@ class ComposeCase(FleetCase):
 
 
 class KilledTest(unittest.TestCase):
-    def test_leaves_nothing_in_the_engine(self):
+    def test_removes_all_of_its_own_and_nothing_else(self):
         script = ("from lib.compose import Containers; cluster = Containers(); cluster.remove(); "
                   "cluster.compose('up', '--no-start', 'broker'); print(cluster.project); input()")
         with subprocess.Popen([sys.executable, "-Buc", script], cwd=os.path.dirname(__file__),
@@ -55,8 +55,14 @@ class KilledTest(unittest.TestCase):
                 return [subprocess.check_output(["docker", *what, "-q", "--filter", label])
                         for what in (["ps", "-a"], ["volume", "ls"], ["network", "ls"])]
             self.assertTrue(all(leftovers()))
+            # Another test's container inherits this label from an image that this project built.
+            other = Containers()
+            self.addCleanup(other.remove)
+            other.run("docker", "create", f"--name={other.project}", f"--{label}", IMAGE)
             test.kill()
-        wait_for(lambda: not any(leftovers()), lambda: f"removed: {leftovers()}")
+        wait_for(lambda: not any(leftovers()[1:]), lambda: f"removed: {leftovers()}")
+        self.assertEqual(other.run("docker", "ps", "-a", "--format={{.Names}}", "--filter", label),
+                         f"{other.project}\n")
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):

@@ -6,7 +6,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from lib.compose import BLOCKS, IMAGE, Containers, build_image
+from lib.compose import BLOCKS, IMAGE, Containers, answers, build_image, remove_docker_objects
 from lib.main import main
 from lib.programs import free_ports, wait_for
 
@@ -22,9 +22,8 @@ class Image(unittest.TestCase):
         self.cluster = Containers()
         self.addCleanup(self.cluster.remove)
         self.name, [self.port] = self.cluster.project, free_ports(1)
-        self.addCleanup(self.cluster.run, "sh", "-c", f"""
-            docker rm -fv {self.name} $(docker ps -aq --filter network={self.name})
-            for what in volume network image; do docker $what rm {self.name}; done; true""")
+        self.addCleanup(answers, ["docker", "image", "rm", self.name])  # Only one test builds it.
+        self.addCleanup(remove_docker_objects, self.name)
 
     def run_page_block(self, block):
         """Runs a block of the page, and returns what it printed."""

@@ -13,7 +13,8 @@ import unittest
 import urllib.request
 from typing import Any
 
-from lib.compose import FOLDER, IMAGE, answers, build_image, find_compose, remove_at_exit
+from lib.compose import (FOLDER, IMAGE, answers, build_image, find_compose, remove_at_exit,
+                         remove_docker_objects)
 from lib.main import main
 from lib.programs import wait_for
 
@@ -41,26 +42,22 @@ class Pods(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="muster-")))
         self.name = self.folder.name
-        self.label = f"--label=muster-test={self.name}"
-        remove_at_exit(self.label.removeprefix("--"))
+        remove_at_exit(self.name)
         self.pods: dict[str, Object] = {}
         self.objects = self.render_manifests()
         self.data = {name: one["data"] for (kind, name), one in self.objects.items()
                      if kind == "ConfigMap"}
         self.data["muster-keys"] = self.generate_secret_data()
-        run_for_stdout("docker", "network", "create", "--internal", self.label, self.name)
-        self.addCleanup(self.remove_docker_objects)
+        run_for_stdout("docker", "network", "create", "--internal", self.name)
+        self.addCleanup(remove_docker_objects, self.name)
+        self.addCleanup(self.print_logs_if_failed)
 
-    def remove_docker_objects(self) -> None:
-        ours = f"--filter=label=muster-test={self.name}"
+    def print_logs_if_failed(self) -> None:
         result = self._outcome.result
-        for container in run_for_stdout("docker", "ps", "-aq", ours).split():
-            if any(test is self for test, _ in result.failures + result.errors):
+        if any(test is self for test, _ in result.failures + result.errors):
+            ours = f"--filter=name={self.name}"
+            for container in run_for_stdout("docker", "ps", "-aq", ours).split():
                 subprocess.run(["docker", "logs", "--tail=20", container], check=False)
-            run_for_stdout("docker", "rm", "--force", "--volumes", container)
-        for volume in run_for_stdout("docker", "volume", "ls", "-q", ours).split():
-            run_for_stdout("docker", "volume", "rm", volume)
-        run_for_stdout("docker", "network", "rm", self.name)
 
     def render_manifests(self) -> dict[tuple[str, str], Object]:
         copy = shutil.copytree(FOLDER / "kubernetes", self.folder / "copy")
@@ -98,7 +95,7 @@ class Pods(unittest.TestCase):
         data = self.data[source.get("secretName") or source["name"]] if source else {}
         for item in source.get("items") or [{"key": key, "path": key} for key in data]:
             (files / item["path"]).write_text(data[item["key"]])
-        run_for_stdout("docker", "volume", "create", self.label, volume)
+        run_for_stdout("docker", "volume", "create", volume)
         run_for_stdout("docker", "run", "--rm", "--user=0", "--network=none",
                        f"--volume={volume}:/volume",
                        *([f"--volume={files}:/files:ro"] if source else []), IMAGE, "sh", "-ec",
@@ -116,7 +113,7 @@ class Pods(unittest.TestCase):
         self.assertEqual(container["securityContext"], {
             "allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True,
             "capabilities": {"drop": ["ALL"]}})
-        return ["--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges", self.label,
+        return ["--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges",
                 "--user={runAsUser}:{runAsGroup}".format(**spec["securityContext"]),
                 f"--network={self.name}", f"--hostname={pod}", *SERVICE_LINKS,
                 *(f"--env={name}={value}" for name, value in variables.items()),
@@ -224,8 +221,7 @@ class Pair(Pods):
 
     def test_takeover(self) -> None:
         database = f"{self.name}-postgres"
-        run_for_stdout("docker", "run", "--detach", self.label, f"--name={database}",
-                       f"--network={self.name}",
+        run_for_stdout("docker", "run", "--detach", f"--name={database}", f"--network={self.name}",
                        "--env=POSTGRES_USER=muster", "--env=POSTGRES_PASSWORD=secret",
                        "postgres:15")
         wait_for(lambda: answers(["docker", "exec", database, "pg_isready", "-h", "127.0.0.1"]),

@@ -10,7 +10,8 @@ import sys
 import tempfile
 import unittest
 
-from lib.compose import BLOCKS, FOLDER, IMAGE, Containers, answers, build_image
+from lib.compose import (BLOCKS, FOLDER, IMAGE, Containers, answers, build_image,
+                         remove_docker_objects)
 from lib.main import main
 from lib.pages import FENCED, PART
 from lib.programs import free_ports
@@ -33,8 +34,7 @@ class FirstJob(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = Containers()
         self.addCleanup(self.cluster.remove)
-        self.addCleanup(self.cluster.run, "sh", "-c",
-                        "docker rm -f $0; docker volume rm $0; true", self.cluster.project)
+        self.addCleanup(remove_docker_objects, self.cluster.project)
         self.addCleanup(lambda: [program.stop() for program in reversed(self.cluster.programs)])
         self.cluster.folder.chmod(0o755)  # The container's user must be able to read the folder.
         # MUSTER_BIN has no programs, so any use of a local muster program fails.

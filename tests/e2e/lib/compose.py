@@ -25,11 +25,13 @@ PORTS = ("MUSTER_PORT", "MUSTER_FEED_PORT", "MUSTER_WEB_PORT", "MUSTER_STANDBY_P
 WORKER = f"""export WORKER="worker-$(hostname).$(date +%s%N)"
 exec "$@" --name="$WORKER" --slots=8 --exec={shlex.quote('line=' + HANDLER)}"""
 
-# Waits for the end of its input, then removes what has the label $1.
+# Waits for the end of its input, then removes what has $1 in its name, or is in the network $1.
+# Labels would not do: compose labels the image that it builds, and all its containers inherit that.
 REMOVER = """cat
-docker ps -aq --filter "$1" | xargs -r docker rm --force --volumes
-docker volume ls -q --filter "$1" | xargs -r docker volume rm
-docker network ls -q --filter "$1" | xargs -r docker network rm"""
+docker ps -aq --filter "name=$1" | xargs -r docker rm --force --volumes
+docker ps -aq --filter "network=$1" | xargs -r docker rm --force --volumes
+docker volume ls -q --filter "name=$1" | xargs -r docker volume rm
+docker network ls -q --filter "name=$1" | xargs -r docker network rm"""
 
 
 def answers(command):
@@ -55,11 +57,17 @@ def find_compose(engine=True):
     sys.exit(77)
 
 
-def remove_at_exit(label):
-    """Removes what has this label ("label=KEY=VALUE") when this process ends, even by Ctrl-C or a
-    kill. Otherwise the engine would run and restart those containers for ever."""
+def remove_docker_objects(name):
+    """Removes the containers, volumes and networks of the test that has this random name."""
+    subprocess.run(["sh", "-c", REMOVER, "sh", name], stdin=subprocess.DEVNULL,
+                   stdout=subprocess.DEVNULL, timeout=120, check=False)
+
+
+def remove_at_exit(name):
+    """Does what remove_docker_objects() does when this process ends, even by Ctrl-C or a kill.
+    Otherwise the engine would run and restart those containers for ever."""
     reading, _ = os.pipe()  # the other end stays open as long as this process lives
-    subprocess.run(["setsid", "--fork", "sh", "-c", REMOVER, "sh", label], stdin=reading,
+    subprocess.run(["setsid", "--fork", "sh", "-c", REMOVER, "sh", name], stdin=reading,
                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
     os.close(reading)
 
@@ -82,7 +90,7 @@ class Containers(Cluster):
         super().__init__()
         self.compose_words = find_compose()
         self.project = self.folder.name.lower()
-        remove_at_exit(LABEL + self.project)
+        remove_at_exit(self.project)
         self.environment.update(zip(PORTS, map(str, free_ports(len(PORTS)))),
                                 COMPOSE_PROJECT_NAME=self.project, MUSTER_IMAGE=IMAGE,
                                 MUSTER_BUILD_TYPE="None")
