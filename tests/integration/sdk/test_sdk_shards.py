@@ -93,10 +93,8 @@ class ShardAway(ShardsCase):
 
     def test_a_job_in_doubt_stays_with_its_broker(self):
         """The broker was sent jobs before it died, and gets them again after its restart."""
-        self.start_web("--timeout=300ms")
+        self.start_web_for_all_shards("--timeout=300ms")
         key = self.find_key_for_shard(1)
-        wait_for(lambda: self.ask("POST", "/v1/jobs", {"kind": "probe", "idempotency_key": key})
-                 .status < 300, "muster web has found the broker")
         for language, client in self.start_clients("5m").items():
             client.submit("echo", {})
             self.brokers[1].signal(signal.SIGSTOP)
@@ -115,9 +113,7 @@ class ShardAway(ShardsCase):
     def call_with_hung_shard(self, shard, begin):
         """Calls `begin` for each library while the shard's broker hangs, before muster web has
         noticed."""
-        self.start_web("--timeout=300ms")
-        job = {"kind": "probe", "idempotency_key": self.find_key_for_shard(shard)}
-        wait_for(lambda: self.ask("POST", "/v1/jobs", job).status < 300, "the broker is found")
+        self.start_web_for_all_shards("--timeout=300ms")
         clients = self.start_clients("3s")
         for client in clients.values():
             client.submit("echo", {})
