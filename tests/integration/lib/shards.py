@@ -1,8 +1,4 @@
 """The base class for tests with three brokers, which are the shards 0, 1 and 2."""
-import contextlib
-import http.client
-import json
-
 from lib.cluster import ANYWHERE, READY
 from lib.programs import wait_for
 from lib.web import WebCase
@@ -47,6 +43,15 @@ class ShardsCase(WebCase):
         self.brokers[shard] = self.cluster.start(f"musterd{shard}", command)
         self.endpoints[shard] = dict(zip(ANYWHERE, self.brokers[shard].wait_ready(READY).groups()))
 
+    def kill_shard(self, shard):
+        """Kills a shard's broker, and waits until muster web knows that it is down. A submit cannot
+        serve to ask: one that comes too early is stored when the broker returns."""
+        def is_missed():
+            missing = self.ask("GET", "/v1/history").headers.get("Muster-Missing-Shards", "")
+            return f"{self.endpoint_list(shard)};shard={shard}" in missing
+        self.brokers[shard].kill()
+        wait_for(is_missed, f"muster web misses shard {shard}")
+
     def endpoint_list(self, *shards, socket="frontend"):
         """Returns the endpoints of these shards, or of all, separated by commas."""
         return ",".join(self.endpoints[shard][socket] for shard in shards or range(3))
@@ -76,15 +81,3 @@ class ShardsCase(WebCase):
             if shard_of(job) == shard:
                 return key
         raise AssertionError(f"no key belongs to shard {shard}")
-
-    def await_shard_down(self, key):
-        """Waits until muster web knows that the broker of this key is down. Until then, a probe
-        would wait for that broker, so each probe has a short timeout."""
-        def is_probe_refused():
-            connection = http.client.HTTPConnection(self.host, self.port, timeout=2)
-            with contextlib.closing(connection), contextlib.suppress(TimeoutError):
-                connection.request("POST", "/v1/jobs",
-                                   json.dumps({"kind": "probe", "idempotency_key": key}))
-                return json.load(connection.getresponse()).get("code") == "shard_away"
-            return False
-        wait_for(is_probe_refused, "a refusal")

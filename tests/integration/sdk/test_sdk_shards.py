@@ -15,19 +15,14 @@ class ShardAway(ShardsCase):
                                        MUSTER_URL=self.url)
                 for language, subject in SUBJECTS.items()}
 
-    def kill_shards(self, *shards):
-        keys = [self.find_key_for_shard(shard) for shard in shards]
-        for shard, key in zip(shards, keys):
-            self.brokers[shard].kill()
-            self.await_shard_down(key)
-
     def stored_numbers(self, language):
         return sorted(args[1] for shard in range(3) for args in self.job_args_in(shard)
                       if args and args[0] == language)
 
     def test_plain_jobs_go_to_the_others_once(self):
         self.start_web_for_all_shards()
-        self.kill_shards(0, 1)
+        self.kill_shard(0)
+        self.kill_shard(1)
         for language, client in self.start_clients("20s").items():
             with self.subTest(language):
                 single = [client.send_command("submit", kind="echo", args=[language, n])
@@ -46,7 +41,7 @@ class ShardAway(ShardsCase):
     def test_others_are_reported_as_not_stored(self):
         self.start_web_for_all_shards()
         key = self.find_key_for_shard(0)
-        self.kill_shards(0)
+        self.kill_shard(0)
         for language, client in self.start_clients("2s").items():
             asked = [client.send_command("submit", kind="echo", args=[language, 0], options=options)
                      for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
@@ -59,7 +54,7 @@ class ShardAway(ShardsCase):
         one request and keep their order."""
         self.start_web_for_all_shards()
         key = self.find_key_for_shard(0)
-        self.kill_shards(0)
+        self.kill_shard(0)
         waiting = {}
         for language, client in self.start_clients("5m").items():
             group = client.send_command("submit_many", kind="echo",
@@ -83,7 +78,7 @@ class ShardAway(ShardsCase):
 
     def test_a_key_of_many_stops_no_later_request(self):
         self.start_web_for_all_shards()
-        self.kill_shards(1)
+        self.kill_shard(1)
         for language, client in self.start_clients("2s").items():
             told = client.ask("submit_many", kind="echo", args=list(range(3000)),
                               options={"idempotency_key": language})
@@ -94,7 +89,6 @@ class ShardAway(ShardsCase):
     def test_a_job_in_doubt_stays_with_its_broker(self):
         """The broker was sent jobs before it died, and gets them again after its restart."""
         self.start_web_for_all_shards("--timeout=300ms")
-        key = self.find_key_for_shard(1)
         for language, client in self.start_clients("5m").items():
             client.submit("echo", {})
             self.brokers[1].signal(signal.SIGSTOP)
@@ -102,8 +96,7 @@ class ShardAway(ShardsCase):
                                        args=[[language, n] for n in range(90)])
             wait_for(lambda: [language] in [args[:1] for args in self.job_args_in(0) if args],
                      "a part")
-            self.brokers[1].kill()
-            self.await_shard_down(key)
+            self.kill_shard(1)
             for _ in range(30):  # Meanwhile, the library retries the jobs in doubt.
                 client.submit("echo", {})
             self.start_shard(1)

@@ -44,10 +44,8 @@ class ShardAway(ShardsCase):
 
     def test_groups_and_batches_need_the_lowest(self):
         self.start_web_for_all_shards("--timeout=60s")
-        key = self.find_key_for_shard(0)
         self.post("/v1/jobs", {"kind": "k", "group_key": "g"}, 201)
-        self.brokers[0].kill()
-        self.await_shard_down(key)
+        self.kill_shard(0)
         options = [{"group_key": "g"}, {}, {"batch": "b"}, {"after": "b"}, {"unique_key": "u"}, {}]
         told = self.ask("POST", "/v1/jobs/bulk", to_ndjson({"kind": "k", **one} for one in options))
         self.assertEqual([line.get("error", {}).get("code") for line in told.json_lines()],

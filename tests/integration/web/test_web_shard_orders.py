@@ -26,10 +26,6 @@ class Orders(ShardsCase):
                 for row in self.json(*self.broker_flag(shard), "queues")
                 if row["queue"] == queue]
 
-    def kill_shard(self, shard):
-        self.brokers[shard].kill()
-        wait_for(lambda: self.ask("GET", "/v1/history").headers["Muster-Missing-Shards"], "missed")
-
     def assert_shard_away_error(self, shard, path, *words, body=None, method="POST"):
         answer = self.ask(method, path, body)
         self.assert_problem(answer, 503, "no_broker",
