@@ -13,8 +13,8 @@ import unittest
 import urllib.request
 from typing import Any
 
-from lib.compose import (FOLDER, IMAGE, answers, build_image, find_compose, remove_at_exit,
-                         remove_docker_objects)
+from lib.compose import (FOLDER, IMAGE, answers, build_image, find_compose, remove_docker_objects,
+                         reserve_docker_name)
 from lib.main import main
 from lib.programs import wait_for
 
@@ -41,8 +41,7 @@ class Pods(unittest.TestCase):
 
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="muster-")))
-        self.name = self.folder.name
-        remove_at_exit(self.name)
+        self.name = reserve_docker_name()
         self.pods: dict[str, Object] = {}
         self.objects = self.render_manifests()
         self.data = {name: one["data"] for (kind, name), one in self.objects.items()

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import secrets
 import shlex
 import subprocess
 import sys
@@ -63,13 +64,16 @@ def remove_docker_objects(name):
                    stdout=subprocess.DEVNULL, timeout=120, check=False)
 
 
-def remove_at_exit(name):
-    """Does what remove_docker_objects() does when this process ends, even by Ctrl-C or a kill.
-    Otherwise the engine would run and restart those containers for ever."""
+def reserve_docker_name():
+    """Returns a random name that Docker accepts for anything, also for an image. What has it is
+    removed when this process ends, even by Ctrl-C or a kill. Otherwise the engine would run and
+    restart those containers for ever."""
+    name = f"muster-test-{secrets.token_hex(4)}"
     reading, _ = os.pipe()  # the other end stays open as long as this process lives
     subprocess.run(["setsid", "--fork", "sh", "-c", REMOVER, "sh", name], stdin=reading,
                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
     os.close(reading)
+    return name
 
 
 def build_image():
@@ -89,8 +93,7 @@ class Containers(Cluster):
     def __init__(self):
         super().__init__()
         self.compose_words = find_compose()
-        self.project = self.folder.name.lower()
-        remove_at_exit(self.project)
+        self.project = reserve_docker_name()
         self.environment.update(zip(PORTS, map(str, free_ports(len(PORTS)))),
                                 COMPOSE_PROJECT_NAME=self.project, MUSTER_IMAGE=IMAGE,
                                 MUSTER_BUILD_TYPE="None")
