@@ -1,19 +1,17 @@
 """Tests the backend for Django's tasks in real projects: django_project/, and the one from the
 manual."""
-import gzip
-import http.server
 import json
 import pathlib
 import shlex
 import shutil
 import sys
-import threading
 import unittest
 
 from lib.main import main
 from lib.pages import FENCED, TOP, Reader
 from lib.postgres import BINARIES, Postgres
 from lib.programs import wait_for
+from lib.sentry import start_fake_sentry
 
 PYTHON = TOP / "build/frameworks/python/bin/python"
 PROJECT = pathlib.Path(__file__).parent / "django_project"
@@ -24,17 +22,6 @@ NOT_TO_IMPORT = {"script.py": "import muster\nfrom django.tasks import TaskResul
                  "fabfile.py": "from invoke import task\n@task\ndef deploy(): 'muster'\n",
                  "python_2.py": "print 'muster'\n", "mail/test_mail.py": TASK,
                  "mail/tests/helpers.py": TASK, "mail/migrations/data.py": TASK}
-
-
-class Sentry(http.server.BaseHTTPRequestHandler):
-    """A fake Sentry that keeps the events of the envelopes that it receives."""
-
-    def do_POST(self):
-        body = gzip.decompress(self.rfile.read(int(self.headers["Content-Length"])))
-        _, item, payload, *_ = body.splitlines()
-        if json.loads(item)["type"] == "event":
-            self.server.events.append(json.loads(payload))
-        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n")
 
 
 class Django(unittest.TestCase):
@@ -134,14 +121,10 @@ def nap():
         self.assertEqual([self.run_job("nap") for _ in range(3)], [False] * 3)
 
     def test_sentry_gets_each_failure_once(self):
-        sentry = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sentry)
-        sentry.events = []
-        threading.Thread(target=sentry.serve_forever, daemon=True).start()
-        self.addCleanup(sentry.server_close)
-        self.addCleanup(sentry.shutdown)
+        events = []
         self.copy_project(f"""
 import sentry_sdk, sentry_sdk.integrations.dedupe as dedupe  # it would hide a second record
-sentry_sdk.init("http://key@127.0.0.1:{sentry.server_port}/1", shutdown_timeout=60, http_proxy="",
+sentry_sdk.init("{start_fake_sentry(self, events.append)}", shutdown_timeout=60, http_proxy="",
                 disabled_integrations=[dedupe.DedupeIntegration],
                 _experiments={{"transport_compression_algo": "gzip"}})
 LOGGING = {{"version": 1}}  # disables the loggers that exist""")
@@ -162,8 +145,8 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.assertCountEqual([job["id"] for job in self.run_muster_json("list", "--state=parked")],
                               failed)
         self.reader.programs[-1].stop()
-        self.assertCountEqual([event["logentry"]["params"][0] for event in sentry.events], failed)
-        self.assertTrue(all(event["exception"]["values"] for event in sentry.events))
+        self.assertCountEqual([event["logentry"]["params"][0] for event in events], failed)
+        self.assertTrue(all(event["exception"]["values"] for event in events))
 
     def test_pages(self):
         blocks = [text for page in ("moving/celery", "python")

@@ -1,9 +1,5 @@
 """The Active Job adapter under `muster dev`. Most cases are in rails/cases.rb."""
-import gzip
-import http.server
 import json
-import pathlib
-import threading
 import unittest
 import urllib.request
 
@@ -13,6 +9,7 @@ from lib.main import main
 from lib.pages import FENCED, PART
 from lib.postgres import BINARIES, Postgres
 from lib.programs import wait_for
+from lib.sentry import start_fake_sentry
 
 GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "puma",
         "sentry-rails")
@@ -56,37 +53,19 @@ p [Muster.list_queues.select(&:paused).map(&:queue), browser.response.headers["S
 """}
 
 
-def start_fake_sentry(case: Case, file: pathlib.Path) -> str:
-    """Starts a receiver that appends Sentry's events to the file, and returns its DSN."""
-    class Receiver(http.server.BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            if self.headers["Content-Encoding"] == "gzip":
-                body = gzip.decompress(body)
-            with file.open("ab") as events:
-                events.write(body.splitlines()[-1] + b"\n")
-            self.send_response(200)
-            self.end_headers()
-
-        def log_message(self, *_: object) -> None:
-            pass
-
-    server = http.server.HTTPServer(("127.0.0.1", 0), Receiver)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    case.addCleanup(server.server_close)
-    case.addCleanup(server.shutdown)
-    return f"http://key@127.0.0.1:{server.server_port}/1"
-
-
 class Rails(Case):
     broker_first = False
+
+    def append_sentry_event(self, event: dict) -> None:
+        with (self.app / "sentry").open("a") as events:
+            events.write(json.dumps(event) + "\n")
 
     def run_cases(self, newer: bool) -> None:
         environment = rails.ruby_environment_or_skip(*GEMS, newer=newer)
         self.app = rails.copy_application(self.cluster.folder / "app")
         self.dev = dev = self.cluster.start(
             "dev", [rails.LIBRARY / "exe/muster", "dev", "--listen=127.0.0.1:0", "--slots=6"],
-            environment | {"SENTRY_DSN": start_fake_sentry(self, self.app / "sentry")},
+            environment | {"SENTRY_DSN": start_fake_sentry(self, self.append_sentry_event)},
             cwd=self.app)
         self.url = dev.wait_ready(r"ready url=(\S+)")[1]
         cases = self.cluster.start("cases", ["ruby", "cases.rb"], {

@@ -1,6 +1,4 @@
 """The TypeScript library's tarball with the real programs, Sentry and a browser."""
-import gzip
-import http.server
 import json
 import os
 import pathlib
@@ -8,11 +6,11 @@ import re
 import shutil
 import signal
 import tempfile
-import threading
 
 from lib import page, sdk
 from lib.main import main
 from lib.programs import marked, wait_for
+from lib.sentry import start_fake_sentry
 from lib.web import WebCase
 
 FILES = pathlib.Path(__file__).resolve().parent / "typescript"
@@ -41,23 +39,6 @@ process.once("SIGTERM", (signal) => setTimeout(() => {
   console.log("closed by", signal);
   process.exit();
 }));"""
-
-
-class SentryServer(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        body = b""
-        while size := int(self.rfile.readline(), 16):
-            body += self.rfile.read(size + 2)[:-2]
-        if self.headers["Content-Encoding"] == "gzip":
-            body = gzip.decompress(body)
-        _, header, item = map(json.loads, body.splitlines()[:3])
-        if header["type"] == "event":
-            self.server.events.append(item)
-        self.send_response(200)
-        self.end_headers()
-
-    def log_message(self, *_):
-        pass
 
 
 class Library(WebCase):
@@ -184,23 +165,17 @@ class Library(WebCase):
         self.assertFalse(self.submit_job("hold", {"file": self.gate}, **unique)["duplicate"])
 
     def test_sentry_gets_each_failure_once(self):
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), SentryServer)
-        threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
         setups = {"hooks": SENTRY, "console": CAPTURE_CONSOLE, "both": SENTRY + BOTH}
         for name, setup in setups.items():
             with self.subTest(name):
-                server.events = []
+                received = []
                 (self.project / f"{name}.js").write_text(f"{setup}\n{FOR_TEST}")
-                self.end_jobs_in_every_way(
-                    SETUP=f"./{name}.js",
-                    SENTRY_DSN=f"http://key@127.0.0.1:{server.server_port}/1")
-                events = {event["exception"]["values"][-1]["value"]: event
-                          for event in server.events}
+                self.end_jobs_in_every_way(SETUP=f"./{name}.js",
+                                           SENTRY_DSN=start_fake_sentry(self, received.append))
+                events = {event["exception"]["values"][-1]["value"]: event for event in received}
                 self.assertCountEqual(events, ["tagged", "throw", "forget", "rethrow", "parked",
                                                "The operation was aborted"])
-                self.assertEqual(len(server.events), len(events))
+                self.assertEqual(len(received), len(events))
                 cause, error = events["throw"]["exception"]["values"]
                 self.assertEqual((cause["type"], error["type"]), ("RangeError", "TypeError"))
                 self.assertEqual(error["stacktrace"]["frames"][-1]["function"], "errorWithSecret")
