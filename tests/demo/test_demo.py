@@ -191,7 +191,8 @@ class Demo(unittest.TestCase):
         self.nothing_left()
 
     def test_nobody_reads_on(self):
-        process = self.start(stdout=subprocess.PIPE)
+        # The demo notices at its next line, after a tenth of the jobs, so there must not be many.
+        process = self.start(environment=self.fewer_packages(), stdout=subprocess.PIPE)
         self.read_until(process, r"jobs; newest:")
         process.stdout.close()
         self.assertEqual(process.wait(timeout=30), 141)
