@@ -227,7 +227,7 @@ class LiveCopy(Salvaging):
 
     def test_a_copy_made_while_the_broker_ran(self):
         self.write_store_files()
-        self.cluster.start_broker(lease="10m", restart_grace="0s")
+        self.cluster.start_broker(restart_grace="0s")
         client = self.cluster.client()
         worker = self.cluster.raw_worker(queues=["live"], slots=300)
         args, parts = {id: job["args"] for id, job in BEFORE.jobs.items()}, []

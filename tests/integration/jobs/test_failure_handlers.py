@@ -88,6 +88,7 @@ class Handlers(Case):
         self.assertEqual(len(self.json("list")), 3)
 
     def test_any_message_is_json_that_fits(self):
+        self.cluster.restart_broker(lease="60s")  # The raw worker sends no heartbeats.
         worker = self.cluster.raw_worker(kinds=["k"], credit=1)
         for number, text in enumerate(('"\\\n\t\x1b', "é" * 512, "\x01" * 1024, "🙂" * 256), 1):
             job = self.submit("k", *HANDLED)

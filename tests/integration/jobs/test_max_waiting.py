@@ -9,6 +9,8 @@ from lib.programs import wait_for
 
 
 class MaxWaiting(Case):
+    settings = {"lease": "60s"}  # A raw worker sends no heartbeats while the test runs commands.
+
     def setUp(self):
         super().setUp()
         self.muster("limit", "set", "--queue=default", "--max-waiting=3")

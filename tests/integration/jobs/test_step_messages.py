@@ -11,6 +11,8 @@ WEEK_MS = 7 * 86_400_000
 
 
 class Steps(Case):
+    settings = {"lease": "60s"}  # A raw worker sends no heartbeats while the test runs commands.
+
     def setUp(self):
         super().setUp()
         self.client = self.cluster.client()

@@ -20,6 +20,8 @@ def key_fields(**named):
 
 
 class Unique(Case):
+    settings = {"lease": "60s"}  # A raw worker sends no heartbeats while the test runs commands.
+
     def setUp(self):
         super().setUp()
         self.client = self.cluster.client()

@@ -94,7 +94,7 @@ class Report:
 
 class Salvaging(Case):
     broker_first = False
-    settings = {"disk-reserve": "1MiB"}
+    settings = {"disk-reserve": "1MiB", "lease": "10m"}  # A raw worker sends no heartbeats.
 
     def write_store_files(self, **changed):
         """Writes the store's files into the data directory. The arguments `mdb` and `wal` replace a
