@@ -45,8 +45,10 @@ class ComposeCase(FleetCase):
 
 class KilledTest(unittest.TestCase):
     def test_removes_all_of_its_own_and_nothing_else(self):
+        # Without --no-deps, compose 1.29 waits for the end of `keys`, which it has not started.
         script = ("from lib.compose import Containers; cluster = Containers(); cluster.remove(); "
-                  "cluster.compose('up', '--no-start', 'broker'); print(cluster.project); input()")
+                  "cluster.compose('up', '--no-start', '--no-deps', 'broker'); "
+                  "print(cluster.project); input()")
         with subprocess.Popen([sys.executable, "-Buc", script], cwd=os.path.dirname(__file__),
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as test:
             label = LABEL + test.stdout.readline().strip()
