@@ -201,7 +201,7 @@ class Shards(Case):
         self.json("--broker", other, "submit", "k")
         again = self.json("--broker", other, *words, stdin=lines)
         self.assertEqual((again["submitted"], again["duplicates"]), (0, 3000))
-        jobs = [job for job in self.at_both("list", "--limit", 1000) if job["args"] != {}]
+        jobs = [job for job in self.at_both("list", "--limit", 5000) if job["args"] != {}]
         self.assertEqual({number(job["id"]) & 0xff for job in jobs}, {0, 2})
         for job in jobs[:2] + jobs[-2:]:
             told = self.json("--broker", other, "submit", "k", job["args"], "--idempotency-key",
