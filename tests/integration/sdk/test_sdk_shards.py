@@ -9,6 +9,16 @@ from lib.shards import ShardsCase, shard_of
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
+def repeat_if_cut_off(submit):
+    """Returns the results of `submit`, from a run in which no request was under way at the
+    library's timeout. Such a request rightly leaves its jobs in doubt."""
+    def results_if_answered():
+        results = submit()
+        codes = {one["thrown"]["code"] for one in results if "thrown" in one}
+        return "unreachable" not in codes and results
+    return wait_for(results_if_answered, "an answer to the last request")
+
+
 class ShardAway(ShardsCase):
     def start_clients(self, timeout):
         return {language: peers.Client(self.cluster, [subject, "client", timeout],
@@ -43,9 +53,11 @@ class ShardAway(ShardsCase):
         key = self.find_key_for_shard(0)
         self.kill_shard(0)
         for language, client in self.start_clients("2s").items():
-            asked = [client.send_command("submit", kind="echo", args=[language, 0], options=options)
-                     for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
-            for told in map(client.await_answer, asked):
+            def submit_three():
+                asked = [client.send_command("submit", kind="echo", args=[language, 0], options=one)
+                         for one in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
+                return list(map(client.await_answer, asked))
+            for told in repeat_if_cut_off(submit_three):
                 self.assertEqual((told["thrown"]["code"], told["thrown"]["may_exist"]),
                                  ("shard_away", False), language)
 
@@ -80,8 +92,9 @@ class ShardAway(ShardsCase):
         self.start_web_for_all_shards()
         self.kill_shard(1)
         for language, client in self.start_clients("2s").items():
-            told = client.ask("submit_many", kind="echo", args=list(range(3000)),
-                              options={"idempotency_key": language})
+            told = repeat_if_cut_off(lambda: client.ask(
+                "submit_many", kind="echo", args=list(range(3000)),
+                options={"idempotency_key": language}))
             self.assertGreater(sum("id" in one for one in told[2000:]), 500, language)
             self.assertEqual({(one["thrown"]["code"], one["thrown"]["may_exist"])
                               for one in told if "thrown" in one}, {("shard_away", False)})
