@@ -59,19 +59,19 @@ static int read_shard_state(struct moving *x)
     return 0;
 }
 
-/* Takes the lock, which keeps brokers away until the move is complete. */
+/* Takes the lock, which keeps brokers away until the move is complete. It waits a moment, since
+ * PostgreSQL ends the session of a broker or of another move only after that program has ended. */
 static int connect_and_lock_shard(struct moving *x)
 {
     struct db *db = &x->s.db;
     uint32_t shard = x->m->shard;
-    uint64_t locked;
     int error = db_open(db, x->m->address, "musterd --restore");
     if (!error)
         error = schema_check(db);
     if (!error)
-        error = db_query_numbers(db, &locked, 1, "SELECT pg_try_advisory_lock(%d, %u)::int",
-                                 LOCK_CLASS, shard);
-    if (!error && !locked)
+        error = db_run(db, "SET LOCAL lock_timeout = '2s'; SELECT pg_advisory_lock(%d, %u)",
+                       LOCK_CLASS, shard);
+    if (error == MUSTER_EBUSY)
         return fail_with_reason(x, MUSTER_EINUSE,
                                 "a broker serves it from this database; stop that first");
     if (!error) /* The row's lock waits for a commit of a broker that has just been killed. */

@@ -7,9 +7,18 @@ from test_postgres import Shared
 
 from lib.cluster import READY
 from lib.main import main
+from lib.postgres import Session
 from lib.programs import NotReady, bin_folder, wait_for
 
 TABLES = ("shard", "log", "snap", "beat")
+LOCK_SHARD_0 = "SELECT pg_advisory_lock(1836409716, 0)"
+UNLOCK_WHEN_WANTED = """DO $$ BEGIN
+    FOR look IN 1..3000 LOOP
+        EXIT WHEN EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted);
+        PERFORM pg_sleep(0.01);
+    END LOOP;
+    PERFORM pg_advisory_unlock_all();
+END $$"""
 
 
 class Moved(Shared):
@@ -78,6 +87,20 @@ class Moves(Moved):
             self.assertEqual(status, 2)
             self.assertIn(f"were moved to {self.cluster.data} on ", said)
         start_check_and_submit(None)
+
+    def test_a_session_may_outlive_its_broker(self):
+        """PostgreSQL frees the lock only when it has noticed that the broker is gone."""
+        broker = self.cluster.start_broker()
+        self.submit("work")
+        broker.kill()
+        holder = Session(self.store)
+        self.addCleanup(holder.close)
+        holder.sql(LOCK_SHARD_0)
+        move = self.cluster.start("move", [bin_folder() / "musterd", f"--restore={self.store}",
+                                           f"--data={self.cluster.data}"])
+        holder.sql(UNLOCK_WHEN_WANTED)
+        self.assertEqual(move.wait(), 0, move.log())
+        self.assertIn(": 1 ready", move.out())
 
     def test_groups_and_limits_move_too(self):
         def read_broker_state():
