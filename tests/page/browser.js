@@ -15,8 +15,11 @@ const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 // happen if this test has a network of its own (tests/integration/lib/main.py).
 const OTHERS = "net::ERR_NETWORK_CHANGED";
 
+// A view's heading, but not that of the placeholder that waits for the first answer.
+const LOADED = "h1:not([aria-busy=true] *)";
+
 /** Loads the page until the selector `shows` appears, and retries if Chromium dropped the load. */
-export async function openPage(page, address, shows = "h1") {
+export async function openPage(page, address, shows = LOADED) {
     for (const begun = Date.now();;) {
         try {
             const answer = await page.goto(address);
