@@ -174,6 +174,15 @@ class NotReady(AssertionError):
         self.status = program.process.returncode
 
 
+def has_ended(pid):
+    """Whether all threads of a process have ended, so that its files and locks are free."""
+    try:
+        status = pathlib.Path(f"/proc/{pid}/status").read_text(errors="replace")
+    except OSError:
+        return True
+    return "State:\tZ" in status and "Threads:\t1\n" in status
+
+
 def marked(marker):
     """(pid, command) of all processes that have this environment variable."""
     found = []
