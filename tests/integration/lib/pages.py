@@ -19,7 +19,7 @@ import subprocess
 
 from lib import sdk
 from lib.cluster import Cluster
-from lib.programs import Program, bin_folder, has_ended, wait_for
+from lib.programs import Program, alive, bin_folder, wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PART = re.compile(r"^<!-- (?P<how>file|append): (?P<file>\S+) -->\n```\w+\n(?P<text>.*?)^```$|"
@@ -182,7 +182,7 @@ class Reader:
         parts = program.tree()
         program.signal(signal.SIGQUIT)
         program.wait()
-        wait_for(lambda: all(map(has_ended, parts)), f"the end of all parts of {name}")
+        wait_for(lambda: not any(map(alive, parts)), f"the end of all parts of {name}")
 
     def wait_for_log_line(self, name, line):
         """Waits for the line in the program's log, and returns the line. If it never appears,

@@ -174,13 +174,13 @@ class NotReady(AssertionError):
         self.status = program.process.returncode
 
 
-def has_ended(pid):
-    """Whether all threads of a process have ended, so that its files and locks are free."""
+def alive(pid):
+    """Whether any thread of a process runs. Until the last ends, it keeps its files and locks."""
     try:
         status = pathlib.Path(f"/proc/{pid}/status").read_text(errors="replace")
     except OSError:
-        return True
-    return "State:\tZ" in status and "Threads:\t1\n" in status
+        return False
+    return "State:\tZ" not in status or "Threads:\t1\n" not in status
 
 
 def marked(marker):

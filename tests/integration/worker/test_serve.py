@@ -11,18 +11,10 @@ import signal
 from lib import wire
 from lib.cluster import WORKER_READY
 from lib.main import main
-from lib.programs import marked, quiet_time, wait_for
+from lib.programs import alive, marked, quiet_time, wait_for
 from lib.serve import SERVE, Served
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "docs" / "examples" / "serve"
-
-
-def alive(pid):
-    """It runs: neither gone nor a zombie."""
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
-    except OSError:
-        return False
 
 
 def parent(pid):

@@ -6,7 +6,7 @@ import time
 
 from lib.cluster import ANYWHERE, WORKER_READY, Case
 from lib.main import main
-from lib.programs import quiet_time, wait_for
+from lib.programs import alive, quiet_time, wait_for
 from lib.wire import id_text
 
 GATE = {"gate": 'exec sh "$HANDLERS/gate.sh" gate', "work": 'exec sh "$HANDLERS/work.sh"'}
@@ -17,14 +17,6 @@ setsid sh -c 'echo $$ >>family; sleep 1000 & wait' &
 echo $$ >>family
 echo "start $MUSTER_JOB_ID" >>"$HANDLER_LOG"
 wait"""
-
-
-def alive(pid):
-    """It runs: neither gone nor a zombie."""
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
-    except OSError:
-        return False
 
 
 class Killed(Case):
