@@ -7,7 +7,6 @@ await runInBrowser(address, async page => {
     for (const one of views) {
         const [name, view] = one.split(/=(.*)/s);
         await openPage(page, new URL(view, address).href);
-        await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
         await page.screenshot({ path: `${folder}/${name}.png`, scale: "css", fullPage: true });
     }
 }, { viewport: { width: 1280, height: 360 } });

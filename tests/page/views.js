@@ -13,7 +13,6 @@ await runInBrowser(address, async page => {
         await page.setViewportSize({ width, height: 900 });
         for (const view of views) {
             await openPage(page, new URL(view, address).href);
-            await page.locator("[aria-busy=true]").waitFor({ state: "detached" });
             if (view.startsWith("job?")) await page.keyboard.press("?");
             const out = await page.evaluate(
                 "document.documentElement.scrollWidth - document.documentElement.clientWidth");
