@@ -7,7 +7,7 @@ set(long conformance_steps data_sync key_args nextjs package postgres postgres_a
          web_history web_lost web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
-foreach(release FIRST SECOND THIRD)
+foreach(release FIRST SECOND THIRD FOURTH)
   add_test(NAME build_release.${release}
            COMMAND ${MUSTER_PYTHON} -B -m lib.released ${release}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -32,7 +32,7 @@ function(muster_integration)
       set_tests_properties(integration.${name} PROPERTIES COST 50)
     endif()
     file(STRINGS test_${name}.py imported REGEX "^from lib.released import ")
-    string(REGEX MATCHALL "FIRST|SECOND|THIRD" releases "${imported}")
+    string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH" releases "${imported}")
     list(TRANSFORM releases PREPEND release_)
     set_tests_properties(integration.${name} PROPERTIES FIXTURES_REQUIRED "${releases}")
     muster_test_threads(integration.${name})

@@ -13,6 +13,7 @@ from lib.programs import bin_folder
 FIRST = "5a34b7d"
 SECOND = "baa2499"  # the first with PostgreSQL and muster web
 THIRD = "a71977c"  # the first with data.wal, muster alerts and the three libraries
+FOURTH = "3d2612d"  # 0.2.0, the first with steps and signals
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -78,4 +79,4 @@ class Mixed(Cluster):
 
 
 if __name__ == "__main__":
-    build_release({"FIRST": FIRST, "SECOND": SECOND, "THIRD": THIRD}[sys.argv[1]])
+    build_release(globals()[sys.argv[1]])
