@@ -9,6 +9,7 @@
 #define NAME_COLUMN 19
 
 static const struct command commands[] = {
+#define HEADING(title)
 #define COMMAND(symbol, name, usage, about) {name, usage, about, &cmd_##symbol},
 #include "client/cli/commands.def"
 };
@@ -189,25 +190,25 @@ bool command_is_group(const char *word)
     return false;
 }
 
-static void print_line(const struct command *c)
+static void print_line(const char *name, const char *about)
 {
-    printf("  %-*s%s\n", NAME_COLUMN, c->name, c->about);
+    printf("  %-*s%s\n", NAME_COLUMN, name, about);
 }
 
 void command_print_all(void)
 {
     printf("muster submits jobs to a musterd broker, follows them, and operates its queues.\n\n"
-           "Usage: muster [options] COMMAND ...\n\nCommands:\n");
-    for (size_t i = 0; i < COMMAND_COUNT; i++)
-        print_line(&commands[i]);
+           "Usage: muster [options] COMMAND ...\n");
+#define HEADING(title)                      printf("\n%s:\n", title);
+#define COMMAND(symbol, name, usage, about) print_line(name, about);
+#include "client/cli/commands.def"
     printf("\nOptions, before or after the command:\n");
     options_print(cli_global_rows);
-    printf(
-        "\n"
-        "Exit status: 0 done; 1 a job is parked, cancelled or expired, lines or schedules were "
-        "refused,\n"
-        "or the broker is not healthy; 2 usage; 3 not found; 4 no broker; 5 refused; 6 timed out.\n"
-        "muster COMMAND --help explains one command.\n");
+    printf("\n"
+           "Exit status: 0 done; 1 a job is parked, cancelled or expired, lines or\n"
+           "schedules were refused, or the broker is not healthy; 2 usage; 3 not found;\n"
+           "4 no broker; 5 refused; 6 timed out.\n"
+           "muster COMMAND --help explains one command.\n");
 }
 
 void command_print_group(const char *word)
@@ -216,7 +217,7 @@ void command_print_group(const char *word)
     printf("Commands:\n");
     for (size_t i = 0; i < COMMAND_COUNT; i++)
         if (strncmp(commands[i].name, word, len) == 0)
-            print_line(&commands[i]);
+            print_line(commands[i].name, commands[i].about);
     printf("\nmuster %s COMMAND --help explains one.\n", word);
 }
 

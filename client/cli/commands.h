@@ -16,6 +16,7 @@ struct command {
     const struct cli_command *body;
 };
 
+#define HEADING(title)
 #define COMMAND(symbol, name, usage, about) extern const struct cli_command cmd_##symbol;
 #include "client/cli/commands.def"
 

@@ -17,7 +17,7 @@
 #include "proto/settings/option_hints.h"
 
 #define HELP_COLUMN 34
-#define HELP_WIDTH  98
+#define HELP_WIDTH  79
 
 static bool looks_like_option(const char *word)
 {

@@ -32,8 +32,7 @@ _muster_commands()
     local line inside=''
     while IFS= read -r line; do
         case $line in
-        Commands:) inside=1 ;;
-        '') inside='' ;;
+        Usage:*) inside=1 ;;
         *) [[ $inside && $line =~ ^\ \ ([a-z][a-z-]*( [a-z]+)?)\ {2,} ]] && echo "${BASH_REMATCH[1]}" ;;
         esac
     done < <("$1" --help 2>/dev/null)

@@ -56,6 +56,14 @@ class WithoutBroker(Completion):
         super().setUp()
         self.cluster.endpoints["frontend"] = f"ipc://{self.cluster.folder}/nobody"
 
+    def test_help_groups_the_commands_and_fits_a_terminal(self):
+        text = self.help("muster")
+        self.assertLess(max(map(len, text.splitlines())), 80)
+        groups = text.partition("\n\nOptions")[0].split("\n\n")[2:]
+        for group in groups:
+            self.assertRegex(group, r"^[A-Z].*:(\n  [a-z].*){2,12}$")
+        self.assertEqual(re.findall(r"\n  (\w+)", groups[0]), ["dev", "up", "submit", "monitor"])
+
     def test_every_command_and_option(self):
         commands = re.findall(r"^  ([a-z][a-z-]*(?: [a-z]+)?) {2,}",
                               self.help("muster").partition("Options")[0], re.M)
