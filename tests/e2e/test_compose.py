@@ -22,6 +22,7 @@ from lib.cluster import Case
 from lib.compose import FOLDER, IMAGE, LABEL, Containers, Pair, build_image, find_compose
 from lib.fleet import FleetCase
 from lib.main import main
+from lib.pages import readme_blocks
 from lib.programs import bin_folder, wait_for
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 5)  # each takes 7 s, mostly for monitors to follow
@@ -248,7 +249,7 @@ class Failover(ComposeCase):
 
 
 class Page(Case):
-    """What compose/README.md says, pasted into a shell."""
+    """What compose/README.md says, pasted into a shell. The main README starts the cluster."""
 
     broker_first = False
 
@@ -257,13 +258,18 @@ class Page(Case):
 
     def script(self):
         text = (FOLDER / "README.md").read_text()
-        for ours, theirs in (("$ docker compose build\n", ""),  # the module has done that
+        [block] = readme_blocks("Start the Compose cluster")
+        start = "".join(f"$ {line.partition('#')[0].strip()}\n" for line in block.splitlines())
+        for ours, theirs in (("$ docker compose build\n$ docker compose up -d\n", start),
+                             ("$ docker compose build\n", ""),  # the module has done that
+                             ("logs --follow", "logs"),  # it would never end
                              ("docker compose", "compose"),
                              ("127.0.0.1:7680", "127.0.0.1:$MUSTER_WEB_PORT"),
                              ("127.0.0.1:7670", "127.0.0.1:$MUSTER_PORT"),
                              ("127.0.0.1:7770", "127.0.0.1:$MUSTER_STANDBY_PORT"),
                              ("docker-compose.yml:postgres.yml",
                               shlex.quote(f"{FOLDER}/docker-compose.yml:{FOLDER}/postgres.yml"))):
+            self.assertIn(ours, text)
             text = text.replace(ours, theirs)
         fences = re.findall(r"^```\n(.*?)^```", text, re.M | re.S)
         commands = re.findall(r"^\$ ((?:.*\\\n)*.*)", "".join(fences), re.M)

@@ -1,1 +1,1 @@
-muster_integration(data_sync moving table_walk tutorial)
+muster_integration(data_sync moving readme_uses table_walk tutorial)

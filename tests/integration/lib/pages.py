@@ -5,7 +5,7 @@ block, which means its own terminal. Comments do what the text tells the reader 
 saves the next block as a file, `append: NAME` adds it to one, `kill: PROGRAM` ends a program, and
 `run: COMMAND` runs a command whose output does not matter, with $SOURCE for the folder of the
 source. `run` alone runs the commands of the next block, and `log: PROGRAM` looks for its lines in a
-program's log. Where no output is shown, a command must succeed.
+program's log or output. Where no output is shown, a command must succeed.
 
 Pages for operators use the endpoints and folders of real hosts. The reader has others instead, and
 does what apt, an editor and systemd would do.
@@ -25,7 +25,7 @@ TOP = pathlib.Path(__file__).resolve().parents[3]
 PART = re.compile(r"^<!-- (?P<how>file|append): (?P<file>\S+) -->\n```\w+\n(?P<text>.*?)^```$|"
                   r"^<!-- kill: (?P<kill>[^\n]+) -->$|^<!-- run: (?P<run>[^\n]+) -->$|"
                   r"^<!-- run -->\n```sh\n(?P<script>.*?)^```$|"
-                  r"^<!-- log: (?P<log>\S+) -->\n```\n(?P<lines>.*?)^```$|"
+                  r"^<!-- log: (?P<log>[^\n]+) -->\n```\n(?P<lines>.*?)^```$|"
                   r"^```console\n(?P<console>.*?)^```$", re.M | re.S)
 FENCED = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"(musterd(?! --(check|verify|compact|restore))|muster-worker|"
@@ -53,6 +53,13 @@ editor() { printf 'exec:\n  word.count: wc -w\n' >>"$1"; }
 runuser() { shift 3; "$@"; }
 type jq >/dev/null || jq() { :; }
 """
+
+
+def readme_blocks(heading):
+    """Returns the code blocks in a section of the README."""
+    text = (TOP / "README.md").read_text(encoding="utf-8")
+    section = text.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
+    return [code for _, code in FENCED.findall(section)]
 
 
 def line_pattern(expected):
@@ -190,7 +197,7 @@ class Reader:
         program, found = self.find_program(name), re.compile(f"^{line_pattern(line)}$", re.M)
 
         def read_normalized_log():
-            return program.log().replace(f"{self.folder}/var/", "/var/")
+            return (program.log() + program.out()).replace(f"{self.folder}/var/", "/var/")
         try:
             wait_for(lambda: found.search(read_normalized_log()), line)
             return line

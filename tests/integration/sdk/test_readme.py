@@ -1,32 +1,59 @@
-"""The README's job in TypeScript works as it stands there, and so does its installation."""
+"""The README's jobs work as they stand there, and so does the guides' installation with npm."""
 import pathlib
 import re
+import shutil
 import tempfile
 import unittest
 
 from lib import sdk
 from lib.main import main
-from lib.pages import FENCED, TOP, Reader
+from lib.pages import TOP, Reader, readme_blocks
 from lib.programs import wait_for
 
-PAGES = ("README.md", "docs/typescript.md", "docs/examples/nextjs/README.md")
+PAGES = ("docs/typescript.md", "docs/examples/nextjs/README.md")
 MAC = 'Object.defineProperties(process, {platform: {value: "darwin"}, arch: {value: "arm64"}});'
 
 
-class Readme(unittest.TestCase):
-    def test_job_succeeds_at_the_second_attempt(self):
+class Jobs(unittest.TestCase):
+    def setUp(self):
+        self.reader = Reader()
+        self.addCleanup(lambda: self.assertFalse(self.reader.close()))
+        for code in readme_blocks("Jobs in TypeScript, Ruby and Python"):
+            self.reader.save_file(re.match("(?://|#) (.*)", code)[1], code)
+
+    def commands(self, language):
+        """Returns the commands that start muster and submit the job, from the README's table."""
         text = (TOP / "README.md").read_text(encoding="utf-8")
-        reader = Reader()
-        self.addCleanup(lambda: self.assertFalse(reader.close()))
-        for language, code in FENCED.findall(text):
-            if language == "ts":
-                reader.save_file(re.match("// (.*)", code)[1], code)
-        reader.install_library_and_start(text)
-        submit = re.search(r"^npx tsx (\S+)", text, re.M)[1]
-        self.assertEqual(reader.run_in_shell(f"node --import tsx {submit}"), "Hello, Ada\n")
-        wait_for(lambda: re.search("completed greet.*attempt 2", reader.programs[-1].out()),
+        return re.search(rf"^\| \[{language}.* \| `(.*)` \| `(.*)` \|$", text, re.M).groups()
+
+    def run_from_source(self, language, muster, variable, library):
+        """Runs both commands with the library in the source, which saves packing it."""
+        start, submit = (one.removeprefix("bundle exec ") for one in self.commands(language))
+        env = f"env PYTHONDONTWRITEBYTECODE=1 {variable}='{TOP / library}'"
+        self.reader.start(f"{env} {start.replace('muster', muster, 1)}", "")
+        url = self.reader.programs[-1].wait_ready("ready url=(.*)")[1]
+        self.assertEqual(self.reader.run_in_shell(f"{env} MUSTER_URL={url} {submit}"),
+                         "Hello, Ada\n")
+
+    def test_typescript_succeeds_at_the_second_attempt(self):
+        start, submit = self.commands("TypeScript")
+        self.reader.install_library_and_start(start)
+        self.assertEqual(self.reader.run_in_shell(submit.replace("npx tsx", "node --import tsx")),
+                         "Hello, Ada\n")
+        wait_for(lambda: re.search("completed greet.*attempt 2", self.reader.programs[-1].out()),
                  "the second attempt")
 
+    @unittest.skipUnless(shutil.which("ruby"), "ruby is not installed")
+    def test_ruby(self):
+        self.run_from_source("Ruby", 'ruby "$SOURCE/client/sdk/ruby/exe/muster"',
+                             "RUBYLIB", "client/sdk/ruby/lib")
+
+    def test_python(self):
+        self.run_from_source("Python", "python3 -c 'from muster.cli import main; main()'",
+                             "PYTHONPATH", "client/sdk/python")
+
+
+class Installation(unittest.TestCase):
     def test_installed_project_also_installs_on_a_mac(self):
         packages = sdk.pack_tarballs()[0].parent
         for page in PAGES:
