@@ -93,4 +93,3 @@ jobs:
           MUSTER_IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}" sh client/package/publish.sh packages
         env:
           GH_TOKEN: ${{ github.token }}
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -81,7 +81,8 @@ step_npm() {
         if [ -n "$(npm view "${file%-"$version".tgz}@$version" version 2>/dev/null)" ]; then
             say "$file is there already"
         else
-            npm publish "./$file" --loglevel=warn
+            npm publish "./$file" --loglevel=warn ||
+                die "cannot publish $file; for npm's set-up, see Releases in CONTRIBUTING.md"
         fi
     done
 }
