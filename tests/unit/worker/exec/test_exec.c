@@ -18,6 +18,8 @@
 #include "tests/unit/worker/exec_rig.h"
 
 /* X(symbol, command) */
+#define READY "echo $$ > $RIG_DIR/ready; "
+
 #define COMMANDS                                                                                   \
     X(TRUE, "true")                                                                                \
     X(EXIT_3, "echo ' first'; echo 'a reason' >&2; echo >&2; exit 3")                              \
@@ -41,12 +43,12 @@
     X(ENVIRONMENT, "echo $MUSTER_JOB_ID $MUSTER_KIND $MUSTER_QUEUE $MUSTER_ATTEMPT $MUSTER_TOKEN") \
     X(SCHEDULE, "echo ${MUSTER_SCHEDULE-none} ${MUSTER_NOMINAL_TIME-none}")                        \
     X(NO_STDIN, "exec <&-; echo done")                                                             \
-    X(BAR,                                                                                         \
-      "printf 'one\\n\\r 50%%|##  |\\r\\033[32m100%%|####|\\033[0m \\n' >&2; exec sleep 1000")     \
-    X(TRACE, "printf 'Error: no\\n    at f (a.js:1:5)\\n' >&2; exec sleep 1000")                   \
+    X(BAR, "printf 'one\\n\\r 50%%|##  |\\r\\033[32m100%%|####|\\033[0m \\n' >&2; " READY          \
+           "exec sleep 1000")                                                                      \
+    X(TRACE, "printf 'Error: no\\n    at f (a.js:1:5)\\n' >&2; " READY "exec sleep 1000")          \
     X(SLEEP, "exec sleep 1000")                                                                    \
-    X(DEAF, "trap '' TERM; while :; do sleep 1000; done")                                          \
-    X(POLITE, "trap 'echo stopped; exit 0' TERM; sleep 1000 & wait")                               \
+    X(DEAF, "trap '' TERM; " READY "while :; do sleep 1000; done")                                 \
+    X(POLITE, "trap 'echo stopped; exit 0' TERM; sleep 1000 & " READY "wait")                      \
     X(CLOSES_STDOUT, "exec >&- 2>&-; exec sleep 0.3")                                              \
     X(BACKGROUND, "sleep 1000 & echo $! > $RIG_DIR/pid; echo ok")                                  \
     X(DAEMON, "setsid sh -c 'setsid sleep 1000 & echo $! > $RIG_DIR/pid' & "                       \
@@ -395,6 +397,16 @@ static void it_leads_a_group_with_plain_signals(void **state)
 
 /* ---- stopping ---- */
 
+/* Returns when the command has come to READY. Its time limit cannot strike before that, because
+ * only exec_rig_wait() looks at it. */
+static struct job *start_until_ready(size_t command, uint32_t timeout_ms)
+{
+    struct job *job = exec_rig_start(&rig, command, slice_of("\x80", 1), timeout_ms);
+
+    (void)noted_pid(dir, "ready");
+    return job;
+}
+
 static void run_timeout_ends_it(void **state)
 {
     struct job *job = exec_rig_start(&rig, SLEEP, slice_of("\x80", 1), 50);
@@ -403,13 +415,13 @@ static void run_timeout_ends_it(void **state)
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_TIMEOUT, "timeout", "stopped after 50 ms; it had logged nothing");
     assert_string_equal(job->note->signal, "SIGTERM");
-    job = exec_rig_start(&rig, BAR, slice_of("\x80", 1), 1000);
+    job = start_until_ready(BAR, 1000);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_TIMEOUT, "timeout", "stopped after 1 s; last line: 100%|####|");
-    job = exec_rig_start(&rig, TRACE, slice_of("\x80", 1), 1000);
+    job = start_until_ready(TRACE, 1000);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_TIMEOUT, "timeout", "stopped after 1 s; last line: at f (a.js:1:5)");
-    job = exec_rig_start(&rig, DEAF, slice_of("\x80", 1), 50);
+    job = start_until_ready(DEAF, 50);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_TIMEOUT, "timeout", NULL);
     assert_string_equal(job->note->signal, "SIGKILL");
@@ -417,7 +429,7 @@ static void run_timeout_ends_it(void **state)
     job = exec_rig_start(&rig, ENDLESS, slice_of("\x80", 1), 50);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_TIMEOUT, "timeout", NULL);
-    job = exec_rig_start(&rig, POLITE, slice_of("\x80", 1), 200);
+    job = start_until_ready(POLITE, 200);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_TIMEOUT, "timeout", NULL);
 }
@@ -431,11 +443,11 @@ static void cancel_and_drain_end_it(void **state)
     exec_rig_stop(&rig, job, STOP_CANCEL);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_CANCELLED, "cancelled", "ended by SIGTERM");
-    job = exec_rig_start(&rig, DEAF, slice_of("\x80", 1), 60000);
+    job = start_until_ready(DEAF, 60000);
     exec_rig_stop(&rig, job, STOP_DRAIN);
     exec_rig_wait(&rig, job);
     expect(job, OUTCOME_RELEASED, NULL, NULL);
-    job = exec_rig_start(&rig, DEAF, slice_of("\x80", 1), 60000);
+    job = start_until_ready(DEAF, 60000);
     rig.host.grace = (struct command_grace){60000, 60000, 60000};
     exec_rig_stop(&rig, job, STOP_NOW);
     exec_rig_wait(&rig, job); /* not for that long: it has no grace */
@@ -446,7 +458,7 @@ static void cancel_and_drain_end_it(void **state)
 /* A second, stronger reason is heard while the first one's grace runs. */
 static void a_stronger_stop_is_heard(void **state)
 {
-    struct job *job = exec_rig_start(&rig, DEAF, slice_of("\x80", 1), 60000);
+    struct job *job = start_until_ready(DEAF, 60000);
 
     (void)state;
     rig.host.grace.cancel_ms = 60000;
