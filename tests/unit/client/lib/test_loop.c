@@ -135,7 +135,7 @@ static void test_a_waiting_submit_needs_no_process(void **state)
     assert_int_equal(muster_submit_wait(client, &job, PATIENCE_MS, &ack, NULL, 0), 0);
     assert_int_equal(ack.id, 256);
     for (int i = 0; i < 200; i++) /* however many: they leave nothing to be processed */
-        assert_int_equal(muster_submit_wait(client, &job, 2000, &ack, NULL, 0), 0);
+        assert_int_equal(muster_submit_wait(client, &job, PATIENCE_MS, &ack, NULL, 0), 0);
     assert_int_equal(muster_client_process(client), 0);
 }
 

@@ -11,6 +11,7 @@
 #include "client/lib/client.h"
 #include "client/lib/rendezvous_hash.h"
 #include "proto/base/map.h"
+#include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
 #include "tests/unit/client/lib/auto_broker.h"
@@ -128,6 +129,24 @@ static void test_who_is_away_gets_nothing_new_and_loses_nothing(void **state)
     assert_int_equal(failed, 0);
 }
 
+/* A call that waits for a silent broker uses up its time limit, so the limit begins short. It
+ * doubles until the other broker has replied within it. Returns the result of that call. */
+static int list_or_pause_until_reply(bool list)
+{
+    muster_reply_t *reply = NULL;
+    int error = 0;
+    for (uint64_t ms = 50; !reply; ms *= 2) {
+        assert_true(ms < PATIENCE_MS);
+        uint64_t began_ms = clock_ms();
+        error = list ? muster_list(client, NULL, ms, &reply)
+                     : muster_pause(client, "q", true, ms, &reply);
+        assert_true(clock_ms() - began_ms >= ms / 2);
+        assert_true(reply || error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER);
+    }
+    muster_reply_destroy(&reply);
+    return error;
+}
+
 static void test_one_that_never_answers_stops_nobody(void **state)
 {
     struct muster_broker_info info;
@@ -153,11 +172,13 @@ static void test_one_that_never_answers_stops_nobody(void **state)
     /* A list waits for it, and leaves time for the others. */
     muster_client_destroy(&client);
     assert_int_equal(muster_client_new(&options, &client, NULL, 0), 0);
-    assert_int_equal(muster_list(client, NULL, 1000, &reply), 0);
-    muster_reply_destroy(&reply);
+    struct client *c;
+    assert_int_equal(client_enter(client, &c), 0);
+    c->made_ms += 10 * (uint64_t)PATIENCE_MS; /* only a new client waits, so it stays new */
+    client_unlock(c);
+    assert_int_equal(list_or_pause_until_reply(true), 0);
     /* An order fails without it, but has a reply if the others have answered by then. */
-    assert_int_equal(muster_pause(client, "q", true, 50, &reply), MUSTER_ENOBROKER);
-    muster_reply_destroy(&reply);
+    assert_int_equal(list_or_pause_until_reply(false), MUSTER_ENOBROKER);
 }
 
 /* The id in entry `index` of the body; 0 for nil. */

@@ -464,9 +464,9 @@ static void many_schedules_start_quickly(void **state)
     }
     fx_commit(fx);
     fx_reopen(fx);
-    uint64_t from = clock_us();
+    uint64_t from = clock_read_us(CLOCK_PROCESS_CPUTIME_ID);
     struct boot boot = fx_boot(fx);
-    uint64_t us = clock_us() - from;
+    uint64_t us = clock_read_us(CLOCK_PROCESS_CPUTIME_ID) - from;
     if (wanted)
         print_message("%u schedules: %llu ms\n", (unsigned)count, (unsigned long long)us / 1000);
     assert_int_equal(boot.schedule_count, count);
