@@ -28,16 +28,17 @@ class Advances(Case):
         self.assertEqual((len(job["attempts"]), job["checkpoint"]), (1, 1))
 
     def test_a_large_checkpoint(self):
-        """A checkpoint above 32 KiB reaches the handler as a file."""
+        """A checkpoint above 32 KiB reaches the handler as a file, and not as a variable."""
         self.cluster.start_worker(kinds={"on": r"""
             if [ "$MUSTER_ATTEMPT" = 1 ]; then
                 printf 'checkpoint "%060000d"\n' 7 >&3
                 exit 1
             fi
-            [ -z "${MUSTER_CHECKPOINT+set}" ]
+            echo ${MUSTER_CHECKPOINT+variable} ${MUSTER_CHECKPOINT_FILE+file} >>"$HANDLER_LOG"
             exec cat "$MUSTER_CHECKPOINT_FILE" """})
         job = self.wait_state(self.submit("on", "--backoff=fixed:1ms"), "completed")
         self.assertEqual(job["result"], "7".rjust(60000, "0"))
+        self.assertEqual(self.cluster.handled(), [["file"]])
 
     def test_only_failures_are_bounded(self):
         """A job may pause and resume any number of times; only failures are limited."""
