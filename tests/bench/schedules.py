@@ -15,7 +15,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 from lib.cluster import Cluster  # noqa: E402
-from lib.programs import wait_for  # noqa: E402
+from lib.programs import let_time_pass, wait_for  # noqa: E402
 
 READY = r"^muster scheduler: ready entries=(\d+)$"
 ZONES = ("UTC", "Europe/Berlin", "America/New_York", "Asia/Tokyo", "Australia/Lord_Howe",
@@ -26,10 +26,6 @@ def memory_mib(program):
     status = pathlib.Path(f"/proc/{program.process.pid}/status").read_text(encoding="ascii")
     return next(int(line.split()[1]) for line in status.splitlines()
                 if line.startswith("RssAnon")) / 1024
-
-
-def wait_until(clock):
-    wait_for(lambda: time.time() >= clock, "the time comes")
 
 
 def stamp(text):
@@ -83,7 +79,7 @@ def due_at_once(bench, count, rounds):
         wanted = bench.fired() + count
         if time.time() > at - 0.5:
             raise SystemExit("too slow to put the entries in time")
-        wait_until(at)
+        let_time_pass(at - time.time(), "asking before the runs are due would add load")
         wait_for(lambda wanted=wanted: bench.fired() >= wanted, "all have fired")
         took.append((time.time() - at) * 1000)
         if bench.fired() != wanted:

@@ -10,7 +10,7 @@ from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case, Cluster
 from lib.kills import KILLS, Kills
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 from lib.schedule_broker import FIRED, MISSED
 
 STORM = int(os.environ.get("MUSTER_STORM") or 2000)
@@ -299,7 +299,7 @@ class Killed(Kills, Case):
             victim = self.chance.choice(["alerts", "broker", "receiver"])
             if victim == "receiver":
                 alerts.receiver.kill()
-            wait_for(lambda moment=moment: time.monotonic() > moment, "the moment of the kill")
+            let_time_pass(moment - time.monotonic(), "the kill comes at a random moment")
             if victim == "alerts":
                 alerts.program.kill()
             {"alerts": alerts.start, "broker": self.kill_and_replace_broker,

@@ -17,7 +17,7 @@ from lib.cluster import Case
 from lib.handler_log import read_log
 from lib.main import main
 from lib.oracle import Oracle
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 
 BROKER_KILLS, WORKER_KILLS = 20, 40
 WORKERS = 3
@@ -99,14 +99,9 @@ class CrashLoop(Case):
 
     def kill_broker(self):
         self.cluster.broker.kill()
-        # Now and then the broker is away for a while.
         if self.random.random() < 0.3:
-            self.pause(0.3)
+            let_time_pass(0.3, "now and then the broker is away for a while")
         self.cluster.start_broker()
-
-    def pause(self, seconds):
-        until = time.monotonic() + seconds
-        wait_for(lambda: time.monotonic() > until, "time")
 
     def bulk(self):
         """One file with a key, again and again until all of it is in."""
@@ -131,7 +126,7 @@ class CrashLoop(Case):
             kills = ["broker"] * BROKER_KILLS + ["worker"] * WORKER_KILLS
             self.random.shuffle(kills)
             for kill in kills:
-                self.pause(self.random.uniform(0.1, 0.9))
+                let_time_pass(self.random.uniform(0.1, 0.9), "the kill comes at a random moment")
                 if kill == "broker":
                     self.kill_broker()
                 else:

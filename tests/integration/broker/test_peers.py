@@ -7,7 +7,7 @@ import time
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 
 
 class Peers(Case):
@@ -218,9 +218,9 @@ class Leases(Peers):
         worker = self.cluster.raw_worker(credit=1)
         worker.jobs(1)
         os.kill(self.cluster.broker.pid, signal.SIGSTOP)
-        deadline = time.monotonic() + 3  # three leases
-        while time.monotonic() < deadline:
-            worker.receive(0.1)
+        let_time_pass(3, "the broker stands still for three leases")
+        while worker.receive(0.1):  # Drops what the broker had sent before.
+            pass
         os.kill(self.cluster.broker.pid, signal.SIGCONT)
         for _ in range(5):
             worker.send("HEARTBEAT")

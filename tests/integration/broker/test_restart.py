@@ -3,11 +3,10 @@ and nothing beyond a mark is held back."""
 import os
 import signal
 import threading
-import time
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import quiet_time, wait_for
+from lib.programs import let_time_pass, quiet_time, wait_for
 from lib.wire import id_number, id_text
 
 GATE = {"gate": 'exec sh "$HANDLERS/gate.sh" gate', "work": 'exec sh "$HANDLERS/work.sh"'}
@@ -219,8 +218,7 @@ class Restart(Case):
         jobs = [self.submit("gate") for _ in range(2)]
         self.wait_handled("start", count=2)
         os.kill(self.cluster.broker.pid, signal.SIGSTOP)
-        deadline = time.monotonic() + 4
-        wait_for(lambda: time.monotonic() > deadline, "longer than the lease")
+        let_time_pass(4, "the broker stands still for longer than the lease")
         os.kill(self.cluster.broker.pid, signal.SIGCONT)
         stats = self.json("stats")
         self.assertEqual(stats["lapses"], 0)

@@ -68,6 +68,13 @@ def wait_for(condition, what, timeout=PATIENCE):
         time.sleep(min(max(SHORTEST_PAUSE, min(2 * looks, 8) * took), LONGEST_PAUSE))
 
 
+def let_time_pass(seconds, reason):
+    """Sleeps, where time itself is what a test needs: the length of an outage, or the moment of a
+    kill. `reason` tells the reader why. For anything that can be observed, use wait_for()."""
+    assert reason, "a sleep needs a reason"
+    time.sleep(max(seconds, 0))
+
+
 def preloaded(library, **more):
     """The environment for a program that preloads this library. AddressSanitizer wants to be loaded
     first, but accepts the second place. LD_PRELOAD cannot name a path with a space."""

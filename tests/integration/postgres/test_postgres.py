@@ -13,7 +13,7 @@ from lib.cluster import ANYWHERE, READY, Case
 from lib.main import main
 from lib.oracle import Oracle
 from lib.postgres import Postgres
-from lib.programs import bin_folder, quiet_time, wait_for
+from lib.programs import bin_folder, let_time_pass, quiet_time, wait_for
 
 STANDBY = r"^musterd: standby shard=(\d+)$"
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
@@ -98,7 +98,8 @@ class TakeOver(Shared):
         worker.nothing_but(within=0.2)
         worker.credit(20)
         client.send("STATS", 99)
-        wait_for(lambda: time.monotonic() - stopped > STOPPED_S, "time")
+        let_time_pass(stopped + STOPPED_S - time.monotonic(),
+                      "the first broker stands still until long after the takeover")
         written = self.count_commits_of_earlier_epochs()
         first.signal(signal.SIGCONT)
         self.assertEqual(first.wait(), 1)
@@ -122,9 +123,7 @@ class Away(Shared):
         self.postgres.stop()
         self.cluster.open_gate()
         submit = self.cluster.start_muster("submit", "submit", "work", "--wait", "--timeout=60s")
-        # This is longer than a broker keeps answering without a heartbeat in the database.
-        until = time.monotonic() + 3
-        wait_for(lambda: time.monotonic() > until, "time")
+        let_time_pass(3, "longer than a broker keeps answering without a heartbeat in the database")
         self.assertTrue(submit.alive())
         self.postgres.start()
         self.assertEqual(submit.wait(), 0, submit.log())

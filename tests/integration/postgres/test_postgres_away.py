@@ -11,7 +11,7 @@ from test_postgres import STANDBY, WORK, Shared
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import Postgres
-from lib.programs import quiet_time, wait_for
+from lib.programs import let_time_pass, quiet_time, wait_for
 
 FULL = """
 CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -73,7 +73,7 @@ class Away(Shared):
             self.muster_soon(away, *words, status=4)
         self.assertIn("database_away", self.muster("stats").out)
         submit = self.cluster.start_muster("submit", "submit", "work", "--wait", "--timeout=60s")
-        wait_for(lambda: time.monotonic() > until, "time")
+        let_time_pass(until - time.monotonic(), "neither broker may give up after ten seconds")
         self.postgres.start()
         self.assertEqual(submit.wait(), 0, submit.log())
         self.assert_recovered()
@@ -163,8 +163,7 @@ class Monitored(Told, PairCase):
         self.assertEqual((stats["clock_shifts"], stats["health"]["reasons"]), (0, []))
         self.second.kill()
         self.first.signal(signal.SIGSTOP)
-        until = time.monotonic() + 2.5
-        wait_for(lambda: time.monotonic() > until, "time")
+        let_time_pass(2.5, "the broker stands still for long enough to count it as a suspension")
         self.first.signal(signal.SIGCONT)
         wait_for(lambda: self.metrics().get("clock_shifts_total"), "a real suspension counts")
 

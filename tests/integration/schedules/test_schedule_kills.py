@@ -17,7 +17,7 @@ import unittest
 from lib import ledger
 from lib.cluster import READY, Case
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 from lib.wall_clock import Clock
 
 KILLS = 12
@@ -111,7 +111,7 @@ class Kills(Case):
         heapq.heapify(todo)
         while todo:
             at, _, victim, kill = heapq.heappop(todo)
-            wait_for(lambda at=at: time.monotonic() >= at, "time")
+            let_time_pass(at - time.monotonic(), "kills and restarts come at random moments")
             self.look_after(victims)
             if kill:
                 victim.program.kill()

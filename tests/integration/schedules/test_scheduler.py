@@ -8,7 +8,7 @@ import time
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import quiet_time, wait_for
+from lib.programs import let_time_pass, quiet_time, wait_for
 from lib.schedule_broker import FULL, LATER, MISSED, ScheduleBroker
 
 READY = r"^muster scheduler: ready entries=(\d+)$"
@@ -104,7 +104,8 @@ class Fires(Real):
         self.write(f"tick: {{{TICK}}}")
         self.assertEqual(self.start(self.file).stop(), 0)
         gone = self.known()["tick"]["through"]
-        wait_for(lambda: self.client.ask("SCHEDULES")[0]["now"] > gone + 3000, "three seconds")
+        let_time_pass((gone + 3001 - self.client.ask("SCHEDULES")[0]["now"]) / 1000,
+                      "three times come due without a scheduler")
         self.start(self.file)
         rows = self.wait_rows("tick", 4)
         missed = [row for row in rows if row["verdict"] == "missed"]
@@ -305,7 +306,8 @@ class Clock(Scheduler):
         self.broker.go_away()
         self.wait_log(scheduler, "no broker answers at")
         last = self.broker.of("tick")[-1][1]
-        wait_for(lambda: self.broker.now() > last + 3000, "three seconds")
+        let_time_pass((last + 3001 - self.broker.now()) / 1000,
+                      "three times come due without a broker")
         back = self.broker.now()
         self.broker.come_back()
         rows = self.wait_rows("tick", 5)

@@ -5,11 +5,10 @@ import lzma
 import re
 import signal
 import sys
-import time
 
 from lib.events import Reader
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 from lib.web import Answer, WebCase
 
 JOB = '{"kind":"k"}'
@@ -25,12 +24,6 @@ for end in ends:
     sys.stderr.flush()
     at = end
 """
-
-
-def sleep_seconds(seconds):
-    """Waits for a fixed time, in tests that are about elapsed time itself."""
-    until = time.monotonic() + seconds
-    wait_for(lambda: time.monotonic() > until, f"{seconds} s")
 
 
 class Alone(WebCase):
@@ -168,7 +161,7 @@ class Suspended(Alone):
         wait_for(lambda: self.ask("GET", "/v1/schedules/s").status == 200, "the broker")
         self.connection.request("POST", "/v1/schedules/s/backfill?from=2026-01-01T00:00:00Z")
         for seconds, number in ((0.4, signal.SIGSTOP), (0.9, signal.SIGCONT)):
-            sleep_seconds(seconds)
+            let_time_pass(seconds, "muster web stands still from before its timeout until after it")
             self.web.signal(number)
         self.assertIn(Answer(self.connection.getresponse()).status, (200, 503, 504))
         self.get("/healthz")
@@ -214,7 +207,7 @@ class Streams(Alone):
         for end, shown in ((2, "a"), (9, "a😀b"), (10, "a😀b😀")):
             self.cluster.open_gate(f"to-{end}")
             wait_for(lambda: text() == shown, lambda: f"{shown}, not {text()}", 10)
-            sleep_seconds(0.35)  # In this time, muster web asks again for the rest of the log.
+            let_time_pass(0.35, "muster web asks again for the rest of the log, and shows nothing")
 
         # Only 65,536 bytes are kept, so the log is cut in the middle of a character.
         self.cluster.open_gate("to-90000")

@@ -5,11 +5,10 @@ import contextlib
 import json
 import signal
 import socket
-import time
 from urllib.parse import urlsplit
 
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 from lib.shards import ShardsCase
 
 MANY = 1200  # more jobs than one slice of an order
@@ -140,8 +139,7 @@ class Orders(ShardsCase):
         try:
             gone = [send_raw_submit(path, "gone") for path in ("/v1/jobs", "/v1/jobs/bulk")]
             patient = send_raw_submit("/v1/jobs", "patient")
-            sent = time.monotonic()
-            wait_for(lambda: time.monotonic() > sent + 1.1, "the requests are a second old")
+            let_time_pass(1.1, "the requests must be a second old when muster web reads them")
             for peer in gone:
                 peer.shutdown(socket.SHUT_WR)
         finally:

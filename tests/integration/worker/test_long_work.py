@@ -15,7 +15,7 @@ import unittest
 
 from lib.cluster import HANDLERS, Case
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 
 KILLS = 10
 JOBS, WORKERS = 3, 2
@@ -117,12 +117,8 @@ class LongWork(Case):
         self.outages.append(time.time())
         self.cluster.broker.kill()
         if self.random.random() < 0.3:
-            self.sleep_random_time(0.5)
+            let_time_pass(self.random.uniform(0, 0.5), "now and then the broker is away")
         self.cluster.start_broker()
-
-    def sleep_random_time(self, most):
-        until = time.monotonic() + self.random.uniform(0, most)
-        wait_for(lambda: time.monotonic() > until, "time")
 
     def check_checkpoints_never_regress(self):
         """Checks that the checkpoints that `muster show` prints never go backwards."""
@@ -141,11 +137,11 @@ class LongWork(Case):
             runs = self.wait_all_advance(time.time())
             self.check_rework_after_handler_kills(runs)
             self.check_checkpoints_never_regress()
-            self.sleep_random_time(2)
+            let_time_pass(self.random.uniform(0, 2), "the kills come at a random moment")
             blow = self.random.sample(PARTS, min(left, self.random.choice((1, 1, 2))))
             for part in blow:
                 getattr(self, f"kill_{part}")(runs)
-                self.sleep_random_time(0.2)
+                let_time_pass(self.random.uniform(0, 0.2), "a second kill may hit the recovery")
             counted.update(blow)
             left -= len(blow)
         self.check_rework_after_handler_kills(self.wait_all_advance(time.time()))
