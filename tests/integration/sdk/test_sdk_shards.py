@@ -3,20 +3,14 @@
 import signal
 
 from conformance import peers
+from conformance.proxy import LAST_TRY, RetryProxy
 from lib.main import main
 from lib.programs import wait_for
 from lib.shards import ShardsCase, shard_of
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
-
-def repeat_if_cut_off(submit):
-    """Returns the results of `submit`, from a run in which no request was under way at the
-    library's timeout. Such a request rightly leaves its jobs in doubt."""
-    def results_if_answered():
-        results = submit()
-        codes = {one["thrown"]["code"] for one in results if "thrown" in one}
-        return "unreachable" not in codes and results
-    return wait_for(results_if_answered, "an answer to the last request")
+TIMEOUT_S = 300
+RESERVE_S = 0.25  # With so little time left, a library begins no request: it might end in doubt.
 
 
 class ShardAway(ShardsCase):
@@ -24,6 +18,25 @@ class ShardAway(ShardsCase):
         return {language: peers.Client(self.cluster, [subject, "client", timeout],
                                        MUSTER_URL=self.url)
                 for language, subject in SUBJECTS.items()}
+
+    def start_client_behind_proxy(self, language, deny=False):
+        proxy = RetryProxy(self.host, self.port, deny)
+        self.addCleanup(proxy.close)
+        command = [SUBJECTS[language], "client", f"{TIMEOUT_S}s"]
+        return peers.Client(self.cluster, command, MUSTER_URL=proxy.url), proxy
+
+    def ask_until_timeout(self, language, do, **more):
+        """Returns the answer to a submit that runs out of time. A real timeout may cut a request
+        off, which rightly leaves its jobs in doubt. So the timeout is long, and the library's clock
+        skips to its end just before a retry is answered."""
+        client, proxy = self.start_client_behind_proxy(language)
+        call = client.send_command(do, kind="echo", **more)
+        wait_for(proxy.holding.is_set, f"{language} retries")
+        client.ask("skip_time", seconds=TIMEOUT_S - RESERVE_S)
+        proxy.released.set()
+        told = client.await_answer(call)
+        self.assertEqual(max(proxy.tries.values()), LAST_TRY, f"{language} retried too late")
+        return told
 
     def stored_numbers(self, language):
         return sorted(args[1] for shard in range(3) for args in self.job_args_in(shard)
@@ -52,14 +65,23 @@ class ShardAway(ShardsCase):
         self.start_web_for_all_shards()
         key = self.find_key_for_shard(0)
         self.kill_shard(0)
-        for language, client in self.start_clients("2s").items():
-            def submit_three():
-                asked = [client.send_command("submit", kind="echo", args=[language, 0], options=one)
-                         for one in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
-                return list(map(client.await_answer, asked))
-            for told in repeat_if_cut_off(submit_three):
+        for language in SUBJECTS:
+            for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"}):
+                told = self.ask_until_timeout(language, "submit", args={}, options=options)
                 self.assertEqual((told["thrown"]["code"], told["thrown"]["may_exist"]),
                                  ("shard_away", False), language)
+
+    def test_retries_side_by_side_leave_no_doubt(self):
+        self.start_web_for_all_shards()
+        key = self.find_key_for_shard(0)
+        self.kill_shard(0)
+        for language in SUBJECTS:
+            client, _ = self.start_client_behind_proxy(language, deny=True)
+            asked = [client.send_command("submit", kind="echo", args={}, options=options)
+                     for options in ({"idempotency_key": key}, {"group_key": "g"}, {"batch": "b"})]
+            for told in map(client.await_answer, asked):
+                self.assertEqual((told["thrown"]["code"], told["thrown"]["may_exist"]),
+                                 ("denied", False), language)
 
     def test_no_job_waits_for_those_of_another_shard(self):
         """Jobs for other shards do not wait for those of the missing shard, which fill more than
@@ -91,10 +113,9 @@ class ShardAway(ShardsCase):
     def test_a_key_of_many_stops_no_later_request(self):
         self.start_web_for_all_shards()
         self.kill_shard(1)
-        for language, client in self.start_clients("2s").items():
-            told = repeat_if_cut_off(lambda: client.ask(
-                "submit_many", kind="echo", args=list(range(3000)),
-                options={"idempotency_key": language}))
+        for language in SUBJECTS:
+            told = self.ask_until_timeout(language, "submit_many", args=list(range(3000)),
+                                          options={"idempotency_key": language})
             self.assertGreater(sum("id" in one for one in told[2000:]), 500, language)
             self.assertEqual({(one["thrown"]["code"], one["thrown"]["may_exist"])
                               for one in told if "thrown" in one}, {("shard_away", False)})

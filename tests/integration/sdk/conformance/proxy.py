@@ -1,10 +1,26 @@
-"""A proxy in front of a real muster web, which interrupts the writes of a job's steps."""
+"""Proxies in front of a real muster web, which interrupt the writes of steps, or hold submits."""
 import collections
 import http.client
 import json
+import threading
 from collections.abc import Callable
 
 from conformance import peers
+
+LAST_TRY = 3  # A library's first two tries follow each other at once. This one follows a pause.
+
+
+def pass_on(request: peers.Request, body: bytes, target: tuple[str, int]) -> tuple[int, bytes]:
+    """Sends the request to muster web, and returns the status and the body of its answer."""
+    headers = {name: value for name, value in request.headers.items()
+               if name.lower() not in ("host", "content-length")}
+    web = http.client.HTTPConnection(*target, timeout=60)
+    try:
+        web.request(request.command, request.path, body or None, headers)
+        reply = web.getresponse()
+        return reply.status, reply.read()
+    finally:
+        web.close()
 
 
 class Proxy(peers.Web):
@@ -47,16 +63,38 @@ class Forwarded(peers.Request):
             return
         for old, new in self.server.replaced.items():
             body = body.replace(old, new)
-        headers = {name: value for name, value in self.headers.items()
-                   if name.lower() not in ("host", "content-length")}
-        web = http.client.HTTPConnection(*self.server.target, timeout=60)
-        try:
-            web.request(self.command, self.path, body or None, headers)
-            reply = web.getresponse()
-            answer = reply.read()
-        finally:
-            web.close()
+        status, answer = pass_on(self, body, self.server.target)
         if not self.cause_trouble_and_hang_up(count == 2):
-            self.write_response(reply.status, answer)
+            self.write_response(status, answer)
 
     do_GET = do_POST = forward
+
+
+class RetryProxy(peers.Web):
+    """Counts the tries of each job. With `deny`, it refuses a request whose jobs have all reached
+    LAST_TRY. Otherwise it holds the answer to that request until `released` is set."""
+
+    def __init__(self, host: str, port: int, deny: bool = False) -> None:
+        self.target, self.deny = (host, port), deny
+        self.tries: collections.Counter[bytes] = collections.Counter()
+        self.holding, self.released = threading.Event(), threading.Event()
+        super().__init__(["forward"], Counted)
+
+
+class Counted(peers.Request):
+    server: RetryProxy
+
+    def do_POST(self) -> None:
+        proxy = self.server
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        with proxy.lock:
+            proxy.tries.update(body.splitlines())
+            is_last = all(proxy.tries[line] >= LAST_TRY for line in body.splitlines())
+        if is_last and proxy.deny:
+            self.reply_denied()
+            return
+        status, answer = pass_on(self, body, proxy.target)
+        if is_last:
+            proxy.holding.set()
+            proxy.released.wait()
+        self.write_response(status, answer)

@@ -9,6 +9,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import unquote
@@ -292,6 +293,11 @@ def request_page(method, path, headers, body, user):
     return {"status": status, "headers": headers, "body": body.decode()}
 
 
+def skip_time(seconds):
+    before = time.monotonic
+    time.monotonic = lambda: before() + seconds
+
+
 def run_management_command(do, options, name=None, entry=None, entries=None, **request):
     calls = {
         "put_schedule": lambda: muster.put_schedule(name, with_job_definition(entry)),
@@ -304,6 +310,7 @@ def run_management_command(do, options, name=None, entry=None, entries=None, **r
         "list_queues": lambda: [*map(outcome_as_dict, muster.list_queues())],
         "api": lambda: muster.api(**request, **options),
         "page": lambda: request_page(**request),
+        "skip_time": lambda: skip_time(**request),
         "schedules": lambda: fake.schedules,
         "inline": lambda: setattr(fake, "inline", True),
         "clear": lambda: fake.clear(),

@@ -155,6 +155,11 @@ def request_page(command)
   { status:, headers: headers.transform_keys(&:downcase), body: body.join.force_encoding("UTF-8") }
 end
 
+def skip_time(seconds)
+  before = Process.method(:clock_gettime)
+  Process.define_singleton_method(:clock_gettime) { |clock| before.call(clock) + seconds }
+end
+
 def run_management_command(command, name, options)
   case command["do"]
   when "put_schedule" then Muster.put_schedule(name, with_job_class(command["entry"]))
@@ -202,6 +207,7 @@ def run_command(command)
   when "submit_many" then Muster.submit_many(kind, args, **options).map { outcome_as_hash(_1) }
   when "submit_mixed" then submit_mixed(kind, args).map { outcome_as_hash(_1) }
   when "batch" then { **Muster.batch(name).to_h, results: Muster.batch_results(name).map(&:result) }
+  when "skip_time" then skip_time(command["seconds"])
   when "get" then Muster.find(id).to_h
   when "wait", "cancel" then Muster.public_send(command["do"], id).to_h
   else run_management_command(command, name, options)

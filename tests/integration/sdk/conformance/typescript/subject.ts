@@ -242,6 +242,11 @@ const commands = {
     const { status } = reply;
     return { status, headers: Object.fromEntries(reply.headers), body: await reply.text() };
   },
+  skip_time({ seconds }) {
+    const before = performance.now.bind(performance);
+    performance.now = () => before() + seconds * 1000;
+    return null;
+  },
   schedules: () => mapValues(fake.schedules, snakeCaseKeys),
   inline: () => (fake.inline = true),
   clear: () => fake.clear() ?? null,
