@@ -1,4 +1,5 @@
 """Lengths, and functions that we do not use."""
+import ast
 import json
 import re
 
@@ -22,6 +23,9 @@ BANNED = {
 BANNED_CALL = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")
 # A tick of less than 0.1 s is the poll of a wait with a deadline; more is a guess.
 BANNED_PYTHON = re.compile(r"\btime\.sleep\s*\((?!0\.0\d+\))|^\s*from time import .*\bsleep\b")
+CLOCK = re.compile(r"(.*\.)?((time|monotonic|perf_counter)(_ns)?|quiet_time|now|utcnow)")
+ARITHMETIC = {"abs", "float", "int", "max", "min", "round"}
+INSTEAD_OF_SLEEP = "wait on the condition instead, or use let_time_pass() with a reason"
 
 
 def lengths(tree):
@@ -67,4 +71,26 @@ def banned_functions(tree):
     for path in tree.named(".py"):
         for number, line in enumerate(tree.text(path).splitlines(), 1):
             if BANNED_PYTHON.search(line) and not tree.excepted("banned", f"{path}:sleep"):
-                yield Finding(path, number, "a sleep is a guess; wait on the condition instead")
+                yield Finding(path, number, f"a sleep is a guess; {INSTEAD_OF_SLEEP}")
+        yield from disguised_sleeps(path, tree.text(path))
+
+
+def calls_in(node):
+    return [one for one in ast.walk(node) if isinstance(one, ast.Call)]
+
+
+def disguised_sleeps(path, text):
+    """Finds waits whose condition, a lambda or a function of this file, calls only clocks."""
+    try:
+        module = ast.parse(text)
+    except SyntaxError as error:
+        yield Finding(path, error.lineno, f"cannot be parsed: {error.msg}")
+        return
+    functions = {one.name: one for one in ast.walk(module) if isinstance(one, ast.FunctionDef)}
+    for call in calls_in(module):
+        if not (call.args and ast.unparse(call.func).endswith(("wait_for", "wait_until"))):
+            continue
+        condition = functions.get(ast.unparse(call.args[0]).removeprefix("self."), call.args[0])
+        called = {ast.unparse(one.func) for one in calls_in(condition)} - ARITHMETIC
+        if called and all(map(CLOCK.fullmatch, called)):
+            yield Finding(path, call.lineno, f"a wait for the clock is a sleep; {INSTEAD_OF_SLEEP}")
