@@ -17,9 +17,9 @@
 #include "proto/json/json.h"
 #include "tests/unit/worker/exec_rig.h"
 
-/* X(symbol, command) */
 #define READY "echo $$ > $RIG_DIR/ready; "
 
+/* X(symbol, command) */
 #define COMMANDS                                                                                   \
     X(TRUE, "true")                                                                                \
     X(EXIT_3, "echo ' first'; echo 'a reason' >&2; echo >&2; exit 3")                              \
