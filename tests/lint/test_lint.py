@@ -343,6 +343,16 @@ class Lint(unittest.TestCase):
         self.put("tests/t.py", "import time\ntime.sl" "eep(1)\n")
         self.assertFault("banned", "tests/t.py:2", "a sleep is a guess")
 
+    def test_disguised_sleeps(self):
+        late = "def late():\n    return time.time() > end\n"
+        for condition in ("lambda: time.monotonic() > end", "\n lambda at=at: at < int(c.now())",
+                          "late"):
+            self.put("tests/t.py", f"{late}wait_for({condition}, 'time')\n")
+            self.assertFault("banned", "tests/t.py:3", "a wait for the clock is a sleep")
+        self.put("tests/t.py", "wait_for(lambda: due(job) > time.time(), 'a retry')\n"
+                               "wait_for(lambda: seen, 'an event')\nlet_time_pass(1, 'why')\n")
+        self.assertEqual(self.lint("banned")[0], 0)
+
     def test_messages(self):
         page = CLEAN["proto/PROTOCOL.md"]
         for change, to, where, text in (
@@ -476,4 +486,4 @@ class Lint(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -8,12 +8,11 @@ import random
 import shlex
 import signal
 import sqlite3
-import time
 import unittest
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import bin_folder, wait_for
+from lib.programs import bin_folder, let_time_pass, wait_for
 
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/table-walk"
 KILLS = 20
@@ -73,8 +72,7 @@ class Walk(Case):
                                "the next attempt, or the end")
             if started is True:
                 break
-            strike = time.monotonic() + chance.uniform(0, 0.15)
-            wait_for(lambda strike=strike: time.monotonic() >= strike, "time")
+            let_time_pass(chance.uniform(0, 0.15), "the kill comes at a random moment")
             with contextlib.suppress(ProcessLookupError):  # The handler may have ended already.
                 os.killpg(int(started[0][1]), signal.SIGKILL)
             told = self.show(job)
