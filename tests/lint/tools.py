@@ -79,6 +79,8 @@ def mypy(tree):
         _, text = output("mypy", "--ignore-missing-imports", "--follow-imports=silent",
                          f"--cache-dir={tree.build / 'mypy' / words[0].strip('-')}",
                          "--config-file=", "--no-error-summary", "--hide-error-context", *words)
+        # Debian 12's mypy needs the option for Unpack, and newer ones warn about it.
+        text = text.replace("Warning: Unpack is already enabled by default\n", "")
         yield from told(tree, "mypy", text)
 
 

@@ -8,6 +8,7 @@ require "puma"
 require "puma/configuration"
 require "puma/events"
 require "puma/launcher"
+require "timeout"
 
 # Active Job's test helpers work with no setup other than queue_adapter = :muster.
 class HelpersTest < ActiveJob::TestCase
@@ -149,7 +150,7 @@ class EnqueueTest < MusterTest
   test "Puma's workers submit after their parent has" do
     ids = [enqueue_delayed(EchoJob).provider_job_id]
     puma = fork { run_puma { enqueue_delayed(EchoJob).provider_job_id } }
-    ids += Array.new(8) { Thread.new { ask_puma } }.map(&:value)
+    ids += Array.new(8) { Thread.new { Timeout.timeout(60) { ask_puma } } }.map(&:value)
     ids << enqueue_delayed(EchoJob).provider_job_id
     assert_equal 10, ids.grep(/\A\w{13}\z/).uniq.size
   ensure
@@ -164,7 +165,8 @@ class EnqueueTest < MusterTest
       puma.bind "unix://puma.sock"
       puma.app { [200, {}, [yield]] }
     end
-    Puma::Launcher.new(configuration, events: Puma::Events.null).run
+    $stdout.reopen(File::NULL) # Puma 5 and 6 have no option in common that silences them.
+    Puma::Launcher.new(configuration).run
   ensure
     exit!
   end
