@@ -336,5 +336,6 @@ class Peers(unittest.TestCase):
 
 if __name__ == "__main__":
     if report.machine(BUILD)["filesystem"] in ("tmpfs", "ramfs"):
+        print("skipped: the data would be in memory, and benchmarks need a disk")
         sys.exit(77)
-    unittest.main()
+    unittest.main(verbosity=2)

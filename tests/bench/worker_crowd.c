@@ -13,7 +13,7 @@
 #include "proto/base/text/text.h"
 #include "tests/bench/crowd.h"
 
-#define EXIT_SKIPPED 77 /* the data would lie in memory */
+#define EXIT_SKIPPED 77
 #define TICK_NS      2000000
 #define RESTARTS     20 /* while somebody else has the port */
 
@@ -306,8 +306,12 @@ int main(int argc, char **argv)
     }
     raise_limit();
     status = bench_cluster_init(&t.cli, &t.cluster, v.data);
+    if (status == EXIT_REFUSED) {
+        fputs("skipped: the data would be in memory, and benchmarks need a disk\n", stderr);
+        return EXIT_SKIPPED;
+    }
     if (status)
-        return status == EXIT_REFUSED ? EXIT_SKIPPED : status;
+        return status;
     if (v.curve)
         status = make_keys(&t);
     status = status ? status : run_all(&t);

@@ -239,7 +239,7 @@ class Demo(unittest.TestCase):
 
 if __name__ == "__main__":
     if not shutil.which("dpkg-query"):
-        print("no dpkg here: nothing to audit")
+        print("skipped: no dpkg here: nothing to audit")
         sys.exit(77)
     BIN = sys.argv.pop(1)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -234,6 +234,6 @@ class Verify(unittest.TestCase):
 
 if __name__ == "__main__":
     if not shutil.which("dpkg"):
-        print("no dpkg here: nothing to verify")
+        print("skipped: no dpkg here: nothing to verify")
         sys.exit(77)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -168,7 +168,7 @@ def main() -> int:
     options = parse_arguments()
     names = options.names or list(PATCHES)
     if not shutil.which("git"):
-        print("git is needed to apply the patches; install it")
+        print("skipped: git is needed to apply the patches; install it")
         return SKIPPED
     try:
         for name in names:

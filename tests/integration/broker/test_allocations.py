@@ -76,6 +76,6 @@ if __name__ == "__main__":
     if os.environ.get("PLAIN_PROGRAMS"):
         sys.argv[1:2] = [os.environ["PLAIN_PROGRAMS"]]
     if len(sys.argv) > 1 and os.path.isdir(sys.argv[1]) and has_sanitizer(sys.argv[1]):
-        print("these programs have a sanitizer, and PLAIN_PROGRAMS is not set")
+        print("skipped: these programs have a sanitizer, and PLAIN_PROGRAMS is not set")
         sys.exit(77)
     main()

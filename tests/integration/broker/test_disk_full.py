@@ -126,6 +126,6 @@ class DiskFull(Case):
 
 if __name__ == "__main__":
     if not can_mount():
-        print("no user namespaces here; the store's own tests have fault points for this")
+        print("skipped: nothing may be mounted here")
         sys.exit(77)
     main()

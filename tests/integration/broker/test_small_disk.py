@@ -438,7 +438,7 @@ def enter():
         if run("unshare", flags, "mount", "-t", "tmpfs", "none", "/mnt"):
             os.environ[INSIDE] = "1"
             os.execvp("unshare", ["unshare", flags, sys.executable, "-B", *sys.argv])
-    print("nothing may be mounted here; tests/unit/store has fault points for this")
+    print("skipped: nothing may be mounted here")
     sys.exit(77)
 
 

@@ -113,7 +113,7 @@ class Package(unittest.TestCase):
         self.sh("rm -f /usr/sbin/policy-rc.d")  # images have it, so that nothing is started
         self.assertEqual(docker("restart", "-t", "0", self.container).returncode, 0)
         if not self.systemd_runs():
-            print("systemd does not run in this engine's containers: services are not tested")
+            print("skipped: the services, since systemd does not run in this engine's containers")
             self.remove()
             return
         self.by_systemd()

@@ -32,7 +32,7 @@ def setUpModule():
         place.mkdir()
         done = subprocess.run([prepare, place], stdout=subprocess.PIPE, text=True, check=False)
         if done.returncode == 77:
-            print(f"{language} is skipped: {done.stdout.strip()}")
+            print(f"skipped: {done.stdout.strip()}")
         else:
             done.check_returncode()
             SUBJECTS[language] = place / "subject"

@@ -239,8 +239,7 @@ static void copy_file(const char *from, const char *to)
 {
     uint8_t bytes[65536];
     FILE *in = fopen(from, "rb");
-    if (!in)
-        skip(); /* no tzdata here */
+    assert_non_null(in);
     size_t len = fread(bytes, 1, sizeof bytes, in);
     (void)fclose(in);
     FILE *out = fopen(to, "wb");

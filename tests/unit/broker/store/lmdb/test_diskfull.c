@@ -145,7 +145,7 @@ static void ends_on_a_full_disk(struct fixture *fx, bool keyed)
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == NO_NAMESPACE) {
-        print_message("no namespaces here: test_full.c has the same with fault points\n");
+        print_message("skipped: nothing may be mounted here\n");
         skip();
     }
     assert_int_equal(WEXITSTATUS(status), 0);
