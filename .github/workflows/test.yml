@@ -23,11 +23,13 @@ jobs:
           fetch-depth: 0  # the tests build the released commits
       # The clone belongs to the runner's user, and git refuses it to root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: sh tests/integration/sdk/frameworks.sh
+      - run: ./run test
+      - run: ./run test all
   # These tests share ports and folders with the Docker engine, so they run beside it.
   containers:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
-      - run: ./run test -L containers
+      - run: ./run test all -L containers

@@ -1,5 +1,10 @@
 # Real processes, killed and restarted, with the programs of this build.
 
+# `./run test` runs these. They need no server or browser, and take about a minute together.
+set(short_suite broker bulk commands crash_loop duplicates exec first_job handshakes keys monitor
+                readme_uses restart retry schedule_kills schedule_runs scheduler signal up web_jobs
+                workers)
+
 # These take a minute or more. Tests start in the order of their COST, so that short ones end the run
 # and no core is idle.
 set(long conformance_steps data_sync key_args nextjs package postgres postgres_away released
@@ -18,20 +23,26 @@ foreach(release FIRST SECOND THIRD FOURTH)
 endforeach()
 
 # muster_integration(NAME...): a test for each test_NAME.py, with its folder's name as a label.
+# The name FILE.CLASS runs one class of test_FILE.py.
 function(muster_integration)
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME subject)
   foreach(name IN LISTS ARGN)
+    string(REPLACE "." ";" class ${name})
+    list(POP_FRONT class file)
     add_test(NAME integration.${name}
-             COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
-                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+             COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py
+                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
     set_tests_properties(
       integration.${name}
       PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77 COST 10
                  ENVIRONMENT_MODIFICATION PYTHONPATH=set:${CMAKE_CURRENT_FUNCTION_LIST_DIR})
+    if(file IN_LIST short_suite)
+      set_property(TEST integration.${name} APPEND PROPERTY LABELS short)
+    endif()
     if(name IN_LIST long)
       set_tests_properties(integration.${name} PROPERTIES COST 50)
     endif()
-    file(STRINGS test_${name}.py imported REGEX "^from lib.released import ")
+    file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
     string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH" releases "${imported}")
     list(TRANSFORM releases PREPEND release_)
     set_tests_properties(integration.${name} PROPERTIES FIXTURES_REQUIRED "${releases}")
@@ -43,7 +54,7 @@ foreach(folder jobs worker broker schedules security postgres web alerts release
   add_subdirectory(${folder})
 endforeach()
 
-# Uses the library from many threads at once; mainly for ThreadSanitizer (./run test).
+# Uses the library from many threads at once; mainly for ThreadSanitizer (./run test all).
 add_executable(thread_stress stress/stress.c)
 target_link_libraries(thread_stress PRIVATE muster_client muster_worker muster_flags Threads::Threads)
 set_target_properties(thread_stress PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -24,3 +24,6 @@ foreach(name count_malloc hold_sync sleep_clock slow_sync wall_clock)
   target_compile_options(${name} PRIVATE -Wall -Wextra -fno-builtin)
   set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
+
+add_test(NAME run.summary COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)
+set_tests_properties(run.summary PROPERTIES LABELS unit)

@@ -63,11 +63,11 @@ CHECKS = {
 }
 
 
-def run_check(name, tree):
+def run_check(name, check, tree):
     """True if the check passed, None if it cannot be made here."""
     began = time.monotonic()
     try:
-        findings = sorted(set(CHECKS[name](tree)))
+        findings = sorted(set(check(tree)))
     except Skip as why:
         print(f"lint.{name}: skipped: {why}")
         return None
@@ -94,9 +94,9 @@ def main():
     build = pathlib.Path(arguments.build).resolve()
     os.chdir(root)
     tree = Tree(root, build)
-    results = [run_check(name, tree) for name in arguments.checks or CHECKS]
+    results = [run_check(name, CHECKS[name], tree) for name in arguments.checks or CHECKS]
     if not arguments.checks:
-        results.append(not [print(fault) for fault in tree.stale_exceptions()])
+        results.append(run_check("exceptions", Tree.stale_exceptions, tree))
     print(f"lint: {results.count(True)} passed, {results.count(False)} failed, "
           f"{results.count(None)} skipped")
     return 1 if False in results else 0

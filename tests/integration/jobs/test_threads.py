@@ -1,5 +1,5 @@
 """Threads: the library under many of them at once, and the three programs while jobs run and
-processes are killed. With ThreadSanitizer (./run test) every race that it sees fails the test; in
+processes are killed. With ThreadSanitizer (./run test all) every race it sees fails the test; in
 other builds this is one more drive with real processes."""
 from lib.cluster import Case
 from lib.main import main

@@ -1,5 +1,5 @@
 """Installs the packages of ./run release from local registries, as users will install them. Usage:
-gate.py PACKAGES. ./run test does not run this, because the packages take long to build."""
+gate.py PACKAGES. ./run test all leaves it out, because the packages take long to build."""
 import json
 import os
 import pathlib

@@ -1,0 +1,87 @@
+"""Prints the end of `./run test`: the failures again, each skip with its reason, and the counts.
+
+usage: summary.py REPORT...
+
+A report is ctest's JUnit file (*.xml), or the output of lint. The exit status is 1 if a test has
+failed, or if a report is missing or incomplete.
+"""
+import collections
+import dataclasses
+import pathlib
+import re
+import sys
+import textwrap
+from collections.abc import Iterator
+from xml.etree import ElementTree
+
+FAILURE_LINES = 40
+# A test that skips itself or a part prints the first form. unittest prints the second.
+SKIP = re.compile(r"""(?:^|\.\.\. )skipped(?:: (.+)| ['"](.+)['"])$""", re.M)
+LINT_CHECK = re.compile(r"(?ms)(.*?)^(lint\.[\w-]+): (ok|\d+ faults|skipped: )([^\n]*)\n")
+
+
+@dataclasses.dataclass
+class Result:
+    name: str
+    outcome: str  # passed, failed or skipped
+    output: str
+
+
+def read_ctest(text: str) -> Iterator[Result]:
+    for case in ElementTree.fromstring(text).iter("testcase"):
+        outcome = "passed" if case.get("status") == "run" else "failed"
+        # ctest also says "skipped" if the program is missing or a fixture has failed.
+        if case.find("skipped[@message='SKIP_RETURN_CODE=77']") is not None:
+            outcome = "skipped"
+        yield Result(case.attrib["name"], outcome, case.findtext("system-out", ""))
+
+
+def read_lint(text: str) -> Iterator[Result]:
+    for findings, name, verdict, reason in LINT_CHECK.findall(text):
+        outcome = {"ok": "passed", "skipped: ": "skipped"}.get(verdict, "failed")
+        yield Result(name, outcome, findings + verdict + reason)
+    if not re.search(r"^lint: \d+ passed", text, re.M):
+        yield Result("lint", "failed", text)
+
+
+def read_report(path: pathlib.Path) -> list[Result]:
+    read = read_ctest if path.suffix == ".xml" else read_lint
+    try:
+        return list(read(path.read_text(encoding="utf-8", errors="replace")))
+    except (OSError, ElementTree.ParseError) as error:
+        return [Result(str(path), "failed", f"this report cannot be read: {error}")]
+
+
+def print_failures(results: list[Result]) -> None:
+    for result in results:
+        if result.outcome == "failed":
+            print(f"\nFailed: {result.name}", *result.output.splitlines()[-FAILURE_LINES:],
+                  sep="\n")
+
+
+def print_skips(results: list[Result]) -> None:
+    names_by_reason = collections.defaultdict(list)
+    for result in results:
+        reasons = {ours or unittests for ours, unittests in SKIP.findall(result.output)}
+        if result.outcome == "skipped":
+            for reason in reasons or {"no reason given"}:
+                names_by_reason[reason].append(result.name)
+        else:
+            for reason in reasons:
+                names_by_reason[reason].append(f"part of {result.name}")
+    for reason, names in sorted(names_by_reason.items()):
+        print(f"\nSkipped: {reason}")
+        print(textwrap.indent(textwrap.fill(", ".join(sorted(names)), 78), "  "))
+
+
+def main() -> int:
+    results = [result for path in sys.argv[1:] for result in read_report(pathlib.Path(path))]
+    print_skips(results)
+    print_failures(results)
+    counts = collections.Counter(result.outcome for result in results)
+    print(f"\n{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
+    return 1 if counts["failed"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,163 @@
+# shellcheck shell=sh
+# The suites of `./run test`. ./run includes this file, and has the packages and the builds.
+# shellcheck disable=SC2154  # variables of ./run
+# shellcheck disable=SC2046,SC2086  # lists of packages and of reports
+
+# The files that say how the tests of this run have ended.
+reports=
+
+# run_ctest FOLDER CTEST-OPTION...: succeeds however many fail, and adds to the reports
+run_ctest() {
+    folder=$1 report=$1/report.xml
+    shift
+    reports="$reports $report"
+    rm -f "$report"
+    # Most tests wait more than they compute: three for each core. After 10 minutes a test hangs,
+    # whatever else the machine does. The report keeps all output, in which skips give their reason.
+    PLAIN_PROGRAMS="$here/$plain/bin" ${fixed_addresses:-} ctest --test-dir "$folder" \
+        -j$((3 * $(nproc))) --timeout 600 --output-on-failure --output-junit "$here/$report" \
+        --test-output-size-passed 10000000 --test-output-size-failed 10000000 "$@" 2>&1 |
+        tee "$folder/test.log"
+    grep -q '^[0-9]*% tests passed' "$folder/test.log" ||
+        die "ctest ran no test; \`./run test all\` chooses among all of them"
+}
+
+summarize() { python3 -B tests/lib/summary.py $reports; }
+
+# ---- without sanitizers and servers ----
+
+# build_quick: unoptimized, which compiles in a fraction of the time
+build_quick() {
+    plain=build/quick
+    configure build/quick -DCMAKE_BUILD_TYPE=None -DMUSTER_TESTS=ON -DMUSTER_STORE_PG=OFF
+    # Everything: the tests need nearly all of it, and a list of targets would miss new ones.
+    ninja -C build/quick
+}
+
+# run_quick_suite [CTEST-OPTION...]
+run_quick_suite() {
+    need $BUILD_PACKAGES $UNIT_PACKAGES
+    build_quick
+    run_ctest build/quick -L '^(unit|core)$' -LE slow "$@"
+    summarize
+}
+
+# run_short_suite [CTEST-OPTION...]
+run_short_suite() {
+    need $BUILD_PACKAGES $UNIT_PACKAGES $PROCESS_PACKAGES
+    need_npm $SDK
+    build_quick
+    run_ctest build/quick -L '^(unit|core|short)$' "$@"
+    cat <<'END'
+
+Left out: sanitizers, lint, PostgreSQL, the page in a browser, alerts, Rails,
+Django, Next.js, earlier releases, packages, several hosts, Docker, power cuts,
+and the rarer cases of each subject. `./run test all` runs those too.
+END
+    summarize
+}
+
+# ---- with sanitizers ----
+
+configure_sanitized() {
+    configure build/sanitize -DCMAKE_BUILD_TYPE=RelWithDebInfo -DMUSTER_SANITIZE=ON \
+        -DMUSTER_TESTS=ON
+}
+
+# run_subject SUBJECT [CTEST-OPTION...]
+run_subject() {
+    subject=$1
+    shift
+    need $BUILD_PACKAGES $UNIT_PACKAGES $(subject_packages "$subject")
+    case $subject in web | postgres | sdk) need_browser ;; esac
+    [ "$subject" != sdk ] || need_npm $SDK
+    # Their tests measure the memory of programs without sanitizers, or pack them.
+    case $subject in broker | release | sdk) build_plain programs ;; esac
+    configure_sanitized
+    ninja -C build/sanitize
+    run_ctest build/sanitize -L "^$subject\$" "$@"
+    summarize
+}
+
+build_thread_tests() {
+    configure build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DMUSTER_SANITIZE=thread \
+        -DMUSTER_TESTS=ON
+    ninja -C build/tsan tsan_tests
+}
+
+# run_thread_tests: the tests of threads, with ThreadSanitizer
+run_thread_tests() {
+    if ! echo 'int main(void) { return 0; }' |
+        gcc -fsanitize=thread -x c -o build/tsan_probe - 2>/dev/null; then
+        printf '\nSkipped: gcc -fsanitize=thread does not link here\n  the tests of threads\n'
+        return
+    fi
+    # It needs its shadow memory at fixed places: some kernels put programs there at random.
+    build/tsan_probe 2>/dev/null || fixed_addresses='setarch -R'
+    if ! ${fixed_addresses:-} build/tsan_probe 2>/dev/null; then
+        printf '\nSkipped: ThreadSanitizer does not start here; %s\n  the tests of threads\n' \
+            'on the host, sysctl vm.mmap_rnd_bits=28 helps'
+        return
+    fi
+    build_thread_tests
+    run_ctest build/tsan -L threads
+}
+
+# build_for_full_suite: it compiles while the servers and tools are installed
+build_for_full_suite() {
+    need $BUILD_PACKAGES $PACKAGE_PACKAGES $UNIT_PACKAGES
+    configure_sanitized
+    ninja -C build/sanitize >/dev/null 2>&1 &
+    trap 'kill $! 2>/dev/null' EXIT
+    need $TEST_PACKAGES $LINT_PACKAGES
+    need_browser
+    need_npm $SDK
+    trap - EXIT
+    kill $! 2>/dev/null || true # it goes on in view
+    wait
+    ninja -C build/sanitize
+    # The test of the packages needs this build anyway.
+    if command -v dpkg-buildflags >/dev/null; then
+        plain=build/package
+        build_for_packages
+    else
+        build_plain programs
+    fi
+}
+
+# run_full_suite [CTEST-OPTION...]
+run_full_suite() {
+    build_for_full_suite
+    # While the tests wait, the idle cores lint, and build what comes next.
+    {
+        # shellcheck disable=SC2016  # the inner shell's parent is this subshell
+        sh -c 'renice -n 19 -p $PPID' >/dev/null || true
+        # Side by side, since many checks use one core. A failed build shows again below.
+        [ $# -gt 0 ] || build_thread_tests >/dev/null 2>&1 &
+        check_lint >build/lint.log 2>&1 || true
+        wait
+    } &
+    run_ctest build/sanitize "$@"
+    wait
+    cat build/lint.log
+    reports="$reports build/lint.log"
+    [ $# -gt 0 ] || run_thread_tests
+    summarize
+}
+
+# run_tests [SUITE | SUBJECT] [CTEST-OPTION...]
+run_tests() {
+    without_settings
+    PATH=$PATH:/usr/sbin:/sbin # nginx, nft and zic also work for users whose PATH lacks them
+    case ${1:--} in
+    -*) run_short_suite "$@" ;;
+    quick) shift && run_quick_suite "$@" ;;
+    all) shift && run_full_suite "$@" ;;
+    *)
+        case " $SUBJECTS " in
+        *" $1 "*) run_subject "$@" ;;
+        *) die "no such subject: $1; there are: quick all $SUBJECTS" ;;
+        esac
+        ;;
+    esac
+}
