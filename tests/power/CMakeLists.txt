@@ -14,7 +14,7 @@ endfunction()
 muster_power_cuts(cuts --cuts 100 first-start steady growth full-log backup restore compaction
                   recovery kill crash-compaction)
 # Skipped if the repository's history lacks the releases.
-muster_power_cuts(upgrades --cuts 40 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6)
-set_tests_properties(power.upgrades
-                     PROPERTIES FIXTURES_REQUIRED "release_FIRST;release_SECOND;release_THIRD")
+muster_power_cuts(upgrades --cuts 48 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6 upgrade-9)
+set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED
+                     "release_FIRST;release_SECOND;release_THIRD;release_FOURTH")
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)

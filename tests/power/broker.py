@@ -16,6 +16,7 @@ from promises import Broken, Promises, State
 DATA = "var/lib/muster"  # a first start has to create all three folders
 DIE_WITH_US = ("setpriv", "--pdeathsig=KILL")  # much cheaper than a fork of Python
 SETTINGS = ("--disk-reserve=1MiB", "--lease=1h", "--log-level=warn")
+SIGNALLED = "signalled"  # the queue of the jobs whose signals are checked
 
 
 class Refused(Broken):
@@ -128,6 +129,9 @@ def read_state(client: wire.Client, promises: Promises) -> State:
         state["ID of job", number] = job["id"]
         state["job", number] = Job("open" if waits else job["state"], payload,
                                    job.get("checkpoint") if waits else None, job.get("result"))
+        if job["queue"] == SIGNALLED:
+            [shown] = ask(client, "GET", ids=[wire.id_number(job["id"])])
+            state.update({("signal", step["name"]): True for step in shown.get("steps", [])})
     state.update({("pause of", queue["queue"]): True
                   for queue in ask(client, "QUEUES") if queue["paused"]})
     state.update({("schedule", schedule["name"]): True

@@ -7,7 +7,7 @@ from unittest.mock import ANY
 
 import msgpack
 
-from broker import Job, ask, read_state
+from broker import SIGNALLED, Job, ask, read_state
 from lib import wire
 from lib.programs import PATIENCE
 from promises import Promise, State
@@ -173,6 +173,10 @@ class Workload:
         ids = self.submit([20, 20], queue="idle")[:1]
         self.send_request_with_promise("CANCEL", self.update_expected(ids, state="cancelled"),
                                        ids=ids)
+
+    def submit_and_signal(self) -> None:
+        [job_id], name = self.submit([20], queue=SIGNALLED), random_name(self.rng)
+        self.send_request_with_promise("SIGNAL", {("signal", name): True}, id=job_id, name=name)
 
     def toggle_pause(self) -> None:
         self.submit([0], queue="idle")  # only a queue that exists can be paused

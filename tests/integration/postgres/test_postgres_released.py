@@ -1,4 +1,4 @@
-"""The current broker opens a database that the third release has filled, with schema 5."""
+"""The current broker opens a database that a release has filled, with schema 5 or 6."""
 import subprocess
 
 from release.test_released_data import NEW, OLD, Stored
@@ -8,14 +8,17 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import wait_for
+from lib.released import FOURTH, THIRD
 
 
 class Upgrade(Stored, FromSql):
+    commit, data_format, schema = FOURTH, 9, "6"
+
     def setUp(self) -> None:
         super().setUp()
         self.drop_schemas()
         self.run_musterd_of_version(OLD, "--migrate")
-        self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), "5")
+        self.assertEqual(self.sql("SELECT max(version) FROM muster.version"), self.schema)
         self.start_and_fill_broker(OLD)
 
     def drop_schemas(self) -> None:
@@ -49,16 +52,6 @@ class Upgrade(Stored, FromSql):
         standby.wait_ready(READY)
         self.assert_data_intact(NEW)
 
-    def test_the_schema_changes_while_a_broker_serves(self) -> None:
-        self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
-        self.run_musterd_of_version(NEW, "--migrate")
-        keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
-        self.wait_inbox_empty()
-        self.assertEqual([self.job_by_key(key)["kind"] for key in keys], ["viewed", "plain"])
-        self.sql("SELECT muster.submit('k', on_failure => 'broken')")
-        refused = wait_for(lambda: self.sql("SELECT refused FROM muster.inbox"), "a refusal")
-        self.assertIn("on_failure", refused)
-
     def test_dump(self) -> None:
         dump = subprocess.check_output([f"{BINARIES}/pg_dump", "-n", "muster*", self.address])
         self.kill_broker_and_lose_stores()
@@ -74,6 +67,20 @@ class Upgrade(Stored, FromSql):
         self.run_musterd_of_version(NEW, "--migrate")
         self.run_musterd_of_version(NEW, f"--restore={backup}")
         self.start_and_assert_data_intact(NEW)
+
+
+class UpgradeFromThird(Upgrade):
+    commit, data_format, schema = THIRD, 5, "5"
+
+    def test_the_schema_changes_while_a_broker_serves(self) -> None:
+        self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
+        self.run_musterd_of_version(NEW, "--migrate")
+        keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
+        self.wait_inbox_empty()
+        self.assertEqual([self.job_by_key(key)["kind"] for key in keys], ["viewed", "plain"])
+        self.sql("SELECT muster.submit('k', on_failure => 'broken')")
+        refused = wait_for(lambda: self.sql("SELECT refused FROM muster.inbox"), "a refusal")
+        self.assertIn("on_failure", refused)
 
 
 if __name__ == "__main__":

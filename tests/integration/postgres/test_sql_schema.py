@@ -11,7 +11,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
-from lib.released import SECOND, THIRD, build_release
+from lib.released import FOURTH, SECOND, THIRD, build_release
 
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
@@ -146,7 +146,7 @@ class Migrate(Empty):
 
     def test_tables_without_rows(self):
         for programs in (build_release(SECOND) / "build/bin", build_release(THIRD) / "build/bin",
-                         bin_folder()):
+                         build_release(FOURTH) / "build/bin", bin_folder()):
             for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
                 self.drop_muster_schemas()
                 self.migrate(programs)

@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIRST, SECOND, SOURCE, THIRD, Mixed, build_release
+from lib.released import FIRST, FOURTH, SECOND, SOURCE, THIRD, Mixed, build_release
 from lib.web_access import TokenCase
 from jobs.test_job_options import sample_flag_args
 
@@ -33,9 +33,8 @@ schedules:
 """
 
 
-class Parts(Case):
-    """Runs jobs through their life in mixed clusters, so that any two parts meet as old and new,
-    both ways round."""
+class MixedParts(Case):
+    """Runs jobs through their life in a mixed cluster."""
 
     commit = FIRST
     broker_first = False
@@ -118,6 +117,10 @@ def make_test_with_old_parts(*parts):
     return test
 
 
+class Parts(MixedParts):
+    """Any two parts meet as old and new, both ways round."""
+
+
 for part in PARTS:
     setattr(Parts, f"test_old_{part}", make_test_with_old_parts(part))
     setattr(Parts, f"test_new_{part}", make_test_with_old_parts(*(set(PARTS) - {part})))
@@ -127,13 +130,22 @@ class PartsOfThird(Parts):
     commit = THIRD
 
 
+class PartsOfFourth(MixedParts):
+    """Each part talks only to the broker, so these two clusters have all mixed connections."""
+
+    commit = FOURTH
+    test_old_musterd = make_test_with_old_parts("musterd")
+    test_new_musterd = make_test_with_old_parts(*(set(PARTS) - {"musterd"}))
+
+
 class Web(TokenCase):
     """Tests muster web with a released broker. The first release has no muster web of its own."""
 
+    commit = THIRD
     broker_first = False
 
     def make_cluster(self):
-        return Mixed(THIRD)
+        return Mixed(self.commit)
 
     def start_web(self, *flags):
         self.cluster.start_broker()
@@ -158,6 +170,10 @@ class Web(TokenCase):
                 self.post("/v1/jobs", {**member, "batch": "other"}, 403, **team)
         page = self.get("/v1/batches?limit=1&after=musterd", **team)
         self.assertEqual(([one["name"] for one in page["batches"]], page["next"]), (["web"], None))
+
+
+class WebOfFourth(Web):
+    commit = FOURTH
 
 
 class Newer(Case):
@@ -307,7 +323,7 @@ class Data(Case):
         current broker has stopped cleanly."""
         cluster = self.cluster
         for commit in FIRST, SECOND:
-            program = build_release(commit, ("musterd",)) / "build/bin/musterd"
+            program = build_release(commit) / "build/bin/musterd"
             cluster.start_broker()
             jobs = [self.submit("work") for _ in range(3)]
             cluster.broker.kill()
@@ -435,6 +451,10 @@ class Library(Case):
 
 class LibraryOfThird(Library):
     commit = THIRD
+
+
+class LibraryOfFourth(Library):
+    commit = FOURTH
 
 
 if __name__ == "__main__":

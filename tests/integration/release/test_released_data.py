@@ -1,5 +1,5 @@
-"""The current programs open everything that the third release has stored, and the other way round:
-data in the formats 5 and 6, backups, and the state of muster alerts."""
+"""The current programs open everything that the third and the fourth release have stored, and the
+other way round: data in the formats 5 to 9, backups, and the state of muster alerts."""
 from typing import Any
 
 from lib import lmdb_file
@@ -7,7 +7,7 @@ from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import THIRD, Mixed
+from lib.released import FOURTH, THIRD, Mixed
 
 OLD, NEW = frozenset(["musterd", "muster", "worker", "alerts"]), frozenset[str]()
 KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
@@ -17,6 +17,11 @@ QUESTIONS = ("list", "limit list", "groups default", "batch list", "batch result
              "defaults list", "schedule list")
 NOT_STORED = {"waits"}  # This depends on which workers are connected.
 LAST = "the args of the last commit"
+# the commands that need each of the later formats
+COMMANDS_OF_FORMAT = {
+    7: ["limit set --queue=small --max-waiting=1"],
+    8: ["submit work --delay=1h --on-failure=broken", "defaults set --kind=d --discard-failed"],
+    9: ["signal {job} early [1]"]}
 
 
 def keep_known_keys(found: Any, model: Any) -> Any:
@@ -33,11 +38,12 @@ class Stored(Case):
     """One version stores something of every type, and the other version continues with that
     data."""
 
+    commit, data_format = THIRD, 5
     broker_first = False
     maxDiff = None
 
     def make_cluster(self) -> Mixed:
-        return Mixed(THIRD)
+        return Mixed(self.commit)
 
     def start_and_fill_broker(self, version: frozenset[str]) -> None:
         """Stores the test data with this version's broker, and leaves the broker running."""
@@ -59,12 +65,17 @@ class Stored(Case):
         self.json("limit", "set", "--kind=held", "--hold=1h")
         self.json("defaults", "set", "--kind=k", "--max-attempts=5")
         self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
+        for number in range(min(COMMANDS_OF_FORMAT), self.data_format + 1):
+            for words in COMMANDS_OF_FORMAT[number]:
+                self.muster(*words.format(job=self.behind).split())
         self.submit("work", f'"{LAST}"', "--delay=1h")
         self.before = self.read_state()
 
     def read_state(self) -> dict[str, Any]:
         paused = [queue["queue"] for queue in self.json("queues") if queue["paused"]]
         state = {words: self.json(*words.split()) for words in QUESTIONS}
+        if self.data_format >= 9:
+            state["steps"] = self.show(self.behind)["steps"]
         # The time is computed from two clocks, so it differs between answers.
         for limit in state["limit list"]:
             limit["held_until"] = bool(limit["held_until"])
@@ -86,10 +97,11 @@ class Stored(Case):
         for words in (['{"n": 1}', "--idempotency-key=k", "--queue=paused", "--meta=m"],
                       ["--unique=u", "--debounce=1h"]):
             self.assertTrue(self.json("submit", "work", *words)["duplicate"], words)
-        self.cluster.start_worker(kinds=KINDS)
+        worker = self.cluster.start_worker(kinds=KINDS)
         self.muster("retry", self.resuming)
         self.assertEqual(self.wait_state(self.resuming, "completed")["result"], 7)
         self.muster("wait", self.behind, self.waiter)
+        worker.kill()
 
     def start_and_assert_data_intact(self, version: frozenset[str]) -> None:
         self.cluster.old = version
@@ -174,6 +186,42 @@ class Upgrade(Stored):
 
 class Downgrade(Upgrade):
     writer, reader = NEW, OLD
+
+
+class UpgradeFromFourth(Upgrade):
+    commit, data_format = FOURTH, 9
+
+
+class DowngradeToFourth(Downgrade):
+    commit, data_format = FOURTH, 9
+
+
+class Format7(Stored):
+    """The fourth release leaves a lower format if its later features are not used."""
+
+    commit, data_format = FOURTH, 7
+
+    def test_data_and_backup(self) -> None:
+        cluster, backup = self.cluster, self.cluster.folder / "backup"
+        self.start_and_fill_broker(OLD)
+        self.muster("backup", backup)
+        cluster.broker.kill()
+        self.start_and_assert_data_intact(NEW)
+        self.assertEqual(cluster.broker.stop(), 0)
+
+        # The format is still the same: the third release names it when it refuses the data.
+        cluster.commit, cluster.old = THIRD, OLD
+        third = cluster.start("musterd", cluster.broker_command())
+        self.assertEqual(third.wait(), 3)
+        self.assertIn(f"format {self.data_format}", third.log())
+
+        cluster.data = cluster.folder / "restored"
+        self.run_musterd_of_version(NEW, f"--restore={backup}")
+        self.start_and_assert_data_intact(NEW)
+
+
+class Format8(Format7):
+    data_format = 8
 
 
 if __name__ == "__main__":

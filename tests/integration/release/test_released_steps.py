@@ -1,9 +1,9 @@
-"""The releases know no steps. They open a store until it has its first step, and refuse it
-afterwards."""
+"""The first three releases know no steps. They open a store until it has its first step, and refuse
+it afterwards. The fourth shares its steps with the current broker."""
 from broker.test_stored_steps import WithSteps
 
 from lib.main import main
-from lib.released import FIRST, SECOND, THIRD, Mixed
+from lib.released import FIRST, FOURTH, SECOND, THIRD, Mixed
 
 OLD = frozenset(["musterd"])
 
@@ -46,6 +46,25 @@ class Refused(WithSteps):
         self.assertIn("newer version", self.run_musterd(status=3))
         cluster.old = frozenset()
         self.assertIn("no problems", self.run_musterd("--verify"))
+
+
+class Kept(WithSteps):
+    def make_cluster(self) -> Mixed:
+        return Mixed(FOURTH)
+
+    def check_switch(self, writer: frozenset[str], reader: frozenset[str]) -> None:
+        self.cluster.old = writer
+        self.cluster.start_broker()
+        self.add_jobs_with_steps()
+        self.cluster.old = reader
+        self.cluster.restart_broker()
+        self.assert_steps_and_signals_kept()
+
+    def test_upgrade(self) -> None:
+        self.check_switch(OLD, frozenset())
+
+    def test_downgrade(self) -> None:
+        self.check_switch(frozenset(), OLD)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import SECOND, THIRD, build_release
+from lib.released import FOURTH, SECOND, THIRD, build_release
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -21,6 +21,10 @@ class History(WebCase):
         status = self.web.kill() if kill else self.web.stop()
         self.assertEqual(status, -9 if kill else 0)
         self.start_web(f"--data={self.data}")
+
+    def restart_web_of_release(self, commit):
+        with mock.patch("lib.web.bin_folder", return_value=build_release(commit) / "build/bin"):
+            self.restart_web()
 
     def read_queue_figure_history(self, queue, figure="ready"):
         """Returns the history of one figure of a queue, as {Unix time of the sample: value}."""
@@ -49,8 +53,8 @@ class History(WebCase):
         self.assertEqual(queue["completed_per_s"][-1], 0)
 
     def test_blocked(self):
-        """A queue with only blocked jobs has a history too, and the last release can read the rest
-        of that file."""
+        """A queue with only blocked jobs has a history too, and the fourth release reads it. The
+        third can read the rest of that file."""
         self.restart_web()
         self.muster("limit", "set", "--queue", "mail", "--each-group", "--concurrency", "0")
         for _ in range(2):
@@ -61,8 +65,9 @@ class History(WebCase):
         self.restart_web(kill=False)
         self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
         before = self.read_queue_figure_history("mail")
-        with mock.patch("lib.web.bin_folder", return_value=build_release(THIRD) / "build/bin"):
-            self.restart_web()
+        self.restart_web_of_release(FOURTH)
+        self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
+        self.restart_web_of_release(THIRD)
         self.assertEqual(self.read_queue_figure_history("mail"), before)
         self.restart_web()
         self.assertEqual((self.read_queue_figure_history("mail"),
@@ -76,14 +81,16 @@ class History(WebCase):
     def test_files_of_the_third_release(self):
         self.check_upgrade_keeps_files(THIRD)
 
+    def test_files_of_the_fourth_release(self):
+        self.check_upgrade_keeps_files(FOURTH)
+
     def check_upgrade_keeps_files(self, commit):
         self.submit("nobody", "--queue", "mail")
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
         start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)
                       for hours in (4, 3))
         self.muster("schedule", "backfill", "tick", f"--from={start:%FT%TZ}", f"--to={end:%FT%TZ}")
-        with mock.patch("lib.web.bin_folder", return_value=build_release(commit) / "build/bin"):
-            self.restart_web()
+        self.restart_web_of_release(commit)
         before = wait_for(lambda: self.read_queue_figure_history("mail"), "a sample")
         [schedule] = self.get("/v1/calendar")["schedules"]
         self.assertTrue(any(day["fired"] for day in schedule["days"]))
