@@ -1,11 +1,17 @@
-"""Builds earlier releases from the git history, to test them together with the current programs."""
+"""Builds earlier releases from the git history, to test them together with the current programs.
+All clones and build folders share the builds in ~/.cache/muster/releases."""
+import atexit
 import fcntl
 import functools
+import hashlib
 import os
 import pathlib
+import platform
 import shutil
 import subprocess
 import sys
+import tempfile
+import unittest
 
 from lib.cluster import Cluster
 from lib.programs import bin_folder
@@ -15,6 +21,30 @@ SECOND = "baa2499"  # the first with PostgreSQL and muster web
 THIRD = "a71977c"  # the first with data.wal, muster alerts and the three libraries
 FOURTH = "3d2612d"  # 0.2.0, the first with steps and signals
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
+
+# What a release's tests of the libraries need of its source, apart from the libraries.
+TEST_SOURCE = ("proto/model", "proto/wire", "tests/integration/lib", "tests/integration/sdk")
+# Runs in a release's source. Without optimization, it takes a third of the time, and precompiled
+# system headers save a quarter of the rest.
+RECIPE = """
+printf '#include <%s.h>\\n' assert errno inttypes limits stdarg stdio stdlib string >system.h
+cc -D_GNU_SOURCE -fPIC system.h
+cmake -B objects -G Ninja -DCMAKE_BUILD_TYPE=None -DMUSTER_TESTS=OFF -DCCACHE=OFF \\
+    -DCMAKE_C_COMPILER=cc -DCMAKE_C_FLAGS="-w -include \\"$PWD/system.h\\""
+ninja -C objects -j"$(nproc)" programs muster
+mkdir build
+mv objects/bin objects/libmuster.so* build
+rm -r objects system.h*
+"""
+# A library that is missing counts too, because a build then leaves out what needs it.
+DESCRIBE_SYSTEM = """
+cc --version
+echo "$LDFLAGS"
+for name in libzmq libczmq lmdb libpq yaml-0.1 jansson zlib msgpack-c msgpack libmicrohttpd libcurl
+do
+    pkg-config --silence-errors --modversion $name || echo missing
+done
+"""
 
 
 def run_checked(*command, **more):
@@ -35,32 +65,78 @@ def unpack_commit_or_skip(commit, folder):
 
 
 @functools.lru_cache
-def build_release(commit=FIRST, targets=("programs", "muster")):
-    """Builds a release if needed, and returns the folder of its source. Its programs are in
-    `build/bin` there."""
-    folder = bin_folder().parent / "released" / commit
-    build = folder / "build"
-    folder.mkdir(parents=True, exist_ok=True)
-    with open(folder / "lock", "w", encoding="ascii") as lock:
+def build_key():
+    """Returns a digest of everything but the source that a build depends on."""
+    system = run_checked("sh", "-ec", DESCRIBE_SYSTEM, env={**os.environ, "LC_ALL": "C"})
+    inputs = RECIPE, system, platform.machine(), platform.libc_ver()
+    return hashlib.sha256(repr(inputs).encode()).hexdigest()[:12]
+
+
+def choose_folder(name):
+    """Returns the place for a build: in the cache, or else in the current build folder."""
+    home = os.environ.get("XDG_CACHE_HOME", "")
+    cache = pathlib.Path(home if os.path.isabs(home) else os.path.expanduser("~/.cache"),
+                         "muster/releases")
+    try:
+        if not (cache / name).exists():
+            cache.mkdir(parents=True, exist_ok=True)
+            (cache / f"{name}.lock").touch()
+    except OSError as error:
+        fallback = bin_folder().parent / "released"
+        print(f"cannot write to {cache} ({error.strerror}), so releases are kept in {fallback}; "
+              "set XDG_CACHE_HOME to choose another cache", file=sys.stderr)
+        fallback.mkdir(exist_ok=True)
+        return fallback / name
+    return cache / name
+
+
+@functools.lru_cache
+def build_release(commit=FIRST):
+    """Builds a release if needed, and returns the folder of its source, which tests may only read.
+    Its programs are in `build/bin` there."""
+    folder = choose_folder(f"{commit}-{build_key()}")
+    if folder.exists():
+        return folder
+    with open(folder.with_suffix(".lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests may need this build at once.
-        if not build.exists():  # An interrupted unpacking is repeated too.
-            unpack_commit_or_skip(commit, folder)
-        if not (build / "build.ninja").exists():
-            # Without optimization, the release builds in a third of the time.
-            run_checked("cmake", "-S", folder, "-B", build, "-G", "Ninja",
-                        "-DCMAKE_BUILD_TYPE=None", "-DMUSTER_TESTS=OFF")
-        run_checked("ninja", "-C", build, f"-j{os.cpu_count()}", *targets)
+        if not folder.exists():
+            partial = folder.with_suffix(".partial")
+            shutil.rmtree(partial, ignore_errors=True)
+            partial.mkdir()
+            unpack_commit_or_skip(commit, partial)
+            # A build that outlives a killed test keeps the lock.
+            run_checked("sh", "-ec", RECIPE, cwd=partial, pass_fds=[lock.fileno()])
+            partial.rename(folder)
     return folder
 
 
-def copy_release_source(commit, folder, todays_libraries):
-    """Copies a release's source to `folder`, so that its tests of the libraries can run there.
-    Returns `folder`."""
-    shutil.copytree(build_release(commit), folder, ignore=shutil.ignore_patterns("build"))
+@functools.lru_cache
+def copy_library_tests(commit, todays_libraries):
+    """Returns a temporary source tree with a release's tests of the libraries, and either its own
+    libraries or the current ones."""
+    release = build_release(commit)
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="muster-released-"))
+    atexit.register(shutil.rmtree, folder)
+    for part in TEST_SOURCE if todays_libraries else (*TEST_SOURCE, "client/sdk"):
+        shutil.copytree(release / part, folder / part)
+    shutil.copy(release / "CMakeLists.txt", folder)  # The libraries read their version there.
     borrowed = "client/sdk" if todays_libraries else "client/sdk/typescript/node_modules"
-    shutil.rmtree(folder / borrowed, ignore_errors=True)
+    (folder / "client").mkdir(exist_ok=True)
     (folder / borrowed).symlink_to(SOURCE / borrowed)
     return folder
+
+
+@functools.lru_cache
+def prepare_subject(tree, language):
+    """Returns the conformance suite's program for a language, in a tree of copy_library_tests()."""
+    place = tree / language
+    place.mkdir(exist_ok=True)
+    done = subprocess.run([tree / "tests/integration/sdk/conformance" / language / "prepare",
+                           place], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode == 77:
+        raise unittest.SkipTest(done.stdout.strip())
+    done.check_returncode()
+    return place / "subject"
 
 
 class Mixed(Cluster):

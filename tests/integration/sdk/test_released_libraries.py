@@ -1,11 +1,9 @@
-"""Tests jobs that are under way when an application changes between the third release's libraries
-and the current ones. The applications are those of the release's tests, from the git history."""
+"""Tests jobs that are under way when an application changes between a release's libraries and the
+current ones. The applications are those of the release's tests, from the git history."""
 import json
 import pathlib
 import shlex
 import shutil
-import subprocess
-import tempfile
 import unittest
 from typing import Any
 
@@ -14,28 +12,22 @@ from lib import rails
 from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import SOURCE, THIRD, copy_release_source
+from lib.released import FOURTH, SOURCE, THIRD, copy_library_tests, prepare_subject
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
-# for each version of the libraries, a copy of the release's source with them
-TREES: dict[str, pathlib.Path] = {}
 DJANGO_PYTHON = SOURCE / "build/frameworks/python/bin/python"
-
-
-def setUpModule() -> None:
-    folder = tempfile.TemporaryDirectory(prefix="muster-released-")
-    unittest.addModuleCleanup(folder.cleanup)
-    for version in OLD, NEW:
-        TREES[version] = copy_release_source(THIRD, pathlib.Path(folder.name, version),
-                                             todays_libraries=version == NEW)
 
 
 class Upgrade(WebCase):
     """One version of a library submits jobs and begins some, and the other one finishes them."""
 
+    commit = THIRD
     first, second = OLD, NEW
     kinds = {"unused": "false"}  # WebCase's own worker must not take any job.
+
+    def tree(self, version: str) -> pathlib.Path:
+        return copy_library_tests(self.commit, version == NEW)
 
     def start_in_app_folder(self, name: str, command: list[Any], **environment: str) -> Program:
         return self.cluster.start(name, command, {"MUSTER_URL": self.url, **environment},
@@ -63,25 +55,15 @@ class Upgrade(WebCase):
 
     def copy_application(self, name: str) -> None:
         self.app = self.cluster.folder / name
-        shutil.copytree(TREES[OLD] / "tests/integration/sdk" / name, self.app)
+        shutil.copytree(self.tree(OLD) / "tests/integration/sdk" / name, self.app)
 
     # ---- the libraries' own jobs ----
-
-    def prepare_subject(self, version: str, language: str) -> pathlib.Path:
-        place = self.cluster.folder / version
-        place.mkdir()
-        prepare = TREES[version] / "tests/integration/sdk/conformance" / language / "prepare"
-        done = subprocess.run([prepare, place], stdout=subprocess.PIPE, text=True, check=False)
-        if done.returncode == 77:
-            self.skipTest(done.stdout.strip())
-        done.check_returncode()
-        return place / "subject"
 
     def check_jobs_survive_switch(self, language: str) -> None:
         def start_working(subject: pathlib.Path) -> Program:
             return self.start_app_worker([bin_folder() / "muster-worker",
                                           f"--app=exec {shlex.quote(str(subject))} work 4"])
-        first, second = (self.prepare_subject(version, language)
+        first, second = (prepare_subject(self.tree(version), language)
                          for version in (self.first, self.second))
         self.app, gate = self.cluster.folder, self.cluster.folder / "gate"
         client = peers.Client(self.cluster, [first, "client", "60s"], MUSTER_URL=self.url)
@@ -128,7 +110,7 @@ class Upgrade(WebCase):
     def test_active_job(self) -> None:
         environment = rails.ruby_environment_or_skip("railties", "activerecord", "actionmailer",
                                                      "sqlite3")
-        first, second = (TREES[version] / "client/sdk/ruby"
+        first, second = (self.tree(version) / "client/sdk/ruby"
                          for version in (self.first, self.second))
 
         def start_working(library: pathlib.Path) -> Program:
@@ -183,7 +165,7 @@ print(json.dumps([[result.return_value, [error.exception_class_path for error in
 
     @unittest.skipUnless(DJANGO_PYTHON.exists(), "needs Django 6: run frameworks.sh")
     def test_django(self) -> None:
-        first, second = ({"PYTHONPATH": str(TREES[version] / "client/sdk/python"),
+        first, second = ({"PYTHONPATH": str(self.tree(version) / "client/sdk/python"),
                           "PYTHONDONTWRITEBYTECODE": "1"} for version in (self.first, self.second))
         manage = [DJANGO_PYTHON, "manage.py"]
         shell = [*manage, "shell", "--no-imports", "-c"]
@@ -208,6 +190,14 @@ class Downgrade(Upgrade):
     """Old workers get the jobs of new code, as in a rolling deploy."""
 
     first, second = NEW, OLD
+
+
+class UpgradeFromFourth(Upgrade):
+    commit = FOURTH
+
+
+class DowngradeToFourth(Downgrade):
+    commit = FOURTH
 
 
 if __name__ == "__main__":
