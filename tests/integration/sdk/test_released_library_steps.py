@@ -1,10 +1,16 @@
 """The current libraries try to use steps with one program of the third release, which has no
-steps."""
+steps, and finish jobs that have gone to sleep under the fourth."""
+import subprocess
+import unittest
+
+from postgres.test_postgres import Shared
+
 from conformance.cases import Has
-from conformance.scripts import call, completed, nap, run, wait
+from conformance.scripts import await_file, call, completed, nap, run, wait
 from lib.main import main
-from lib.released import THIRD, Mixed
-from test_conformance_steps import RealCase, setUpModule
+from lib.programs import wait_for
+from lib.released import FOURTH, THIRD, Mixed, copy_library_tests, prepare_subject
+from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
 
@@ -50,6 +56,98 @@ class OldBroker(WithOld):
 
     def test_the_attempt_fails_before_any_step(self) -> None:
         self.check_steps_demand_upgrade()
+
+
+class Asleep(RealCase):
+    """The fourth release's programs and libraries begin three jobs in each language, in a queue of
+    that name: one sleeps for a week, one waits for a signal, and one sleeps for a moment."""
+
+    def make_cluster(self) -> Mixed:
+        cluster = Mixed(FOURTH)
+        cluster.old = frozenset(["musterd", "muster", "worker", "web"])
+        return cluster
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.jobs = {language: self.begin_jobs(language) for language in SUBJECTS}
+        self.wake_times = {week: self.fetch_job(week)["run_at"] for week, *_ in self.jobs.values()}
+
+    def begin_jobs(self, language: str) -> list[str]:
+        subject = prepare_subject(copy_library_tests(FOURTH, False), language)
+        worker = self.start_worker(subject, f"--queue={language}")
+        client, gate = self.start_client(subject), self.cluster.folder / f"gate-{language}"
+        week, waiting, moment = jobs = [
+            self.submit_script(client, run("charge"), *middle, run("ship"), queue=language)
+            for middle in ([nap("week", "7d")], [wait("approved")],
+                           [await_file(gate), nap("moment", "2s")])]
+        self.wait_asleep(week, "sleep")
+        self.wait_asleep(waiting)
+        wait_for(lambda: self.begun_steps(moment), "the third job runs")
+        self.muster("pause", language)  # Otherwise the release might finish that job.
+        gate.touch()
+        self.wait_until_job_matches(moment, lambda found: found["attempts"])
+        self.assertEqual(worker.stop(), 0)
+        self.assertEqual([self.begun_steps(job) for job in jobs], [["charge"]] * 3)
+        return jobs
+
+    def kill_release(self) -> None:
+        self.connection.close()
+        self.web.kill()
+        self.cluster.broker.kill()
+        self.cluster.old = frozenset()
+
+    def run_musterd(self, flag: str) -> None:
+        program = self.cluster.start("musterd", [*self.cluster.broker_command(), flag])
+        self.assertEqual(program.wait(), 0, program.log())
+
+    def finish_jobs(self) -> None:
+        self.cluster.start_broker()
+        self.start_web(*self.flags)
+        for language, (week, waiting, moment) in self.jobs.items():
+            self.start_worker(SUBJECTS[language], f"--queue={language}")
+            client = self.start_client(SUBJECTS[language])
+            self.muster("resume", language)
+            self.assertFits(self.wait_ended(client, moment),
+                            completed("charge", None, None, "ship", failures=0))
+            self.assertFits(self.fetch_job(week),
+                            {"run_at": self.wake_times[week], "waits": {"reason": "sleep"}})
+            self.assertFits(self.fetch_job(waiting), {"waits": {"reason": "signal"}})
+            client.ask("signal", id=week, name="week")  # This skips the rest of the sleep.
+            client.ask("signal", id=waiting, name="approved", value="by Ada")
+            for job, value in (week, None), (waiting, "by Ada"):
+                self.assertFits(self.wait_ended(client, job),
+                                completed("charge", value, "ship", failures=0))
+            for job in week, waiting, moment:
+                self.assertEqual(self.begun_steps(job), ["charge", "ship"])
+
+
+class AsleepInFiles(Asleep):
+    def test_after_a_kill(self) -> None:
+        self.kill_release()
+        self.finish_jobs()
+
+    def test_backup(self) -> None:
+        backup = self.cluster.folder / "backup"
+        self.muster("backup", backup)
+        self.kill_release()
+        self.cluster.data = self.cluster.folder / "restored"
+        self.run_musterd(f"--restore={backup}")
+        self.finish_jobs()
+
+
+@unittest.skipIf(subprocess.call(["pkg-config", "--exists", "libpq"]), "needs libpq")
+class AsleepInPostgres(Asleep, Shared):
+    def start_web(self, *flags: str) -> None:
+        if not self.cluster.broker:  # The release begins with a schema of its own.
+            self.postgres.sql("DROP SCHEMA muster, muster_views CASCADE", self.database)
+            self.run_musterd("--migrate")
+        super().start_web(*flags)
+
+    def test_on_a_new_host(self) -> None:
+        self.kill_release()
+        self.cluster.data = self.cluster.folder / "new host"
+        self.run_musterd("--migrate")
+        self.finish_jobs()
 
 
 if __name__ == "__main__":
