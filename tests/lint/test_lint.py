@@ -119,6 +119,7 @@ class Lint(unittest.TestCase):
         shutil.copy(TOP / ".clang-format", self.top)
         shutil.copy(TOP / ".clang-tidy", self.top)
         shutil.copy(TOP / "run", self.top)
+        shutil.copy(TOP / "tests/suites.sh", self.top / "tests")
         for path, text in CLEAN.items():
             self.put(path, text)
         for name, text in HELP.items():

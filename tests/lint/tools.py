@@ -64,6 +64,14 @@ def flake8(tree):
         yield from told(tree, "flake8", text)
 
 
+def mypy_version_option():
+    """Debian 12's mypy needs an option for Unpack, and some `type: ignore` comments that newer
+    versions can do without. So it alone judges which of those are unused."""
+    _, text = output("mypy", "--version")
+    version = tuple(map(int, re.search(r"mypy (\d+)\.(\d+)", text).groups()))
+    return "--enable-incomplete-feature=Unpack" if version < (1, 7) else "--no-warn-unused-ignores"
+
+
 def mypy(tree):
     """The library strictly, and the rest one by one: two examples may have modules of one name."""
     runs = [("--check-untyped-defs", path) for path in tree.newer(".py")
@@ -71,7 +79,7 @@ def mypy(tree):
     if f"{PYTHON_LIBRARY}muster/py.typed" in tree.files:
         # Packages that may be missing here have no types, and neither have their decorators.
         runs.append(("--strict", "--allow-untyped-decorators", "--allow-subclassing-any",
-                     "--python-version=3.10", "--enable-incomplete-feature=Unpack",
+                     "--python-version=3.10", mypy_version_option(),
                      "--no-site-packages", f"{PYTHON_LIBRARY}muster"))
     if not runs:
         print("lint.mypy: all Python but tests is as old as the release: nothing to look at")
@@ -79,8 +87,6 @@ def mypy(tree):
         _, text = output("mypy", "--ignore-missing-imports", "--follow-imports=silent",
                          f"--cache-dir={tree.build / 'mypy' / words[0].strip('-')}",
                          "--config-file=", "--no-error-summary", "--hide-error-context", *words)
-        # Debian 12's mypy needs the option for Unpack, and newer ones warn about it.
-        text = text.replace("Warning: Unpack is already enabled by default\n", "")
         yield from told(tree, "mypy", text)
 
 

@@ -434,10 +434,11 @@ def enter():
     """Runs this file again where mounting is allowed; 77 where it is not."""
     if os.environ.get(INSIDE):
         return
-    for flags in ("-m", "-Urm"):
-        if run("unshare", flags, "mount", "-t", "tmpfs", "none", "/mnt"):
+    # The user stays the same, because PostgreSQL refuses to run as root.
+    for flags in (["--mount"], ["--mount", "--map-current-user", "--keep-caps"]):
+        if run("unshare", *flags, "mount", "-t", "tmpfs", "none", "/mnt"):
             os.environ[INSIDE] = "1"
-            os.execvp("unshare", ["unshare", flags, sys.executable, "-B", *sys.argv])
+            os.execvp("unshare", ["unshare", *flags, sys.executable, "-B", *sys.argv])
     print("skipped: nothing may be mounted here")
     sys.exit(77)
 

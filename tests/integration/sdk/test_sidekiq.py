@@ -147,7 +147,8 @@ class Leaving(WebCase):
         settings = (self.folder / "config/environment.rb").read_text().replace(
             'require "muster-jobs"', 'require "sidekiq"\nrequire "muster-jobs"')
         adapter = find_block("queue_adapter").strip()
-        self.write_file("config/environment.rb", settings.replace(":muster", ":sidekiq"))
+        self.write_file("config/environment.rb",
+                        settings.replace(":muster", ":sidekiq").replace('"muster"', '"sidekiq"'))
         self.write_file("app/jobs/welcome_job.rb", find_block("include Sidekiq::Job"))
         self.run_ruby('UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n' +
                       find_block("perform_async(42)"))
