@@ -99,4 +99,4 @@ if __name__ == "__main__":
     if not answers(["sh", "-c", "docker buildx version && npm --version && bundle --version"]):
         print("skipped: this test needs docker buildx, npm and Bundler")
         sys.exit(77)
-    main()
+    main(downloads=True)

@@ -5,11 +5,12 @@ set(short_suite broker bulk commands crash_loop duplicates exec first_job handsh
                 readme_uses restart retry schedule_kills schedule_runs scheduler signal up web_jobs
                 workers)
 
-# These take a minute or more. Tests start in the order of their COST, so that short ones end the run
-# and no core is idle.
-set(long conformance_steps data_sync key_args nextjs package postgres postgres_away released
-         released_conformance released_libraries salvage salvage_seeded sql_views waiting web_events
-         web_history web_lost web_views)
+# These take longest. Tests start in the order of their COST, so that short ones end the run and no
+# core is idle.
+set(long conformance conformance_steps crash_loop data_sync django nextjs package postgres
+         postgres_away rails released released_conformance released_data released_libraries ruby
+         salvage salvage_seeded schedule_kills scheduler sdk_command sdk_shards sql_views waiting
+         web_events web_history web_lost web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
 foreach(release FIRST SECOND THIRD FOURTH)
@@ -39,7 +40,7 @@ function(muster_integration)
     if(file IN_LIST short_suite)
       set_property(TEST integration.${name} APPEND PROPERTY LABELS short)
     endif()
-    if(name IN_LIST long)
+    if(file IN_LIST long)
       set_tests_properties(integration.${name} PROPERTIES COST 50)
     endif()
     file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")

@@ -1,7 +1,15 @@
 # shellcheck shell=sh
-# Functions for scripts that take packages from Debian's archive without installing them.
+# Functions for the scripts that prepare a test machine from Debian's archive.
 
 DOWNLOAD_S=240
+
+# install_packages PACKAGE...: needs root
+install_packages() {
+    echo "installing: $*" >&2
+    apt-get -qq -o Acquire::Retries=3 update || true # the lists that are there may do
+    DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 \
+        install -y --no-install-recommends "$@" >/dev/null
+}
 
 # debian_mirror: prints where apt gets Debian's packages on this machine
 debian_mirror() {

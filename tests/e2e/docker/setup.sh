@@ -16,13 +16,6 @@ START_S=120
 say() { echo "docker/setup.sh: $*" >&2; }
 succeeds() { "$@" >/dev/null 2>&1; }
 
-install_packages() {
-    say "installing $*"
-    local apt=(apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3)
-    "${apt[@]}" update || say "going on with the package lists that are there"
-    DEBIAN_FRONTEND=noninteractive "${apt[@]}" install -y --no-install-recommends "$@" >/dev/null
-}
-
 # For machines without an init system, where the package does not start the engine.
 start_engine() {
     say "starting dockerd"

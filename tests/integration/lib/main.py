@@ -21,9 +21,12 @@ def enter_own_network():
         os.execvp(command[0], [*command, sys.executable, "-B", *sys.argv])
 
 
-def main(browser=False):
+def main(browser=False, downloads=False):
     """`browser`: Chromium drops what it is loading or sending when any interface of the machine
-    changes, and other tests make some: these tests have a network of their own."""
+    changes, and other tests make some: these tests have a network of their own.
+    `downloads`: the test installs from npm's registry."""
+    if not downloads:  # Reading the certificates triples the time that Node.js needs to start.
+        os.environ.pop("NODE_EXTRA_CA_CERTS", None)
     if browser:
         enter_own_network()
     if len(sys.argv) > 1 and os.path.isdir(sys.argv[1]):

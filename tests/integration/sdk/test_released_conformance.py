@@ -37,6 +37,8 @@ class Conformance(unittest.TestCase):
                 with self.subTest(release=commit):
                     self.assertEqual(done.returncode, 0)
 
+
+class OldLibraries(Conformance):
     def test_old_libraries_with_new_programs(self) -> None:
         self.run_released_suites({THIRD: JOBS, FOURTH: [*JOBS, STEPS]}, todays_libraries=False)
 
@@ -46,6 +48,8 @@ class Conformance(unittest.TestCase):
         self.run_released_suites({THIRD: [SUPERVISION], FOURTH: [SUPERVISION]},
                                  todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
 
+
+class NewLibraries(Conformance):
     def test_new_libraries_with_old_programs(self) -> None:
         self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS]},
                                  todays_libraries=True)
