@@ -25,6 +25,7 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: sh tests/integration/sdk/frameworks.sh
       - run: ./run test
+      - run: ./run package
       - run: ./run test all
   # These tests share ports and folders with the Docker engine, so they run beside it.
   containers:

@@ -3,8 +3,8 @@
 
 DOWNLOAD_S=240
 
-# install_packages PACKAGE...: needs root
-install_packages() {
+# apt_install PACKAGE...: needs root
+apt_install() {
     echo "installing: $*" >&2
     apt-get -qq -o Acquire::Retries=3 update || true # the lists that are there may do
     DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 \

@@ -42,8 +42,8 @@ install_plugin() {
 
 provide_engine() {
     succeeds docker version || succeeds command -v dockerd ||
-        install_packages docker.io docker-compose iptables mmdebstrap
-    succeeds command -v docker || install_packages docker-cli # a package of its own in Debian 13
+        apt_install docker.io docker-compose apparmor ca-certificates iptables mmdebstrap
+    succeeds command -v docker || apt_install docker-cli # a package of its own in Debian 13
     succeeds docker version || start_engine
     for plugin in compose buildx; do
         succeeds docker $plugin version || install_plugin $plugin
@@ -54,12 +54,12 @@ provide_engine() {
 # this machine's mirror, its settings for that mirror, and its own certificate authorities.
 # shellcheck disable=SC2016  # $1 in a hook is the image's root
 build_debian() {
-    local mirror archive authorities=/usr/local/share/ca-certificates
-    succeeds command -v mmdebstrap || install_packages mmdebstrap
+    local mirror settings archive authorities=/usr/local/share/ca-certificates
+    succeeds command -v mmdebstrap || apt_install mmdebstrap
     mirror=$(debian_mirror)
+    settings=$(apt-config dump Acquire::{Check-Valid-Until,Check-Date,http::Proxy})
     archive=$(mktemp --suffix=.tar)
-    mmdebstrap --quiet --variant=minbase --aptopt='Acquire::Languages "none"' \
-        --aptopt="$(apt-config dump Acquire::{Check-Valid-Until,Check-Date,http::Proxy})" \
+    mmdebstrap --quiet --variant=minbase --aptopt="Acquire::Languages \"none\"; $settings" \
         --dpkgopt={force-unsafe-io,path-exclude=/usr/share/{doc,info,locale,man}/'*'} \
         --dpkgopt='path-include=/usr/share/doc/*/copyright' \
         --customize-hook='printf "#!/bin/sh\nexit 101\n" >"$1/usr/sbin/policy-rc.d"' \
@@ -75,8 +75,8 @@ build_postgres() { docker build --quiet --tag "$1" postgres; }
 provide_images() {
     for image in debian:bookworm-slim postgres:15; do
         if ! succeeds docker image inspect $image &&
-            ! succeeds timeout $DOWNLOAD_S docker pull $image; then
-            say "no registry has $image: building a stand-in"
+            ! timeout $DOWNLOAD_S docker pull --quiet $image; then
+            say "cannot pull $image: building a stand-in"
             "build_${image%:*}" $image >/dev/null
         fi
     done
