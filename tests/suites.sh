@@ -5,6 +5,8 @@
 
 # The files that say how the tests of this run have ended.
 reports=
+# Why ThreadSanitizer cannot run here.
+no_tsan=
 
 # run_ctest FOLDER CTEST-OPTION...: succeeds however many fail, and adds to the reports
 run_ctest() {
@@ -12,17 +14,19 @@ run_ctest() {
     shift
     reports="$reports $report"
     rm -f "$report"
-    # Most tests wait more than they compute: three for each core. After 10 minutes a test hangs,
-    # whatever else the machine does. The report keeps all output, in which skips give their reason.
+    # Most tests wait more than they compute: three for each core. One that takes 10 minutes counts
+    # as hung. The report keeps all output, in which skips give their reason.
     PLAIN_PROGRAMS="$here/$plain/bin" ${fixed_addresses:-} ctest --test-dir "$folder" \
         -j$((3 * $(nproc))) --timeout 600 --output-on-failure --no-label-summary \
         --output-junit "$here/$report" --test-output-size-passed 10000000 \
         --test-output-size-failed 10000000 "$@" 2>&1 | tee "$folder/test.log"
     grep -q '^[0-9]*% tests passed' "$folder/test.log" ||
-        die "ctest ran no test; \`./run test all\` chooses among all of them"
+        die "ctest matched no test, or did not finish; only ./run test all has every test"
 }
 
-summarize() { python3 -B tests/lib/summary.py $reports; }
+summarize() {
+    python3 -B tests/lib/summary.py $reports ${no_tsan:+--skipped ThreadSanitizer "$no_tsan"}
+}
 
 # ---- without sanitizers and servers ----
 
@@ -89,14 +93,13 @@ build_thread_tests() {
 run_thread_tests() {
     if ! echo 'int main(void) { return 0; }' |
         gcc -fsanitize=thread -x c -o build/tsan_probe - 2>/dev/null; then
-        printf '\nSkipped: gcc -fsanitize=thread does not link here\n  the tests of threads\n'
+        no_tsan='gcc -fsanitize=thread does not link here'
         return
     fi
     # It needs its shadow memory at fixed places: some kernels put programs there at random.
     build/tsan_probe 2>/dev/null || fixed_addresses='setarch -R'
     if ! ${fixed_addresses:-} build/tsan_probe 2>/dev/null; then
-        printf '\nSkipped: ThreadSanitizer does not start here; %s\n  the tests of threads\n' \
-            'on the host, sysctl vm.mmap_rnd_bits=28 helps'
+        no_tsan='its programs do not start here; on the host, sysctl vm.mmap_rnd_bits=28 helps'
         return
     fi
     build_thread_tests
@@ -113,7 +116,7 @@ build_for_full_suite() {
     need_browser
     need_npm $SDK
     trap - EXIT
-    kill $! 2>/dev/null || true # it goes on in view
+    kill $! 2>/dev/null || true # the build resumes below, with output
     wait
     ninja -C build/sanitize
     # The test of the packages needs this build anyway.

@@ -1,10 +1,9 @@
 """Prints the end of `./run test`: the failures again, each skip with its reason, and the counts.
 
-usage: summary.py REPORT...
-
 A report is ctest's JUnit file (*.xml), or the output of lint. The exit status is 1 if a test has
 failed, or if a report is missing or incomplete.
 """
+import argparse
 import collections
 import dataclasses
 import pathlib
@@ -75,7 +74,13 @@ def print_skips(results: list[Result]) -> None:
 
 
 def main() -> int:
-    results = [result for path in sys.argv[1:] for result in read_report(pathlib.Path(path))]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("reports", nargs="+", type=pathlib.Path, metavar="REPORT")
+    parser.add_argument("--skipped", nargs=2, action="append", default=[],
+                        metavar=("NAME", "REASON"), help="tests that were not even built")
+    options = parser.parse_args()
+    results = [result for path in options.reports for result in read_report(path)]
+    results += [Result(name, "skipped", f"skipped: {reason}") for name, reason in options.skipped]
     print_skips(results)
     print_failures(results)
     counts = collections.Counter(result.outcome for result in results)

@@ -45,6 +45,18 @@ class Summary(unittest.TestCase):
                 "\nSkipped: this machine's Python lacks pip\n  part of b\n"
                 "\n1 passed, 0 failed, 1 skipped\n"))
 
+    def test_a_file_whose_cases_all_skip_is_skipped(self):
+        script = PARTLY_SKIPPED.replace("unittest.main(verbosity=2)", f"""import sys
+sys.dont_write_bytecode = True
+sys.path.insert(0, {str(SUMMARY.parents[1] / "integration")!r})
+from lib.main import main
+sys.argv += [".", "CLASS"]
+main()""")
+        _, out = self.summarize_ctest(
+            **{name: script.replace("CLASS", name) for name in ("Case", "Whole", "Missing")})
+        self.assertIn("Skipped: no Ruby\n  Whole\n", out)
+        self.assertEqual(out.splitlines()[-1], "1 passed, 1 failed, 1 skipped")
+
     def test_a_failure_is_repeated_whatever_it_printed(self):
         status, out = self.summarize_ctest(
             a=r"import os; os.write(1, b'\xff\x1b<&\nwhy\n'); exit(1)")

@@ -173,6 +173,8 @@ class Lint(unittest.TestCase):
 
     def assertFault(self, check, where, text):
         status, output = self.lint(check)
+        if output.startswith(f"lint.{check}: skipped: "):
+            self.skipTest(output.splitlines()[0].split(": ", 2)[2])
         self.assertEqual(status, 1, output)
         lines = [line for line in output.splitlines() if line.startswith(where + ": ")]
         self.assertTrue(lines, f"no fault at {where}:\n{output}")
@@ -185,10 +187,7 @@ class Lint(unittest.TestCase):
 
     def test_format(self):
         self.put("proto/base/a.c", 'int  a_sum( int x ) { return x; }\n')
-        status, output = self.lint("format")
-        if "skipped" not in output:
-            self.assertEqual(status, 1, output)
-            self.assertIn("proto/base/a.c:1: is not formatted", output)
+        self.assertFault("format", "proto/base/a.c:1", "is not formatted")
 
     @NEEDS_MUSL
     def test_clang(self):
@@ -228,8 +227,6 @@ class Lint(unittest.TestCase):
                  "garbage")):
             with self.subTest(check, path=path):
                 self.put(path, text)
-                if "skipped:" in self.lint(check)[1]:
-                    continue
                 self.assertFault(check, f"{path}:{where}", words)
                 self.put("tests/lint/released.txt", f"{OWN}{path}\n")
                 self.assertEqual(self.lint(check)[0], 0)
@@ -480,10 +477,7 @@ class Lint(unittest.TestCase):
 
     def test_man_roff(self):
         self.put("docs/man/roff.py", "print('roff.py: bad')\n")
-        status, output = self.lint("man-roff")
-        if "skipped" not in output:
-            self.assertEqual(status, 1, output)
-            self.assertIn("docs/man/muster.1.md:1: roff.py: bad", output)
+        self.assertFault("man-roff", "docs/man/muster.1.md:1", "roff.py: bad")
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 from collections.abc import Iterator
 
 sys.dont_write_bytecode = True
@@ -186,6 +187,9 @@ def main() -> int:
     try:
         (replay_saved_cut if options.replay else check_syncs_are_needed if options.drop_syncs
          else run_cuts)(options)
+    except unittest.SkipTest as reason:
+        print(f"skipped: {reason}")
+        return 77
     except FAILURES as error:
         print(f"FAILED: {error}")
         return 1

@@ -6,6 +6,25 @@ import sys
 import unittest
 
 INSIDE = "MUSTER_TEST_OWN_NETWORK"
+SKIPPED = 77  # as an exit status, for ctest
+
+
+class Result(unittest.TextTestResult):
+    """Tells a file that has passed from one whose cases were all skipped."""
+
+    any_passed = False
+
+    def addSuccess(self, test):
+        super().addSuccess(test)
+        self.any_passed = True
+
+    def addSubTest(self, test, subtest, err):
+        super().addSubTest(test, subtest, err)
+        self.any_passed |= err is None
+
+
+class Runner(unittest.TextTestRunner):
+    resultclass = Result
 
 
 def enter_own_network():
@@ -35,4 +54,8 @@ def main(browser=False, downloads=False):
     if "MUSTER_BIN" not in os.environ:
         sys.exit("usage: test_x.py BIN_FOLDER: where musterd, muster-worker and muster are")
     sys.dont_write_bytecode = True
-    unittest.main(module="__main__", verbosity=2)
+    result = unittest.main(module="__main__", verbosity=2, testRunner=Runner, exit=False).result
+    if not result.wasSuccessful():
+        sys.exit(1)
+    if not result.any_passed:
+        sys.exit(SKIPPED if result.skipped else "no test ran")

@@ -14,7 +14,9 @@ import tempfile
 import unittest
 
 from lib.cluster import Cluster
+from lib.main import SKIPPED
 from lib.programs import bin_folder
+from lib.sdk import prepare_subject_or_skip
 
 FIRST = "5a34b7d"
 SECOND = "baa2499"  # the first with PostgreSQL and muster web
@@ -59,8 +61,7 @@ def unpack_commit_or_skip(commit, folder):
     archive = subprocess.run(["git", "-C", SOURCE, "archive", commit], capture_output=True,
                              check=False)
     if archive.returncode:
-        print(f"skipped: the repository's history has no {commit}")
-        sys.exit(77)
+        raise unittest.SkipTest(f"the repository's history has no {commit}")
     run_checked("tar", "-xC", folder, input=archive.stdout)
 
 
@@ -129,14 +130,7 @@ def copy_library_tests(commit, todays_libraries):
 @functools.lru_cache
 def prepare_subject(tree, language):
     """Returns the conformance suite's program for a language, in a tree of copy_library_tests()."""
-    place = tree / language
-    place.mkdir(exist_ok=True)
-    done = subprocess.run([tree / "tests/integration/sdk/conformance" / language / "prepare",
-                           place], stdout=subprocess.PIPE, text=True, check=False)
-    if done.returncode == 77:
-        raise unittest.SkipTest(done.stdout.strip())
-    done.check_returncode()
-    return place / "subject"
+    return prepare_subject_or_skip(language, tree, source=tree)
 
 
 class Mixed(Cluster):
@@ -155,4 +149,8 @@ class Mixed(Cluster):
 
 
 if __name__ == "__main__":
-    build_release(globals()[sys.argv[1]])
+    try:
+        build_release(globals()[sys.argv[1]])
+    except unittest.SkipTest as reason:
+        print(f"skipped: {reason}")
+        sys.exit(SKIPPED)

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import unittest
 
+from lib.main import SKIPPED
 from lib.programs import bin_folder
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
@@ -31,6 +32,18 @@ def run_for_stdout(*command, cwd=None):
     if done.returncode:
         raise AssertionError(f"{command}: status {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
+
+
+def prepare_subject_or_skip(language, folder, source=TOP):
+    """Makes the conformance suite's program for a language below `folder`, and returns it."""
+    place = pathlib.Path(folder, language)
+    place.mkdir(exist_ok=True)
+    done = subprocess.run([source / "tests/integration/sdk/conformance" / language / "prepare",
+                           place], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode == SKIPPED:
+        raise unittest.SkipTest(done.stdout.strip())
+    done.check_returncode()
+    return place / "subject"
 
 
 def unsanitized_bin_folder():

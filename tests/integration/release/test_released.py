@@ -33,6 +33,10 @@ schedules:
 """
 
 
+def setUpModule():
+    build_release(FIRST)  # In a clone without history, this skips the file.
+
+
 class MixedParts(Case):
     """Runs jobs through their life in a mixed cluster."""
 

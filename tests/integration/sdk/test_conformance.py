@@ -6,7 +6,6 @@ import pathlib
 import random
 import shlex
 import signal
-import subprocess
 import tempfile
 import time
 import unittest
@@ -16,6 +15,7 @@ from lib import wire
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
+from lib.sdk import prepare_subject_or_skip
 from lib.web import WebCase
 
 KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
@@ -28,14 +28,10 @@ def setUpModule():
     unittest.addModuleCleanup(folder.cleanup)
     for prepare in sorted(pathlib.Path(cases.__file__).parent.glob(f"{LANGUAGE}/prepare")):
         language = prepare.parent.name
-        place = pathlib.Path(folder.name, language)
-        place.mkdir()
-        done = subprocess.run([prepare, place], stdout=subprocess.PIPE, text=True, check=False)
-        if done.returncode == 77:
-            print(f"skipped: {done.stdout.strip()}")
-        else:
-            done.check_returncode()
-            SUBJECTS[language] = place / "subject"
+        try:
+            SUBJECTS[language] = prepare_subject_or_skip(language, folder.name)
+        except unittest.SkipTest as reason:
+            print(f"skipped: {reason}", flush=True)
     if not SUBJECTS:
         raise unittest.SkipTest("no library can run here")
 

@@ -1,16 +1,12 @@
 #!/usr/bin/env python3
 """One job through each library, with real processes: test_first_job.py BIN_FOLDER LANGUAGE."""
-import pathlib
 import shlex
-import subprocess
-import sys
 import tempfile
 
 from conformance import peers
 from lib.main import main
+from lib.sdk import prepare_subject_or_skip
 from lib.web import WebCase
-
-SKIPPED = 77
 
 
 class FirstJob(WebCase):
@@ -18,17 +14,8 @@ class FirstJob(WebCase):
 
     @classmethod
     def setUpClass(cls):
-        folder = tempfile.TemporaryDirectory(prefix="muster-subject-")
-        cls.addClassCleanup(folder.cleanup)
-        prepare = pathlib.Path(peers.__file__).parent / cls.__name__.lower() / "prepare"
-        done = subprocess.run([prepare, folder.name], stdout=subprocess.PIPE, text=True,
-                              check=False)
-        if done.returncode == SKIPPED:
-            folder.cleanup()
-            print(f"skipped: {done.stdout.strip()}")
-            sys.exit(SKIPPED)
-        done.check_returncode()
-        cls.subject = f"{folder.name}/subject"
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="muster-subject-"))
+        cls.subject = str(prepare_subject_or_skip(cls.__name__.lower(), folder))
 
     def submit_and_run_job(self):
         worker = self.cluster.start_worker(f"--app=exec {shlex.quote(self.subject)} work 4",

@@ -330,8 +330,10 @@ class Installed(Case):
 
     def test_units_and_the_fixture(self):
         skip_without_modules("pytest", "pydantic")
-        self.run_python("-Bm", "pytest", "-p", "no:cacheprovider", "test_jobs.py",
-                        LIBRARY / "tests")
+        out = self.run_python("-Bm", "pytest", "-rfEs", "-p", "no:cacheprovider", "test_jobs.py",
+                              LIBRARY / "tests")
+        for skip in re.findall(r"(?m)^SKIPPED .*/(test_.*)", out):
+            print(f"skipped: {skip}", flush=True)
 
     def test_the_type_checker_finds_wrong_submits(self):
         skip_without_modules("mypy")
