@@ -19,6 +19,9 @@ succeeds() { "$@" >/dev/null 2>&1; }
 # For machines without an init system, where the package does not start the engine.
 start_engine() {
     say "starting dockerd"
+    # An engine that was killed leaves these, and their numbers may be those of other processes.
+    succeeds pidof dockerd || rm -f /run/docker.pid
+    succeeds pidof containerd || rm -f /run/docker/containerd/containerd.pid
     setsid dockerd </dev/null >$ENGINE_LOG 2>&1 &
     local deadline=$((SECONDS + START_S))
     until succeeds docker version; do
@@ -50,8 +53,8 @@ provide_engine() {
     done
 }
 
-# build_debian NAME: like the published image, it has no manuals and starts no services. It takes
-# this machine's mirror, its settings for that mirror, and its own certificate authorities.
+# build_debian NAME: like the published image, it has no manuals, keeps no index for apt, and starts
+# no services. It takes this machine's mirror, settings for that mirror, and extra certificates.
 # shellcheck disable=SC2016  # $1 in a hook is the image's root
 build_debian() {
     local mirror settings archive authorities=/usr/local/share/ca-certificates
@@ -59,7 +62,9 @@ build_debian() {
     mirror=$(debian_mirror)
     settings=$(apt-config dump Acquire::{Check-Valid-Until,Check-Date,http::Proxy})
     archive=$(mktemp --suffix=.tar)
-    mmdebstrap --quiet --variant=minbase --aptopt="Acquire::Languages \"none\"; $settings" \
+    mmdebstrap --quiet --variant=minbase --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
+        --aptopt="Acquire::Languages \"none\"; $settings" \
+        --aptopt='Dir::Cache { pkgcache ""; srcpkgcache ""; }' \
         --dpkgopt={force-unsafe-io,path-exclude=/usr/share/{doc,info,locale,man}/'*'} \
         --dpkgopt='path-include=/usr/share/doc/*/copyright' \
         --customize-hook='printf "#!/bin/sh\nexit 101\n" >"$1/usr/sbin/policy-rc.d"' \
@@ -73,6 +78,7 @@ build_debian() {
 build_postgres() { docker build --quiet --tag "$1" postgres; }
 
 provide_images() {
+    docker version >/dev/null
     for image in debian:bookworm-slim postgres:15; do
         if ! succeeds docker image inspect $image &&
             ! timeout $DOWNLOAD_S docker pull --quiet $image; then
