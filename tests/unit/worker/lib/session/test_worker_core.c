@@ -254,10 +254,12 @@ static void short_jobs_are_prefetched(void **state)
     rig_expect(&rig, "start 2\nRESULTS 1 hello=1 1:completed 2:completed\nCREDIT 10002\n");
 }
 
+static const uint32_t all_slots[] = {RIG_SLOTS};
+
 static void nothing_is_prefetched_with_queue_slots(void **state)
 {
     (void)state;
-    rig.who.queue_slots = (const uint32_t[]){RIG_SLOTS};
+    rig.who.queue_slots = all_slots;
     rig.capabilities = CAN_QUEUE_SLOTS;
     rig_serve(&rig);
     rig_jobs(&rig, 1, 2);
@@ -269,7 +271,7 @@ static void nothing_is_prefetched_with_queue_slots(void **state)
 static void a_broker_without_queue_slots_is_warned_of(void **state)
 {
     (void)state;
-    rig.who.queue_slots = (const uint32_t[]){RIG_SLOTS};
+    rig.who.queue_slots = all_slots;
     for (int old = 0; old < 2; old++) {
         rig.capabilities = old ? 0 : CAN_QUEUE_SLOTS;
         rig_tick(&rig);
