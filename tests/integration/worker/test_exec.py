@@ -503,9 +503,10 @@ class Examples(Case):
 
     def test_lines_of_processes_that_stay(self):
         (self.cluster.folder / "words.txt").write_text("to be or not to be\n")
-        self.cluster.start_worker("--serve=file.digest=tee read | python3 -B "
+        # Each slot starts the command, and one that starts late must not empty the files.
+        self.cluster.start_worker("--serve=file.digest=tee -a read | python3 -B "
                                   f"{shlex.quote(str(TOP))}/docs/examples/serve/serve.py"
-                                  " | tee written")
+                                  " | tee -a written")
         self.json("submit", "file.digest", '{"path": "words.txt"}', "--wait")
         # tee passes a line on before it writes it to its file.
         wait_for(lambda: self.read("read") and '"ok"' in self.read("written"), "both lines")
