@@ -125,6 +125,14 @@ class Leaving(WebCase):
     def test_sidekiq_7(self) -> None:
         self.check_migration_with_kills(0, newer=True)
 
+    def test_active_jobs_move_without_active_job_loaded(self) -> None:
+        """Rails 7.2 loads Active Job, and with it muster's adapter, only when a job is used."""
+        self.start_redis("sidekiq")
+        self.run_to_end("ruby", "-rsidekiq", "-e", """Sidekiq::Client.push(
+            "class" => "ActiveJob::QueueAdapters::SidekiqAdapter::JobWrapper",
+            "args" => [{ "job_class" => "MailJob", "arguments" => [42] }])""")
+        self.assertIn("moved 1 MailJob", self.run_to_end(*SCRIPT))
+
     def write_file(self, name: str, text: str) -> None:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text + "\n")

@@ -2,6 +2,9 @@
 
 module Muster
   module ActiveJob
+    # muster-from-sidekiq uses this file alone, even in bundles without the gem bigdecimal.
+    autoload :Literals, "#{__dir__}/literals"
+
     # Converts between the hash that Active Job serializes and a muster job, whose kind is the
     # class. The job's args begin with the arguments, and leave out default values.
     module Envelope
