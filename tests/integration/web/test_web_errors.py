@@ -4,7 +4,7 @@ import select
 import signal
 
 from lib.main import main
-from lib.programs import wait_for
+from lib.programs import PATIENCE, wait_for
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -107,12 +107,20 @@ class Many(WebCase):
                                   name="server", slots=1)
         self.muster("submit", "--file=-", stdin='{"kind": "no"}\n' * self.JOBS)
         wait_for(lambda: self.get("/v1/stats")["parked"] == self.JOBS, "all are parked")
-        looks = [self.open_raw_socket(b"GET /v1/errors HTTP/1.1\r\nHost: localhost\r\n\r\n")
-                 for _ in range(4)]
-        self.assertEqual(self.fetch_first_bytes("GET", "/v1/jobs?limit=1")[0], 200)
-        self.assertEqual(select.select(looks, [], [], 0)[0], [], "the list had to wait for them")
-        for look in looks:
-            self.assertIn(b"200 OK", look.recv(100))
+        # Nothing is answered until all have asked, and epoll keeps the order of the answers.
+        self.cluster.broker.signal(signal.SIGSTOP)
+        answered = self.enterContext(select.epoll())
+        requests = []
+        for path in [b"/v1/errors"] * 4 + [b"/v1/jobs?limit=1"]:
+            request = self.open_raw_socket(b"GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n" % path)
+            answered.register(request, select.EPOLLIN)
+            requests.append(request)
+            self.fetch_first_bytes("GET", "/healthz")  # By now, web has read the request.
+        self.cluster.broker.signal(signal.SIGCONT)
+        [(first, _)] = answered.poll(PATIENCE, maxevents=1)
+        self.assertEqual(first, requests[-1].fileno(), "the list had to wait for the scans")
+        for request in requests:
+            self.assertIn(b"200 OK", request.recv(100))
 
 
 class Orders(Case):
