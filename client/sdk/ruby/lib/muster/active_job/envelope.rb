@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 module Muster
+  # The part of the Active Job adapter that works without Rails.
   module ActiveJob
     # muster-from-sidekiq uses this file alone, even in bundles without the gem bigdecimal.
     autoload :Literals, "#{__dir__}/literals"
