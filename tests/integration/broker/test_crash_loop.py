@@ -100,7 +100,7 @@ class CrashLoop(Case):
     def kill_broker(self):
         self.cluster.broker.kill()
         if self.random.random() < 0.3:
-            let_time_pass(0.3, "now and then the broker is away for a while")
+            let_time_pass(0.3, "a short outage of the broker")
         self.cluster.start_broker()
 
     def bulk(self):

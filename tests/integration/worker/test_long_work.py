@@ -117,7 +117,7 @@ class LongWork(Case):
         self.outages.append(time.time())
         self.cluster.broker.kill()
         if self.random.random() < 0.3:
-            let_time_pass(self.random.uniform(0, 0.5), "now and then the broker is away")
+            let_time_pass(self.random.uniform(0, 0.5), "a short outage of the broker")
         self.cluster.start_broker()
 
     def check_checkpoints_never_regress(self):
