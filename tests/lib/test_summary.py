@@ -51,7 +51,8 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, {str(SUMMARY.parents[1] / "integration")!r})
 from lib.main import main
 sys.argv += [".", "CLASS"]
-main()""")
+main()
+sys.exit("main() has returned")""")
         _, out = self.summarize_ctest(
             **{name: script.replace("CLASS", name) for name in ("Case", "Whole", "Missing")})
         self.assertIn("Skipped: no Ruby\n  Whole\n", out)

@@ -41,7 +41,8 @@ def enter_own_network():
 
 
 def main(browser=False, downloads=False):
-    """`browser`: Chromium drops what it is loading or sending when any interface of the machine
+    """Runs the file's tests, and exits.
+    `browser`: Chromium drops what it is loading or sending when any interface of the machine
     changes, and other tests make some: these tests have a network of their own.
     `downloads`: the test installs from npm's registry."""
     if not downloads:  # Reading the certificates triples the time that Node.js needs to start.
@@ -59,3 +60,4 @@ def main(browser=False, downloads=False):
         sys.exit(1)
     if not result.any_passed:
         sys.exit(SKIPPED if result.skipped else "no test ran")
+    sys.exit(0)
