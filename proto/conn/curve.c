@@ -208,10 +208,13 @@ static int read_server_keys(const char *given, const char *from, struct curve_cl
     const char *other = encoding_check_and_skip_bom(&words);
     if (error)
         refuse(error, why, why_size,
-               "%s: \"%s\" is neither a public key (64 hex digits) nor a file with one", from,
-               given);
+               "%s: \"%s\" is neither a public key (64 hex digits) nor a file with one: %s", from,
+               given, file_error_text(error));
     else if (other)
         error = refuse(MUSTER_EINVAL, why, why_size, "%s: %s is %s", from, given, other);
+    else if (words.len == 0)
+        error = refuse(MUSTER_EINVAL, why, why_size,
+                       "%s: %s is empty; copy the broker's public key into it", from, given);
     else if (!take_server_lines(words, ret))
         error =
             refuse(MUSTER_EINVAL, why, why_size,

@@ -161,7 +161,10 @@ static void what_a_client_is_told(void **state)
     expect_refused(curve_client_read(path, NULL, &client, &given, why, sizeof why), "server-key");
     expect_refused(curve_client_read(NULL, text, &client, &given, why, sizeof why),
                    "key is missing");
-    expect_refused(curve_client_read(path, "abc", &client, &given, why, sizeof why), "neither");
+    expect_refused(curve_client_read(path, "abc", &client, &given, why, sizeof why),
+                   "neither a public key (64 hex digits) nor a file with one: No such file");
+    write_text(other, "", 0644);
+    expect_refused(curve_client_read(path, other, &client, &given, why, sizeof why), "is empty");
     write_text(other, "hello", 0644);
     expect_refused(curve_client_read(path, other, &client, &given, why, sizeof why), "begin with");
     assert_false(given);
