@@ -93,6 +93,6 @@ const struct cli_command cmd_keygen = {
         "Writes the secret key to a file that only you can read, and never overwrites one.\n"
         "Prints the public part: a line for the broker's keys file or, for the broker itself,\n"
         "the key that everyone else passes to --server-key. Example:\n"
-        "  muster keygen broker --role broker > broker.pub\n"
+        "  muster keygen broker --role broker >> broker.pub\n"
         "  muster keygen alice >> keys",
 };
