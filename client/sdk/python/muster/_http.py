@@ -83,11 +83,27 @@ def _pop_idle_connection(url: str) -> HTTPConnection | None:
     return None
 
 
+@functools.lru_cache(maxsize=1)
+def _tls_context(create: Callable[[], ssl.SSLContext], *_paths: str | None) -> ssl.SSLContext:
+    """A context like http.client's. It is kept, since making one reads all trusted certificates."""
+    context = create()
+    context.set_alpn_protocols(["http/1.1"])
+    context.post_handshake_auth = True
+    return context
+
+
+def _new_connection(scheme: str, host: str) -> HTTPConnection:
+    if scheme != "https":
+        return HTTPConnection(host)
+    # An application may replace that function (PEP 476), or change these variables.
+    return HTTPSConnection(host, context=_tls_context(
+        ssl._create_default_https_context, os.getenv("SSL_CERT_FILE"), os.getenv("SSL_CERT_DIR")))
+
+
 def _exchange(url: str, reused: HTTPConnection | None, method: str, path: str, body: bytes | None,
               headers: dict[str, str], timeout: float) -> tuple[HTTPResponse, bytes]:
     parts, sent = urlsplit(url), False
-    connect = HTTPSConnection if parts.scheme == "https" else HTTPConnection
-    connection = reused or connect(parts.netloc)
+    connection = reused or _new_connection(parts.scheme, parts.netloc)
     try:
         if not connection.sock:
             connection.timeout = timeout
@@ -99,6 +115,8 @@ def _exchange(url: str, reused: HTTPConnection | None, method: str, path: str, b
         answer = response.read()
     except BaseException as error:
         connection.close()
+        if isinstance(error, ssl.SSLError):  # the certificates on disk may have been renewed
+            _tls_context.cache_clear()
         if not isinstance(error, (OSError, OverflowError, UnicodeError, HTTPException)):
             raise
         hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""

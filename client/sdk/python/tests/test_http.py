@@ -1,8 +1,12 @@
 """Kept connections and the token, with a server that can fall silent on a connection."""
 import json
+import shutil
+import ssl
+import subprocess
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest import mock
 
 import pytest
 
@@ -59,3 +63,27 @@ def test_which_token_wins(server, monkeypatch, configured, api_token, sent):
     monkeypatch.setenv("MUSTER_TOKEN", "old")
     submit()
     assert server.requests[0][1] == f"Bearer {sent}"
+
+
+@pytest.mark.skipif(not shutil.which("openssl"), reason="openssl is not installed")
+def test_certificates_are_read_again_only_when_they_fail(server, monkeypatch, tmp_path):
+    def renew_certificate(file):
+        subprocess.run("openssl req -x509 -newkey ed25519 -nodes -keyout key -subj /CN=test "
+                       f"-addext subjectAltName=IP:127.0.0.1 -out {file}".split(),
+                       cwd=tmp_path, check=True)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(tmp_path / file, tmp_path / "key")
+        server.get_request = lambda: (context.wrap_socket(server.socket.accept()[0], True), ())
+
+    create = mock.Mock(wraps=ssl.create_default_context)
+    monkeypatch.setattr("ssl._create_default_https_context", create)
+    monkeypatch.setattr("muster._http._IDLE_MAX", -1)
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "trusted"))
+    monkeypatch.setenv("MUSTER_URL", f"https://127.0.0.1:{server.server_port}")
+    for reads in 1, 2:
+        renew_certificate("trusted")
+        submit(), submit()
+        assert create.call_count == reads
+    renew_certificate("unknown")
+    with pytest.raises(muster.MusterError, match="CERTIFICATE_VERIFY_FAILED"):
+        muster._http.Call().exchange("POST", "/v1/jobs", b"{}", {})
