@@ -20,7 +20,7 @@ from ._options import (
     options_from_celery,
 )
 from ._run import current
-from ._values import dump_lossless, hints_of, load, signature_of
+from ._values import dump_lossless, dump_result, hints_of, load, signature_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -44,13 +44,14 @@ class Job(Generic[P, R]):
 
     def __init__(self, function: Callable[..., Any], kind: str,
                  options: Mapping[str, Any] | None = None,
-                 retry_only: ExceptionClasses | None = None) -> None:
+                 retry_only: ExceptionClasses | None = None, *, keep_unset: bool = False) -> None:
         refuse_generator(function, kind)
         functools.update_wrapper(self, function, updated=())
         self.function = function
         self.kind = check_name(kind, f"the kind of {function!r}")
         self.options = normalize_options(kind, options or {}, JobOptions.__annotations__)
         self._retry_only = normalize_retry_only(kind, retry_only)
+        self._keep_unset = keep_unset
         self._failure_jobs: list[Job[..., Any]] = []  # at most one; shared with using()
         self.is_async = inspect.iscoroutinefunction(function)
         self._is_decorated = hasattr(function, "__wrapped__")
@@ -102,7 +103,8 @@ class Job(Generic[P, R]):
             data = self._dump_arguments(bound.arguments)
         else:
             data = {name: dump_lossless(value, self._annotations_by_name.get(name, Any),
-                                        f"{self.kind}: {name}", depth=1)
+                                        f"{self.kind}: {name}", depth=1,
+                                        keep_unset=self._keep_unset)
                     for name, value in {_UNNAMED: args, **named}.items()}
 
         def arguments_with_defaults() -> Mapping[str, Any]:
@@ -134,12 +136,15 @@ class Job(Generic[P, R]):
         for name, value in arguments.items():
             depth = 0 if self._takes_raw_args or name == self._kwargs_name else 1
             data[name] = dump_lossless(value, self._annotations_by_name[name],
-                                       f"{self.kind}: {name}", depth)
+                                       f"{self.kind}: {name}", depth, self._keep_unset)
         if self._takes_raw_args:
             return next(iter(data.values()), {})
         if self._kwargs_name in data:
             data |= data.pop(self._kwargs_name)
         return data
+
+    def _dump_result(self, value: Any) -> Any:
+        return dump_result(value, self._annotations_by_name["return"], self._keep_unset)
 
     @functools.cached_property
     def _annotations_by_name(self) -> dict[str, Any]:
@@ -245,23 +250,25 @@ def job(function: Callable[P, R], /) -> Job[P, R]: ...
 
 @overload
 def job(kind: str | None = None, /, *, retry_only: ExceptionClasses | None = None,
-        **options: Unpack[JobOptions]) -> _Decorator: ...
+        keep_unset: bool = False, **options: Unpack[JobOptions]) -> _Decorator: ...
 
 
-def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None, **options: Any) -> Any:
+def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None,
+        keep_unset: bool = False, **options: Any) -> Any:
     """Registers a function as a kind of job. The default kind is MODULE.FUNCTION.
 
-    With `retry_only`, any other exception parks the job.
+    With `retry_only`, any other exception parks the job. With `keep_unset`, the unset fields of
+    Pydantic's models stay unset.
     """
     if callable(kind):
-        return job(None, retry_only=retry_only, **options)(kind)
+        return job(None, retry_only=retry_only, keep_unset=keep_unset, **options)(kind)
 
     def register(function: Callable[..., Any]) -> Job[..., Any]:
         cls: type[Job[..., Any]] = Job
         if inspect.iscoroutinefunction(function):
             cls = AsyncJob
         new = cls(function, kind or f"{_module_name(function)}.{function.__name__}", options,
-                  retry_only)
+                  retry_only, keep_unset=keep_unset)
         old = registry.get(new.kind)
         # The same function may be registered again, when its module is reloaded.
         if old and _describe_wrapper_chain(old.function) != _describe_wrapper_chain(function):

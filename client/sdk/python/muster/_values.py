@@ -2,7 +2,6 @@
 
 `where` names a value for errors, such as "image.resize: sizes[2].width".
 """
-import dataclasses
 import functools
 import inspect
 import json
@@ -20,11 +19,15 @@ from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
 from ._errors import InvalidError
+from ._models import Form, dump_model, field_values_of, is_model, load_model
 
 _DEPTH_MAX = 31  # muster allows 32, and the line around the value is one of them
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _AS_TEXT = UUID, Decimal, PurePath
 _SEQUENCES = list, tuple, set, frozenset
+# The forms to try for a model. OUTPUT is first, since idempotency keys hash the bytes of the args.
+_FORMS = Form.OUTPUT, Form.INPUT
+_KEEP_UNSET_FORMS = Form.SPARSE, Form.MARKED  # a union may need all keys to tell its models apart
 
 to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
@@ -50,18 +53,7 @@ def hints_of(annotated: Any) -> dict[str, Any]:
             unknown[name] = Any
 
 
-def _is_pydantic(cls: type) -> bool:
-    """Whether the class is a model of Pydantic 1 or 2. This does not import Pydantic."""
-    return hasattr(cls, "model_validate") or hasattr(cls, "parse_obj")
-
-
-def _field_values_of(value: Any) -> dict[str, Any] | None:
-    if dataclasses.is_dataclass(type(value)):
-        return {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if f.init}
-    return dict(value) if isinstance(value, dict) or _is_pydantic(type(value)) else None
-
-
-def dump(value: Any, where: str, depth: int = 0) -> Any:
+def dump(value: Any, where: str, depth: int = 0, form: Form = Form.OUTPUT) -> Any:
     """Returns a copy that has only JSON's types."""
     if isinstance(value, Enum):
         return dump(value.value, where, depth)
@@ -78,25 +70,23 @@ def dump(value: Any, where: str, depth: int = 0) -> Any:
     if depth >= _DEPTH_MAX:
         raise InvalidError(f"{where} is circular, or nested more than {_DEPTH_MAX} deep")
     if isinstance(value, _SEQUENCES):
-        items = [dump(item, f"{where}[{i}]", depth + 1) for i, item in enumerate(value)]
+        items = [dump(item, f"{where}[{i}]", depth + 1, form) for i, item in enumerate(value)]
         # Sets are sorted, since an idempotency key needs the same args in every process.
         return sorted(items, key=to_json) if isinstance(value, abc.Set) else items
-    if _is_pydantic(type(value)):
-        return dump(_dump_model(value, where), where, depth)
-    if (fields := _field_values_of(value)) is None:
+    if is_model(type(value)):
+        return dump(_dump_model(value, where, form), where, depth)
+    if (fields := field_values_of(value)) is None:
         raise InvalidError(f"{where} is of type {type(value).__name__}, which JSON lacks")
     for key in fields:
         if not isinstance(key, str) or "\0" in key:
             raise InvalidError(f"{where} has the key {key!r}; use text without NUL")
-    return {dump(key, where): dump(item, f"{where}.{key}", depth + 1)
+    return {dump(key, where): dump(item, f"{where}.{key}", depth + 1, form)
             for key, item in fields.items()}
 
 
-def _dump_model(model: Any, where: str) -> Any:
+def _dump_model(model: Any, where: str, form: Form) -> Any:
     try:
-        if hasattr(model, "model_dump"):
-            return model.model_dump(mode="json", by_alias=True, round_trip=True)
-        return json.loads(model.json(by_alias=True))
+        return dump_model(model, form)
     except (TypeError, ValueError) as error:
         raise InvalidError(f"{where} cannot be written as JSON: {error}") from error
 
@@ -150,10 +140,8 @@ def _convert_to_type(data: Any, cls: Any, inner: tuple[Any, ...], where: str) ->
 
 
 def _construct_instance(data: Any, cls: Any, where: str) -> Any:
-    if hasattr(cls, "model_validate_json"):
-        return cls.model_validate_json(to_json(data))
-    if _is_pydantic(cls):
-        return cls.parse_obj(data)
+    if is_model(cls):
+        return load_model(data, cls)
     if hasattr(cls, "__dataclass_fields__"):
         return cls(**{key: load(item, hints_of(cls).get(key, Any), f"{where}.{key}")
                       for key, item in _check_type(data, dict).items()})
@@ -192,7 +180,8 @@ def _copy_plain_json(value: Any, depth: int) -> Any:
     raise _NeedsDump
 
 
-def dump_lossless(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
+def dump_lossless(value: Any, hint: Any, where: str, depth: int = 0,
+                  keep_unset: bool = False) -> Any:
     """As dump(), but refuses what load() would not restore."""
     try:
         data = _copy_plain_json(value, depth)
@@ -200,7 +189,31 @@ def dump_lossless(value: Any, hint: Any, where: str, depth: int = 0) -> Any:
             return data
     except _NeedsDump:
         pass
-    data = dump(value, where, depth)
+    first, second = _KEEP_UNSET_FORMS if keep_unset else _FORMS
+    with suppress(InvalidError):
+        return _dump_and_check(value, hint, where, depth, first)
+    return _dump_and_check(value, hint, where, depth, second)
+
+
+def dump_result(value: Any, hint: Any, keep_unset: bool) -> Any:
+    """As dump(), but in a form that the annotation restores, if there is one.
+
+    Without `keep_unset`, a model keeps the keys that it writes, which other programs may read.
+    """
+    with suppress(_NeedsDump):
+        return _copy_plain_json(value, 0)
+    data = dump(value, "result")
+    if hint is Any:
+        return data
+    if keep_unset or dump(value, "result", form=Form.BOTH) != data:
+        for form in _KEEP_UNSET_FORMS if keep_unset else (Form.OUTPUT, Form.BOTH):
+            with suppress(Exception):  # a validator may raise anything
+                return _dump_and_check(value, hint, "result", 0, form)
+    return data
+
+
+def _dump_and_check(value: Any, hint: Any, where: str, depth: int, form: Form) -> Any:
+    data = dump(value, where, depth, form)
     _check_round_trip(value, load(data, hint, where), where)
     return data
 
@@ -211,13 +224,13 @@ def _check_round_trip(sent: Any, arrived: Any, where: str) -> None:
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
             _check_round_trip(item, other, f"{where}[{i}]")
-    elif (fields := _field_values_of(sent)) is None:
+    elif (fields := field_values_of(sent)) is None:
         # Dates are compared by type only: in the hour that repeats when summer time ends, a
         # datetime equals none of another zone.
         if sent != arrived and not (isinstance(sent, date) and type(sent) is type(arrived)):
             raise _round_trip_error(sent, arrived, where)
     elif isinstance(sent, dict) or type(sent) is type(arrived):
-        others = _field_values_of(arrived) or {}
+        others = field_values_of(arrived) or {}
         for key, item in fields.items():
             _check_round_trip(item, others.get(key), f"{where}.{key}")
     else:
