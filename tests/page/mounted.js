@@ -13,7 +13,8 @@ const outside = [];
 // This proxy has the quirks of frameworks: WSGI decodes %2F, and Next.js drops a final slash.
 async function proxyRequest(request) {
     const url = new URL(request.url.replaceAll("%2F", "/"), web);
-    if (url.pathname.replace(/\/$/, "") === MOUNT) return [308, { location: `${MOUNT}/home` }];
+    if (url.pathname.replace(/\/$/, "") === MOUNT)
+        return [308, { location: `${MOUNT}/home${url.search}` }];
     if (!application.signedIn) return [404, { "content-type": "text/html" }, "<h1>Not here</h1>"];
     if (!url.pathname.startsWith(`${MOUNT}/`)) outside.push(request.url);
     url.pathname = url.pathname.slice(MOUNT.length);
@@ -50,6 +51,11 @@ await runInBrowser(address, async page => {
     await page.getByRole("link", { name: "Audit log" }).click();
     await page.getByRole("row").filter({ hasText: `${USER} (operate)` })
         .filter({ hasText: "mail/eu" }).waitFor();
+
+    // A view with a final slash is redirected to such an address.
+    await openPage(page, `${address}/?view=queue&name=mail%2Feu`);
+    await heading("mail/eu is paused");
+    assert.equal(page.url(), `${address}/queue?name=mail%2Feu`);
 
     // The log goes on from one brief stream to the next.
     await openPage(page, `${address}/job?id=${job}`);

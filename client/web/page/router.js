@@ -65,6 +65,9 @@ function onLinkClick(event) {
 }
 
 export function startRouter() {
+    // Applications that add a slash to PREFIX/VIEW redirect from there to PREFIX/?view=VIEW.
+    const { view = "", ...params } = Object.fromEntries(currentRoute().params);
+    if (/^[a-z]+$/.test(view)) navigate(viewUrl(view, params), true);
     document.addEventListener("click", onLinkClick);
     addEventListener("popstate", () => {
         came.back = true;

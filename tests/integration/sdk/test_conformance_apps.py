@@ -201,6 +201,7 @@ class Scripted(Case, AppChecks):
                                     headers=headers, body=case.get("body"),
                                     user=case.get("user", cases.USER))
                 self.assertFits(answer, {"status": case["status"]})
+                self.assertFits(answer["headers"], case.get("answer", {}))
                 self.assertFalse({"set-cookie", "www-authenticate"} & answer["headers"].keys())
                 self.assertFits(web.seen, [case["sent"]] if "sent" in case else [])
                 for sent in (request["headers"] for request in web.seen):

@@ -12,6 +12,7 @@ Reply = tuple[int, dict[str, str], bytes]
 
 _BODY_MAX = 2 << 20
 _READ_METHODS = "GET", "HEAD"
+_VIEW_WITH_SLASH = re.compile("/(?!metrics|healthz|readyz)([a-z]+)/")
 _TO_MUSTER = "accept", "accept-encoding", "content-type", "idempotency-key", "last-event-id"
 _TO_BROWSER = ("cache-control", "content-disposition", "content-encoding", "content-type",
                "content-security-policy", "muster-missing-shards", "referrer-policy",
@@ -29,8 +30,8 @@ def _is_same_origin(headers: Mapping[str, str]) -> bool:
     The application's login is a cookie, which browsers also send for pages of other sites.
     """
     site, origin = headers.get("sec-fetch-site"), headers.get("origin", "null").lower()
-    if site not in (None, "same-origin", "none"):
-        return False
+    if site not in (None, "none"):
+        return site == "same-origin"  # a proxy may have changed Host
     if origin == "null":  # browsers also send "null" under a strict referrer policy
         return site is not None
     return origin.partition("://")[2] == headers["host"].lower()
@@ -48,20 +49,27 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
         raise TypeError(f"the page's user() returned {type(user).__name__}; return a name or None")
     if method not in _READ_METHODS and not _is_same_origin(headers):
         return _problem_reply(403, "denied", "pages of other sites cannot change anything here")
-    if method not in _READ_METHODS and path == "/v1/session":
+    # A proxy may normalize the path, and muster web also takes a route after its own --base-path.
+    route = "".join(f"/{part}" for part in re.split(r"[/\\]", path) if part not in ("", "."))
+    if re.search("/v1/jobs/[^/]+/(replay|steps)$", route):  # these show what --hide hides
+        return _problem_reply(403, "denied", "handlers must send their steps to muster web itself")
+    if method not in _READ_METHODS and route.endswith("/v1/session"):
         return _problem_reply(403, "denied", "sign in and out through the application")
-    if ".." in re.split(r"[/\\]", path):
+    if ".." in route.split("/"):
         return _problem_reply(400, "invalid", "a path cannot contain ..")
     parameters = [pair for pair in parse_qsl(query, keep_blank_values=True) if pair[0] != "brief"]
-    if "wait" in dict(parameters) or path == "/v1/jobs/bulk":
+    if "wait" in dict(parameters) or route.endswith("/v1/jobs/bulk"):
         return _problem_reply(400, "invalid", "waits and bulk submits must go to muster web itself")
-    if path == "/v1/events":  # without a stream of events, the page polls
+    if route.endswith("/v1/events"):  # without a stream of events, the page polls
         return 204, {"cache-control": "no-store"}, b""
+    if view := _VIEW_WITH_SLASH.fullmatch(path):  # the page's relative links would fail from there
+        return 302, {"location": f"../?{urlencode([('view', view[1]), *parameters])}"}, b""
     body = read(_BODY_MAX + 1)
     if len(body) > _BODY_MAX:
         return _problem_reply(413, "too_big", "the body is larger than 2 MiB")
-    if re.fullmatch("/v1/jobs/[^/]+/events", path):
+    if re.search("/v1/jobs/[^/]+/events$", route):
         parameters.append(("brief", "true"))
+    path = path.removesuffix("/") or "/"
     target = f"{quote(path)}?{urlencode(parameters, quote_via=quote)}".removesuffix("?")
     passed = {name.title(): headers[name] for name in _TO_MUSTER if name in headers}
     try:

@@ -41,6 +41,11 @@ class PageTest < Minitest::Test
     assert_equal "/jobs/home?a=1", request_page("", QUERY_STRING: "a=1")[1]["Location"]
   end
 
+  def test_a_final_slash_that_rails_has_removed
+    headers = request_page("/workers", ORIGINAL_FULLPATH: "/jobs/workers/")[1]
+    assert_equal "../?view=workers", headers["Location"]
+  end
+
   def test_head_changes_nothing
     assert_equal 502, request_page("/home", REQUEST_METHOD: "HEAD").first
   end
@@ -50,6 +55,8 @@ class PageTest < Minitest::Test
     assert_equal 403, request_page("/v1/jobs", **post).first
     assert_equal 502, request_page("/v1/jobs", **post,
                                    HTTP_X_FORWARDED_HOST: "Shop.example:443").first
+    assert_equal 502, request_page("/v1/jobs", **post,
+                                   HTTP_X_FORWARDED_HOST: "shop.example, edge").first
   end
 
   def test_only_a_name_is_a_user

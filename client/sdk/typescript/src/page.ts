@@ -19,6 +19,7 @@ const ANSWER_MS = 65_000; // muster web gives up after a minute at most
 const REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "last-event-id"];
 const RESPONSE_HEADERS =
   /^(content-(type|security-policy)|cache-control|referrer-policy|x-content-type-options|retry-after|muster-missing-shards)$/;
+const VIEW_WITH_SLASH = /^\/(?!metrics|healthz|readyz)([a-z]+)\/$/;
 
 function problemResponse(status: number, code: string, detail: string): Response {
   const headers = {
@@ -31,7 +32,7 @@ function problemResponse(status: number, code: string, detail: string): Response
 /** Whether the request comes from a page of this site, by headers that pages cannot forge. */
 function isSameOrigin({ headers, url }: Request): boolean {
   const [site, origin] = [headers.get("sec-fetch-site"), headers.get("origin")];
-  if (site && site !== "same-origin" && site !== "none") return false;
+  if (site && site !== "none") return site === "same-origin"; // a proxy may have changed Host
   if (!origin || origin === "null") return Boolean(site);
   // The scheme is left out, since a proxy in front of the application may have ended TLS.
   const hosts = [headers.get("host") ?? new URL(url).host, headers.get("x-forwarded-host")];
@@ -40,7 +41,10 @@ function isSameOrigin({ headers, url }: Request): boolean {
   return hosts.some((host) => host && normalize(host) === normalize(origin));
 }
 
-/** Answers a request that must not reach muster web. `route` is its decoded path below the base. */
+/**
+ * Answers a request that must not reach muster web. Only the end of `route` counts, since
+ * muster web also takes it after its own --base-path.
+ */
 function responseIfNotForwarded(
   request: Request,
   route: string,
@@ -50,12 +54,15 @@ function responseIfNotForwarded(
   if (changes && !isSameOrigin(request))
     return problemResponse(403, "denied", "pages of other sites cannot change anything here");
   if (DOT_DOT.test(route)) return problemResponse(400, "invalid", "a path cannot contain ..");
-  if (query.has("wait") || route === "/v1/jobs/bulk")
+  if (query.has("wait") || route.endsWith("/v1/jobs/bulk"))
     return problemResponse(400, "invalid", "waits and bulk submits must go to muster web itself");
-  if (changes && route === "/v1/session")
+  if (changes && route.endsWith("/v1/session"))
     return problemResponse(403, "denied", "sign in and out through the application");
+  // These routes answer with the values that --hide hides.
+  if (/\/v1\/jobs\/[^/]+\/(replay|steps)$/.test(route))
+    return problemResponse(403, "denied", "handlers must send their steps to muster web itself");
   // Without this stream the page polls, and holds no connection of the application.
-  return route === "/v1/events" ? new Response(null, { status: 204 }) : undefined;
+  return route.endsWith("/v1/events") ? new Response(null, { status: 204 }) : undefined;
 }
 
 /** Returns the request's body, or undefined if it is too large. */
@@ -118,6 +125,22 @@ function decodePath(path: string): string {
   return path.replace(/%([0-7][\da-f])/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
 }
 
+/** Returns the path as muster web may get it from a proxy that normalizes paths. */
+function routeOf(path: string): string {
+  const parts = decodePath(path).split(/[/\\]/);
+  return `/${parts.filter((part) => part && part !== ".").join("/")}`;
+}
+
+/**
+ * Where to redirect an address from which the page's relative links would fail, because Next.js has
+ * dropped or added a final slash. The result is relative, since Next.js hides its `basePath`.
+ */
+function redirectTarget(base: string, path: string, search: string): string | undefined {
+  if (!path) return `./${base.split("/").pop()}/home${search}`;
+  const view = VIEW_WITH_SLASH.exec(path)?.[1];
+  return view && `../?view=${view}${search.replace("?", "&")}`;
+}
+
 /** Returns the handlers of a route for `base` and all paths below it. All four are the same. */
 export function page<In extends Request = Request>(
   options: PageOptions<In>,
@@ -135,17 +158,16 @@ export function page<In extends Request = Request>(
     if (!`${pathname}/`.startsWith(`${base}/`))
       return problemResponse(400, "invalid", `the path is not below ${base}, the base of page()`);
     const path = pathname.slice(base.length);
-    const route = decodePath(path);
+    const route = routeOf(path);
     const own = responseIfNotForwarded(request, route, searchParams);
     if (own) return own;
-    // The page's links are relative, and Next.js drops a final slash.
-    if (!path)
-      return new Response(null, { status: 302, headers: { location: `${base}/home${search}` } });
-    const isStream = /^\/v1\/jobs\/[^/]+\/events$/.test(route);
+    const location = redirectTarget(base, path, search);
+    if (location) return new Response(null, { status: 302, headers: { location } });
+    const isStream = /\/v1\/jobs\/[^/]+\/events$/.test(route);
     searchParams.set("brief", "true");
-    const query = isStream ? `?${searchParams}` : search;
+    const target = path.replace(/(.)\/$/, "$1") + (isStream ? `?${searchParams}` : search);
     const token = buildHeaders(undefined, options.token);
-    return forward(request, path + query, { ...token, "muster-user": encodeURIComponent(user) });
+    return forward(request, target, { ...token, "muster-user": encodeURIComponent(user) });
   }
   return { GET: handle, POST: handle, PUT: handle, DELETE: handle };
 }

@@ -297,12 +297,21 @@ WRONG_ENTRIES = [({**NIGHTLY, "cron": "61 * * * *"}, "cron"),
 
 # ---- the page's proxy, and a muster web that records ----
 # A request is a GET by USER unless it says otherwise. "sent" is what muster web gets; without it,
-# nothing may arrive. "reply" is what muster web answers, and "status" what the browser gets.
+# nothing may arrive. "reply" is what muster web answers, and "status" what the browser gets,
+# with the headers in "answer".
 
 USER = "Zoë 山\r\n100%"
 OWN = {"sec-fetch-site": "same-origin", "origin": "http://shop.example"}
 PAUSE = {"method": "POST", "path": "/v1/queues/a~b/pause"}
-EVENTS = f"/v1/jobs/{A[:13]}/events"
+JOB = f"/v1/jobs/{A[:13]}"
+EVENTS = f"{JOB}/events"
+
+
+def spellings(path):
+    """Returns paths that muster web, with --base-path or behind a proxy, may take for this one."""
+    start, _, end = path.rpartition("/")
+    return [path, f"{path}/", f"{path}//", f"/muster{path}", f"{start}//{end}", f"{start}%2F{end}",
+            f"{start}/%{ord(end[0]):x}{end[1:]}"]
 
 
 def case_that_is_forwarded(**request):
@@ -322,6 +331,23 @@ PAGE = {
     "a page that keeps its address secret": case_that_is_forwarded(**PAUSE,
                                                                    headers={**OWN,
                                                                             "origin": "null"}),
+    **{f"behind a proxy that sends {headers}":
+       case_that_is_forwarded(**PAUSE, headers={**OWN, **headers}) for headers in (
+           {"origin": "https://shop.example:8443"}, {"host": "web:3000"},
+           {"host": "web:3000", "x-forwarded-host": "shop.example, shop.example"})},
+    "a final slash": {"path": "/v1/jobs/?limit=5", "status": 200,
+                      "sent": {"path": "/v1/jobs?limit=5"}},
+    "a command with a final slash": {**PAUSE, "path": f"{PAUSE['path']}/", "headers": OWN,
+                                     "status": 200, "sent": PAUSE},
+    "metrics with a final slash": {"path": "/metrics/", "status": 200,
+                                   "sent": {"path": "/metrics"}},
+    "a job's events with a final slash": {"path": f"{EVENTS}/", "status": 200,
+                                          "sent": {"path": f"{EVENTS}?brief=true"}},
+    "a view with a final slash": {"path": "/job/?id=1", "status": 302,
+                                  "answer": {"location": "../?view=job&id=1"}},
+    "the start view": case_that_is_forwarded(path="/"),
+    "a signal": case_that_is_forwarded(method="POST", path=f"{JOB}/signals", headers=OWN),
+    "a schedule named like a route": case_that_is_forwarded(path="/v1/schedules/replay"),
     "a link from another site": case_that_is_forwarded(path="/home",
                                                        headers={"sec-fetch-site": "cross-site"}),
     "a submit's key": {"method": "POST", "path": "/v1/jobs", "body": "{}", "status": 200,
@@ -331,6 +357,7 @@ PAGE = {
         "path": f"{EVENTS}?log=true", "headers": {"last-event-id": "7"}, "status": 200,
         "sent": {"path": f"{EVENTS}?log=true&brief=true", "headers": {"last-event-id": "7"}}},
     "all events": {"path": "/v1/events?topic=job", "status": 204},
+    **{path: {"path": path, "status": 204} for path in ("/v1/events/", "/muster/v1/events")},
     "a refusal": {"path": "/v1/jobs", "reply": (403, {}), "sent": {}, "status": 403},
     "a wrong token": {"path": "/v1/session", "reply": (401, {}), "sent": {}, "status": 502},
     "a lost answer": {**PAUSE, "headers": OWN, "reply": None, "sent": {}, "status": 502},
@@ -339,14 +366,16 @@ PAGE = {
     **{f"from {headers}": {**PAUSE, "headers": headers, "status": 403} for headers in (
         {}, {"origin": "null"}, {"origin": "http://other.example"},
         {"origin": "http://shop.example:81"}, {**OWN, "sec-fetch-site": "same-site"},
-        {"sec-fetch-site": "cross-site"})},
+        {"sec-fetch-site": "cross-site"}, {**OWN, "sec-fetch-site": "cross-site"},
+        {"sec-fetch-site": "none", "origin": "http://other.example"})},
     # A plain ".." is left to each library's tests, because a URL object resolves it.
     **{path: {"path": path, "status": 400} for path in (
         "/v1/..%2Fmetrics", "/v1/%2e%2E%2fmetrics", "/v1/..%5Cmetrics",
         f"/v1/jobs/{A[:13]}?wait=1h", "/v1/batches/a?token=1&w%61it=1h")},
     **{path: {"method": "POST", "path": path, "headers": OWN, "body": "{}", "status": 400}
-       for path in ("/v1/jobs/bulk", "/v1/jobs/%62ulk")},
-    "signing in": {"method": "POST", "path": "/v1/session", "headers": OWN, "status": 403},
+       for path in spellings("/v1/jobs/bulk")},
+    **{path: {"method": "POST", "path": path, "headers": OWN, "status": 403}
+       for route in ("/v1/session", f"{JOB}/replay", f"{JOB}/steps") for path in spellings(route)},
     "a large body": {"method": "POST", "path": "/v1/jobs", "headers": OWN,
                      "body": "x" * (2**21 + 1), "status": 413},
 }

@@ -37,9 +37,8 @@ module Muster
       request = Request.new(env)
       refusal = request.refusal
       return problem_response(*refusal) if refusal
-      return build_response(302, "Location" => request.home_url) if request.bare?
-
-      return build_response(204) if request.route == "/v1/events"
+      return build_response(302, "Location" => request.redirect_target) if request.redirect_target
+      return build_response(204) if request.route.end_with?("/v1/events")
 
       forward(request, headers_to_forward(env, user))
     end

@@ -199,7 +199,9 @@ test("the page stays below its base, and works behind a proxy", async (t) => {
   const get = (path: string) => GET(new Request(`http://localhost/admin/jobs${path}`));
   for (const path of ["/../x", "/%2e%2e/x", "x", "/v1/%252e%252e/x", "/v1/queues/..~x/groups"])
     assert.equal((await get(path)).status, 400, path);
-  assert.equal((await get("?a=1")).headers.get("location"), "/admin/jobs/home?a=1");
+  const location = (await get("?a=1")).headers.get("location") ?? "";
+  for (const mount of ["http://localhost/admin/jobs", "http://localhost/base-path/admin/jobs"])
+    assert.equal(new URL(location, mount).href, `${mount}/home?a=1`);
   assert.match((await get("/page/1/a.js")).headers.get("cache-control") ?? "", /^private, max/);
   const headers = { origin: "https://shop.example", "x-forwarded-host": "shop.example" };
   const url = "http://localhost/admin/jobs/v1/queues/a..b/pause";

@@ -4,7 +4,11 @@ module Muster
   class Page
     # A browser's request to the mounted page, and whether it may go on to `muster web`.
     class Request
-      # `route` is the path as muster web will understand it.
+      VIEW_WITH_SLASH = %r{\A/(?!metrics|healthz|readyz)([a-z]+)/\z}
+      private_constant :VIEW_WITH_SLASH
+
+      # `route` is the path as muster web will understand it. Only its end counts, since muster web
+      # also takes a route after its own --base-path.
       attr_reader :verb, :route
 
       def initialize(env)
@@ -19,36 +23,51 @@ module Muster
         if verb != "GET" && !same_origin?
           [403, "denied", "pages of other sites cannot change anything here"]
         elsif malformed? then [400, "invalid", "the address has .. or a character that is invalid"]
-        elsif route == "/v1/jobs/bulk" || @query.split(/[&;]/).any? { unescape(_1) =~ /\Await\b/ }
+        elsif route.match?(%r{/v1/jobs/[^/]+/(replay|steps)\z}) # these show what --hide hides
+          [403, "denied", "handlers must send their steps to muster web itself"]
+        elsif holds_thread?
           [400, "invalid", "the mounted page passes on neither wait= nor bulk submits"]
-        elsif route == "/v1/session" && verb != "GET"
+        elsif route.end_with?("/v1/session") && verb != "GET"
           [403, "denied", "sign in and out in the application"]
         elsif body.to_s.bytesize > MAX_BODY then [413, "too_big", "the body is larger than 2 MiB"]
         end
       end
 
       # Whether this is the mount point without a final slash, which the page's relative links need.
-      # Rails adds the slash to PATH_INFO, so the original path decides.
-      def bare?
-        route.empty? && !(@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/].end_with?("/")
-      end
+      def bare? = route.empty? && !original_path.end_with?("/")
 
       # The address of the page's start view, to which a bare request is redirected.
       def home_url = "#{@env["SCRIPT_NAME"]}/home#{"?#{@query}" unless @query.empty?}"
+
+      # Where to redirect an address from which the page's relative links would fail, or nil.
+      def redirect_target
+        return home_url if bare?
+
+        view = original_path.end_with?("/") && "#{route}/"[VIEW_WITH_SLASH, 1]
+        "../?view=#{view}#{"&#{@query}" unless @query.empty?}" if view
+      end
 
       # The path and query for muster web. `brief` makes a job's stream of events end at once, so
       # that it holds no thread; the browser then resumes it.
       def target
         query = @query.split("&")
-        if route.match?(%r{\A/v1/jobs/[^/]+/events\z})
+        if route.match?(%r{/v1/jobs/[^/]+/events\z})
           query = query.reject { unescape(_1) =~ /\Abrief\b/ } << "brief=true"
         end
-        query.empty? ? @path : "#{@path}?#{query.join("&")}"
+        path = route.empty? ? @path : @path.chomp("/")
+        query.empty? ? path : "#{path}?#{query.join("&")}"
       end
 
       def body = (@body ||= @env["rack.input"]&.read(MAX_BODY + 1).to_s unless verb == "GET")
 
       private
+
+      # Rails adds and removes final slashes in PATH_INFO.
+      def original_path = (@env["ORIGINAL_FULLPATH"] || @path).b[/[^?]*/]
+
+      def holds_thread?
+        route.end_with?("/v1/jobs/bulk") || @query.split(/[&;]/).any? { unescape(_1) =~ /\Await\b/ }
+      end
 
       def unescape(text) = text.gsub(/%\h\h/) { _1[1, 2].hex.chr }
 
@@ -62,11 +81,11 @@ module Muster
       # cookie with the requests of other sites.
       def same_origin?
         site, origin = @env.values_at("HTTP_SEC_FETCH_SITE", "HTTP_ORIGIN")
-        return false if site && !%w[same-origin none].include?(site)
+        return site == "same-origin" if site && site != "none" # a proxy may have changed Host
         return !site.nil? if origin.nil? || origin == "null"
 
         hosts = @env.values_at("HTTP_HOST", "HTTP_X_FORWARDED_HOST").compact
-        hosts.map { _1.b.downcase.sub(/:(80|443)\z/, "") }
+        hosts.map { _1.b.downcase[/[^,]*/].sub(/:(80|443)\z/, "") }
              .include?(origin.b.downcase[%r{\Ahttps?://(.+)\z}, 1])
       end
     end
