@@ -339,6 +339,17 @@ class Fake implements FakeBackend {
     return { ...entry.job };
   }
 
+  /** Returns a row for each job, with a 1 in the field of QueueInfo that counts it. */
+  queueRows(): { queue: string; paused: boolean }[] {
+    this.settleWaiters();
+    return Array.from(this.entries.values(), (entry) => {
+      const { queue, state } = entry.job;
+      const isBehind = state === "ready" && firstInGroup(entry) !== entry;
+      const isWaiter = state === "scheduled" && this.#waiters.has(entry);
+      return { queue, paused: false, [isBehind || isWaiter ? "blocked" : state]: 1 };
+    });
+  }
+
   /** Returns the jobs that match, newest first. */
   list({ uniqueKey, idempotencyKey, before, ...fields }: Filter): JobInfo[] {
     this.settleWaiters();
