@@ -28,6 +28,7 @@ static void load_jobs_in_doubt(struct core *core, const struct boot *boot)
         struct job *job = lane_at(core, r->head.lane) ? job_load(core, &r->head, &r->spec) : NULL;
         if (!job)
             continue;
+        job_set_baseline(job, r->checkpoint);
         job->place = PLACE_DOUBT;
         list_push_back(&core->doubt, &job->link);
         core->doubt_count++;

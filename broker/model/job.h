@@ -19,7 +19,7 @@ enum job_flag {
     JOB_AT = 32,
     JOB_SCHEDULE = 64, /* created by a schedule: has a row by ID, and its end matters there */
     JOB_GIVEN_BACK = 128 | 256, /* how many hosts in a row could not start it, up to 3 */
-    JOB_ADVANCED = 512,         /* it has written a checkpoint since it last failed or was lost */
+    JOB_ADVANCED = 512,         /* its checkpoint has changed since it last failed or was lost */
     JOB_STARTS_TOTAL = 1024,    /* its total_timeout counts from the start of this run */
     JOB_LOSS_COUNTED = 2048,    /* `losses` includes its last run, unless a worker still has it */
     JOB_STARTED = 1 << 12,      /* it has a unique key, and has been handed out at least once */

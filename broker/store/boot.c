@@ -126,6 +126,8 @@ static int read_doubt(struct booting *x, const struct cursor *c)
     *to = r;
     to->args = to->checkpoint = SLICE_EMPTY;
     error = checkpoint_is_from_run(x->s, r.head.id, r.head.run, &advanced);
+    if (!error && !advanced)
+        error = checkpoint_copy_value(x->s, r.head.id, x->page, &to->checkpoint);
     if (error)
         return error;
     if (advanced)

@@ -117,7 +117,10 @@ struct job *job_from_view(struct core *core, const struct job_view *view)
     bool alive = state == JOB_SCHEDULED || state == JOB_READY || state == JOB_PARKED;
     if (view->error != 0 || !alive || !lane_at(core, view->head.lane))
         return NULL;
-    return job_load(core, &view->head, &view->spec);
+    struct job *job = job_load(core, &view->head, &view->spec);
+    if (job)
+        job_set_baseline(job, view->checkpoint);
+    return job;
 }
 
 void job_seen(struct core *core, struct job *job)

@@ -101,7 +101,7 @@ void change_not_lost(struct job *job)
     job->head.flags &= ~(uint32_t)JOB_LOSS_COUNTED;
 }
 
-/* Call this before counting a failure or loss. If the job has written a checkpoint since the last
+/* Call this before counting a failure or loss. If the job's checkpoint has changed since the last
  * one, its counters start again from 0, because long jobs fail now and then. ADVANCES_MAX limits
  * the total. */
 static void forgive(struct job *job)

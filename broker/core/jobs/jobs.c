@@ -111,12 +111,20 @@ bool job_is_leaving(const struct job *job)
                     job->head.state != JOB_SCHEDULED);
 }
 
+void job_set_baseline(struct job *job, struct slice checkpoint)
+{
+    bool advanced = job->head.flags & JOB_ADVANCED; /* no checkpoint takes that back */
+    job->baseline = checkpoint.len && !advanced ? hash_bytes(checkpoint) : 0;
+}
+
 void job_set_args(struct job *job, struct blob *blob, struct slice args, struct slice checkpoint)
 {
     struct blob *old = job->blob;
     job->blob = blob_ref(blob);
     job->args = args;
     job->checkpoint = checkpoint;
+    if (blob)
+        job_set_baseline(job, checkpoint);
     blob_unref(old);
 }
 

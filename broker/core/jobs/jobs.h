@@ -33,6 +33,7 @@ struct job {
     struct job_spec *spec; /* a reference */
     struct blob *blob;     /* contains its args; NULL: they are not in memory */
     struct slice args, checkpoint;
+    uint64_t baseline;         /* hash of the checkpoint that would be no progress; 0: none */
     struct progress *progress; /* if its run has reported any; memory of its own */
     struct session *session;   /* OUT, STOPPING: the session that has it */
     uint64_t batch;            /* the last batch that changed it */
@@ -99,6 +100,8 @@ void job_forget(struct core *core, struct job *job);
 /* Loads args and checkpoint into memory; the next one drops them. */
 void job_set_args(struct job *job, struct blob *blob, struct slice args, struct slice checkpoint);
 void job_drop_args(struct job *job);
+/* Remembers the stored checkpoint, so that a run which ends with the same one has not advanced. */
+void job_set_baseline(struct job *job, struct slice checkpoint);
 void progress_forget(struct job *job);
 /* How much it adds to core->window_bytes while it waits. */
 static inline size_t job_cost(const struct job *job)

@@ -100,6 +100,8 @@ static bool validate_checkpoint_for_store(struct core *core, struct session *s,
     if (why) {
         report_ignored(core, why, c->id, c->run);
         session_after(s, job); /* a crash could undo the change that outdated the checkpoint */
+    } else if (c->known && job->baseline && job->baseline == hash_bytes(c->value)) {
+        job->head.flags &= ~(uint32_t)JOB_ADVANCED; /* the run is back where it began */
     } else if (c->known) {
         job->head.flags |= JOB_ADVANCED;
     }

@@ -16,9 +16,11 @@ class Advances(Case):
     def test_failures_are_bounded(self):
         """A job that makes progress may fail 10 x max_attempts times in all. One that makes none
         gets max_attempts."""
-        self.cluster.start_worker(kinds={"on": STEP + "exit 1", "stuck": "exit 1"})
+        self.cluster.start_worker(kinds={"on": STEP + "exit 1", "stuck": "exit 1",
+                                         "same": "echo checkpoint 1 >&3; exit 1",
+                                         "over": r"printf 'checkpoint %s\n' 1 2 >&3; exit 1"})
         options = ("--max-attempts=2", "--backoff=fixed:1ms")
-        for kind, attempts in (("on", 20), ("stuck", 2)):
+        for kind, attempts in (("on", 20), ("stuck", 2), ("same", 2), ("over", 2)):
             job = self.wait_state(self.submit(kind, *options), "parked", timeout=60)
             self.assertEqual((len(job["attempts"]), job["failures"]), (attempts, 2))
 

@@ -252,9 +252,9 @@ static void record_committed_checkpoint(const struct model *m, const struct chec
     struct known_job *j = model_find_job(m, c->id);
     if (!j)
         return;
-    if (c->known)
-        j->advanced = true;
     uint32_t value = model_checkpoint_value(c->run, c->number);
+    if (c->known && value != j->committed_checkpoint)
+        j->advanced = true;
     if (value > j->committed_checkpoint)
         j->committed_checkpoint = value;
 }
