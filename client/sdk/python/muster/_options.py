@@ -1,4 +1,4 @@
-"""The options of a job. Their ranges, and which of them go together, are left to muster."""
+"""The options of a job. Ranges and combinations are left to muster and to _option_rules."""
 import re
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -53,7 +53,7 @@ class Options(JobOptions, total=False):
 
 
 DURATIONS = {name for name, hint in Options.__annotations__.items() if hint == Duration}
-_NAME = re.compile(r"[A-Za-z0-9][\w.:/-]{0,127}", re.ASCII)
+NAME = re.compile(r"[A-Za-z0-9][\w.:/-]{0,127}", re.ASCII)
 _DURATION = re.compile(r"(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?", re.ASCII)
 _UNITS_MS = 86_400_000, 3_600_000, 60_000, 1000, 1
 
@@ -68,7 +68,7 @@ def to_milliseconds(duration: object, what: str) -> int:
 
 
 def check_name(name: object, what: str) -> str:
-    if isinstance(name, str) and _NAME.fullmatch(name):
+    if isinstance(name, str) and NAME.fullmatch(name):
         return name
     raise InvalidError(f"{what} is {name!r}; use up to 128 letters, digits and ._:/-, beginning "
                        "with a letter or digit")

@@ -2,7 +2,8 @@
 
 module Muster
   # Finds options that the broker would certainly refuse. A submit that waits for a commit must
-  # learn that while the transaction can still be rolled back. The rules are those of proto/wire.
+  # learn that while the transaction can still be rolled back.
+  # proto/vectors/job_options.txt keeps these rules the same as the broker's.
   module OptionRules
     RANGES = {
       priority: 0..9, max_attempts: 1..1_000_000, expect: 0..(10**12), delay: 0..315_360_000_000,
@@ -10,11 +11,17 @@ module Muster
       **%i[expires_in total_timeout debounce debounce_max].to_h { [_1, 1..315_360_000_000] }
     }.freeze
     MAX_BYTES = { idempotency_key: 256, group_key: 256, unique_key: 256, meta: 1024 }.freeze
+    MAX_AFTER = 32
+    JOB_ID = /\A[6-9][0-9a-hjkmnp-tv-z]{12}\z/
+    TIME = /\A(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:\.\d+)?)?(Z|[+-]\d\d:?\d\d)\z/i
     FORMATS = {
-      unique_until: [/\A(started|ended|none)\z/, "started or ended"],
-      run_if: [/\A(completed|ended|failed|none)\z/, "completed, ended or failed"],
-      backoff: [/\A((fixed|linear|exponential)(:(\d+[dhms]+)+){1,2}|none)\z/, "one like fixed:30s"],
-      traceparent: [/\A(\h{2}-\h{32}-\h{16}-\h{2}|none)\z/, "00-TRACEID-PARENTID-FLAGS"]
+      at: [TIME, "a Time from 1970 on, or text like 2030-01-31T09:00:00Z"],
+      unique_until: [/\A(started|ended)\z/, "started or ended"],
+      run_if: [/\A(completed|ended|failed)\z/, "completed, ended or failed"],
+      backoff: [/\A(fixed|linear|exponential)(:[^:]{1,31}){1,2}\z/,
+                "one like fixed:30s, or linear:5s:10m with the shorter delay first"],
+      traceparent: [/\A(?!ff|.*[A-F])\h{2}-(?!0{32})\h{32}-(?!0{16})\h{16}-\h{2}\z/,
+                    "00-TRACEID-PARENTID-FLAGS"]
     }.freeze
     NEEDS = { ordered: :group_key, skip_parked: :ordered, unique_until: :unique_key,
               debounce: :unique_key, debounce_max: :debounce, run_if: :after, expect: :after,
@@ -22,7 +29,7 @@ module Muster
     EXCLUDES = [%i[delay at], %i[debounce unique_until], %i[debounce delay], %i[debounce at],
                 %i[unique_key batch], %i[unique_key after]].freeze
     # These values say the same as leaving the option out.
-    UNSET = { delay: ["0ms"], unique_until: %w[started none], after: [[]] }.freeze
+    UNSET = { delay: ["0ms"], at: ["none"], unique_until: %w[started none], after: [[]] }.freeze
 
     class << self
       # Raises if the broker would refuse these options, which Options.normalize has returned.
@@ -41,14 +48,52 @@ module Muster
       private
 
       def check_value(name, value)
-        range, max, (format, example) = [RANGES, MAX_BYTES, FORMATS].map { _1[name] }
-        if range && !range.cover?(value.to_i)
-          raise Error, "#{name} is #{value}; use #{range.min} to #{range.max}#{value.to_s[/ms/]}"
-        end
-        raise Error, "#{name} is #{value.inspect}; use #{example}" if format && value !~ format
-        return unless max && value.bytesize > max
+        check_range(name, value, RANGES[name]) if RANGES[name]
+        check_text(name, value, MAX_BYTES[name]) if MAX_BYTES[name]
+        check_format(name, value, *FORMATS[name]) if FORMATS[name] && value != "none"
+        check_batches(name, Array(value)) if name in :batch | :after
+      end
+
+      def check_range(name, value, range)
+        return if range.cover?(value.to_i)
+
+        raise Error, "#{name} is #{value}; use #{range.min} to #{range.max}#{value.to_s[/ms/]}"
+      end
+
+      def check_text(name, value, max)
+        raise Error, "#{name} has a NUL; use text without one" if value.include?("\0")
+        return if value.bytesize <= max
 
         raise Error.new("#{name} is longer than #{max} bytes", code: "too_big")
+      end
+
+      def check_format(name, value, format, example)
+        valid = value.match?(format)
+        valid &&= possible_time?(value) if name == :at
+        valid &&= possible_backoff?(value) if name == :backoff
+        raise Error, "#{name} is #{value.inspect}; use #{example}" unless valid
+      end
+
+      def possible_time?(text)
+        *fields, second, zone = TIME.match(text.upcase).captures
+        time = Time.new(*fields.map(&:to_i), 0, zone.sub("Z", "+00:00"))
+        time.day == fields[2].to_i && second.to_i <= 60 && time.to_i >= 0
+      rescue ArgumentError
+        false
+      end
+
+      def possible_backoff?(text)
+        delays = text.split(":").drop(1).map { Options.to_ms_text(_1, :backoff).to_i }
+        delays.last.between?(delays.first, RANGES[:delay].max)
+      rescue Error
+        false
+      end
+
+      def check_batches(option, names)
+        raise Error, "#{option} has the ID of a job; use the name of a batch" if names.any?(JOB_ID)
+        return if names == names.uniq.first(MAX_AFTER)
+
+        raise Error, "#{option} has too many names; name up to #{MAX_AFTER} batches, each once"
       end
 
       def check_combinations(given)

@@ -1,0 +1,95 @@
+"""Finds options that muster would certainly refuse, for submits that wait for a commit.
+
+proto/vectors/job_options.txt keeps these rules the same as muster's.
+"""
+import re
+from datetime import datetime
+from typing import Any
+
+from ._errors import InvalidError
+from ._options import DURATIONS, NAME, to_milliseconds
+from ._values import to_json
+
+_NEEDS = {"ordered": "group_key", "skip_parked": "ordered", "unique_until": "unique_key",
+          "debounce": "unique_key", "debounce_max": "debounce", "run_if": "after",
+          "expect": "after", "keep_result": "batch"}
+_EXCLUDES = {"debounce": ("unique_until", "delay", "at"), "unique_key": ("batch", "after"),
+             "delay": ("at",)}
+_UNSET_VALUES: list[object] = [False, "false", "0ms", [], "none", "started"]
+_ALWAYS_SET = "group_key", "unique_key", "batch", "run_if", "expect"
+_TEN_YEARS = 315_360_000_000  # ms
+_RANGES = {**dict.fromkeys(DURATIONS, (1, _TEN_YEARS)), "delay": (0, _TEN_YEARS),
+           "run_timeout": (1, 2**32 - 2), "stall": (1, 2**32 - 2), "priority": (0, 9),
+           "max_attempts": (1, 10**6), "expect": (0, 10**12)}
+_PATTERNS = {
+    **dict.fromkeys(("ordered", "skip_parked", "keep_result", "discard_failed"), "true|false"),
+    "unique_until": "started|ended", "run_if": "completed|ended|failed", "on_failure": NAME.pattern,
+    "backoff": "(exponential|linear|fixed)(:[^:]{1,31}){1,2}",
+    "traceparent": r"(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}",
+    "at": r"(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d)(?::(?:[0-5]\d|60)(?:\.\d+)?)?([Zz]|[+-]\d\d:?\d\d)"}
+_MAX_BYTES = {"idempotency_key": 256, "group_key": 256, "unique_key": 256, "meta": 1024}
+_JOB_ID = re.compile("[6-9][0-9a-hjkmnp-tv-z]{12}")
+_AFTER_MAX = 32
+
+
+def find_option_fault(options: dict[str, Any]) -> str | None:
+    faults = (_find_wrong_value(name, value) for name, value in options.items())
+    return next(filter(None, faults), None) or _find_conflict(options)
+
+
+def _find_wrong_value(name: str, value: Any) -> str | None:
+    text = value if isinstance(value, str) else to_json(value)  # muster reads each value as text
+    if name in ("batch", "after"):
+        return _find_wrong_batch(name, [value] if name == "batch" else value)
+    if name in _MAX_BYTES and (len(text.encode()) > _MAX_BYTES[name] or "\0" in text):
+        return f"{name} is too long or has a NUL; use up to {_MAX_BYTES[name]} bytes of text"
+    if name in _PATTERNS and text != "none" and not _is_well_formed(name, text):
+        return f"{name} is {value!r}; see `muster submit --help` for its values"
+    if name in _RANGES and text != "none":
+        (least, most), unit = _RANGES[name], "ms" if name in DURATIONS else ""
+        number = re.fullmatch("([0-9]{1,19})" + unit, text)
+        if not number or not least <= int(number[1]) <= most:
+            return f"{name} is {value}; use {least} to {most}{unit}"
+    return None
+
+
+def _find_wrong_batch(option: str, names: list[str]) -> str | None:
+    if any(map(_JOB_ID.fullmatch, names)):
+        return f"{option} has the ID of a job; use the name of a batch, such as order-17/pay"
+    if len(names) > min(len(set(names)), _AFTER_MAX):
+        return f"{option} has too many names; name up to {_AFTER_MAX} batches, each once"
+    return None
+
+
+def _is_well_formed(name: str, text: str) -> bool:
+    parts = re.fullmatch(_PATTERNS[name], text, re.ASCII)
+    try:
+        if parts and name == "backoff":
+            delays = [to_milliseconds(delay, name) for delay in text.split(":")[1:]]
+            return delays[0] <= delays[-1] <= _TEN_YEARS
+        if parts and name == "at":
+            minute = datetime.strptime(" ".join(parts.groups()).upper(), "%Y-%m-%d %H:%M %z")
+            return minute.timestamp() >= 0
+    except (InvalidError, ValueError):
+        return False
+    return bool(parts)
+
+
+def _find_conflict(options: dict[str, Any]) -> str | None:
+    given = {name for name, value in options.items()
+             if value not in _UNSET_VALUES or name in _ALWAYS_SET}
+    if "unique_key" in given and "group_key" not in given:  # the unique key is also the group
+        if "ordered" in options.keys() - given:
+            return "unique_key needs group_key if the job is not ordered"
+        given |= {"group_key", "ordered"}
+    for name in sorted(given):
+        if _NEEDS.get(name, name) not in given:
+            return f"{name} needs {_NEEDS[name]}"
+        if excluded := given.intersection(_EXCLUDES.get(name, ())):
+            return f"{name} cannot be combined with {min(excluded)}"
+    if options.get("batch") in options.get("after", ()):
+        return "after cannot have the name in batch: the job would wait for itself"
+    if "debounce_max" in given and (to_milliseconds(options["debounce_max"], "debounce_max")
+                                    < to_milliseconds(options["debounce"], "debounce")):
+        return "debounce_max must be at least as long as debounce"
+    return None
