@@ -2,6 +2,7 @@
 # Gets the frameworks that Debian 12 is too old for; their tests are skipped without them.
 # It installs nothing and needs no rights. A download that fails is reported, and is no error.
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
+#   build/frameworks/django5/  Django 5.2, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 # usage: frameworks.sh
 set -u
@@ -15,10 +16,19 @@ RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby
     ruby-actionpack ruby-actionview ruby-actionmailer ruby-useragent ruby-rails-html-sanitizer'
 PYTHON='django=6 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django'
 
+# from_conda_forge FOLDER PACKAGE...
+from_conda_forge() {
+    timeout $DOWNLOAD_S micromamba create --quiet --yes --override-channels --channel conda-forge \
+        --prefix "$@"
+}
+
 get_python() {
     # shellcheck disable=SC2086  # a list of words
-    timeout $DOWNLOAD_S micromamba create --quiet --yes --prefix "$1" \
-        --override-channels --channel conda-forge $PYTHON
+    from_conda_forge "$1" $PYTHON
+}
+
+get_django5() {
+    from_conda_forge "$1" django=5.2
 }
 
 get_rails() {
@@ -43,3 +53,4 @@ provide() {
 mkdir -p "$frameworks"
 provide rails "Active Job 7.2"
 provide python "Django 6"
+provide django5 "Django 5.2"

@@ -14,6 +14,7 @@ from lib.programs import wait_for
 from lib.sentry import start_fake_sentry
 
 PYTHON = TOP / "build/frameworks/python/bin/python"
+DJANGO_5_PYTHON = TOP / "build/frameworks/django5/bin/python"
 PROJECT = pathlib.Path(__file__).parent / "django_project"
 LIBRARY = TOP / "client/sdk/python"
 TRAP = "open('imported', 'a').write(__name__)\n"
@@ -24,12 +25,14 @@ NOT_TO_IMPORT = {"script.py": "import muster\nfrom django.tasks import TaskResul
                  "mail/tests/helpers.py": TASK, "mail/migrations/data.py": TASK}
 
 
-class Django(unittest.TestCase):
+class ProjectCase(unittest.TestCase):
+    python = PYTHON
+
     def setUp(self):
         self.reader = Reader()
         self.addCleanup(lambda: self.assertFalse(self.reader.close()))
         self.reader.instead["python "] = (f"env PYTHONPATH={shlex.quote(str(LIBRARY))} "
-                                          f"{shlex.quote(str(PYTHON))} ")
+                                          f"{shlex.quote(str(self.python))} ")
 
     def start_muster(self, command):
         self.reader.start(f"{command} --data data", "")
@@ -48,6 +51,32 @@ class Django(unittest.TestCase):
         self.assertEqual(job.get("state"), "completed", job["error"])
         return job["result"]
 
+
+class WithoutTasks(ProjectCase):
+    def test_jobs_and_the_page(self):
+        blocks = [text for _, text in FENCED.findall((TOP / "docs/python.md").read_text())]
+        self.reader.run_or_start("python -m django startproject mysite .")
+        shutil.copytree(PROJECT / "plain", self.reader.folder / "plain")
+        shutil.copy(PROJECT / "shop/test_page.py", self.reader.folder / "plain")
+        for name, text in {
+                "mysite/settings.py": 'INSTALLED_APPS += ["plain", "muster.django"]',
+                "mysite/urls.py": next(text for text in blocks if "# urls.py" in text),
+                "plain/mail.py": next(text for text in blocks if "def send_receipt" in text),
+                "plain/__init__.py": ""}.items():
+            with open(self.reader.folder / name, "a") as file:
+                file.write(text)
+        self.start_muster("python manage.py muster_work --up --slots 1")
+        for kind in "query", "aquery", "decorated":
+            self.assertEqual([self.run_job(kind), self.run_job(kind)], [7, 7])
+        self.reader.run_or_start("python manage.py test </dev/null")
+
+
+@unittest.skipUnless(DJANGO_5_PYTHON.exists(), "needs Django 5.2: run frameworks.sh")
+class Django5(WithoutTasks):
+    python = DJANGO_5_PYTHON
+
+
+class Django(ProjectCase):
     def test_project(self):
         self.copy_project()
         for name, text in NOT_TO_IMPORT.items():

@@ -45,6 +45,7 @@ class Submission(Generic[R]):
     result_type: Any = field(default=Any, repr=False)
     # Options that apply unless the caller or a hook sets them.
     _defaults: dict[str, Any] = field(default_factory=dict, repr=False)
+    _after_commit: bool = field(default=False, repr=False)
 
     def submit(self) -> Submitted[R]:
         """Returns when the job is on the broker's disk, or raises SubmitError."""
@@ -125,6 +126,14 @@ def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[
 
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
+    if any(each._after_commit for each in submissions):
+        from .django._commit import defer_in_transaction  # only such jobs need Django
+        if deferred := defer_in_transaction(submissions):
+            return deferred
+    return submit_now(submissions, alone)
+
+
+def submit_now(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
     if fake := config.fake:
         sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:
@@ -137,6 +146,10 @@ def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submi
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
+    if any(each._after_commit for each in submissions):
+        from .django._commit import defer_in_transaction
+        if deferred := await config.sync_to_async(defer_in_transaction)(submissions):
+            return list(deferred)
     if fake := config.fake:
         sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:
@@ -180,8 +193,8 @@ def _add_numbered_keys(submissions: Iterable[Submission[R]],
     if key is None:
         return list(submissions)
     normalize_options("submit_many", {"idempotency_key": key})
-    return [Submission(s.kind, s.args, {**s.options, "idempotency_key": f"{key}/{n}"},
-                       s.result_type) for n, s in enumerate(submissions, 1)]
+    return [replace(each, options={**each.options, "idempotency_key": f"{key}/{n}"})
+            for n, each in enumerate(submissions, 1)]
 
 
 def submit_many(submissions: Iterable[Submission[R]], *,

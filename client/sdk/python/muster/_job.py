@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
+from importlib.util import find_spec
 from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
@@ -44,14 +45,17 @@ class Job(Generic[P, R]):
 
     def __init__(self, function: Callable[..., Any], kind: str,
                  options: Mapping[str, Any] | None = None,
-                 retry_only: ExceptionClasses | None = None, *, keep_unset: bool = False) -> None:
+                 retry_only: ExceptionClasses | None = None, *, keep_unset: bool = False,
+                 after_commit: bool = False) -> None:
         refuse_generator(function, kind)
+        if after_commit and not find_spec("django"):
+            raise InvalidError(f"{kind}: after_commit needs Django; without it, use submit_sql()")
         functools.update_wrapper(self, function, updated=())
         self.function = function
         self.kind = check_name(kind, f"the kind of {function!r}")
         self.options = normalize_options(kind, options or {}, JobOptions.__annotations__)
         self._retry_only = normalize_retry_only(kind, retry_only)
-        self._keep_unset = keep_unset
+        self._keep_unset, self._after_commit = keep_unset, after_commit
         self._failure_jobs: list[Job[..., Any]] = []  # at most one; shared with using()
         self.is_async = inspect.iscoroutinefunction(function)
         self._is_decorated = hasattr(function, "__wrapped__")
@@ -114,7 +118,7 @@ class Job(Generic[P, R]):
         options = (evaluate_options(self.kind, self.options, arguments_with_defaults)
                    if self.options else {})
         return Submission(self.kind, data, self._add_on_failure_option(options),
-                          self._annotations_by_name["return"])
+                          self._annotations_by_name["return"], _after_commit=self._after_commit)
 
     def on_failure(self, handler: F) -> F:
         """Runs `handler(failure, *arguments)` as a job when one of these has failed for good."""
@@ -250,25 +254,27 @@ def job(function: Callable[P, R], /) -> Job[P, R]: ...
 
 @overload
 def job(kind: str | None = None, /, *, retry_only: ExceptionClasses | None = None,
-        keep_unset: bool = False, **options: Unpack[JobOptions]) -> _Decorator: ...
+        keep_unset: bool = False, after_commit: bool = False,
+        **options: Unpack[JobOptions]) -> _Decorator: ...
 
 
 def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None,
-        keep_unset: bool = False, **options: Any) -> Any:
+        keep_unset: bool = False, after_commit: bool = False, **options: Any) -> Any:
     """Registers a function as a kind of job. The default kind is MODULE.FUNCTION.
 
     With `retry_only`, any other exception parks the job. With `keep_unset`, the unset fields of
-    Pydantic's models stay unset.
+    Pydantic's models stay unset. With `after_commit`, a submit waits for Django's transactions.
     """
     if callable(kind):
-        return job(None, retry_only=retry_only, keep_unset=keep_unset, **options)(kind)
+        return job(None, retry_only=retry_only, keep_unset=keep_unset, after_commit=after_commit,
+                   **options)(kind)
 
     def register(function: Callable[..., Any]) -> Job[..., Any]:
         cls: type[Job[..., Any]] = Job
         if inspect.iscoroutinefunction(function):
             cls = AsyncJob
         new = cls(function, kind or f"{_module_name(function)}.{function.__name__}", options,
-                  retry_only, keep_unset=keep_unset)
+                  retry_only, keep_unset=keep_unset, after_commit=after_commit)
         old = registry.get(new.kind)
         # The same function may be registered again, when its module is reloaded.
         if old and _describe_wrapper_chain(old.function) != _describe_wrapper_chain(function):

@@ -2,7 +2,7 @@
 import re
 from typing import Any
 
-from ._client import Submission, submit_many, jobs_within_submit_hooks
+from ._client import Submission, jobs_within_submit_hooks, submit_now
 from ._config import config
 from ._errors import InvalidError
 from ._values import to_json
@@ -34,7 +34,7 @@ def submit_sql(cursor: Any, *submissions: Submission[Any]) -> list[str]:
     """
     if config.fake:
         return [each.options.get("idempotency_key", sent.id)
-                for each, sent in zip(submissions, submit_many(submissions))]
+                for each, sent in zip(submissions, submit_now([*submissions]))]
     keys = []
     with jobs_within_submit_hooks([*submissions]) as jobs:
         for statement in [*map(_build_statement, jobs)]:

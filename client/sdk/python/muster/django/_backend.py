@@ -114,7 +114,7 @@ class Backend(BaseTaskBackend):
         check_options_and_size(submission)
         _results.set_fields(result, id=early_id)
         _commit.submit_after_commit(transactions, submission,
-                                    lambda: self._send_enqueued_signal(result))
+                                    lambda _: self._send_enqueued_signal(result))
 
     def _send_enqueued_signal(self, result: TaskResult) -> None:
         _results.set_fields(result, enqueued_at=timezone.now())

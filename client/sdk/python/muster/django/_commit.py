@@ -1,12 +1,14 @@
 """Submits that wait until every transaction around them has committed."""
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count, pairwise
 from typing import Any
 
 from django.db import connections
 
-from .. import Submission, submit_many
+from .. import MusterError, Submission, Submitted
+from .._client import submit_now
+from ._precheck import check_options_and_size
 
 _IN_ERROR = 3  # a status of transactions in libpq
 _clock = count(1)  # orders submits and savepoints
@@ -20,7 +22,7 @@ def connections_in_atomic() -> list[Any]:
 @dataclass
 class _PendingSubmit:
     submission: Submission[Any]
-    on_stored: Callable[[], None]
+    on_stored: Callable[[Submitted[Any]], None]
     uncommitted: set[str]  # aliases of databases
     made_at: int
     is_waiting: bool = True  # neither sent nor rolled back
@@ -53,9 +55,8 @@ def _record_commit_and_send(callbacks: Iterable[_Callback]) -> None:
             submit.is_waiting = False
             due.append(submit)
     if due:
-        submit_many(submit.submission for submit in due)
-    for submit in due:
-        submit.on_stored()
+        for submit, sent in zip(due, submit_now([submit.submission for submit in due])):
+            submit.on_stored(sent)
 
 
 class _ConnectionWatcher:
@@ -114,7 +115,7 @@ class _ConnectionWatcher:
 
 
 def submit_after_commit(transactions: list[Any], submission: Submission[Any],
-                        on_stored: Callable[[], None]) -> None:
+                        on_stored: Callable[[Submitted[Any]], None]) -> None:
     """Submits when all the transactions have committed, and then calls `on_stored`."""
     aliases = {one.alias for one in transactions}
     submit = _PendingSubmit(submission, on_stored, aliases, next(_clock))
@@ -122,3 +123,33 @@ def submit_after_commit(transactions: list[Any], submission: Submission[Any],
         if not hasattr(connection, "muster_watcher"):
             connection.muster_watcher = _ConnectionWatcher(connection)
         connection.on_commit(_Callback(submit, connection))
+
+
+class _Deferred(Submitted[Any]):
+    """What a submit returns in a transaction. It gets its fields when the job is stored."""
+
+    __eq__, __hash__, __repr__ = object.__eq__, object.__hash__, object.__repr__
+
+    def __init__(self) -> None:
+        pass
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in self.__dataclass_fields__:
+            raise AttributeError(name)
+        raise MusterError(f"a job with after_commit has no {name} until its transaction has "
+                          "committed; read it in transaction.on_commit()", "wrong_state")
+
+    def _fill(self, sent: Submitted[Any]) -> None:
+        vars(self).update(vars(sent))
+
+
+def defer_in_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
+    """Makes the jobs wait for the commit. Outside of a transaction, it returns an empty list."""
+    if not (transactions := connections_in_atomic()):
+        return []
+    for each in submissions:
+        check_options_and_size(each)
+    deferred = [_Deferred() for _ in submissions]
+    for each, sent in zip(submissions, deferred):
+        submit_after_commit(transactions, replace(each, options=dict(each.options)), sent._fill)
+    return [*deferred]

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any
 
-from asgiref.sync import async_to_sync, iscoroutinefunction, sync_to_async
+from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.tasks import Task, TaskContext, TaskResult, TaskResultStatus
 from django.tasks.base import TaskError
 from django.tasks.exceptions import TaskResultDoesNotExist
@@ -30,8 +30,6 @@ _tasks: dict[str, Task] = {}
 _is_muted = ContextVar("muster.django.is_muted", default=False)
 logging.getLogger("django.tasks").addFilter(lambda record: not _is_muted.get())
 config.failure_logger = "django.tasks.muster"
-# asgiref's adapters keep the ORM on the caller's connections, such as in a TestCase's transaction.
-config.async_to_sync, config.sync_to_async = async_to_sync, sync_to_async
 
 
 def find_task(kind: str) -> Task:

@@ -4,28 +4,45 @@ import logging
 from contextlib import suppress
 from typing import Any
 
+import django
 from django.conf import settings
 from django.core.management import BaseCommand, CommandError
-from django.tasks import Task, task_backends
-from django.tasks.exceptions import InvalidTask
 from django.utils.autoreload import get_child_arguments
 
 import muster
 from muster._config import config
 from muster._worker import total_slots
 from muster.cli import exec_muster_with_app
-from muster.django import Backend
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
 from muster.django._discovery import find_and_import_task_modules
 
+_HAS_TASKS = django.VERSION >= (6,)
+if _HAS_TASKS:
+    from django.tasks import Task, task_backends
+    from django.tasks.exceptions import InvalidTask
 
-def _load_tasks(backends: list[Backend]) -> None:
-    """Imports all tasks, and registers them with muster's backends.
+    from muster.django import Backend
+
+
+def _find_backends() -> list["Backend"]:
+    """Returns muster's backends. A project that uses only @muster.job needs none."""
+    if not _HAS_TASKS:
+        return []
+    backends = [backend for backend in task_backends.all() if isinstance(backend, Backend)]
+    if not backends:
+        find_and_import_task_modules()
+        if not muster.registered_jobs():
+            raise CommandError('no entry of TASKS has "BACKEND": "muster.django.Backend"')
+    return backends
+
+
+def _load_tasks(backends: list["Backend"]) -> None:
+    """Imports all tasks and jobs, and registers the tasks with muster's backends.
 
     That includes tasks of other backends, which using(backend=...) may send here.
     """
     tasks = [value for module in find_and_import_task_modules() for value in vars(module).values()
-             if issubclass(type(value), Task)]  # isinstance() would evaluate lazy objects
+             if backends and issubclass(type(value), Task)]  # isinstance() evaluates lazy objects
     for task in tasks:
         for backend in backends:
             with suppress(InvalidTask, muster.InvalidError):
@@ -56,9 +73,7 @@ class Command(BaseCommand):
         parser.add_argument("--handlers", action="store_true", help=argparse.SUPPRESS)
 
     def handle(self, *args: str, **options: Any) -> None:
-        backends = [backend for backend in task_backends.all() if isinstance(backend, Backend)]
-        if not backends:
-            raise CommandError('no entry of TASKS has "BACKEND": "muster.django.Backend"')
+        backends = _find_backends()
         if not options["handlers"]:
             python, *rest = map(str, get_child_arguments())
             # With -B, no bytecode is cached: it can be stale if a file is saved twice in a second.
@@ -73,6 +88,7 @@ class Command(BaseCommand):
             logging.basicConfig(level=logging.INFO, handlers=[console])
         warn_of_small_pools(total_slots())
         muster.add_hook(Connections())
+        config.failure_logger = "django.tasks.muster"  # below `django`, which mails the admins
         config.around_coroutine = dedicated_sync_thread
         queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
         try:
