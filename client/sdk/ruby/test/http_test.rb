@@ -44,6 +44,45 @@ class HTTPTest < Minitest::Test
     end
   end
 
+  def test_threads_share_a_request_and_do_not_wait_for_one_that_submits_in_a_loop
+    busy, socket = start_submits_in_a_loop
+    others = Array.new(3) { start_waiting_submit }
+    confirm_submits(socket)
+    assert_equal 3, confirm_submits(@server.accept).count("lone")
+    assert(others.all? { _1.join(5) })
+  ensure
+    [busy, *others].each { _1.kill.join }
+  end
+
+  def test_an_interrupted_submit_holds_up_no_other
+    busy, socket = start_submits_in_a_loop
+    first, second = Array.new(2) { start_waiting_submit }
+    [first, busy].each do |thread|
+      thread.report_on_exception = false
+      thread.raise(Muster::Stopped)
+      assert_raises(Muster::Stopped) { thread.join }
+    end
+    assert_equal 1, confirm_submits(Timeout.timeout(30) { @server.accept }).count("lone")
+    assert second.value.id
+    socket.close
+  end
+
+  # Returns the thread, and the connection of its first request.
+  def start_submits_in_a_loop
+    ENV.replace("MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}")
+    [Thread.new { loop { Muster.submit("busy") } }, @server.accept]
+  end
+
+  def start_waiting_submit = Thread.new { Muster.submit("lone") }.tap { Thread.pass until _1.stop? }
+
+  # Answers a request, and returns the kinds of its jobs.
+  def confirm_submits(socket)
+    jobs = socket.read(socket.gets("\r\n\r\n")[/^content-length: (\d+)/i, 1].to_i).lines
+    socket.write("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n", %({"id":"1"}\n) * jobs.size)
+    socket.close
+    jobs.map { JSON.parse(_1)["kind"] }
+  end
+
   def answer_request_with_job(job)
     socket = @server.accept
     socket.gets("\r\n\r\n")

@@ -39,7 +39,8 @@ module Muster
       @next_key = next_key
       @waiting = {}.compare_by_identity # maps each entry to all entries of its caller
       @lock = Mutex.new
-      @send_lock = Mutex.new
+      @turns = [] # the entries of each caller that wants to send; the first one may
+      @turn_ended = ConditionVariable.new
     end
 
     # Sends the entries until they have outcomes. Without `wait_for_shards`, it returns when all
@@ -47,9 +48,8 @@ module Muster
     def deliver(entries, deadline, wait_for_shards:)
       add_waiting(entries)
       loop do
-        failure = @send_lock.synchronize do
-          send_next_request(entries, deadline) unless entries.all?(&:outcome)
-        end
+        failure = send_next_request(entries, deadline) if wait_for_turn(entries)
+        end_turn(entries)
         done = entries.all? do |entry|
           entry.outcome || (!wait_for_shards && entry.away && !entry.may_change_shard?)
         end
@@ -57,10 +57,28 @@ module Muster
         return failure if failure && !deadline.pause_and_retry?(@http.urls.size)
       end
     ensure
+      end_turn(entries)
       remove_waiting(entries)
     end
 
     private
+
+    # Returns true when the caller may send, or false once others have settled its entries. A Mutex
+    # would not do: a thread that submits in a loop takes it again before any other wakes up.
+    def wait_for_turn(entries)
+      @lock.synchronize do
+        @turns << entries
+        @turn_ended.wait(@lock) until @turns.first.equal?(entries) || entries.all?(&:outcome)
+        !entries.all?(&:outcome)
+      end
+    end
+
+    def end_turn(entries)
+      @lock.synchronize do
+        @turn_ended.broadcast if @turns.first.equal?(entries)
+        @turns.delete_if { _1.equal?(entries) }
+      end
+    end
 
     def add_waiting(entries) = @lock.synchronize { entries.each { @waiting[_1] = entries } }
     def remove_waiting(entries) = @lock.synchronize { entries&.each { @waiting.delete(_1) } }
