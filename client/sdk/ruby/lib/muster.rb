@@ -127,7 +127,7 @@ module Muster
 
     # Writes to the log of the current job, and outside of jobs to standard error.
     def logger
-      require "logger" unless @logger
+      require_relative "muster/require_logger" unless @logger
       @logger ||= Logger.new(Run::LogDevice)
     end
 

@@ -2,6 +2,7 @@
 
 require "minitest/autorun"
 require "muster"
+require "tmpdir"
 
 # Failure handlers, schedules and the inline fake, as far as they are Ruby's own.
 class ApplicationTest < Minitest::Test
@@ -120,5 +121,26 @@ class ApplicationTest < Minitest::Test
       error_message { Muster.config.queue_slots = slots }
     end
     assert_empty Muster.config.queue_slots
+  end
+end
+
+# From Ruby 4.0 on, logger is among Ruby's own gems, but Bundler keeps it out of the load path.
+class HiddenLoggerTest < Minitest::Test
+  SCRIPT = <<~RUBY
+    require "muster"
+    File.symlink(File.dirname(Gem.find_files("logger.rb").first), "gems/logger-1.7.0/lib")
+    require "monitor"
+    def Gem.default_path = [Dir.pwd]
+    def require(name) = gem_original_require(name)
+    $LOAD_PATH.reject! { File.exist?(File.join(_1, "logger.rb")) }
+    Muster.logger.info("hello")
+  RUBY
+
+  def test_the_logger_works
+    Dir.mktmpdir do |folder|
+      FileUtils.mkdir_p("#{folder}/gems/logger-1.7.0")
+      command = [RbConfig.ruby, "-I", File.expand_path("../lib", __dir__), "-e", SCRIPT]
+      assert_match "INFO -- : hello", IO.popen(command, chdir: folder, err: %i[child out], &:read)
+    end
   end
 end
