@@ -43,7 +43,10 @@ class MusterTest < ActiveSupport::TestCase
   def assert_outcome(id, name, state, error = nil)
     wait_until { Muster.find(id).then { _1.state == state && _1.attempts.last&.fetch(:outcome) } }
     events = read_lines("sentry").map { JSON.parse(_1) }
-                                 .select { _1.dig("tags", "muster.job_id") == id }
+                                 .select { _1["tags"].value?(id) }
+    events.each do |event|
+      assert_equal [id, id, "north"], event["tags"].values_at("muster.job_id", "hook", "region")
+    end
     assert_equal [*error], events.map { _1.dig("exception", "values").last["type"] }, name
     return unless Rails.try(:error)
 
