@@ -1,5 +1,6 @@
 """The Active Job adapter under `muster dev`. Most cases are in rails/cases.rb."""
 import json
+import re
 import unittest
 import urllib.request
 
@@ -102,6 +103,40 @@ class Rails(Case):
     def test_rails_7_2(self) -> None:
         self.run_cases(newer=True)
         self.check_reloading()
+
+    def test_memory_stays_flat_with_sentry_and_a_hook(self) -> None:
+        events: list[dict] = []
+        environment = rails.ruby_environment_or_skip("sentry-rails")
+        app = rails.copy_application(self.cluster.folder / "app")
+        up = self.cluster.start(
+            "up", [rails.LIBRARY / "exe/muster", "up", "memory.rb", "--data=data",
+                   "--listen=127.0.0.1:0"],
+            environment | {"SENTRY_DSN": start_fake_sentry(self, events.append)}, cwd=app)
+        environment["MUSTER_URL"] = up.wait_ready(r"up: ready url=(\S+)")[1]
+        script = self.cluster.start("script", ["ruby", "memory.rb"], environment, cwd=app)
+        self.assertEqual(script.wait(120), 0, script.log())
+        objects, size = map(int, script.out().split())
+        self.assertLess(objects, 5000)
+        self.assertLess(size, 500_000)
+        self.assertEqual([(event["exception"]["values"][-1]["type"], len(event["tags"]))
+                          for event in events], [("IOError", 3)] * 21)
+        up.stop()
+
+    def test_settings_of_other_backends_get_a_warning(self) -> None:
+        for newer in False, True:
+            script = self.cluster.start(
+                f"script-{newer}", ["ruby", "foreign_settings.rb"],
+                rails.ruby_environment_or_skip("activejob", "sidekiq", newer=newer),
+                cwd=rails.copy_application(self.cluster.folder / "app"))
+            self.assertEqual(script.wait(), 0, script.log())
+            self.assertEqual(
+                re.findall(r"(\w+) has no effect in (.*); replace it with (\w+)", script.log()),
+                [("limits_concurrency", "PayJob, RefundJob", "muster_options"),
+                 ("good_job_control_concurrency_with", "SyncJob", "muster_options"),
+                 ("good_job_concurrency_rule", "SyncJob", "muster_options"),
+                 ("sidekiq_options", "MailJob", "muster_options"),
+                 ("sidekiq_retry_in", "MailJob", "muster_options"),
+                 ("sidekiq_retries_exhausted", "MailJob", "on_failure")])
 
     def check_transactions(self, newer: bool) -> None:
         rule = self.cluster.start("rule", ["ruby", "transactions.rb"],

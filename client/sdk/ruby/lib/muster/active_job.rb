@@ -4,6 +4,7 @@ require "active_job"
 require "active_support/time"
 require "muster"
 require_relative "active_job/autoloads"
+require_relative "active_job/foreign_settings"
 require_relative "active_job/literals"
 require_relative "active_job/envelope"
 require_relative "active_job/attempt"
@@ -25,6 +26,7 @@ module Muster
         self.muster_defaults = muster_defaults.merge(Options.normalize(options))
       end
 
+      def muster_adapter? = queue_adapter.is_a?(::ActiveJob::QueueAdapters::MusterAdapter)
       def muster_kind = name
       def muster_queue(queue = nil) = queue ? queue_name_from_part(queue) : new.queue_name
 
@@ -113,13 +115,15 @@ module Muster
         mailers = defined?(::ActionMailer) ? ::ActionMailer::Base.descendants.select(&:name) : []
         mail_queues = mailers.flat_map { queues_of(_1.delivery_job, _1.name) }
         common = queues_of(::ActiveJob::Base) | mail_queues
-        ::ActiveJob::Base.descendants.select(&:name).each do |job|
+        jobs = ::ActiveJob::Base.descendants.select(&:name)
+        jobs.each do |job|
           queue = queues_of(job) | common
           Muster.register(job.name, queue:) { |_args, run| Attempt.new(run).perform }
           next unless job.muster_failure_kind
 
           Muster.register(job.muster_failure_kind, queue:) { |_args, run| run_failure_handler(run) }
         end
+        ForeignSettings.warn_of(jobs)
       end
 
       private
