@@ -12,6 +12,7 @@ require_relative "muster/run"
 require_relative "muster/steps"
 require_relative "muster/on_failure"
 require_relative "muster/job"
+require_relative "muster/aliases"
 require_relative "muster/management"
 require_relative "muster/dev_sources"
 
@@ -43,8 +44,7 @@ module Muster
     # Returns when the job is stored, or raises SubmitError. Within `bulk` or a transaction of Rails
     # it returns nil; the block gets the stored job in either case.
     def submit(kind, args = {}, **options, &on_stored)
-      submission = Submission.new(kind, args, options)
-      submission.on_stored = on_stored
+      submission = Submission.new(kind, args, options).tap { _1.on_stored = on_stored }
       submit_all([submission]).first.tap { raise _1 if _1.is_a?(SubmitError) }
     end
 
@@ -119,6 +119,7 @@ module Muster
     def work
       DevSources.track
       @before_work.each(&:call)
+      Aliases.register
       config.hooks.unshift(Sentry) if defined?(::Sentry.with_scope)
       Worker.new.work
     end
