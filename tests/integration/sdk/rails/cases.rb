@@ -329,6 +329,15 @@ class OutcomeTest < MusterTest
     end
   end
 
+  test "only a handler that names Stopped gets it" do
+    id = SlowJob.perform_later.provider_job_id
+    assert_outcome(id, "stopped: timeout", "parked", "Muster::Stopped")
+    next if Rails.version < "7" # its handlers get only a StandardError
+
+    optional = OptionalJob.perform_later
+    assert_match "discard: Muster::Stopped", wait_for_end(optional).attempts.last[:log]
+  end
+
   test "in a plain job" do
     OUTCOMES.merge("NotImplementedError" => %w[parked NotImplementedError]).each do |how, expected|
       name = "plain #{how}"
@@ -461,5 +470,58 @@ class HandlerTest < MusterTest
   test "a key is looked up in the queue with the prefix" do
     job = HeirJob.set(unique_key: "mine", wait: 1.hour).perform_later
     assert_equal [job.provider_job_id], Muster.list_jobs(job: HeirJob, unique_key: "mine").map(&:id)
+  end
+end
+
+# Tests that jobs run which were submitted before their class was renamed.
+class AliasTest < MusterTest
+  test "an alias of a class or of its namespace" do
+    %w[Shop::FormerPlainJob Store::PlainJob].each do |kind|
+      assert_equal "old", Muster.result(Muster.submit(kind).id, timeout: 30).first
+    end
+  end
+
+  test "an Active Job with retries and a failure handler" do
+    args = GuardedJob.new(User.create!(name: "renamed"), error: "IOError").serialize
+    kind = "Shop::FormerGuardedJob"
+    id = Muster.submit(kind, args, on_failure: "#{kind}:failed").id
+    assert_equal "IOError", Muster.wait(id, timeout: 30).error[:code]
+    handler = Muster.wait(Muster.list_jobs(kind: "#{kind}:failed").first.id, timeout: 30)
+    assert_equal %w[Shop::GuardedJob IOError renamed], handler.checkpoint.first(3)
+  end
+end
+
+# Tests with stand-ins for what the latest versions of Rails and Sentry do.
+class LatestVersionsTest < MusterTest
+  # Rails 8.1 postpones perform_all_later by itself.
+  module Postpone
+    def perform_all_later(*jobs)
+      return super unless jobs.flatten.all? { _1.class.enqueue_after_transaction_commit == true }
+
+      ActiveRecord.after_all_transactions_commit { super }
+    end
+  end
+
+  CommittedJob = Class.new(ActiveJob::Base) { self.enqueue_after_transaction_commit = true }
+  TracedJob = Class.new(ActiveJob::Base) { def serialize = super.merge("_sentry" => job_id) }
+
+  if ActiveJob.respond_to?(:perform_all_later)
+    ActiveJob.singleton_class.prepend(Postpone)
+
+    test "perform_all_later runs sql within the transaction" do
+      within = []
+      sql = ->(*) { within << User.connection.transaction_open? }
+      User.transaction { ActiveJob.perform_all_later(CommittedJob.new.set(sql:)) }
+      assert_equal [true], within
+    end
+  end
+
+  test "Rails still waits for the commit with other adapters" do
+    assert Class.new(CommittedJob) { self.queue_adapter = :inline }.enqueue_after_transaction_commit
+  end
+
+  test "Sentry's trace does not make a repeated submit conflict with its key" do
+    jobs = Array.new(2) { TracedJob.set(idempotency_key: "traced").perform_later }
+    assert_equal(*jobs.map(&:provider_job_id))
   end
 end

@@ -15,8 +15,15 @@ module Muster
   module ActiveJob
     SET_OPTIONS = [*Options::TYPES.keys, :sql].difference(%i[queue priority]).freeze
 
+    # Turns off Rails's own wait for the commit, which checks nothing beforehand, ignores the
+    # options `after_commit` and `sql`, and drops the job if a record's after_commit raises.
+    module SkipCommitWait
+      def enqueue_after_transaction_commit = super.then { _1 && muster_adapter? ? false : _1 }
+    end
+
     # The methods of a job's class.
     module ClassMethods
+      include SkipCommitWait
       include OnFailure
 
       # Sets options for this class and its subclasses.
@@ -46,6 +53,7 @@ module Muster
       # ignored, since Rails and the application set their default there.
       def enqueue_after_transaction_commit=(value)
         super
+        singleton_class.prepend(SkipCommitWait) # before Rails 8, `super` defines a new reader
         muster_options(after_commit: !(value in false | :never)) unless equal?(::ActiveJob::Base)
       end
     end
@@ -73,7 +81,7 @@ module Muster
         case error
         when Park, Discard then nil
         when Snooze, Hold, Halt then raise error
-        when Stopped then handler_for_rescue(error) ? super : raise(error)
+        when Stopped then muster_handles_stop? ? super : raise(error)
         else super
         end
       end
@@ -94,12 +102,11 @@ module Muster
 
       private
 
-      # Skips Rails's own wait for the commit, which checks nothing beforehand, ignores the options
-      # `after_commit` and `sql`, and drops the job if a record's after_commit raises.
-      def raw_enqueue
-        return super unless queue_adapter.is_a?(::ActiveJob::QueueAdapters::MusterAdapter)
-
-        ::ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
+      # Whether the handler that Rails would choose for Stopped is meant for it. One for any
+      # Exception would complete or discard a job that a deploy has interrupted.
+      def muster_handles_stop?
+        names = rescue_handlers.map(&:first).reverse & Stopped.ancestors.map(&:name)
+        [Stopped.name, Outcome.name].include?(names.first)
       end
 
       def muster_remember_options(options)

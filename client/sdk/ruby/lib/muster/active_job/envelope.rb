@@ -11,7 +11,8 @@ module Muster
     module Envelope
       KNOWN_TO_MUSTER = %w[job_class provider_job_id queue_name].freeze
       # These fields differ between two submits of one job, and between the runs of a schedule.
-      PER_SUBMIT_FIELDS = %w[job_id enqueued_at scheduled_at].freeze
+      # The last one has the trace of sentry-rails.
+      PER_SUBMIT_FIELDS = %w[job_id enqueued_at scheduled_at _sentry].freeze
       DEFAULTS = { "arguments" => [], "executions" => 0, "exception_executions" => {} }.freeze
 
       class << self

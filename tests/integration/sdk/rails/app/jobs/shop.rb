@@ -181,6 +181,19 @@ module Shop
     end
   end
 
+  # A job that runs into its time limit, and would discard any error.
+  class SlowJob < ActiveJob::Base
+    muster_options run_timeout: 0.1, max_attempts: 1
+    discard_on Exception
+
+    def perform = Muster.current_run.sleep(60)
+  end
+
+  # A job that is meant to be discarded when it is stopped.
+  class OptionalJob < SlowJob
+    discard_on Muster::Stopped
+  end
+
   # A job that returns whether it runs within Rails' executor.
   class PlainJob
     include Muster::Job
@@ -189,4 +202,7 @@ module Shop
       [WORD, Rails.application.executor.active?, Current.user].tap { Current.user = "left" }
     end
   end
+
+  FormerGuardedJob = GuardedJob
+  FormerPlainJob = PlainJob
 end

@@ -1,0 +1,3 @@
+# frozen_string_literal: true
+
+Store = Shop # the former name of the namespace
