@@ -82,13 +82,15 @@ static void subscribe_all(struct monitor *m)
     feed_subscribe(&m->conn, m->sync_topic);
 }
 
-/* That nobody answers is reported as the broker's silence, if it lasts. */
+/* When a live feed stops answering, the broker is probably down, which is reported if it lasts. */
 static void tell_trouble(struct monitor *m)
 {
     enum conn_trouble trouble = m->conn.trouble;
-    if (trouble != m->told && (trouble == CONN_DNS_FAILED || trouble == CONN_HANDSHAKE))
-        cli_remark(m->cli, "no connection to the feed at %s yet, trying again: %s", m->endpoint,
-                   m->conn.why);
+    if (trouble == m->told || trouble == CONN_BROKEN ||
+        (trouble == CONN_UNREACHABLE && m->core.phase == MONITOR_LIVE))
+        return;
+    cli_remark(m->cli, "no connection to the feed at %s yet, trying again: %s", m->endpoint,
+               m->conn.why);
     m->told = trouble;
 }
 

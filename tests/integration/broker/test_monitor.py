@@ -2,6 +2,7 @@
 import json
 import os
 import signal
+import socket
 
 from lib.cluster import Case
 from lib.main import main
@@ -145,6 +146,17 @@ class Monitor(Case):
                 gaps += "gap" in json.dumps(line)
             return count >= 20001 or gaps
         wait_for(all_told, "all events, or the gap")
+
+    def test_a_feed_that_cannot_be_reached_is_named(self):
+        with socket.socket() as closed, socket.create_server(("127.0.0.1", 0)) as mute:
+            closed.bind(("127.0.0.1", 0))
+            feeds = [f"tcp://127.0.0.1:{port.getsockname()[1]}" for port in (closed, mute)]
+            feeds += [self.cluster.endpoints["backend"], f"ipc://{self.cluster.folder}/none"]
+            monitors = [self.cluster.start_muster(f"monitor-{number}", "monitor", "--feed", feed)
+                        for number, feed in enumerate(feeds)]
+            for feed, monitor in zip(feeds, monitors):
+                wait_for(lambda: f"no connection to the feed at {feed}" in monitor.log(), feed)
+            self.assertEqual(monitors[0].log().count("connection refused"), 1)
 
     def test_no_broker(self):
         self.cluster.broker.stop()

@@ -203,7 +203,7 @@ class Package(unittest.TestCase):
         self.sh(f"perl -e '{HOOK}' >/root/alerts 2>&1 &")
         script = re.sub(r"https://\S+", "http://127.0.0.1:9099/", script)
         said = self.sh(ON_ONE_HOST + script)
-        self.assertRegex(said, r"(?s)\nworker-1/.*\ndaily .*\n6\n")
+        self.assertRegex(said, r"(?s)\nworker-1/.*\ndaily .*\n6\n.* broker\.beat")
         self.assertEqual(self.states("is-active"), ["active"] * 5)
         self.sh("echo '  broken: exit 1' >>/etc/muster/worker.yaml")
         self.sh("systemctl restart muster-worker")
