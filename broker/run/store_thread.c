@@ -8,6 +8,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "proto/base/os/clock.h"
+#include "proto/base/os/cond.h"
 #include "proto/base/os/thread.h"
 
 #define GROUP_MAX 256 /* maximum number of batches per transaction */
@@ -43,22 +45,30 @@ static void list_add(struct batch_list *list, struct batch *batch)
     list->tail = &batch->next;
 }
 
-/* Waits for work. Returns 0 if the log is to be flushed: on request, or because it is time to stop
- * and everything is done. */
-static size_t gather(struct store_thread *t, struct batch *group[GROUP_MAX])
+enum task {
+    TASK_COMMIT,
+    TASK_WRITE_BACK, /* the log's deadline has come */
+    TASK_FLUSH       /* on request, or because it is time to stop and everything is done */
+};
+
+/* Waits for work. Only TASK_COMMIT comes with batches. */
+static enum task gather(struct store_thread *t, struct batch *group[GROUP_MAX], size_t *ret_count)
 {
     size_t count = 0;
+    uint64_t deadline = store_log_deadline(t->store);
+    bool due = clock_ms() >= deadline;
     pthread_mutex_lock(&t->lock);
-    while (!t->todo.head && !t->stop && !t->flush)
-        pthread_cond_wait(&t->wake, &t->lock);
-    while (t->todo.head && !t->flush && count < GROUP_MAX) {
+    while (!t->todo.head && !t->stop && !t->flush && !due)
+        due = !cond_wait_until(&t->wake, &t->lock, deadline);
+    while (t->todo.head && !t->flush && !due && count < GROUP_MAX) {
         group[count++] = t->todo.head;
         t->todo.head = t->todo.head->next;
     }
     if (!t->todo.head)
         list_clear(&t->todo);
     pthread_mutex_unlock(&t->lock);
-    return count;
+    *ret_count = count;
+    return count ? TASK_COMMIT : due ? TASK_WRITE_BACK : TASK_FLUSH;
 }
 
 static void give_back(struct store_thread *t, struct batch *group[], size_t count, int error,
@@ -95,11 +105,17 @@ static void *run(void *data)
     struct batch *group[GROUP_MAX];
     char why[WHY_BYTES] = "";
     for (;;) {
-        size_t count = gather(t, group);
-        int error = count ? store_commit(t->store, group, count, why, sizeof why)
-                          : store_log_flush(t->store, why, sizeof why);
+        size_t count;
+        int error;
+        enum task task = gather(t, group, &count);
+        if (task == TASK_COMMIT)
+            error = store_commit(t->store, group, count, why, sizeof why);
+        else if (task == TASK_WRITE_BACK)
+            error = store_log_write_back(t->store, why, sizeof why);
+        else
+            error = store_log_flush(t->store, why, sizeof why);
         give_back(t, group, count, error, why);
-        if (error || (!count && !finish_flush(t)))
+        if (error || (task == TASK_FLUSH && !finish_flush(t)))
             break;
     }
     store_log_end(t->store);
@@ -115,7 +131,7 @@ int store_thread_start(struct store_thread **ret, struct store *store)
     list_clear(&t->todo);
     list_clear(&t->done);
     pthread_mutex_init(&t->lock, NULL);
-    pthread_cond_init(&t->wake, NULL);
+    cond_init_monotonic(&t->wake);
     pthread_cond_init(&t->flushed, NULL);
     t->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (t->fd >= 0 && pthread_create(&t->thread, NULL, run, t) == 0) {

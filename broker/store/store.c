@@ -254,11 +254,34 @@ static int flush_log(struct store *s, void *arg)
     return error ? store_failed(s, error) : 0;
 }
 
-int store_log_flush(struct store *s, char *why, size_t why_size)
+static int end_log_round(struct store *s, void *arg)
+{
+    (void)arg;
+    int error = wal_end_round(s->engine);
+    return error ? store_failed(s, error) : 0;
+}
+
+static int run_if_logging(struct store *s, int (*work)(struct store *, void *), char *why,
+                          size_t why_size)
 {
     s->why[0] = '\0';
-    int error = !s->logs ? 0 : s->dead ? MUSTER_EIO : store_guarded(s, flush_log, NULL);
+    int error = !s->logs ? 0 : s->dead ? MUSTER_EIO : store_guarded(s, work, NULL);
     return error ? give_up(s, error, why, why_size) : 0;
+}
+
+int store_log_flush(struct store *s, char *why, size_t why_size)
+{
+    return run_if_logging(s, flush_log, why, why_size);
+}
+
+uint64_t store_log_deadline(struct store *s)
+{
+    return s->logs && !s->dead ? wal_deadline(s->engine) : UINT64_MAX;
+}
+
+int store_log_write_back(struct store *s, char *why, size_t why_size)
+{
+    return run_if_logging(s, end_log_round, why, why_size);
 }
 
 void store_log_end(struct store *s)

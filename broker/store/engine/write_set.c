@@ -40,31 +40,58 @@ uint64_t write_set_count(struct slice changes)
     return count;
 }
 
-static int apply_change(struct engine *to, uint32_t head, struct slice key, struct slice value)
+struct change {
+    enum table table;
+    bool deletes;
+    struct slice key, value;
+};
+
+/* Decodes the first change, and removes it from `changes`. */
+static int take_change(struct slice *changes, struct change *ret)
 {
-    enum table table = (enum table)(head & 0xff);
-    if (!(head >> 8 & 1))
-        return engine_put(to, table, key, value, PUT_SET);
-    int error = engine_del(to, table, key);
+    if (changes->len < HEAD_BYTES)
+        return MUSTER_EDAMAGED;
+    uint32_t head = slice_u32_at(*changes, 0), key_len = head >> 16;
+    uint32_t value_len = slice_u32_at(*changes, 1);
+    slice_skip(changes, HEAD_BYTES);
+    if (!key_len || key_len > KEY_BYTES_MAX || changes->len < (uint64_t)key_len + value_len)
+        return MUSTER_EDAMAGED;
+    if ((head & 0xff) >= TABLE_COUNT)
+        return MUSTER_ENEWER;
+    *ret = (struct change){.table = (enum table)(head & 0xff),
+                           .deletes = head >> 8 & 1,
+                           .key = slice_of(changes->data, key_len),
+                           .value = slice_of(changes->data + key_len, value_len)};
+    slice_skip(changes, (size_t)key_len + value_len);
+    return 0;
+}
+
+static int apply_change(struct engine *to, const struct change *c)
+{
+    if (!c->deletes)
+        return engine_put(to, c->table, c->key, c->value, PUT_SET);
+    int error = engine_del(to, c->table, c->key);
     return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 int write_set_apply(struct slice changes, struct engine *to)
 {
+    struct change change;
     int error = 0;
     while (changes.len && !error) {
-        if (changes.len < HEAD_BYTES)
-            return MUSTER_EDAMAGED;
-        uint32_t head = slice_u32_at(changes, 0), key_len = head >> 16;
-        uint32_t value_len = slice_u32_at(changes, 1);
-        changes = slice_of(changes.data + HEAD_BYTES, changes.len - HEAD_BYTES);
-        if (!key_len || key_len > KEY_BYTES_MAX || changes.len < (uint64_t)key_len + value_len)
-            return MUSTER_EDAMAGED;
-        if ((head & 0xff) >= TABLE_COUNT)
-            return MUSTER_ENEWER;
-        error = apply_change(to, head, slice_of(changes.data, key_len),
-                             slice_of(changes.data + key_len, value_len));
-        changes = slice_of(changes.data + key_len + value_len, changes.len - key_len - value_len);
+        error = take_change(&changes, &change);
+        if (!error)
+            error = apply_change(to, &change);
     }
     return error;
+}
+
+struct slice write_set_last_value(struct slice changes, enum table table, struct slice key)
+{
+    struct change change;
+    struct slice value = SLICE_EMPTY;
+    while (take_change(&changes, &change) == 0)
+        if (change.table == table && slice_eq(change.key, key))
+            value = change.value;
+    return value;
 }

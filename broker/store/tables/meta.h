@@ -9,6 +9,7 @@
 #define META_EPOCH         "epoch"    /* number: how often it was started */
 #define META_ID_HIGH       "id_high"  /* number: no higher id or sequence number was ever used */
 #define META_SCHEDULE_HIGH "schedule_high" /* number: the highest schedule number ever used */
+#define META_WAL_ROUNDS    "wal_rounds"    /* number: rises in each round of data.wal */
 #define META_COPY          "copy"          /* number and epoch of a commit; see pg/local_copy.h */
 /* followed by a source's key: hashes of its files, 8 bytes each: the current one, then those it
  * replaced */

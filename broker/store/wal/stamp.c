@@ -51,6 +51,68 @@ struct slice wal_value_without_stamp(enum table table, struct slice key, struct 
     return is_format && wal_stamp_decode(value, &round, &plain) ? plain : value;
 }
 
+/* Returns the number in a row of META, or 0 if it has none. */
+static uint64_t decode_counter(struct slice key, struct slice value)
+{
+    struct dec d;
+    return frame_open(TABLE_META, key, value, &d) ? dec_u64(&d) : 0;
+}
+
+static uint64_t read_counter(struct engine *e, struct slice key)
+{
+    struct slice value;
+    return engine_get(e, TABLE_META, key, &value) == 0 ? decode_counter(key, value) : 0;
+}
+
+int wal_count_round(struct engine *e)
+{
+    struct slice key = slice_str(META_WAL_ROUNDS);
+    struct buf row;
+    struct enc to;
+    buf_init(&row, WAL_BYTES);
+    int error = frame_begin(&row, sizeof(uint64_t), &to);
+    if (!error) {
+        enc_u64(&to, read_counter(e, key) + 1);
+        frame_end(&row, &to, TABLE_META, key);
+        error = engine_put(e, TABLE_META, key, buf_slice(&row), PUT_SET);
+    }
+    buf_fini(&row);
+    return error;
+}
+
+/* These counters never fall. Releases before 0.3.0 do not log the first. */
+int wal_is_newer(struct engine *e, const char *directory, bool *ret)
+{
+    static const char *const counters[] = {META_WAL_ROUNDS, META_ID_HIGH, META_SCHEDULE_HIGH};
+    struct buf changes;
+    size_t gapless;
+    buf_init(&changes, WAL_BYTES);
+    int error = wal_file_salvage(directory, NULL, &changes, &gapless);
+    *ret = false;
+    for (size_t i = 0; i < sizeof counters / sizeof *counters && !error; i++) {
+        struct slice key = slice_str(counters[i]);
+        struct slice logged = write_set_last_value(buf_slice(&changes), TABLE_META, key);
+        *ret |= decode_counter(key, logged) > read_counter(e, key);
+    }
+    buf_fini(&changes);
+    return error;
+}
+
+/* A crash can leave a log beside a data file that no longer needs it. But the data file may also be
+ * an older copy, and then the log is all that is left of the last commits. */
+static int refuse_newer_log(struct engine *e, const char *directory, char *why, size_t why_size)
+{
+    bool newer;
+    int error = wal_is_newer(e, directory, &newer);
+    if (error || !newer)
+        return error;
+    snprintf(why, why_size,
+             "%.130s/" WAL_FILE " is newer than " DATA_FILE ": put back the " DATA_FILE
+             " that belongs to it",
+             directory);
+    return MUSTER_EDAMAGED;
+}
+
 /* A log is created only after the data file has a store, so a log without a store means damage. */
 static int refuse_log_without_store(const char *directory, char *why, size_t why_size)
 {
@@ -77,7 +139,7 @@ int wal_read_pending(struct engine *e, const char *directory, struct buf *ret, b
         return error;
     }
     if (!wal_stamp_decode(value, &round, &plain))
-        return 0;
+        return refuse_newer_log(e, directory, why, why_size);
     (void)write_set_put(ret, TABLE_META, key, plain);
     return wal_file_read(directory, round, ret, ret_torn, why, why_size);
 }

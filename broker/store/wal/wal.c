@@ -14,10 +14,13 @@
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/wal/stamp.h"
+#include "proto/base/os/clock.h"
 
 /* The most puts and deletes in one round. Each may change different pages, so this limits the
  * memory of LMDB's transaction and the duration of a write-back. */
 #define ROUND_CHANGES_MAX 8192
+/* How long a commit stays only in the log. That leaves a slow disk 10 of the promised 30 s. */
+#define WRITE_BACK_MS 20000
 
 struct wal {
     struct recorder recorder;
@@ -26,6 +29,7 @@ struct wal {
     uint64_t reserve;
     struct buf logged;  /* the write set that the data file lacks; empty: the file has no stamp */
     uint64_t changes;   /* the number of puts and deletes that were logged in this round */
+    uint64_t due_ms;    /* when to write those back */
     bool open;          /* LMDB's transaction is open */
     bool disk_has_room; /* a write-back would fit without using the disk reserve */
     int failed;         /* the error of a write or sync that left the files in an unknown state */
@@ -117,6 +121,20 @@ int wal_write_back(struct engine *e)
     return error;
 }
 
+uint64_t wal_deadline(struct engine *e)
+{
+    return wal_of(e)->changes ? wal_of(e)->due_ms : UINT64_MAX;
+}
+
+int wal_end_round(struct engine *e)
+{
+    wal_of(e)->due_ms = clock_ms() + WRITE_BACK_MS;
+    int error = wal_begin_transaction(e);
+    if (!error)
+        error = commit_to_data_file(e, true);
+    return error == MUSTER_ENOSPACE ? 0 : error;
+}
+
 /* ---- the store's transaction ---- */
 
 static void wal_abort(struct engine *e)
@@ -151,6 +169,8 @@ static int try_append_to_log(struct wal *w, bool *ret_logged)
     if (error)
         return error;
     *ret_logged = true;
+    if (!w->changes)
+        w->due_ms = clock_ms() + WRITE_BACK_MS;
     w->changes += count;
     return buf_append(&w->logged, changes.data, changes.len);
 }
@@ -162,7 +182,12 @@ static int wal_commit(struct engine *e)
     bool logged;
     if (!w->open)
         return report_wal_bug(e, "a transaction was committed that had not begun");
-    int error = try_append_to_log(w, &logged);
+    int error = w->logged.len && !w->changes ? wal_count_round(e) : 0;
+    if (error) {
+        abort_lmdb(e);
+        return error;
+    }
+    error = try_append_to_log(w, &logged);
     if (!error && !logged)
         return commit_to_data_file(e, w->disk_has_room);
     if (error) {
@@ -284,7 +309,7 @@ static int replay_log_after_crash(struct engine *lmdb, const struct store_option
         options->warn(WAL_TORN_WARNING);
     if (!error && pending.len)
         error = replay_and_commit(lmdb, &pending);
-    if (!error && pending.len)
+    if (!error) /* even a log that was not needed has the args of jobs */
         file_remove(directory, WAL_FILE);
     if (error && !why[0])
         snprintf(why, why_size, "%.100s: applying " WAL_FILE ": %.120s", directory,

@@ -21,6 +21,11 @@ struct engine *wal_wrap_engine(struct engine *lmdb, const struct store_options *
 /* Commits the logged changes to the data file, which is then complete without the log. Call outside
  * of a transaction. */
 int wal_write_back(struct engine *e) MUSTER_MUSTCHECK;
+/* Returns when to call wal_end_round(), by clock_ms(); UINT64_MAX if nothing is logged. */
+uint64_t wal_deadline(struct engine *e);
+/* Like wal_write_back(), but the next commit can be logged at once. A full disk only postpones it,
+ * since the log still has the changes. */
+int wal_end_round(struct engine *e) MUSTER_MUSTCHECK;
 /* Frees the engine and returns LMDB's. Deletes the log if the data file does not need it. */
 struct engine *wal_close_and_unwrap(struct engine *e);
 

@@ -4,6 +4,7 @@ import dataclasses
 import json
 import pathlib
 import shutil
+import signal
 
 from lib import wire
 from lib.cluster import Cluster
@@ -119,7 +120,7 @@ class Builder:
 
 
 def build_data_directory(size: int, folder: pathlib.Path) -> Contents:
-    """Fills a broker, kills it, and copies its data directory to `folder`. Returns the contents."""
+    """Fills a broker, and copies to `folder` what a crash would leave. Returns the contents."""
     cluster = Cluster()
     try:
         cluster.start_broker(lease="10m", retain_args="16KiB", disk_reserve="1MiB")
@@ -127,9 +128,12 @@ def build_data_directory(size: int, folder: pathlib.Path) -> Contents:
         for step in (builder.add_limits_defaults_schedules, builder.add_plain_jobs,
                      builder.add_groups, builder.add_batches, builder.add_wal_only_jobs):
             step()
+        # The copy comes first, since the broker soon writes its log back.
+        cluster.broker.signal(signal.SIGSTOP)
+        shutil.copytree(cluster.data, folder)
+        cluster.broker.signal(signal.SIGCONT)
         contents = read_contents(cluster)
         cluster.broker.kill()
-        shutil.copytree(cluster.data, folder)
         return contents
     finally:
         wrong = cluster.close()

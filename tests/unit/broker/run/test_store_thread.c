@@ -16,6 +16,7 @@
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 static int allowed, entered, verdict;
+static int write_backs, commits_before_write_back[16];
 static size_t groups[16];
 
 int store_commit(struct store *s, struct batch **batches, size_t count, char *why, size_t why_size)
@@ -39,6 +40,20 @@ int store_log_flush(struct store *s, char *why, size_t why_size)
     (void)s;
     snprintf(why, why_size, "the disk is gone");
     return verdict;
+}
+
+/* The log is due for a write-back after each commit. */
+uint64_t store_log_deadline(struct store *s)
+{
+    (void)s;
+    return write_backs < entered ? 0 : UINT64_MAX;
+}
+
+int store_log_write_back(struct store *s, char *why, size_t why_size)
+{
+    write_backs++;
+    commits_before_write_back[write_backs] = entered;
+    return store_log_flush(s, why, why_size);
 }
 
 void store_log_end(struct store *s)
@@ -67,7 +82,7 @@ static struct store_thread *thread;
 static int set_up(void **state)
 {
     (void)state;
-    allowed = entered = verdict = 0;
+    allowed = entered = verdict = write_backs = 0;
     return store_thread_start(&thread, NULL);
 }
 
@@ -142,6 +157,12 @@ static void stopping_commits_what_was_given(void **state)
     assert_int_equal(entered, 2);
 }
 
+static void waiting_batches_do_not_delay_a_write_back(void **state)
+{
+    stopping_commits_what_was_given(state);
+    assert_int_equal(commits_before_write_back[1], 1);
+}
+
 static void after_a_failure_nothing_comes_back(void **state)
 {
     (void)state;
@@ -165,6 +186,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(batches_that_gather_are_one_commit),
         TEST(stopping_commits_what_was_given),
+        TEST(waiting_batches_do_not_delay_a_write_back),
         TEST(after_a_failure_nothing_comes_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

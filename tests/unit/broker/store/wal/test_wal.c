@@ -101,6 +101,30 @@ static void only_small_commits_are_logged(void **state)
     crash_and_expect_ready_count(fx, 10 + 3000 + 1100 + 40 * 300);
 }
 
+static void write_back(struct fixture *fx)
+{
+    assert_int_equal(store_log_write_back(fx->store, fx->why, sizeof fx->why), 0);
+}
+
+static void only_logged_changes_have_a_deadline(void **state)
+{
+    struct fixture *fx = *state;
+    assert_int_equal(store_log_deadline(fx->store), UINT64_MAX);
+    commit_submits(fx, 1, 1);
+    uint64_t deadline = store_log_deadline(fx->store);
+    commit_submits(fx, 200, 1);
+    assert_int_equal(store_log_deadline(fx->store), deadline);
+    engine_fault(fx->engine->copy, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    write_back(fx);
+    assert_int_not_equal(store_log_deadline(fx->store), UINT64_MAX);
+    write_back(fx);
+    assert_int_equal(fx_counters(fx, "queue").ready, 201);
+    assert_int_equal(store_log_deadline(fx->store), UINT64_MAX);
+    commit_submits(fx, 1, 1);
+    assert_int_equal(syncs, 202);
+    crash_and_expect_ready_count(fx, 202);
+}
+
 static void a_failed_sync_is_final(void **state)
 {
     struct fixture *fx = *state;
@@ -383,6 +407,8 @@ static void random_transactions_match_a_model_across_crashes(void **state)
             run_random_transaction(e, model, &seed);
             if (rand_r(&seed) % 50 == 0)
                 assert_int_equal(wal_write_back(e), 0);
+            if (rand_r(&seed) % 30 == 0 && wal_deadline(e) != UINT64_MAX)
+                assert_int_equal(wal_end_round(e), 0);
         }
         engine_destroy(e);
     }
@@ -396,6 +422,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(only_small_commits_are_logged),
+        TEST(only_logged_changes_have_a_deadline),
         TEST(a_failed_sync_is_final),
         TEST(a_refused_write_is_not_final),
         TEST(the_log_is_unused_when_space_is_short),
