@@ -220,6 +220,7 @@ static void print_salvaged(const struct salvage *x, const struct screen *s)
         [NOTE_PARKED] = "jobs that were parked",
         [NOTE_STILL] = "older copies of scheduled or parked jobs",
         [NOTE_PAUSED] = "queues and schedules that were paused",
+        [NOTE_OUTDATED] = "limits and defaults that may be outdated",
     };
     uint64_t all = 0;
     for (enum note note = 0; note < NOTE_COUNT; note++) {

@@ -14,8 +14,9 @@
 #include "broker/store/tables/codec.h"
 #include "proto/base/compare.h"
 
-#define VALUE_BYTES_MAX (1u << 30)
-#define ALL_TABLES      ((1ull << TABLE_COUNT) - 1)
+#define VALUE_BYTES_MAX      (1u << 30)
+#define SMALLEST_SYSTEM_PAGE 4096u
+#define ALL_TABLES           ((1ull << TABLE_COUNT) - 1)
 
 enum page_use { PAGE_UNKNOWN, PAGE_FREE, PAGE_READ };
 
@@ -37,6 +38,7 @@ struct walk {
 struct lmdb_salvage {
     int fd, error;
     uint32_t page_bytes;
+    uint64_t file_bytes;
     uint64_t pages;    /* how many whole pages the file has */
     struct meta meta;  /* its page_bytes is 0 if no meta page is intact */
     uint8_t *uses;     /* an enum page_use for each page */
@@ -435,6 +437,33 @@ static bool read_meta(const struct lmdb_salvage *x, uint64_t index, uint32_t pag
            (index == 0 || ret->page_bytes == page_bytes);
 }
 
+static uint64_t count_leaves(const struct lmdb_salvage *x, uint32_t page_bytes)
+{
+    uint8_t head[PAGE_HEAD];
+    uint64_t leaves = 0;
+    for (uint64_t number = 2; number < x->file_bytes / page_bytes; number++)
+        if (read_bytes(x, head, sizeof head, number * page_bytes) &&
+            page_header_matches(head, number, PAGE_LEAF))
+            leaves++;
+    return leaves;
+}
+
+/* The page size is that of the machine which created the file. A page begins with its own number,
+ * so only the right size finds leaves where they belong. */
+static uint32_t detect_page_size(const struct lmdb_salvage *x)
+{
+    uint32_t best = SMALLEST_SYSTEM_PAGE;
+    uint64_t most = 0;
+    for (uint32_t bytes = SMALLEST_SYSTEM_PAGE; bytes <= PAGE_MAX; bytes *= 2) {
+        uint64_t leaves = count_leaves(x, bytes);
+        if (leaves > most) {
+            most = leaves;
+            best = bytes;
+        }
+    }
+    return best;
+}
+
 static void choose_meta(struct lmdb_salvage *x)
 {
     struct meta first = {0}, second = {0};
@@ -446,7 +475,7 @@ static void choose_meta(struct lmdb_salvage *x)
     x->meta_damaged = !has_first || !has_second || !metas_are_consistent(&first, &second);
     x->page_bytes = has_second  ? second.page_bytes
                     : has_first ? first.page_bytes
-                                : (uint32_t)sysconf(_SC_PAGESIZE);
+                                : detect_page_size(x);
 }
 
 int lmdb_salvage_open(struct lmdb_salvage **ret, const char *path, char *why, size_t why_size)
@@ -458,8 +487,9 @@ int lmdb_salvage_open(struct lmdb_salvage **ret, const char *path, char *why, si
     struct lmdb_salvage *x = calloc(1, sizeof *x);
     if (x) {
         x->fd = fd;
+        x->file_bytes = fd >= 0 && fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0;
         choose_meta(x);
-        x->pages = fd >= 0 && fstat(fd, &st) == 0 ? (uint64_t)st.st_size / x->page_bytes : 0;
+        x->pages = x->file_bytes / x->page_bytes;
         x->uses = calloc(x->pages + 1, 1);
         x->stack = malloc((size_t)DEPTH_MAX * x->page_bytes);
         buf_init(&x->value, VALUE_BYTES_MAX);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "broker/store/backup/raise.h"
+#include "broker/store/tables/limit_rows.h"
 #include "broker/store/tables/meta.h"
 
 #define COMMIT_BYTES (4ull << 20)
@@ -138,14 +139,37 @@ static int copy_mark(struct rebuild *r, enum table table, struct slice key, stru
 }
 
 /* A scheduler skips a file whose hash the broker has. So the hashes are copied only if no schedule
- * is lost. */
-static int copy_if_schedule_file_hash(struct rebuild *r, enum table table, struct slice key,
-                                      struct slice value)
+ * is lost. The count of rounds keeps the old log from looking newer than the new store. */
+static int copy_meta_row(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     bool complete =
         !r->dropped[TABLE_SCHEDULE] && !remains_table_has_gaps(r->remains, TABLE_SCHEDULE);
-    bool wanted = complete && key_starts(key, META_SOURCE, strlen(META_SOURCE));
+    bool wanted = slice_is(key, META_WAL_ROUNDS) ||
+                  (complete && key_starts(key, META_SOURCE, strlen(META_SOURCE)));
     return wanted ? rebuild_copy_row_if_valid(r, table, key, value) : 0;
+}
+
+static int copy_defaults(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    struct dec d;
+    struct defaults defaults;
+    if (remains_is_stray_setting(r->remains, value) && frame_open(table, key, value, &d) &&
+        defaults_decode(&d, key, &defaults))
+        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: defaults of %s %.*s",
+                            defaults.of_kind ? "kind" : "queue", SLICE_FMT(defaults.name));
+    return rebuild_copy_row_if_valid(r, table, key, value);
+}
+
+static int copy_limit(struct rebuild *r, enum table table, struct slice key, struct slice value)
+{
+    static const char *const scopes[] = {[LIMIT_OF_KIND] = "kind",
+                                         [LIMIT_OF_QUEUE] = "queue",
+                                         [LIMIT_OF_EACH_GROUP] = "each group in queue"};
+    struct limit_row limit;
+    if (remains_is_stray_setting(r->remains, value) && limit_row_decode(key, value, &limit))
+        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: limit of %s %.*s",
+                            scopes[limit.scope], SLICE_FMT(limit.name));
+    return rebuild_copy_row_if_valid(r, table, key, value);
 }
 
 static int put_schedule_state(struct store *s, struct slice key, const struct schedule_state *state)
@@ -159,7 +183,7 @@ static int put_schedule_state(struct store *s, struct slice key, const struct sc
 }
 
 /* A schedule whose state is lost is paused: it may have been paused before, and nothing says which
- * of its runs are still due. */
+ * of its runs are still due. So is a stray, which may have been changed or deleted. */
 static int copy_schedule(struct rebuild *r, enum table table, struct slice key, struct slice value)
 {
     struct dec d;
@@ -167,18 +191,34 @@ static int copy_schedule(struct rebuild *r, enum table table, struct slice key, 
     struct schedule_state state;
     if (key.len != 4 || !frame_open(table, key, value, &d) || !schedule_decode(&d, &schedule))
         return rebuild_copy_row_if_valid(r, table, key, value);
+    bool is_stray = remains_is_stray_setting(r->remains, value);
     bool has_state = schedule_state_get(r->from, key_u32_at(key, 0), &state) == 0;
     if (!has_state)
         state = (struct schedule_state){.paused = true, .through_ms = r->to->now_ms};
+    state.paused |= is_stray;
     int error = put_schedule_state(r->to, key, &state);
     if (!error)
         error = verify_row_or_mark_dropped(r, table, key, value);
     if (error)
         return error == MUSTER_ENOTFOUND ? row_drop(r->to, TABLE_SCHEDULE_STATE, key) : error;
-    if (!has_state)
-        rebuild_report_note(r, NOTE_PAUSED, "paused: schedule %.*s, whose state is lost",
-                            SLICE_FMT(schedule.name));
+    if (is_stray || !has_state)
+        rebuild_report_note(r, NOTE_PAUSED, "paused: schedule %.*s, %s", SLICE_FMT(schedule.name),
+                            is_stray ? "which may have been changed or deleted"
+                                     : "whose state is lost");
     return engine_put(r->to->engine, table, key, value, PUT_SET);
+}
+
+static int copy_current_schedule(struct rebuild *r, enum table table, struct slice key,
+                                 struct slice value)
+{
+    return remains_is_stray_setting(r->remains, value) ? 0 : copy_schedule(r, table, key, value);
+}
+
+/* Strays are copied last, so that a deleted schedule cannot take the name of a current one. */
+static int copy_stray_schedule(struct rebuild *r, enum table table, struct slice key,
+                               struct slice value)
+{
+    return remains_is_stray_setting(r->remains, value) ? copy_schedule(r, table, key, value) : 0;
 }
 
 /* A schedule's state repeats the last row of its ledger. The two may be from different commits, so
@@ -200,8 +240,8 @@ static int copy_history_and_settings(struct rebuild *r)
 {
     int error = rebuild_for_each_row(r, TABLE_HISTORY, copy_history_row_noting_ids);
     if (!error)
-        error = rebuild_for_each_row(r, TABLE_DEFAULTS, rebuild_copy_row_if_valid);
-    return error ? error : rebuild_for_each_row(r, TABLE_LIMIT, rebuild_copy_row_if_valid);
+        error = rebuild_for_each_row(r, TABLE_DEFAULTS, copy_defaults);
+    return error ? error : rebuild_for_each_row(r, TABLE_LIMIT, copy_limit);
 }
 
 /* Each table comes after those that it refers to. */
@@ -217,9 +257,10 @@ static int copy_remaining_tables(struct rebuild *r)
         {TABLE_CLIENT, copy_client},
         {TABLE_SUBMITTED, rebuild_copy_row_if_valid},
         {TABLE_DONE, rebuild_copy_row_if_valid},
-        {TABLE_SCHEDULE, copy_schedule},
+        {TABLE_SCHEDULE, copy_current_schedule},
+        {TABLE_SCHEDULE, copy_stray_schedule},
         {TABLE_LEDGER, copy_ledger_row},
-        {TABLE_META, copy_if_schedule_file_hash},
+        {TABLE_META, copy_meta_row},
     };
     int error = 0;
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !error; i++)

@@ -53,7 +53,11 @@ static int copy_group(struct rebuild *r, enum table table, struct slice key, str
         r->dropped[table] = true;
         return 0;
     }
-    if (!can_own_group(r, group.state.owner, key))
+    bool is_stray = remains_is_stray_setting(r->remains, value);
+    if (is_stray)
+        rebuild_report_note(r, NOTE_OUTDATED, "may be outdated: limit of group %.*s in queue %.*s",
+                            SLICE_FMT(name), SLICE_FMT(queue));
+    if (is_stray || !can_own_group(r, group.state.owner, key))
         group.state.owner = 0;
     return group_restore_settings(r->to, key, &group.state);
 }

@@ -7,15 +7,21 @@
 
 #include "broker/store/engine/files.h"
 #include "broker/store/engine/write_set.h"
+#include "broker/store/flow/flow.h"
 #include "broker/store/tables/meta.h"
 #include "broker/store/wal/stamp.h"
+#include "proto/base/crc32c.h"
 
 #define COMMIT_BYTES (4ull << 20)
 
+/* What people have set, and may have no other record of. */
+#define SETTING_TABLES                                                                             \
+    (1ull << TABLE_SCHEDULE | 1ull << TABLE_LIMIT | 1ull << TABLE_DEFAULTS | 1ull << TABLE_GROUP)
 /* The tables whose strays are used. Finished jobs show which stray jobs must not come back. For
- * settings, keys and counts, a reported loss is better than an outdated value. */
+ * keys, counts and the progress of jobs, a reported loss is better than an outdated value. */
 #define STRAY_TABLES                                                                               \
-    (1ull << TABLE_LANE | 1ull << TABLE_READY | 1ull << TABLE_JOB | 1ull << TABLE_HISTORY)
+    (1ull << TABLE_LANE | 1ull << TABLE_READY | 1ull << TABLE_JOB | 1ull << TABLE_HISTORY |        \
+     SETTING_TABLES)
 
 struct gathering {
     struct remains *r;
@@ -25,6 +31,17 @@ struct gathering {
 enum origin remains_job_origin(const struct remains *r, enum table table, uint64_t id)
 {
     return (enum origin)pointer_to_number(idmap_get(&r->origins[table == TABLE_JOB], id));
+}
+
+/* A value has the checksum of its table and key, so it identifies one version of one row. */
+static uint64_t fingerprint(struct slice value)
+{
+    return (uint64_t)value.len << 32 | crc32c(0, value.data, value.len);
+}
+
+bool remains_is_stray_setting(const struct remains *r, struct slice value)
+{
+    return idmap_get(&r->stray_settings, fingerprint(value)) != NULL;
 }
 
 bool remains_table_has_gaps(const struct remains *r, enum table table)
@@ -119,11 +136,33 @@ static int add_stray_job(struct gathering *g, enum table table, struct slice key
                : idmap_put(&r->origins[table == TABLE_JOB], job.head.id, number_to_pointer(origin));
 }
 
+static bool group_has_own_limit(struct slice key, struct slice value)
+{
+    struct dec d;
+    struct group_record group;
+    return frame_open(TABLE_GROUP, key, value, &d) && group_decode(&d, &group) &&
+           limit_is_set(&group.state.own);
+}
+
+/* Outside of a gap, a stray is either deleted or from a lost commit. */
+static int add_stray_setting(struct remains *r, enum table table, struct slice key,
+                             struct slice value)
+{
+    bool may_be_missing =
+        lmdb_salvage_is_in_gap(r->file, table, key) || lmdb_salvage_may_lack_commits(r->file);
+    if (!may_be_missing || (table == TABLE_GROUP && !group_has_own_limit(key, value)))
+        return 0;
+    int error = add_row(r, table, key, value);
+    return error ? error : idmap_put(&r->stray_settings, fingerprint(value), r);
+}
+
 static int add_stray_row(void *user, enum table table, struct slice key, struct slice value)
 {
     struct gathering *g = user;
     if (table == TABLE_LANE)
         return record_lane_names(g->r, key, value);
+    if (SETTING_TABLES >> table & 1)
+        return add_stray_setting(g->r, table, key, value);
     if (table != TABLE_HISTORY)
         return add_stray_job(g, table, key, value);
     bool newer = key.len == 8 && key_u64_at(key, 0) > g->history_last;
@@ -171,19 +210,23 @@ struct log {
 };
 
 /* If the row with the stamp is lost, nothing says whether the data file needs a log, so commits may
- * be lost. */
+ * be lost. So they are if the data file is an older copy, whose stamp does not lead to this log. */
 static int read_or_salvage_log(struct remains *r, const char *directory, struct log *ret)
 {
     char why[256];
-    bool torn;
+    bool torn, newer = false;
     struct wal_round round;
     struct slice key = slice_str(META_FORMAT), value, plain;
     bool has_format = engine_get(r->rows, TABLE_META, key, &value) == 0;
     bool stamped = has_format && wal_stamp_decode(value, &round, &plain);
     r->commits_lost = !has_format || lmdb_salvage_may_lack_commits(r->file);
-    if (!stamped)
+    if (!remains_table_has_gaps(r, TABLE_META) && wal_is_newer(r->rows, directory, &newer) != 0)
+        return MUSTER_ENOMEM;
+    if (!stamped) {
+        r->commits_lost |= newer;
         return r->commits_lost ? wal_file_salvage(directory, NULL, &ret->changes, &ret->gapless)
                                : 0;
+    }
     int error = wal_read_pending(r->rows, directory, &ret->changes, &torn, why, sizeof why);
     ret->gapless = ret->changes.len;
     if (!error || error == MUSTER_ENOMEM)
@@ -191,7 +234,11 @@ static int read_or_salvage_log(struct remains *r, const char *directory, struct 
     r->commits_lost = true;
     buf_reset(&ret->changes);
     (void)write_set_put(&ret->changes, TABLE_META, key, plain);
-    return wal_file_salvage(directory, &round, &ret->changes, &ret->gapless);
+    size_t without_records = ret->changes.len;
+    error = wal_file_salvage(directory, &round, &ret->changes, &ret->gapless);
+    if (!error && newer && ret->changes.len == without_records)
+        error = wal_file_salvage(directory, NULL, &ret->changes, &ret->gapless);
+    return error;
 }
 
 static int apply_log(struct remains *r, const struct log *log)
@@ -245,5 +292,6 @@ void remains_fini(struct remains *r)
     idmap_fini(&r->origins[0]);
     idmap_fini(&r->origins[1]);
     idmap_fini(&r->unreadable);
+    idmap_fini(&r->stray_settings);
     lmdb_salvage_close(&r->file);
 }

@@ -21,14 +21,15 @@ struct lane_copy {
 };
 
 struct remains {
-    struct engine *rows;       /* in a transaction */
-    struct lmdb_salvage *file; /* knows the gaps; NULL: there are none */
-    bool commits_lost;         /* the last commits are or may be lost */
-    uint64_t sure_id;          /* if so, none is missing up to this job ID; 0: unknown */
-    struct idmap origins[2];   /* of stray jobs in READY and in JOB: ID -> enum origin */
-    struct idmap lanes;        /* number -> struct lane_copy */
-    struct idmap unreadable;   /* ID -> lane, of damaged rows in READY that still show both */
-    uint64_t pending;          /* bytes in the transaction */
+    struct engine *rows;         /* in a transaction */
+    struct lmdb_salvage *file;   /* knows the gaps; NULL: there are none */
+    bool commits_lost;           /* the last commits are or may be lost */
+    uint64_t sure_id;            /* if so, none is missing up to this job ID; 0: unknown */
+    struct idmap origins[2];     /* of stray jobs in READY and in JOB: ID -> enum origin */
+    struct idmap lanes;          /* number -> struct lane_copy */
+    struct idmap unreadable;     /* ID -> lane, of damaged rows in READY that still show both */
+    struct idmap stray_settings; /* a set of fingerprints */
+    uint64_t pending;            /* bytes in the transaction */
 };
 
 /* Reads the directory's data file and log into r->rows, which is empty and in a transaction. The
@@ -40,6 +41,8 @@ void remains_fini(struct remains *r);
 
 /* Says where the job's row was found. `table` is TABLE_READY or TABLE_JOB. */
 enum origin remains_job_origin(const struct remains *r, enum table table, uint64_t id);
+/* Whether this row of a schedule, limit, default or group is a stray, and so may be outdated. */
+bool remains_is_stray_setting(const struct remains *r, struct slice value);
 bool remains_table_has_gaps(const struct remains *r, enum table table);
 
 /* Stores a number other than 0 as the value of a map, whose values are pointers. */

@@ -18,6 +18,7 @@ enum note {
     NOTE_PARKED,   /* a job was saved and parked, for a person to check */
     NOTE_STILL,    /* a job needs such a check, but keeps its state */
     NOTE_PAUSED,   /* a queue or schedule was paused, for a person to check */
+    NOTE_OUTDATED, /* a limit or default was saved, but may have changed since */
     NOTE_COUNT
 };
 
