@@ -9,24 +9,15 @@ import tempfile
 
 from lib import page, sdk
 from lib.main import main
+from lib.pages import FENCED
 from lib.programs import marked, wait_for
 from lib.sentry import start_fake_sentry
 from lib.web import WebCase
 
 FILES = pathlib.Path(__file__).resolve().parent / "typescript"
 SECRET = "made-up-key-4711"
-SENTRY = """import * as Sentry from "@sentry/node";
-import { configure } from "muster-jobs";
-
-Sentry.init({ dsn: process.env.SENTRY_DSN });
-configure({
-  hooks: [{
-    run: (_, next) => Sentry.withIsolationScope(next),
-    failure: (_, error) => Sentry.captureException(error),
-    stop: () => Sentry.close(), // sends the last failures
-  }],
-});
-"""
+GUIDE = (sdk.TOP / "docs/typescript.md").read_text(encoding="utf-8")
+SENTRY, = (text for _, text in FENCED.findall(GUIDE) if "Sentry.init" in text)
 CAPTURE_CONSOLE = """import * as Sentry from "@sentry/node";
 Sentry.init({ integrations: [Sentry.captureConsoleIntegration({ levels: ["error"] })] });
 """
@@ -183,6 +174,41 @@ class Library(WebCase):
                 self.assertEqual(events["tagged"]["tags"]["own"], "set")
                 if name != "console":
                     self.assertNotIn("own", events["throw"].get("tags", {}))
+
+    def start_worker_with_sentry(self, **environment):
+        """Returns a worker that is set up as the guide says, and the list of Sentry's events."""
+        events = []
+        (self.project / "guide.js").write_text(
+            f'{SENTRY}Sentry.setTag("region", "eu");\nexport const {{ setTag }} = Sentry;')
+        dsn = start_fake_sentry(self, events.append)
+        return self.start_worker(SETUP="./guide.js", SENTRY_DSN=dsn, **environment), events
+
+    def test_sentry_gets_equal_failures_with_tags_but_no_sleep_or_deploy(self):
+        worker, events = self.start_worker_with_sentry(MUSTER_URL=self.url)
+        jobs = [self.submit_job(kind, {"message": "same", "tag": "own"}, max_attempts=2,
+                                backoff="fixed:1ms") for kind in ("throw", "throw", "steps")]
+        for job in jobs:
+            self.wait_for_end(job)
+        drained = self.start_and_wait_for_progress("resumable", {"file": self.gate})
+        worker.stop()
+        self.assertEqual(self.show(drained["id"])["attempts"][0]["outcome"], "released")
+        self.assertCountEqual(
+            [event["tags"] for event in events],
+            [{"region": "eu", "own": "set", "muster.job_id": job["id"], "muster.queue": "default"}
+             for job in jobs * 2])
+
+    def test_memory_stays_flat_with_sentry(self):
+        """One job in 200 fails. Keeping only 100 bytes of each job would exceed the limit."""
+        def heap_after(count):
+            file = self.cluster.folder / "args.jsonl"
+            file.write_text("".join(f'{{"args": {n}}}\n' for n in range(count)))
+            self.muster("submit", "flaky", "--file", file, "--backoff=fixed:1ms", "--wait")
+            return self.wait_for_end(self.submit_job("heap"))["result"]
+        worker, events = self.start_worker_with_sentry(NODE_OPTIONS="--expose-gc")
+        before = heap_after(2_000)
+        self.assertLess(heap_after(20_000) - before, 2_000_000)
+        worker.stop()
+        self.assertEqual(len(events), 110)
 
     def end_jobs_in_every_way(self, **environment):
         worker = self.start_worker(**environment)

@@ -61,6 +61,23 @@ const handlers = {
     while (!existsSync(file)) await sleep(20, null, { signal });
     return { date: new Date(), large: "x".repeat(100_000), cut: "x".repeat(300_000) }[result] ?? 1;
   },
+  async steps(args, { step }) {
+    await step.sleep("nap", "100ms");
+    await step.run("fail", () => handlers.throw(args));
+  },
+  resumable(args, run) {
+    run.saveCheckpoint(true);
+    return handlers.hold(args, run);
+  },
+  flaky(n, { attempt, signal }) {
+    setTag("n", n);
+    console.log(n, signal.aborted);
+    if (n % 200 === 0 && attempt === 1) throw new Error(`job ${n}`);
+  },
+  heap() {
+    globalThis.gc();
+    return process.memoryUsage().heapUsed;
+  },
   warn() {
     console.warn("a line");
     console.group("a group");
