@@ -16,7 +16,8 @@ static const struct standby_watch_warning warnings[] = {
     [STANDBY_LAGS] = {"standby_lags",
                       "the standby lags behind and cannot take over: check its host and its log"},
     [STANDBY_NONE] = {"no_standby",
-                      "there is no standby to take over: start musterd on the other host"},
+                      "there is no standby to take over: start musterd on the other host; an older "
+                      "version exits if it cannot take over, so upgrade it"},
 };
 
 static enum standby_watch_state best_standby_state(const struct standbys *all)

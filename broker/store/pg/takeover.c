@@ -13,12 +13,14 @@
 #define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (heartbeat.c) */
 #define RETRY_MS    500  /* between attempts to connect */
 #define GIVE_WAY_MS 1000 /* head start for the previous broker after the database was away */
+#define SCHEMA_MS   1000 /* between checks of the schema's version */
 
 struct standby {
     struct local_copy *copy;
     struct db *log, *lock;
     const struct pg_options *options;
     uint64_t beat, moved_ms; /* the last beat seen, and when it changed */
+    uint64_t schema_checked_ms;
 };
 
 static int copy_lock_connection_error(struct standby *s, int error)
@@ -68,8 +70,19 @@ static int terminate_broker_if_silent(struct standby *s, uint64_t beat)
         shard, LOCK_CLASS, shard, shard, shard);
 }
 
+/* A standby that could not take over has to exit now, so that the serving broker warns in time. */
+static bool has_schema_become_too_new(struct standby *s)
+{
+    if (clock_ms() - s->schema_checked_ms < SCHEMA_MS)
+        return false;
+    s->schema_checked_ms = clock_ms();
+    return schema_check(s->lock) == MUSTER_ENEWER;
+}
+
 static int watch_serving_broker(struct standby *s, uint64_t beat)
 {
+    if (has_schema_become_too_new(s))
+        return MUSTER_ENEWER;
     s->options->serving->stood_by = true;
     int error = publish_disk_state(s);
     return error ? error : terminate_broker_if_silent(s, beat);

@@ -3,7 +3,8 @@ if(NOT PQ_FOUND)
 endif()
 muster_integration(key_args_sql pair pair_health postgres postgres_away postgres_connections
                    postgres_disk postgres_kills postgres_moves postgres_page postgres_released
-                   postgres_steps sql_groups sql_inbox sql_jobs sql_schema sql_views)
+                   postgres_steps sql_groups sql_inbox sql_jobs sql_schema sql_views
+                   older_standby)
 if(MUSTER_WEB)
   muster_integration(postgres_web)
 endif()

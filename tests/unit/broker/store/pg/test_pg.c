@@ -11,6 +11,7 @@
 #include "broker/store/engine/write_set.h"
 #include "broker/store/pg/local_copy.h"
 #include "broker/store/pg/takeover.h"
+#include "broker/store/tables/meta.h"
 #include "proto/base/crc32c.h"
 #include "tests/unit/broker/store/pg_server.h"
 
@@ -135,6 +136,21 @@ static void an_interrupted_load_of_a_snapshot_can_be_repeated(void **state)
     assert_int_equal(checksum_of_rows(fx), sum);
     assert_int_equal(
         store_open_engine(&fx->store, fx->engine, &fx->options, fx->why, sizeof fx->why), 0);
+}
+
+static void a_standby_does_not_follow_a_newer_format(void **state)
+{
+    struct fixture *fx = *state;
+    struct local_copy copy;
+    assert_int_equal(engine_begin(fx->store->engine), 0);
+    assert_int_equal(format_need(fx->store, STORE_FORMAT + 1), 0);
+    assert_int_equal(engine_commit(fx->store->engine), 0);
+    engine_destroy(store_detach(&fx->store));
+    local_copy_invalidate(fx->dir);
+    assert_int_equal(local_copy_open_if_trusted(&copy, &fx->options), 0);
+    assert_int_equal(local_copy_catch_up(&copy, &db, fx->pg.shard), MUSTER_ENEWER);
+    assert_non_null(strstr(copy.why, "newer version"));
+    local_copy_close(&copy);
 }
 
 /* As after a failover to a replica that was behind: the numbers are the same, the commits are not.
@@ -378,6 +394,7 @@ int main(void)
         TEST(a_replaced_broker_writes_nothing),
         TEST(each_commit_happens_once_despite_cut_connections),
         TEST(rows_leave_the_inbox_with_their_jobs),
+        TEST(a_standby_does_not_follow_a_newer_format),
         TEST(a_newer_schema_is_refused),
         TEST(an_invalid_write_set_is_refused),
         cmocka_unit_test(passwords_in_addresses_are_detected),
