@@ -45,11 +45,11 @@ static int parse_absolute_time(const char *text, uint64_t *ret_unix_ms, char why
 
 /* Sets TZ to the absolute path of a zone's file, because libc does not know the zones that come
  * with muster, and musl ignores TZDIR. */
-static int set_tz_to_zone_file(const char *directory, const char *name)
+static int set_tz_to_zone_file(struct zones *zones, const char *name)
 {
-    char absolute[PATH_MAX], path[2 * PATH_MAX];
-    (void)snprintf(path, sizeof path, ":%s/%s",
-                   realpath(directory, absolute) ? absolute : directory, name);
+    char file[PATH_MAX], absolute[PATH_MAX], path[PATH_MAX + 1];
+    zones_path(zones, name, file, sizeof file);
+    (void)snprintf(path, sizeof path, ":%s", realpath(file, absolute) ? absolute : file);
     if (setenv("TZ", path, 1))
         return MUSTER_ENOMEM;
     tzset();
@@ -75,7 +75,7 @@ static int rewrite_tz_as_zone_path(char why[TIME_WHY_SIZE])
     if (error)
         (void)snprintf(why, TIME_WHY_SIZE, "TZ: %s", zones_error(zones));
     else
-        error = set_tz_to_zone_file(zones_directory(zones), name);
+        error = set_tz_to_zone_file(zones, name);
     zones_free(zones);
     return error;
 }

@@ -4,9 +4,11 @@
 
 #include <fnmatch.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cron/zone/zones.h"
 #include "proto/base/map.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/writable.h"
@@ -45,11 +47,26 @@ static const char *reword_if_start_failure(const char *text)
                : "your code did not start; jobs wait until you save a fix";
 }
 
+/* libc knows neither the zones that come with muster nor the links in tzdata.zi. */
+static void to_local_time(time_t time, struct tm *ret)
+{
+    static struct zones *zones;
+    const char *name = getenv("TZ");
+    const struct zone *zone;
+    struct zone_period period;
+    if (!name || (!zones && zones_new(&zones, NULL)) || zones_find(zones, slice_str(name), &zone)) {
+        (void)localtime_r(&time, ret);
+        return;
+    }
+    zone_period_at(zone, time, &period);
+    time += period.offset;
+    (void)gmtime_r(&time, ret);
+}
+
 void dev_log_format_clock(const struct cli *cli, char ret[DEV_CLOCK_BYTES])
 {
     struct tm local = {0};
-    time_t now = time(NULL);
-    (void)localtime_r(&now, &local);
+    to_local_time(time(NULL), &local);
     (void)snprintf(ret, DEV_CLOCK_BYTES, "%s%02d:%02d:%02d%s", cli_colour(cli, "dim"),
                    local.tm_hour, local.tm_min, local.tm_sec, cli_colour(cli, "reset"));
 }

@@ -112,6 +112,7 @@ void zone_names_read(struct zone_names *n, const char *directory)
 void zone_names_fini(struct zone_names *n)
 {
     free(n->names);
+    buf_fini(&n->zi);
     *n = (struct zone_names){0};
 }
 
@@ -200,6 +201,8 @@ const char *zone_names_nearest(const struct zone_names *n, struct slice name)
     return meant ? nearest.best : NULL;
 }
 
+/* ---- links ---- */
+
 /* Returns the target in a line "L TARGET NAME" with this name. */
 static struct slice link_target(struct slice line, struct slice name)
 {
@@ -212,24 +215,33 @@ static struct slice link_target(struct slice line, struct slice name)
     return target;
 }
 
-const char *zone_names_current(struct zone_names *n, const char *directory, struct slice name)
+static struct slice take_line(struct slice *rest)
+{
+    const uint8_t *end = memchr(rest->data, '\n', rest->len);
+    struct slice line = slice_of(rest->data, end ? (size_t)(end - rest->data) : rest->len);
+    slice_skip(rest, end ? line.len + 1 : line.len);
+    return line;
+}
+
+static void read_links(struct zone_names *n, const char *directory)
 {
     char path[PATH_SIZE];
     struct file_stamp stamp;
-    struct buf zi;
+    buf_init(&n->zi, ZI_MAX);
+    if (snprintf(path, sizeof path, "%s/tzdata.zi", directory) >= (int)sizeof path ||
+        zone_file_read(path, &n->zi, &stamp))
+        return;
+    n->links = buf_slice(&n->zi);
+    while (n->links.len >= 2 && memcmp(n->links.data, "L ", 2) != 0)
+        (void)take_line(&n->links);
+}
+
+struct slice zone_names_follow_link(struct zone_names *n, const char *directory, struct slice name)
+{
     struct slice target = SLICE_EMPTY;
-    buf_init(&zi, ZI_MAX);
-    if (snprintf(path, sizeof path, "%s/tzdata.zi", directory) < (int)sizeof path &&
-        zone_file_read(path, &zi, &stamp) == 0) {
-        struct slice rest = buf_slice(&zi);
-        while (rest.len && !target.len) {
-            const uint8_t *end = memchr(rest.data, '\n', rest.len);
-            struct slice line = slice_of(rest.data, end ? (size_t)(end - rest.data) : rest.len);
-            target = link_target(line, name);
-            rest = end ? slice_of(end + 1, rest.len - line.len - 1) : SLICE_EMPTY;
-        }
-    }
-    snprintf(n->current, sizeof n->current, "%.*s", SLICE_FMT(target));
-    buf_fini(&zi);
-    return n->current[0] ? n->current : NULL;
+    if (!n->zi.max)
+        read_links(n, directory);
+    for (struct slice rest = n->links; rest.len && !target.len;)
+        target = link_target(take_line(&rest), name);
+    return target;
 }

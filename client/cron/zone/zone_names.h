@@ -1,17 +1,18 @@
 /* zone_names.h: lists the zones in a directory of tzdata, to suggest the one that was probably
- * meant. */
+ * meant, and the links between their names. */
 #ifndef CLIENT_CRON_ZONE_ZONE_NAMES_H
 #define CLIENT_CRON_ZONE_ZONE_NAMES_H
 
-#include "proto/base/slice.h"
+#include "proto/base/buf.h"
 
 #define ZONE_NAME_SIZE 65 /* with NUL */
 
 struct zone_names {
     char (*names)[ZONE_NAME_SIZE]; /* sorted */
     size_t count, cap;
-    bool read;                    /* the directory was read */
-    char current[ZONE_NAME_SIZE]; /* for zone_names_current() */
+    bool read;          /* the directory was read */
+    struct buf zi;      /* tzdata.zi; all zero until it is needed */
+    struct slice links; /* the part of it from the first link on */
 };
 
 /* Letters, digits and . _ + - in parts separated by /, none of which begins with a dot, so that a
@@ -31,9 +32,9 @@ struct slice zone_name_place(struct slice name);
  * otherwise NULL. Valid as long as the list. For offsets and abbreviations, only the case may
  * differ. */
 const char *zone_names_nearest(const struct zone_names *n, struct slice name);
-/* Returns today's name for one that tzdata no longer uses ("US/Pacific"), according to the links in
- * tzdata.zi; NULL if there is none. */
-const char *zone_names_current(struct zone_names *n, const char *directory, struct slice name);
+/* Returns the name that tzdata.zi gives as the target of a link such as "US/Pacific", or an empty
+ * slice. The file is read only once, and the result is valid, until zone_names_fini(). */
+struct slice zone_names_follow_link(struct zone_names *n, const char *directory, struct slice name);
 void zone_names_fini(struct zone_names *n); /* afterwards all zero, as initially */
 
 #endif

@@ -20,6 +20,7 @@
 #define DEFAULT_TZDIR  "/usr/share/zoneinfo"
 #define SHIFT_SIZE     32
 #define HALF_A_YEAR    (182 * 86400)
+#define LINKS_MAX      4 /* in a row, so that a cycle ends */
 
 /* Finding a suggestion takes milliseconds, and anybody could put a million schedules with wrong
  * names. So only this many are examined until zones_reload(), and only this many are remembered. */
@@ -76,11 +77,6 @@ int zones_new(struct zones **ret, const char *directory)
     memcpy(zs->directory, directory, strlen(directory) + 1);
     *ret = zs;
     return 0;
-}
-
-const char *zones_directory(const struct zones *zs)
-{
-    return zs->directory;
 }
 
 static void forget_missing(struct zones *zs)
@@ -203,15 +199,6 @@ static int not_found(struct zones *zs, struct slice name, const char *text)
                       "there is no time zone \"%s\", because %s has no time zones; install the "
                       "package tzdata, or set TZDIR to its directory",
                       text, zs->directory);
-    bool old = zs->hints < HINTS_MAX && !zone_of_abbreviation(name);
-    const char *current = old ? zone_names_current(&zs->names, zs->directory, name) : NULL;
-    if (current) {
-        zs->hints++;
-        return failed(zs, MUSTER_ENOTFOUND,
-                      "there is no time zone \"%s\" in %s; it is the old name of \"%s\"; use that, "
-                      "or install the package tzdata-legacy",
-                      text, zs->directory, current);
-    }
     hint(zs, name, instead, sizeof instead);
     return failed(zs, MUSTER_ENOTFOUND, "there is no time zone \"%s\" in %s%s", text, zs->directory,
                   instead);
@@ -242,16 +229,23 @@ static bool is_utc(struct slice name)
     return slice_is(name, "UTC") || slice_is(name, "Etc/UTC");
 }
 
-static void path_of(const struct zones *zs, const char *name, char *ret, size_t size)
+/* Debian 13 and Ubuntu have the files of old names in a package that is rarely installed. */
+void zones_path(struct zones *zs, const char *name, char *ret, size_t size)
 {
-    snprintf(ret, size, "%s/%s", zs->directory, name);
+    struct slice file = slice_str(name);
+    for (int links = 0; file.len && links <= LINKS_MAX; links++) {
+        snprintf(ret, size, "%s/%.*s", zs->directory, SLICE_FMT(file));
+        if (access(ret, F_OK) == 0)
+            return;
+        file = zone_names_follow_link(&zs->names, zs->directory, file);
+    }
 }
 
 /* The file's bytes are in zs->bytes until the next one is read. */
 static int read_zone(struct zones *zs, struct slice name, const char *text, struct loaded *l)
 {
     char path[DIRECTORY_SIZE + ZONE_NAME_SIZE], why[ZONE_WHY_SIZE];
-    path_of(zs, text, path, sizeof path);
+    zones_path(zs, text, path, sizeof path);
     buf_reset(&zs->bytes);
     int error = zone_file_read(path, &zs->bytes, &l->stamp);
     if (error == MUSTER_ENOTFOUND)
@@ -393,7 +387,7 @@ static bool reload(struct zones *zs, struct loaded *l)
 {
     char path[DIRECTORY_SIZE + ZONE_NAME_SIZE], why[ZONE_WHY_SIZE];
     bool changed = false;
-    path_of(zs, zone_name(l->zone), path, sizeof path);
+    zones_path(zs, zone_name(l->zone), path, sizeof path);
     if (!l->from_file || !zone_file_changed(path, &l->stamp))
         return false;
     buf_reset(&zs->bytes);

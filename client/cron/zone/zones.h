@@ -12,7 +12,9 @@ struct zones;
  * MUSTER_ETOOBIG (the path). */
 int zones_new(struct zones **ret, const char *directory);
 void zones_free(struct zones *zs); /* frees its zones; NULL is allowed */
-const char *zones_directory(const struct zones *zs);
+/* Writes the path of the file for a valid name. If the name has no file of its own, the links in
+ * tzdata.zi are followed. */
+void zones_path(struct zones *zs, const char *name, char *ret, size_t size);
 /* Returns the zone with that name, valid until zones_free(). MUSTER_ENOTFOUND; MUSTER_EINVAL: not a
  * possible name ("../x", "localtime"), or the file counts leap seconds; MUSTER_EDAMAGED,
  * MUSTER_EIO, MUSTER_ETOOBIG (the file); MUSTER_ENOMEM. zones_error() has the reason. Unknown names

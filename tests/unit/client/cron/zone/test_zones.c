@@ -235,12 +235,30 @@ static void old_names(void **state)
 {
     (void)state;
     static const char zi[] = "# version\nL America/Denver US/Mountains\nL Nowhere US/Mountain\n"
-                             "L America/Los_Angeles US/Pacific\nL ../../etc/passwd Evil\n";
+                             "L America/Los_Angeles US/Pacific\nL ../../etc/passwd Evil\n"
+                             "L Hen Egg\nL Egg Hen\nL US/Pacific Own\nL US/Pacific Chain";
     make_subfolder("America");
     write_zone("America/Los_Angeles", 8);
     write_file("tzdata.zi", zi, sizeof zi - 1);
     struct zones *zones = zones_in(folder);
-    assert_error(zones, "US/Pacific", MUSTER_ENOTFOUND, "old name of \"America/Los_Angeles\"");
+    write_zone("Own", 1);
+    const struct zone *pacific = found(zones, "US/Pacific"), *own = found(zones, "Own");
+    assert_string_equal(zone_name(pacific), "US/Pacific");
+    assert_int_equal(hours_of(pacific), 8);
+    assert_int_equal(hours_of(found(zones, "Chain")), 8);
+    assert_int_equal(hours_of(own), 1);
+
+    char path[256];
+    path_in_folder("Own", path);
+    assert_int_equal(remove(path), 0); /* as by an upgrade of the system */
+    write_zone("America/Los_Angeles", 7);
+    assert_true(zones_reload(zones));
+    assert_string_equal(zones_error(zones), "");
+    assert_int_equal(hours_of(pacific), 7);
+    assert_int_equal(hours_of(own), 7);
+
+    assert_error(zones, "US/Mountain", MUSTER_ENOTFOUND, "there is no time zone \"US/Mountain\"");
+    assert_error(zones, "Egg", MUSTER_ENOTFOUND, "there is no time zone \"Egg\"");
     assert_error(zones, "Evil", MUSTER_ENOTFOUND, "there is no time zone \"Evil\"");
     assert_null(strstr(zones_error(zones), "passwd"));
     assert_error(zones, "tzdata.zi", MUSTER_EDAMAGED, "it is not a time zone file");
