@@ -2,6 +2,7 @@
  * encodings with iconv. */
 #include "client/input/decoder.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "client/input/musl_iconv.h"
 #include "proto/base/text/encoding_detect.h"
 
 #define READ_BYTES   ((size_t)131072)
@@ -46,6 +48,7 @@ static const struct {
     {BYTES("PK\x03\x04"), NULL, "a workbook (.xlsx, .ods) or another zip archive"},
     {BYTES("\xff\xfe\0\0"), "UTF-32LE", NULL},
     {BYTES("\0\0\xfe\xff"), "UTF-32BE", NULL},
+    {BYTES("\x84\x31\x95\x33"), "GB18030", NULL},
     {BYTES("\xef\xbb\xbf"), "UTF-8", NULL},
     {BYTES("\xff\xfe"), "UTF-16LE", NULL},
     {BYTES("\xfe\xff"), "UTF-16BE", NULL},
@@ -91,16 +94,46 @@ static bool iconv_accepts_invalid_bytes(const char *encoding)
            convert_sample_to_utf8(encoding, slice_str("\x81\n"), out) && !strchr(out, '\n');
 }
 
+/* Whether this C library's converter turns valid characters into others, as three of musl's do.
+ * They are recognized by their results, because each has many names. */
+static bool iconv_garbles(const char *encoding)
+{
+    static const struct {
+        const char *bytes, *wrong;
+    } probes[] = {
+        {"\x90\x30\x81\x30", "\xf0\xb4\x81\x8c"}, /* GB18030: U+10000, and most from U+E76C on */
+        {"\xa1\xc0", "\\"},                       /* EUC-JP: the full-width backslash */
+        {"\x1b$B!@", "\\"},                       /* ISO-2022-JP: the same */
+    };
+    char out[SAMPLE_BYTES];
+    for (size_t i = 0; i < sizeof probes / sizeof probes[0]; i++)
+        if (convert_sample_to_utf8(encoding, slice_str(probes[i].bytes), out) &&
+            strcmp(out, probes[i].wrong) == 0)
+            return true;
+    return false;
+}
+
+static size_t measure_code_unit(const char *encoding)
+{
+    char out[SAMPLE_BYTES];
+    for (size_t bytes = 1; bytes <= 4; bytes *= 2)
+        if (convert_sample_to_utf8(encoding, slice_of("\0\0\0", bytes), out))
+            return bytes;
+    return 1;
+}
+
 /* Adds "LE" to the name of an encoding that has no byte order. Otherwise glibc would assume the
  * processor's order, and musl big-endian. */
 static const char *default_to_little_endian(const char *encoding)
 {
     static const char *const names[][2] = {
-        {"UTF-16", "UTF-16LE"}, {"UTF16", "UTF-16LE"}, {"UTF-32", "UTF-32LE"},
-        {"UTF32", "UTF-32LE"},  {"UCS-2", "UCS-2LE"},  {"UCS2", "UCS-2LE"},
-    };
+        {"UTF16", "UTF-16LE"}, {"UTF32", "UTF-32LE"}, {"UCS2", "UCS-2LE"}};
+    char bare[sizeof "UTF16LE"] = ""; /* musl ignores punctuation, as in utf_16 */
+    for (size_t i = 0, len = 0; encoding[i] && len < sizeof bare - 1; i++)
+        if (isalnum((unsigned char)encoding[i]))
+            bare[len++] = encoding[i];
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcasecmp(encoding, names[i][0]) == 0)
+        if (strcasecmp(bare, names[i][0]) == 0)
             return names[i][1];
     return encoding;
 }
@@ -219,7 +252,7 @@ static int convert_to_utf8(struct decoder *d)
     char *from = (char *)d->raw.data, *to = (char *)buf_reserve(&d->text, room + 1);
     if (!to)
         return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
-    while (left && iconv(d->converter, &from, &left, &to, &room) == (size_t)-1) {
+    while (left && d->convert(d->converter, &from, &left, &to, &room) == (size_t)-1) {
         if (errno == EINVAL && !d->end)
             break;
         if (errno == E2BIG || !room)
@@ -290,7 +323,8 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
         d->raw.len = 0;
     } else if (open_iconv_if_strict(encoding, &d->converter)) {
         d->encoding = encoding;
-        d->unit = strstr(encoding, "-16") ? 2 : strstr(encoding, "-32") ? 4 : 1;
+        d->convert = iconv_garbles(encoding) ? musl_iconv_corrected : iconv;
+        d->unit = measure_code_unit(default_to_little_endian(encoding));
     } else {
         return fail_listing_known_encodings(d, encoding);
     }

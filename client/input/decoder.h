@@ -19,6 +19,7 @@ struct decoder {
     struct buf text;      /* UTF-8; input that is invalid in the encoding becomes 0xff */
     size_t at;            /* the offset of the unread part of `text`; the caller advances it */
     bool end;             /* the file has ended, so `text` has all that is left */
+    size_t (*convert)(iconv_t, char **, size_t *, char **, size_t *); /* usually iconv() */
     char why[DECODER_WHY_BYTES];
 };
 

@@ -8,6 +8,7 @@ import select
 import shutil
 import socket
 
+from lib import import_encodings
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import bin_folder, wait_for
@@ -236,6 +237,14 @@ class Import(Case):
                           ["11", "not a mail address", "Bob;-"]])
         wait_for((folder / "report.txt").exists, "the report")
         self.assertIn("added: 5\nduplicates: 1\nrejected: 2\n", (folder / "report.txt").read_text())
+
+
+class Encodings(Case, import_encodings.Encodings):
+    broker_first = False
+
+    def setUp(self):
+        super().setUp()
+        self.folder, self.program = self.cluster.folder, bin_folder() / "muster"
 
 
 if __name__ == "__main__":
