@@ -75,7 +75,7 @@ set(user "systemd-standalone-sysusers | systemd")
 package(musterd admin "distributed job system: the broker" "${what}
 musterd keeps the jobs on disk and hands them to workers, on this machine or
 others. It needs no other server."
-  DEPENDS "${user}" RECOMMENDS muster SUGGESTS muster-worker)
+  DEPENDS "${user}" RECOMMENDS "muster, ca-certificates" SUGGESTS muster-worker)
 package(muster-worker admin "distributed job system: the worker" "${what}
 muster-worker gets jobs from a broker (musterd) and runs a command for each."
   DEPENDS "${user}" RECOMMENDS muster)

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 
 #include "broker/store/pg/db.h"
+#include "proto/base/os/ca_file.h"
 
 #define PROBE_ROUNDS  16
 #define PROBE_WAIT_MS 100
+#define LIBPQ_16      160000
 
 /* The session settings that muster relies on, whatever the role or database has set. Time limits
  * would interrupt long statements. Under SERIALIZABLE, our reads would make the application's
@@ -133,17 +135,80 @@ static int explain_connect_failure(struct db *db)
     return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
 }
 
+/* ---- sslrootcert=system ---- */
+
+static bool has_option(const PQconninfoOption *options, const char *keyword, const char *value)
+{
+    for (const PQconninfoOption *o = options; o && o->keyword; o++)
+        if (strcmp(o->keyword, keyword) == 0)
+            return o->val && strcmp(o->val, value) == 0;
+    return false;
+}
+
+/* Returns the options that the address, a service file and the environment yield together. libpq
+ * shows them only for a connection, so this starts one that an invalid value stops before it uses
+ * the network. The password keeps it from reading the passfile. */
+static PQconninfoOption *resolve_options(const char *address)
+{
+    const char *const keys[] = {"dbname", "password", "target_session_attrs", NULL};
+    const char *const values[] = {address, "unused", "invalid", NULL};
+    PGconn *conn = PQconnectStartParams(keys, values, 1);
+    PQconninfoOption *options = PQconninfo(conn);
+    PQfinish(conn);
+    return options;
+}
+
+static bool is_sslmode_default(const char *address, const PQconninfoOption *resolved)
+{
+    PQconninfoOption *written = PQconninfoParse(address, NULL);
+    bool chosen = has_option(written, "sslmode", "prefer") || getenv("PGSSLMODE");
+    PQconninfoFree(written);
+    return !chosen && has_option(resolved, "sslmode", "prefer");
+}
+
+/* Before version 16, libpq takes "system" for the name of a file. Sets *ret_path to the file to use
+ * instead, if any. The host must then be verified, since anybody can get a certificate from a
+ * public authority. */
+static int find_system_roots(struct db *db, const char **ret_path)
+{
+    PQconninfoOption *options = PQlibVersion() < LIBPQ_16 ? resolve_options(db->address) : NULL;
+    const char *problem = NULL;
+    *ret_path = NULL;
+    if (has_option(options, "sslrootcert", "system")) {
+        bool verifies = has_option(options, "sslmode", "verify-full") ||
+                        is_sslmode_default(db->address, options);
+        problem = verifies ? ca_file_find(ret_path) : "the sslmode is too weak; use verify-full";
+    }
+    PQconninfoFree(options);
+    if (problem)
+        snprintf(db->error, sizeof db->error, "PostgreSQL: sslrootcert=system: %s", problem);
+    return problem ? MUSTER_EDENIED : 0;
+}
+
 /* ---- connecting ---- */
 
 /* Connects, but does not change the session's settings. */
 static int open_connection(struct db *db)
 {
-    /* The address overrides the entries before it, but not those after it. */
-    const char *const keys[] = {"connect_timeout",      "keepalives_idle",  "keepalives_interval",
-                                "keepalives_count",     "tcp_user_timeout", "dbname",
-                                "target_session_attrs", "client_encoding",  NULL};
-    const char *const values[] = {"5",         "2",          "1",    "3", "5000",
-                                  db->address, "read-write", "UTF8", NULL};
+    const char *roots;
+    int error = find_system_roots(db, &roots);
+    if (error)
+        return error;
+    const char *sslmode = roots ? "verify-full" : NULL;
+    /* The address overrides the entries before it, but not those after it, unless they are NULL. */
+    const char *const keys[] = {"connect_timeout",
+                                "keepalives_idle",
+                                "keepalives_interval",
+                                "keepalives_count",
+                                "tcp_user_timeout",
+                                "dbname",
+                                "target_session_attrs",
+                                "client_encoding",
+                                "sslrootcert",
+                                "sslmode",
+                                NULL};
+    const char *const values[] = {"5",          "2",    "1",   "3",     "5000", db->address,
+                                  "read-write", "UTF8", roots, sslmode, NULL};
     db->conn = PQconnectdbParams(keys, values, 1);
     db->unreplicated = false;
     if (!db->conn) {

@@ -8,13 +8,12 @@
 #include "client/alerts/send/delivery.h"
 #include "proto/base/compare.h"
 #include "proto/base/limits.h"
+#include "proto/base/os/ca_file.h"
 #include "proto/base/os/clock.h"
-#include "proto/base/os/file.h"
 #include "proto/base/text/clean.h"
 
 #define ANSWER_MAX        (64u << 10) /* a longer answer is cut off by closing the connection */
-#define PEM_MAX           (16u << 20)
-#define RETRY_AFTER_MAX_S 3600 /* a wrong header must not silence a rule for good */
+#define RETRY_AFTER_MAX_S 3600        /* a wrong header must not silence a rule for good */
 
 struct webhooks *webhooks_new(void)
 {
@@ -99,46 +98,14 @@ static bool set_curl_options(CURL *c, struct delivery *d)
            !curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
 }
 
-/* Where systems keep their certificates. libcurl knows only the path of the system that built it,
- * and our bundled programs run on others. */
-static const char *const system_files[] = {
-    "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, Red Hat, Amazon Linux */
-    "/etc/pki/tls/certs/ca-bundle.crt",                  /* older versions of those three */
-    "/etc/ssl/ca-bundle.pem",                            /* SUSE */
-    "/etc/ssl/cert.pem",                                 /* Alpine */
-};
-
-static bool file_has_certificate(const char *path)
-{
-    struct buf text;
-    buf_init(&text, PEM_MAX);
-    bool has = !file_read(path, &text) && !buf_append(&text, "", 1) &&
-               strstr((const char *)text.data, "CERTIFICATE-----");
-    buf_fini(&text);
-    return has;
-}
-
-/* Finds the file of certificates on each call, so that installing it needs no restart. Returns an
- * error message if the rule needs the file and there is none, otherwise NULL. *ret_chosen says
- * whether SSL_CERT_FILE has named it. */
+/* Returns an error message if the rule needs a file of certificates and there is none, otherwise
+ * NULL. *ret_chosen says whether SSL_CERT_FILE, which libcurl itself ignores, has named it. */
 static const char *find_ca_file(const struct rule *rule, const char **ret, bool *ret_chosen)
 {
     bool https = rule->action <= ACTION_SLACK && strncasecmp(rule->target, "https:", 6) == 0;
-    *ret = getenv("SSL_CERT_FILE"); /* libcurl itself ignores this variable */
-    *ret_chosen = *ret && **ret;
-    if (*ret_chosen)
-        return !https || file_has_certificate(*ret)
-                   ? NULL
-                   : "SSL_CERT_FILE must name a readable file of certificates in PEM format";
-    for (size_t i = 0; i < sizeof system_files / sizeof system_files[0]; i++) {
-        *ret = system_files[i];
-        if (file_has_certificate(*ret))
-            return NULL;
-    }
-    return https ? "this system has no certificates for HTTPS; install the package "
-                   "ca-certificates, or set SSL_CERT_FILE"
-                 : NULL;
+    const char *problem = ca_file_find(ret);
+    *ret_chosen = ca_file_chosen() != NULL;
+    return https ? problem : NULL;
 }
 
 const char *sender_check_certificates(const struct rules *rules)

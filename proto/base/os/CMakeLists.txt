@@ -1,2 +1,2 @@
 # What calls the system.
-target_sources(muster_base PRIVATE file.c handle.c log_line.c notify.c signals.c)
+target_sources(muster_base PRIVATE ca_file.c file.c handle.c log_line.c notify.c signals.c)

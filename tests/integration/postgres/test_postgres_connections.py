@@ -8,6 +8,7 @@ import signal
 import ssl
 import subprocess
 import unittest
+import unittest.mock
 
 from test_postgres import Shared
 
@@ -102,6 +103,71 @@ class Between(Connected):
         first.kill()
         second.wait_ready(READY)
         self.assertEqual({self.show(job)["state"] for job in jobs}, {"ready"})
+
+
+class SystemRoots(Connected):
+    """Tests sslrootcert=system. SSL_CERT_FILE stands in for the system's certificates."""
+
+    def setUp(self):
+        super().setUp()
+        self.stranger, self.trusted = map(self.make_certificate, ("stranger", "trusted"))
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.trusted, f"{self.trusted}.key")
+        self.relay = self.close_at_cleanup(Relay(self.postgres.socket, tls))
+        self.url = (f"postgresql://muster@localhost:{self.relay.port}/{self.database}"
+                    "?hostaddr=127.0.0.1&gssencmode=disable")
+        self.system = f"{self.url}&sslrootcert=system"
+        services = self.cluster.folder / "services"
+        services.write_text(f"[system]\nsslrootcert=system\n[own]\nsslrootcert={self.stranger}\n")
+        self.enterContext(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=self.trusted,
+                                                   PGSERVICEFILE=str(services)))
+
+    def make_certificate(self, name):
+        path = str(self.cluster.folder / name)
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
+                        "/CN=localhost", "-keyout", f"{path}.key", "-out", path], check=True,
+                       capture_output=True)
+        return path
+
+    def error_of(self, store, **environment):
+        with unittest.mock.patch.dict(os.environ, environment):
+            status, _, err = self.musterd("--migrate", store=store)
+        self.assertEqual(bool(status), bool(err), err)
+        return err
+
+    def test_each_spelling_verifies_the_authority_and_the_host(self):
+        pairs = (f"host=localhost hostaddr=127.0.0.1 port={self.relay.port} user=muster "
+                 f"dbname={self.database} gssencmode=disable sslrootcert = 'system'")
+        for store, env in ((self.system, {}), (pairs, {}), (f"{self.url}&service=system", {}),
+                           (f"{self.system}&sslmode=verify-full", {"PGSSLMODE": "disable"}),
+                           (self.url, {"PGSSLROOTCERT": "system"})):
+            with self.subTest(store):
+                self.assertEqual(self.error_of(store, **env), "")
+                self.assertIn("does not match host name",
+                              self.error_of(store.replace("localhost", "other.invalid"), **env))
+                self.assertIn("certificate verify failed",
+                              self.error_of(store, SSL_CERT_FILE=self.stranger, **env))
+
+    def test_weaker_modes_are_refused(self):
+        for mode in "disable", "allow", "prefer", "require", "verify-ca":
+            self.assertIn("verify-full", self.error_of(f"{self.system}&sslmode={mode}"))
+            self.assertIn("verify-full", self.error_of(self.system, PGSSLMODE=mode))
+        self.assertEqual(self.relay.pairs, [])
+
+    def test_a_missing_file_is_refused(self):
+        self.assertIn("certificate", self.error_of(self.system, SSL_CERT_FILE="/nonexistent"))
+
+    def test_a_named_file_overrides_the_environment(self):
+        for option in "service=own", f"sslrootcert={self.stranger}":
+            self.assertIn("certificate verify failed", self.error_of(
+                f"{self.url}&sslmode=verify-full&{option}", PGSSLROOTCERT="system"))
+
+    def test_a_broker_serves_and_reconnects(self):
+        self.cluster.start_broker(store=f"{self.system}&sslmode=verify-full")
+        self.relay.drop_client_sides()
+        self.submit("after", "--timeout=20s")
+        self.sql("SELECT muster.submit('sql')")
+        wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox") == "0", "an empty inbox")
 
 
 class Settings(Connected):
