@@ -157,6 +157,10 @@ struct event {
             bool paused, create;
         } pause;
         struct {
+            struct slice queue;
+            bool dry_run;
+        } queue_delete;
+        struct {
             struct slice who; /* as for session_meant() */
             bool drained;
         } drain;

@@ -194,7 +194,7 @@ struct op {
         } lane;
         struct {
             struct slice name;
-            bool paused;
+            bool paused, drop;
         } queue;
         struct {
             const struct defaults *row; /* in the arena; without defaults, the row is deleted */
@@ -407,6 +407,12 @@ struct op {
             } * lanes;
             uint32_t count;
         } idle;
+        struct {
+            struct slice name;
+            bool empty;            /* out: it has no unfinished or parked job */
+            bool dry_run;          /* the core's own */
+            uint64_t since, until; /* the same: batches in which the queue must stay unused */
+        } queue_empty;
         struct {
             struct queue_info *infos; /* out */
             uint32_t count;

@@ -78,6 +78,8 @@ static uint64_t needs(const struct msg *request)
         return CAN_DEFAULTS;
     case MSG_DELETE:
         return CAN_DELETE;
+    case MSG_QUEUE_DELETE:
+        return CAN_QUEUE_DELETE;
     case MSG_STEPS:
     case MSG_STEP:
     case MSG_SIGNAL:

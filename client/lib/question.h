@@ -68,6 +68,8 @@ struct ask ask_pause(const char *queue, bool paused);
 /* Builds the second request after an ask_pause() whose reply is `partial`. It is for the brokers
  * that do not know the queue yet. `error` is the result of the first request. */
 struct ask ask_pause_rest(const char *queue, int error);
+/* Send it with `dry_run` first, so that no broker deletes its part while another refuses. */
+struct ask ask_queue_delete(const char *queue, bool dry_run);
 struct ask ask_queues(void);
 struct ask ask_workers(void);
 /* Builds the request of `muster workers drain` or, if `drained` is false, of `muster workers

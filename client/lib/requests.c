@@ -414,6 +414,15 @@ int muster_pause(muster_client_t *client, const char *queue, bool paused, uint64
     return again ? again : error;
 }
 
+struct ask ask_queue_delete(const char *queue, bool dry_run)
+{
+    struct ask a = {.request.type = MSG_QUEUE_DELETE, .whom = ASK_EVERYBODY};
+    a.how = (struct merge){.by = merge_first, .any = true};
+    a.request.queue_delete.queue = slice_str(queue);
+    a.request.queue_delete.dry_run = dry_run;
+    return a;
+}
+
 struct ask ask_drain(const char *worker, bool drained)
 {
     struct ask a = {.request.type = MSG_DRAIN,

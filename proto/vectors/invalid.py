@@ -64,7 +64,7 @@ def make_frames():
     bad("version 0", "version", frame("QUEUES", {}, 7, version=0))
     bad("version 2", "version", frame("QUEUES", {}, 7, version=2))
     bad("type 0", "unknown_type", array([num(0), num(1), num(0), mapping([])]))
-    bad("type 60", "unknown_type", array([num(60), num(1), num(0), mapping([])]))
+    bad("type 63", "unknown_type", array([num(63), num(1), num(0), mapping([])]))
     bad("a type beyond 32 bits", "unknown_type", array([num(2**40), num(1), num(0), mapping([])]))
 
 

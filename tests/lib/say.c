@@ -383,6 +383,8 @@ static void op_queue(struct buf *out, const struct namer *n, const struct op *op
 {
     (void)n;
     buf_printf(out, " %.*s%s", SLICE_FMT(op->queue.name), op->queue.paused ? " paused" : "");
+    if (op->queue.drop)
+        buf_printf(out, " drop");
 }
 
 static void op_defaults(struct buf *out, const struct namer *n, const struct op *op)

@@ -29,6 +29,20 @@ await runInBrowser(process.argv[2], async page => {
     await page.getByRole("button", { name: "Resume default" }).click();
     await heading("default is waiting: no worker handles nobody");
 
+    const button = name => page.getByRole("button", { name });
+    assert.equal(await button("Delete queue…").count(), 0, "it has a job");
+    await openPage(page, new URL("queue?name=old/typo", process.argv[2]).href);
+    await button("Pause old/typo").click();
+    await heading("old/typo is paused");
+    await button("Delete queue…").click();
+    await button("Delete old/typo").click();
+    await page.getByRole("alert").getByText("resume it first").waitFor();
+    await button("Resume old/typo").click();
+    await heading("old/typo is empty");
+    await button("Delete old/typo").click();
+    await page.getByRole("link", { name: "default", exact: true }).waitFor();
+    await page.getByRole("link", { name: "old/typo" }).waitFor({ state: "detached" });
+
     await openPage(page, new URL("queue?name=nothing.here", process.argv[2]).href);
     await heading("There is no queue nothing.here");
-});
+}, { expected: /status of 409/ });

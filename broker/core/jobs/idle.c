@@ -9,7 +9,7 @@
 #define EMPTY_MS      (60 * 60000) /* a lane that has been empty for this long is removed */
 #define LANES_AT_ONCE 1000
 
-static bool asleep(const struct lane *lane)
+bool lane_is_asleep(const struct lane *lane)
 {
     for (uint8_t p = 0; p < PRIORITY_COUNT; p++) {
         const struct band *band = lane->bands[p];
@@ -38,7 +38,7 @@ void idle_tick(struct core *core)
             continue;
         bool first = lane->ask_ms == 0; /* the lane is new, or the broker has just started */
         lane->ask_ms = core->now_ms + ASK_AGAIN_MS;
-        if (first || !asleep(lane))
+        if (first || !lane_is_asleep(lane))
             continue;
         lanes[count++].lane = lane->number;
     }
@@ -61,7 +61,7 @@ static bool can_remove(const struct core *core, struct lane *lane, bool empty)
         lane->empty_batch = batch;
         lane->empty_ms = core->now_ms;
     }
-    return core->now_ms - lane->empty_ms >= EMPTY_MS && asleep(lane);
+    return core->now_ms - lane->empty_ms >= EMPTY_MS && lane_is_asleep(lane);
 }
 
 /* Jobs that have ended but still occupy a worker's slot refer to their lanes. */
@@ -87,9 +87,6 @@ void on_stored_idle(struct core *core, struct op *op)
         struct lane *lane = lane_at(core, op->idle.lanes[i].lane);
         if (!op->idle.lanes[i].empty || lane->empty_batch == 0)
             continue;
-        struct op *drop = core_op(core, OP_LANE);
-        drop->lane.lane = lane->number;
-        drop->lane.drop = true;
         lane_drop(core, lane);
     }
 }

@@ -90,12 +90,26 @@ void queue_name(struct queue *queue)
     queue->named++;
 }
 
-void queue_unname(struct core *core, struct queue *queue)
+static void queue_free_if_unused(struct core *core, struct queue *queue)
 {
-    if (--queue->named > 0 || queue->exists || !list_empty(&queue->lanes))
+    if (queue->named > 0 || queue->exists || !list_empty(&queue->lanes))
         return;
     strmap_remove(&core->queues, queue->name);
     queue_free(queue);
+}
+
+void queue_unname(struct core *core, struct queue *queue)
+{
+    queue->named--;
+    queue_free_if_unused(core, queue);
+}
+
+void queue_forget(struct core *core, struct queue *queue)
+{
+    meter_forget(core, queue);
+    queue->exists = false;
+    queue->holds = 0;
+    queue_free_if_unused(core, queue);
 }
 
 static struct slice lane_key(uint8_t *room, struct slice queue, struct slice kind)
@@ -276,6 +290,9 @@ static void lane_free(struct lane *lane)
 
 void lane_drop(struct core *core, struct lane *lane)
 {
+    struct op *op = core_op(core, OP_LANE);
+    op->lane.lane = lane->number;
+    op->lane.drop = true;
     for (int p = 0; p < PRIORITY_COUNT; p++) {
         struct band *band = lane->bands[p];
         if (!band)

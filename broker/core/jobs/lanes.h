@@ -85,12 +85,16 @@ struct queue *queue_get(struct core *core, struct slice name);
 /* A session names the queue; the next function undoes that. */
 void queue_name(struct queue *queue);
 void queue_unname(struct core *core, struct queue *queue);
+/* For a queue that is being deleted: frees it, or only resets it if a session still names it. */
+void queue_forget(struct core *core, struct queue *queue);
 struct lane *lane_find(const struct core *core, struct slice queue, struct slice kind);
 struct lane *lane_at(const struct core *core, uint32_t number);
 /* Creates the lane `number`, or with the next free number if it is 0. NULL: LANES_MAX is reached,
  * or the core has failed. */
 struct lane *lane_new(struct core *core, struct queue *queue, struct slice kind, uint32_t number);
-/* No job in memory or in the store may belong to it. */
+/* Whether its windows are empty, and expect no jobs from the store. */
+bool lane_is_asleep(const struct lane *lane);
+/* Removes the lane, also from the store. No job in memory or in the store may belong to it. */
 void lane_drop(struct core *core, struct lane *lane);
 struct band *band_get(struct core *core, struct lane *lane, uint8_t priority);
 void lanes_fini(struct core *core);

@@ -66,6 +66,15 @@ void meter_look(struct core *core, struct queue *queue, enum latency latency, ui
                                                &span->counts[bound], &span->sum_us};
 }
 
+void meter_forget(struct core *core, struct queue *queue)
+{
+    if (queue->meter)
+        close_meter(core, queue->meter);
+    free(queue->spans);
+    queue->spans = NULL;
+    memset(core->memos, 0, sizeof core->memos);
+}
+
 void meters_fini(struct core *core)
 {
     LIST_FOREACH_SAFE (it, &core->meters) {

@@ -51,6 +51,8 @@ struct meter *meter_open(struct core *core, struct queue *queue);
 void meter_look(struct core *core, struct queue *queue, enum latency latency, uint64_t us);
 /* Advances to the current second: snapshots, rotating histograms, unused meters. */
 void meters_tick(struct core *core);
+/* Discards the queue's rates and latencies. */
+void meter_forget(struct core *core, struct queue *queue);
 void meters_fini(struct core *core);
 /* Reads the queue's meter; all 0 if it has none. */
 void meter_read(const struct core *core, const struct queue *queue, struct figures *ret);

@@ -300,7 +300,7 @@ struct action *publish_job(struct core *core, enum topic topic, uint64_t after,
     a->event.attempt = head->failures + 1;
     a->event.run = head->run;
     a->event.wall_ms = core->wall_ms;
-    a->event.queue = lane->queue->name; /* a lane is removed an hour after its last job */
+    a->event.queue = lane->queue->name; /* a lane outlives the events of its last job */
     a->event.kind = lane->kind;
     a->event.worker = worker;
     a->event.code = code;

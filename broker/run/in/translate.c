@@ -233,6 +233,16 @@ int take_pause(struct translation *r)
     return error ? error : check_queue_access(r, r->msg->pause.queue);
 }
 
+int take_queue_delete(struct translation *r)
+{
+    const struct msg_queue_delete *m = &r->msg->queue_delete;
+    r->event->queue_delete.queue = m->queue;
+    r->event->queue_delete.dry_run = m->dry_run != 0;
+    set_audit_text(r, "delete queue %.*s%s", SLICE_FMT(m->queue), m->dry_run ? " (dry run)" : "");
+    int error = check_name(r, "queue", m->queue);
+    return error ? error : check_queue_access(r, m->queue);
+}
+
 int take_drain(struct translation *r)
 {
     r->event->drain.who = r->msg->drain.worker;

@@ -40,6 +40,7 @@ static int drop_lane(struct store *s, struct op *op)
     if (error)
         return error;
     lane->dropped = true;
+    lane->queue = NULL; /* it may be dropped, too */
     s->last_lane = NULL;
     return drop_marks(s, lane->number);
 }
@@ -54,6 +55,19 @@ int op_idle(struct store *s, struct batch *b, struct op *op)
         if (lane)
             error = lane_is_empty(s, lane, &op->idle.lanes[i].empty);
     }
+    return error;
+}
+
+int op_queue_empty(struct store *s, struct batch *b, struct op *op)
+{
+    (void)b;
+    int error = 0;
+    size_t at = 0;
+    bool empty = true;
+    for (const struct lane *lane; empty && !error && (lane = idmap_next(&s->lanes, &at, NULL));)
+        if (!lane->dropped && slice_eq(lane->queue_name, op->queue_empty.name))
+            error = lane_is_empty(s, lane, &empty);
+    op->queue_empty.empty = empty;
     return error;
 }
 
@@ -74,6 +88,19 @@ int op_lane(struct store *s, struct batch *b, struct op *op)
     return error ? error : queue_touch(s, lane->queue);
 }
 
+static int drop_queue(struct store *s, struct queue *queue)
+{
+    size_t at = 0;
+    for (const struct lane *lane; (lane = idmap_next(&s->lanes, &at, NULL)) != NULL;)
+        if (lane->queue == queue)
+            return store_misuse(s, "a queue that is dropped still has the lane", lane->number);
+    int error = state_flush(s); /* takes the queue off the list of rows to write */
+    error = error ? error : row_drop(s, TABLE_QUEUE, queue->name);
+    strmap_remove(&s->queues, queue->name);
+    free(queue);
+    return error;
+}
+
 int op_queue(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
@@ -81,6 +108,8 @@ int op_queue(struct store *s, struct batch *b, struct op *op)
     int error = queue_need(s, op->queue.name, &queue);
     if (error)
         return error;
+    if (op->queue.drop)
+        return drop_queue(s, queue);
     queue->record.paused = op->queue.paused;
     return queue_touch(s, queue);
 }

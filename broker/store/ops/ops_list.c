@@ -510,17 +510,28 @@ static int list_holder(struct listing *l, uint64_t id)
                                                                          : error;
 }
 
+/* Advances `queue` to the next name that has idempotency keys, which outlive a deleted queue. */
+static int next_keyed_queue(struct store *s, struct key *queue)
+{
+    struct dec d;
+    struct key from = *queue;
+    key_add_u8(&from, ' '); /* sorts after the queue's keys, and before all longer names */
+    int error = row_first(s, TABLE_KEY, key_slice(&from), 0, queue, &d);
+    queue->len = strnlen((const char *)queue->bytes, queue->len);
+    return error || queue->len <= NAME_MAX_BYTES ? error
+                                                 : store_damaged(s, TABLE_KEY, key_slice(queue));
+}
+
 static int list_by_key(struct listing *l)
 {
     int error = 0;
-    size_t at = 0;
-    for (struct queue *queue; !error && (queue = strmap_next(&l->s->queues, &at)) != NULL;) {
+    for (struct key queue = {0}; !error && !(error = next_keyed_queue(l->s, &queue));) {
         uint64_t id;
-        error = key_holder(l->s, queue->name, l->op->list.search.key, &id);
+        error = key_holder(l->s, key_slice(&queue), l->op->list.search.key, &id);
         error = error ? error : list_holder(l, id);
         error = error == MUSTER_ENOTFOUND ? 0 : error;
     }
-    return error;
+    return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 static int list_by_unique_key(struct listing *l)

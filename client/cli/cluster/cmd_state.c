@@ -1,4 +1,4 @@
-/* cmd_state.c: queues and the broker's figures; pause and resume. */
+/* cmd_state.c: queues and the broker's figures; pause, resume and delete. */
 #include <stdio.h>
 
 #include "client/cli/cluster/totals.h"
@@ -6,6 +6,7 @@
 #include "client/cli/jobs/unknown_queue.h"
 #include "client/cli/term/table.h"
 #include "client/lib/brokers_status.h"
+#include "client/lib/question.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
 
@@ -156,6 +157,34 @@ static int run_resume(struct cli *cli, const void *values, char **args, int coun
     return set_paused(cli, "resume", args[0], false);
 }
 
+static int run_delete(struct cli *cli, const void *values, char **args, int count)
+{
+    (void)values;
+    (void)count;
+    char meant[QUEUE_MEANT_BYTES];
+    const char *queue = args[0];
+    muster_reply_t *reply;
+    if (!name_valid(slice_str(queue)))
+        return cli_usage(cli, "queues delete", "invalid queue name \"%s\"", queue);
+    int status = cli_open(cli);
+    if (status)
+        return status;
+    const struct ask check = ask_queue_delete(queue, true), order = ask_queue_delete(queue, false);
+    int error = question_ask(cli->client, &check, cli_timeout_ms(cli), &reply);
+    if (!error) {
+        muster_reply_destroy(&reply);
+        error = question_ask(cli->client, &order, cli_timeout_ms(cli), &reply);
+    }
+    if (error == MUSTER_ENOTFOUND && queue_is_missing(cli, queue, meant))
+        status = cli_error(cli, error, "there is no queue %s%s", queue, meant);
+    else if (error)
+        status = cli_reply_error(cli, error, reply, queue);
+    else
+        printf(cli->json ? "{\"queue\":\"%s\",\"deleted\":true}\n" : "%s deleted\n", queue);
+    muster_reply_destroy(&reply);
+    return status;
+}
+
 const struct cli_command cmd_queues = {
     .run = run_queues,
     .of_all = true,
@@ -165,7 +194,16 @@ const struct cli_command cmd_queues = {
         "OLDEST is how long the oldest job has been ready, or waiting for its turn.\n"
         "IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts failed per second\n"
         "over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute waited, and ran,\n"
-        "no longer than this. --json has more.",
+        "no longer than this. --json has more. muster queues delete removes an empty queue.",
+};
+const struct cli_command cmd_queues_delete = {
+    .min_args = 1,
+    .max_args = 1,
+    .run = run_delete,
+    .details =
+        "The queue and its totals leave all lists and metrics, until it gets a new job. Its\n"
+        "finished jobs, limits and defaults stay. It must not be paused, have unfinished or\n"
+        "parked jobs, or be used by a worker or a schedule.",
 };
 const struct cli_command cmd_stats = {
     .run = run_stats,

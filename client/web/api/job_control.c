@@ -1,5 +1,5 @@
 /* job_control.c: cancels, retries and deletes a single job or all that match a filter
- * (job_control_by_id.c: those listed in the body); pauses and resumes queues. */
+ * (job_control_by_id.c: those listed in the body); pauses, resumes and deletes queues. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -330,4 +330,29 @@ void web_resume(struct request *r)
         return;
     struct ask a = ask_pause(r->name, false);
     pending_ask(r, &a, on_resume_reply);
+}
+
+static void on_queue_deleted(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error)
+        answer_broker_error(r, error, reply, r->name);
+    else
+        answer_json(r, json_pack("{s:s,s:b}", "queue", r->name, "deleted", true));
+}
+
+static void delete_queue_unless_refused(struct request *r, int error, muster_reply_t *reply)
+{
+    struct ask a = ask_queue_delete(r->name, false);
+    if (error)
+        answer_broker_error(r, error, reply, r->name);
+    else
+        pending_ask(r, &a, on_queue_deleted);
+}
+
+void web_queue_delete(struct request *r)
+{
+    if (!param_check_path_name(r, "a queue's name"))
+        return;
+    struct ask a = ask_queue_delete(r->name, true);
+    pending_ask(r, &a, delete_queue_unless_refused);
 }

@@ -1,16 +1,16 @@
 // The page of one queue: when it will be empty, which jobs wait and why, its history, and its
 // newest jobs.
 
-import { apiPath, get, getOldestReadyJobs, post } from "./api.js";
+import { apiPath, callApi, get, getOldestReadyJobs, post } from "./api.js";
 import { countQueued, drainForecast, growthPerSecond, isGrowing,
     isHeldByLimits } from "./attention.js";
 import { Chart, UNITS, loadStyleSheet } from "./charts.js";
 import { GroupsTable, QueueLimits } from "./limits.js";
 import { SPANS, shownDataTime } from "./past.js";
-import { ActionButton, ChoiceButtons, DurationCell, LoadingOrError, PageHeading, html,
-    toOneLine } from "./parts.js";
-import { currentRoute, viewUrl } from "./router.js";
-import { useCachedRead, useGet } from "./store.js";
+import { ActionButton, ChoiceButtons, ConfirmPrompt, DurationCell, LoadingOrError, PageHeading,
+    html, toOneLine } from "./parts.js";
+import { currentRoute, navigate, viewUrl } from "./router.js";
+import { hasRole, useCachedRead, useGet } from "./store.js";
 import { durationParts, formatCount, formatDuration, formatRate, formatTime,
     pluralize } from "./text.js";
 import { describeWaitReason, displayState, stepWaitState } from "./waits.js";
@@ -192,6 +192,7 @@ function NewestJobs({ queue, jobs }) {
 export function QueuePage() {
     const name = currentRoute().params.get("name") ?? "";
     const { data: queues, error } = useGet("queues");
+    const [toDelete, setToDelete] = useState("");
     const { data: waiting } = useCachedRead(`waiting ${name}`,
         () => readReadyByKindAndReason(name), 3000);
     const jobs = /** @type {Job[]} */ (useGet("jobs", { queue: name, limit: NEWEST }).data?.jobs
@@ -204,11 +205,22 @@ export function QueuePage() {
                 <a href=${viewUrl("")}>All queues</a></p>`;
     const groups = queue.oldest_ready_s >= BRIEF_S ? waiting?.groups ?? [] : [];
     const act = queue.paused ? "resume" : "pause";
+    // A queue that keeps up is often empty, and its buttons must not jump.
+    const isIdle = !(countQueued(queue) || queue.running || queue.scheduled || queue.parked ||
+        queue.completed_per_s);
+    const asks = toDelete === name;
+    const remove = () => callApi("DELETE", apiPath("queues", name))
+        .then(() => navigate(viewUrl("")));
     return html`<${PageHeading} title=${queueTitle(queue, groups)}><${ActionButton} key=${act}
             class=${queue.paused ? "go" : ""} label=${queue.paused ? `Resume ${name}`
                 : `Pause ${name}`} run=${() => post(apiPath("queues", name, act))} />
             ${queue.partly_paused && html`<${ActionButton} label="Resume ${name}"
-                run=${() => post(apiPath("queues", name, "resume"))} />`}<//>
+                run=${() => post(apiPath("queues", name, "resume"))} />`}
+            ${isIdle && hasRole("operate") && html`<button class="quiet" aria-expanded=${asks}
+                onClick=${() => setToDelete(asks ? "" : name)}>Delete queue…</button>`}<//>
+        ${asks && html`<${ConfirmPrompt} label="Delete ${name}" run=${remove}
+            close=${() => setToDelete("")}>This deletes the queue and its totals. Finished jobs
+            and limits stay, and a new job brings it back.<//>`}
         <${QueueFacts} queue=${queue} />
         ${groups.length > 0 && html`<${WaitingJobs} queue=${queue} groups=${groups}
             looked=${waiting?.looked ?? 0} />`}

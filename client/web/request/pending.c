@@ -87,7 +87,7 @@ static bool is_order_message(unsigned type)
 {
     return type == MSG_CANCEL || type == MSG_PARKED || type == MSG_DELETE || type == MSG_PAUSE ||
            type == MSG_LIMIT_SET || type == MSG_SCHEDULE_PUT || type == MSG_SCHEDULE_ACT ||
-           type == MSG_SIGNAL;
+           type == MSG_SIGNAL || type == MSG_QUEUE_DELETE;
 }
 
 static struct turns *concurrency_limiter_for(struct web *w, const struct ask *a)

@@ -433,6 +433,13 @@ static void cmd_pause_or_resume(struct trace *t, const struct command *c)
     send_event(t, &e);
 }
 
+static void cmd_delete_queue(struct trace *t, const struct command *c)
+{
+    struct event e = {.type = EV_QUEUE_DELETE, .route = find_and_connect_named_peer(t, c)->route};
+    e.queue_delete.queue = slice_str(command_argument(t, c, 1));
+    send_event(t, &e);
+}
+
 /* defaults C kind=K|queue=Q [priority=N] [max_attempts=N] [delay=T] [expires=T] [unset]; without a
  * name they are listed. */
 static void cmd_set_or_list_defaults(struct trace *t, const struct command *c)
@@ -540,6 +547,7 @@ bool trace_run_peer_command(struct trace *t, const struct command *c)
         {"list", cmd_list_jobs},
         {"pause", cmd_pause_or_resume},
         {"resume", cmd_pause_or_resume},
+        {"delete_queue", cmd_delete_queue},
         {"defaults", cmd_set_or_list_defaults},
         {"drain", cmd_set_drained},
         {"undrain", cmd_set_drained},

@@ -127,7 +127,7 @@ class WithoutBroker(Completion):
             "muster schedule put x --overlap ": "skip queue_one allow cancel_old",
             "muster schedule put x --catch-up=": "latest none all",
             "muster schedule backfill x --overlap q": "queue_one",
-            "muster queues ": "",
+            "muster stats ": "",
             "musterd --log-l": "--log-level",
             "musterd --log-level=w": "warn",
             "musterd --log-format ": "text json",

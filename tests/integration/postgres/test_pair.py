@@ -129,6 +129,13 @@ class Pair(PairCase):
         client.send("GOODBYE")
         self.second.wait_ready(READY)
 
+    def test_deleted_queue_stays_gone(self):
+        self.muster("cancel", self.submit("k", "--queue=typo"))
+        self.muster("queues", "delete", "typo")
+        self.kill_first_await_second()
+        self.assertEqual(self.json("queues"), [])
+        self.assertEqual(self.show(self.submit("k", "--queue=typo"))["state"], "ready")
+
     def test_handover_to_nobody(self):
         self.second.stop()
         wait_for(lambda: self.json("brokers")[0]["standbys"] == [], "no standby")

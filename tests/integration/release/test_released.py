@@ -193,10 +193,21 @@ class Newer(Case):
         self.cluster.old = frozenset(["musterd"])
         self.cluster.start_broker()
         for order in ("retry", "--all"), ("workers", "drain", "w"), ("list", "--newest"), \
-                ("list", "--text", "x"), ("list", "--ended"), ("run-now", "0000000000001"):
+                ("list", "--text", "x"), ("list", "--ended"), ("run-now", "0000000000001"), \
+                ("queues", "delete", "q"):
             answer = self.cluster.muster("--json", *order)
             self.assertEqual((answer.status, answer.error()["code"]), (5, "unknown_type"))
             self.assertIn("too old", answer.error()["error"])
+
+    def test_data_after_a_deleted_queue(self):
+        self.cluster.start_broker()
+        job = self.submit("k")
+        self.muster("cancel", job)
+        self.muster("queues", "delete", "default")
+        self.assertEqual(self.cluster.broker.stop(), 0)
+        self.cluster.old = frozenset(["musterd"])
+        self.cluster.start_broker()
+        self.assertEqual((self.json("queues"), self.show(job)["queue"]), ([], "default"))
 
     def test_failure_options(self):
         """The options for failures are refused, because the released broker would ignore them."""

@@ -12,7 +12,7 @@ TABLE = received()
 # second and key.
 HALVES = (0, 1)
 # Their examples name queues that the keys with patterns are not for.
-NAME_QUEUES = {"SUBMIT", "PAUSE", "SCHEDULE_PUT", "LIMIT_SET", "GROUPS"}
+NAME_QUEUES = {"SUBMIT", "PAUSE", "QUEUE_DELETE", "SCHEDULE_PUT", "LIMIT_SET", "GROUPS"}
 
 
 def examples():

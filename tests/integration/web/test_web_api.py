@@ -190,6 +190,9 @@ class Api(WebCase):
         self.call_and_validate("history", 400, query="?span=1w")
         self.call_and_validate("pause", 200, NAME="default")
         self.call_and_validate("resume", 200, NAME="default")
+        self.muster("cancel", self.submit("good", "--queue=typo"))
+        self.call_and_validate("queue_delete", 200, NAME="typo")
+        self.call_and_validate("queue_delete", 409, NAME="default")
         limit = {"queue": "default", "each_group": True, "concurrency": 0, "rate": "5/s"}
         self.call_and_validate("limit_set", 200, body=limit)
         self.call_and_validate("submit", 201,

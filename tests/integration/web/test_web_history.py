@@ -162,6 +162,7 @@ class Page(PageCase):
     def test_queue(self):
         self.submit("mail.send", "--queue", "default")
         self.submit("nobody", "--queue", "default")
+        self.muster("cancel", self.submit("nobody", "--queue", "old/typo"))
         self.run_browser_script("queue.js")
 
     def test_nobody_is_kept_out(self):

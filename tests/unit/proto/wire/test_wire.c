@@ -352,7 +352,7 @@ static void test_refusal_names(void **state)
         {"\x94\x1c\x01\x05\x82\x01\xa1q\x02\x02", 10, MSG_PAUSE, 5, MUSTER_ETOOBIG,
          "PAUSE.paused: 2 is over the limit of 1"},
         {"\x94\x1c\x02\x05\x80", 5, MSG_PAUSE, 5, MUSTER_EVERSION, "frame: version 2"},
-        {"\x94\x3c\x01\x05\x80", 5, 60, 5, MUSTER_EUNKNOWN_TYPE, "type 60"},
+        {"\x94\x3f\x01\x05\x80", 5, 63, 5, MUSTER_EUNKNOWN_TYPE, "type 63"},
         {"\x94\x1c\x01\xff\x80", 5, MSG_PAUSE, 0, MUSTER_EPROTO, "frame: "},
         {"\x94", 1, MSG_NONE, 0, MUSTER_EPROTO, "frame: "},
     };
