@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 _PAGE_MAX = 1000
-_COUNTED_STATES = "ready", "running", "scheduled", "parked", "completed", "cancelled", "expired"
+_COUNTED_STATES = ("ready", "running", "scheduled", "blocked", "parked", "completed", "cancelled",
+                   "expired")
 
 
 class JobFilter(TypedDict, total=False):
@@ -91,8 +92,8 @@ def _sum_by_queue(rows: list[dict[str, Any]]) -> list[QueueInfo]:
 
 def list_queues() -> list[QueueInfo]:
     """Returns one entry for each queue, summed over all brokers."""
-    if config.fake:
-        return _sum_by_queue([{"queue": job.queue, job.state: 1} for job in config.fake.all])
+    if fake := config.fake:
+        return _sum_by_queue([{"queue": job.queue, fake._counted_as(job): 1} for job in fake.all])
     return request("GET", "/v1/queues", _sum_by_queue)
 
 

@@ -232,6 +232,13 @@ class Fake:
                 return runnable
         return None
 
+    def _counted_as(self, job: FakeJob) -> str:
+        """Returns the field of QueueInfo that counts this job."""
+        is_in_line = job.state == "ready" and job._is_ordered
+        group = self._groups[job.queue, job.group_key] if is_in_line else []
+        first = next((each for each in group if each._holds_up_its_group), job)
+        return "blocked" if job.id in self._waiters or first is not job else job.state
+
     def _handlers_by_kind(self) -> dict[str, Job[..., Any]]:
         return index_by_kind([collector, *registry.values(), *self._handlers])
 

@@ -70,6 +70,8 @@ export interface JobInfo<Result = unknown> {
 export interface QueueInfo extends Record<JobState, number> {
   queue: string;
   paused: boolean;
+  /** Jobs that wait for their group or for batches; they are in no other count. */
+  blocked: number;
   oldestWaitingS: number;
 }
 

@@ -27,6 +27,7 @@ export interface Config {
 export interface FakeBackend extends Backend {
   readonly schedules: FakeSchedules;
   list(filter: Filter): JobInfo[];
+  queueRows(): { queue: string; paused: boolean }[];
 }
 
 interface State {

@@ -80,8 +80,10 @@ module Muster
     end
   end
 
-  QUEUE_COUNTS = %i[ready running scheduled parked completed cancelled expired].freeze
-  QueueInfo = Struct.new(:queue, :paused, *QUEUE_COUNTS, :oldest_waiting_s, keyword_init: true)
+  QUEUE_COUNTS = %i[ready running scheduled parked completed cancelled expired blocked].freeze
+  # `blocked` jobs wait for their group or for batches; they are in no other count.
+  QueueInfo = Struct.new(:queue, :paused, :ready, :running, :scheduled, :parked, :completed,
+                         :cancelled, :expired, :oldest_waiting_s, :blocked, keyword_init: true)
 
   BatchInfo = Struct.new(:name, :state, :members, # rubocop:disable Lint/StructNewOverride
                          :pending, :parked, :completed, :lost, keyword_init: true)

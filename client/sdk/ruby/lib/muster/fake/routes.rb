@@ -35,7 +35,8 @@ module Muster
 
       def list_queues
         all.group_by(&:queue).sort.map do |queue, jobs|
-          counts = QUEUE_COUNTS.to_h { |name| [name, jobs.count { _1.state == name.name }] }
+          states = jobs.map { blocked?(_1) ? :blocked : _1.state.to_sym }
+          counts = QUEUE_COUNTS.to_h { [_1, states.count(_1)] }
           QueueInfo.new(queue:, paused: false, oldest_waiting_s: 0.0, **counts)
         end
       end
@@ -49,6 +50,8 @@ module Muster
       end
 
       private
+
+      def blocked?(job) = job.waiting || (job.state == "ready" && !first_in_group(job).equal?(job))
 
       def check_owner(name, source)
         owner, = @schedules.fetch(name, [source])
