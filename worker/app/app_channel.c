@@ -186,11 +186,13 @@ void channel_close_and_schedule_kill(struct app_process *p, enum app_cause cause
     channel_flush(p);
     unwatch_and_close(p, &p->channel);
     unwatch_and_close(p, &p->listener);
+    if (p->stage != APP_INTERRUPTED) {
+        p->cause = cause;
+        p->due_us = p->app->now_us + grace_us;
+        snprintf(p->why, sizeof p->why, "%s", why);
+    }
     p->stage = p->control < 0 ? APP_ENDED : APP_ENDING;
-    p->cause = cause;
-    p->due_us = p->app->now_us + grace_us;
     p->app->pending = true;
-    snprintf(p->why, sizeof p->why, "%s", why);
 }
 
 void channel_close_for_bad_line(struct app_process *p, const char *rule, struct slice line)

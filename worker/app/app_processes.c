@@ -355,12 +355,14 @@ static void maintain_process(struct app_process *p)
         on_hello_timeout(p);
     if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
         process_retire(p);
-    if (p->stuck_count) {
+    if (p->stuck_count && p->stage < APP_INTERRUPTED) {
         runs_end_process_if_all_stuck(p);
         process_retire(p);
     }
     if (p->stage == APP_DRAINING && !p->run_count)
         channel_close_and_schedule_kill(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
+    if (p->stage == APP_INTERRUPTED && a->now_us >= p->due_us)
+        channel_close_and_schedule_kill(p, CAUSE_STUCK, "", 0);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)
         channel_kill_overdue_process(p);
     if (!p->blocked)

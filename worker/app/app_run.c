@@ -19,6 +19,10 @@
 /* How long a suspect waits for a process. */
 #define WAIT_US   (RUN_TIMEOUT_GRACE_MS * UINT64_C(1000) / 2)
 #define REPORT_MS 5000u /* the margin for receiving a job, killing it and reporting it */
+/* How long interrupted jobs may clean up, and error trackers send. A worker that drains has less
+ * time, since most platforms kill it 5 s after its default drain timeout. */
+#define CLEANUP_US       (2 * SECOND_US)
+#define DRAIN_CLEANUP_US SECOND_US
 /* The suspects need a limit, because those that other workers run are never removed. */
 #define SUSPECTS_MAX   (2 * SLOTS_MAX)
 #define OTHERS_NAMED   3u
@@ -191,23 +195,33 @@ void run_start(struct app_run *r, struct app_process *p)
 
 /* ---- stopping ---- */
 
-void run_send_stop(struct app *a, struct app_run *r)
+static void queue_stop_line(const struct app_run *r, enum job_stop stop)
 {
     static const char *const reasons[] = {
         [STOP_RESUMABLE] = "drain", [STOP_DRAIN] = "drain",     [STOP_TIMEOUT] = "timeout",
         [STOP_CANCEL] = "cancel",   [STOP_ABANDON] = "abandon", [STOP_NOW] = "drain",
     };
-    enum job_stop stop = (enum job_stop)atomic_load(&r->job->stop);
     char token[MUSTER_RUN_TOKEN_BYTES];
+
+    (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"%s}\n", reasons[stop],
+                     muster_run_token(set_current_run(r), token),
+                     r->process->stage == APP_INTERRUPTED ? ",\"interrupt\":true" : "");
+    run_leave();
+}
+
+void run_send_stop(struct app *a, struct app_run *r)
+{
+    enum job_stop stop = (enum job_stop)atomic_load(&r->job->stop);
 
     a->pending = true;
     if (!r->process) {
         run_release_unstarted(a, r);
         return;
     }
-    (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"}\n", reasons[stop],
-                     muster_run_token(set_current_run(r), token));
-    run_leave();
+    if (r->process->stage != APP_INTERRUPTED)
+        queue_stop_line(r, stop);
+    else if (stop == STOP_NOW)
+        r->process->due_us = a->now_us;
     r->due_us = min_u64(r->due_us, a->now_us + command_stop_grace_ms(&a->command, stop) * 1000);
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
 }
@@ -247,20 +261,39 @@ static char *describe_jobs_sharing_process(const struct app_run *r)
     return NULL;
 }
 
-static void end_stuck_process(const struct app_run *r)
+/* A job that was not alone may have timed out only because another job blocked the process. */
+static enum job_stop stop_that_counts(const struct app_run *r)
 {
-    char id[JOB_ID_TEXT_BYTES], why[APP_WHY_BYTES];
+    enum job_stop stop = (enum job_stop)atomic_load(&r->job->stop);
 
-    job_id_format(r->job->id, id);
-    snprintf(why, sizeof why, "was %s because job %s (%.*s) did not stop when it was told to",
-             r->process->control < 0 ? "disconnected" : "killed", id,
-             SLICE_FMT(r->job->lane->kind));
-    if (atomic_load(&r->job->stop) == STOP_NOW)
-        snprintf(why, sizeof why, "was stopped together with the worker");
-    channel_close_and_schedule_kill(r->process, CAUSE_STUCK, why, 0);
+    return stop == STOP_TIMEOUT && r->process->was_shared ? STOP_NONE : stop;
 }
 
-/* Returns the latest time to kill the job. Soon afterwards, the broker would let it run
+/* Interrupts all jobs of the process, and schedules its kill. The process is never kept, because an
+ * exception at an arbitrary point may have corrupted its state. */
+static void end_stuck_process(const struct app_run *r)
+{
+    struct app_process *p = r->process;
+    char id[JOB_ID_TEXT_BYTES];
+
+    p->was_shared = p->run_count > 1;
+    if (atomic_load(&r->job->stop) == STOP_NOW) {
+        channel_close_and_schedule_kill(p, CAUSE_STUCK, "was stopped together with the worker", 0);
+        return;
+    }
+    job_id_format(r->job->id, id);
+    snprintf(p->why, sizeof p->why, "was %s because job %s (%.*s) did not stop when it was told to",
+             p->control < 0 ? "disconnected" : "killed", id, SLICE_FMT(r->job->lane->kind));
+    p->stage = APP_INTERRUPTED;
+    p->cause = CAUSE_STUCK;
+    p->due_us = p->app->now_us + (p->app->draining ? DRAIN_CLEANUP_US : CLEANUP_US);
+    LIST_FOREACH (it, &p->runs) {
+        enum job_stop stop = stop_that_counts(run_at(it));
+        queue_stop_line(run_at(it), stop == STOP_NONE ? STOP_DRAIN : stop);
+    }
+}
+
+/* Returns the latest time to interrupt the job. Soon afterwards, the broker would let it run
  * elsewhere. */
 static uint64_t kill_deadline_us(const struct app_run *r)
 {
@@ -322,7 +355,8 @@ void runs_enforce_deadlines(struct app *a)
     a->deadline_us = NEVER;
     LIST_FOREACH (at, &a->processes) {
         struct app_process *p = process_at(at);
-        for (struct list *it = p->runs.next; it != &p->runs && p->stage < APP_ENDING; it = it->next)
+        for (struct list *it = p->runs.next; it != &p->runs && p->stage < APP_INTERRUPTED;
+             it = it->next)
             enforce_run_deadlines(a, run_at(it));
     }
 }
@@ -364,6 +398,15 @@ static void apply_log_progress_checkpoint(struct app_run *r, const struct serve_
     report_lines_apply_progress_checkpoint(&r->reports, answer);
 }
 
+/* An interrupted job may still be running after its answer, so the end of its process decides the
+ * outcome. Only work that was completed at the last moment is not repeated. */
+static bool ends_run(const struct app_run *r, const struct serve_answer *answer)
+{
+    if (r->process->stage == APP_INTERRUPTED)
+        return answer->verdict == SERVE_OK && atomic_load(&r->job->stop) != STOP_TIMEOUT;
+    return answer->verdict != SERVE_NOTHING;
+}
+
 static void apply_report_or_outcome(struct app_run *r, const struct serve_answer *answer,
                                     const char *inexact)
 {
@@ -373,7 +416,7 @@ static void apply_report_or_outcome(struct app_run *r, const struct serve_answer
 
     if (answer->log.len || answer->progress.len || answer->checkpoint.len)
         apply_log_progress_checkpoint(r, answer);
-    if (answer->verdict == SERVE_NOTHING) {
+    if (!ends_run(r, answer)) {
         run_leave();
         /* When the whole worker drains, the session stops the job instead. */
         if (p->stage == APP_DRAINING && !a->draining)
@@ -442,17 +485,13 @@ static bool did_sole_job_end_process(const struct app_process *p)
     return p->group_size == 1 || (p->app->slots == 1 && !p->unread);
 }
 
-static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run, bool alone,
-                                           bool culprit)
+static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run, bool culprit)
 {
     const struct app_process *p = r->process;
-    enum job_stop stop = run_stop(run);
+    enum job_stop stop = stop_that_counts(r);
     bool stuck = p->cause == CAUSE_STUCK;
     char text[APP_WHY_BYTES + 80];
 
-    /* The job may have timed out only because another job blocked the process. */
-    if (stuck && stop == STOP_TIMEOUT && !alone)
-        stop = STOP_NONE;
     snprintf(text, sizeof text, "its process %s", p->why);
     if (stuck && stop != STOP_NONE)
         snprintf(text, sizeof text, "it did not stop when it was told to, so its process was %s",
@@ -470,14 +509,14 @@ static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run,
 
 void runs_finish_after_process_exit(struct app_process *p)
 {
-    bool alone = p->run_count == 1, culprit = alone && did_sole_job_end_process(p);
+    bool culprit = p->run_count == 1 && did_sole_job_end_process(p);
     uint32_t half = (p->run_count + 1) / 2;
 
     LIST_FOREACH_SAFE (it, &p->runs) {
         struct app_run *r = run_at(it);
         remember_job_as_suspect(p->app, r->job,
                                 atomic_load(&r->job->stop) == STOP_TIMEOUT ? 1 : half);
-        set_outcome_after_process_exit(r, set_current_run(r), alone, culprit);
+        set_outcome_after_process_exit(r, set_current_run(r), culprit);
         finish_run(p->app, r);
     }
 }

@@ -17,9 +17,10 @@
 enum app_stage {
     APP_STARTING, /* the process has not sent its hello */
     APP_SERVING,
-    APP_DRAINING, /* the process finishes its jobs, and gets no more */
-    APP_ENDING,   /* the channel is closed, but the process may still run */
-    APP_ENDED     /* the process and its children are gone */
+    APP_DRAINING,    /* the process finishes its jobs, and gets no more */
+    APP_INTERRUPTED, /* its jobs clean up, since it is about to be killed */
+    APP_ENDING,      /* the channel is closed, but the process may still run */
+    APP_ENDED        /* the process and its children are gone */
 };
 
 /* Why a process ends. */
@@ -38,9 +39,10 @@ struct app_process {
     bool outdated; /* the process was started before the last reload */
     bool extra;    /* the process was started for suspects, and runs nothing else */
     bool had_job, has_answered;
+    bool was_shared; /* the process had several jobs when it was interrupted */
     uint64_t hello_hash;
     uint64_t started_us;
-    /* For a starting process, when its hello is late; for an ending one, when to kill it. */
+    /* For a starting process, when its hello is late; otherwise, when to kill it. */
     uint64_t due_us;
     struct list runs; /* oldest first */
     uint32_t run_count;

@@ -133,6 +133,8 @@ export class JobRun implements Run {
   #reject: ((error: unknown) => void) | undefined;
   /** The first error, and what AsyncLocalStorage had then, such as an error tracker's scope. */
   #thrown: { error: unknown; scope: AsyncResource } | undefined;
+  /** What the hooks had put into AsyncLocalStorage when the handler was called. */
+  #handlerScope: AsyncResource | undefined;
   #failure: Error | undefined;
   #heldLog = "";
   #heldCheckpoint = "";
@@ -243,6 +245,19 @@ export class JobRun implements Run {
     this.#abort(Object.assign(error, { name: "AbortError", code }));
   }
 
+  /**
+   * Ends the run for its hooks, since the process is about to be killed. JavaScript can neither
+   * throw into an `await`, nor tell where a function waits.
+   */
+  interrupt(code: string): void {
+    const wasStopped = this.stopped;
+    this.stop(code);
+    if (wasStopped) this.log("the job did not stop; pass its `signal` to whatever it awaits");
+    const scope = this.#handlerScope ?? new AsyncResource("muster.failure");
+    this.#thrown ??= { error: this.signal.reason, scope };
+    this.#reject?.(this.#thrown.error);
+  }
+
   /** Fails the attempt because of an unhandled rejection of one of the job's promises. */
   failOnUnhandledRejection(error: unknown): void {
     this.#unhandled ??= { error };
@@ -307,6 +322,7 @@ export class JobRun implements Run {
       this.#resolve = resolve;
       this.#reject = reject;
       this.#steps = this.#thrown = undefined; // a hook may call the handler again
+      if (state.config.hooks?.length) this.#handlerScope = new AsyncResource("muster.failure");
       if (!job.schema) this.#invokeHandler(job, this.#args);
       else
         validateArgs(job.schema, this.#args).then(

@@ -28,7 +28,7 @@ export interface WorkOptions {
   queues?: readonly string[] | undefined;
 }
 
-type Message = Partial<JobLine> & { stop?: string };
+type Message = Partial<JobLine> & { stop?: string; interrupt?: boolean };
 
 function buildHello(
   kinds: Map<string, AnyJob>,
@@ -80,10 +80,10 @@ function serveChannel(kinds: Map<string, AnyJob>, greeting: object): void {
   }
 
   function onMessage(message: Message): void {
-    const { token, stop, kind } = message;
+    const { token, stop, interrupt, kind } = message;
     if (token === undefined) return;
     const run = stop ? running.get(token) : undefined;
-    if (stop && run) runInJobContext(run, () => run.stop(stop));
+    if (stop && run) runInJobContext(run, () => (interrupt ? run.interrupt(stop) : run.stop(stop)));
     else if (!stop && kind) startRun(message as JobLine);
   }
 

@@ -120,6 +120,19 @@ module Muster
       end
     end
 
+    # Raises Stopped in the handler, whose process is about to be killed. The stack is logged here,
+    # since a thread in a C extension may never get the exception.
+    def interrupt(reason)
+      @lock.synchronize do
+        @interruption = Stopped.new("the job did not stop, and was interrupted: #{reason}")
+        @interruption.set_backtrace(@handler_thread&.backtrace)
+        log(format_backtrace(@interruption))
+        @stop_reason = reason # only now, or the exception could hit a cleanup that this has begun
+        @has_seen_stop = true
+        @handler_thread&.raise(@interruption)
+      end
+    end
+
     # Calls the handler, and returns the answer for the worker, whatever the handler raises. A child
     # that the job has forked without a block ends here, instead of answering.
     def perform
@@ -140,18 +153,28 @@ module Muster
     def collector? = kind == Steps::Collector::KIND
     def with_hooks(&action) = Muster.config.within_hooks(:run, self, &action)
 
+    # An interrupt waits for the write, or it would leave half a line on the channel.
     def send_report(**line)
-      @report&.call(line) unless forked?
+      Thread.handle_interrupt(Stopped => :never) { @report&.call(line) } unless forked?
       nil
     end
 
     def call_handler
       handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
-      result = handler.block.call(args, self)
+      result = interruptibly { handler.block.call(args, self) }
       check_stop! if @has_seen_stop
       result
     ensure
       @steps&.close
+    end
+
+    # The lock keeps the thread in here until an interrupt that has begun is raised.
+    def interruptibly
+      @handler_thread = Thread.current
+      check_stop! if @interruption
+      yield
+    ensure
+      @lock.synchronize { @handler_thread = nil }
     end
 
     # The work is done, so a result that cannot be stored must not fail the job. A Ruby method often
@@ -170,7 +193,7 @@ module Muster
       return { release: true } if stop_reason == "drain" && !error.is_a?(Park)
 
       @error = failure(error)
-      log(format_backtrace(error))
+      log(format_backtrace(error)) unless error.equal?(@interruption)
       { (error.is_a?(Park) ? :park : :error) => error_code_and_message(error) }
     rescue StandardError => e # the error's own `message` has raised; other jobs must go on
       { error: error_code_and_message(error, e.message) }

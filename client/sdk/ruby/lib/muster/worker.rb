@@ -63,11 +63,16 @@ module Muster
     end
 
     def on_message(message)
-      if message["stop"] then @lock.synchronize { @runs[message["token"]] }&.stop(message["stop"])
+      if message["stop"] then stop_run(message)
       elsif message["kind"] && message["token"] then start_run(message)
       elsif message["draining"] then @draining = true
       elsif message["refused"] then raise Error, "the worker has refused: #{message["refused"]}"
       end
+    end
+
+    def stop_run(line)
+      run = @lock.synchronize { @runs[line["token"]] } or return
+      line["interrupt"] ? run.interrupt(line["stop"]) : run.stop(line["stop"])
     end
 
     # Starts a run. Threads are made on demand, since the worker's --slots may override `slots`.
