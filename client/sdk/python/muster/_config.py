@@ -5,16 +5,20 @@ import asyncio
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ._errors import InvalidError
 from ._options import Duration, to_milliseconds
+from ._process import run_on_loop
 
 if TYPE_CHECKING:
     from ._client import Submission
     from ._run import Run
     from .testing import Fake
+
+_awaiting_loop = ContextVar[asyncio.AbstractEventLoop]("muster.awaiting_loop")
 
 
 class Hook:
@@ -39,11 +43,17 @@ class Hook:
 
 
 def _async_to_sync(function: Callable[..., Any]) -> Callable[..., Any]:
+    """As in asgiref, a thread of _sync_to_async() uses the loop that awaits it."""
+    if _awaiting_loop.get(None) and not asyncio._get_running_loop():
+        return lambda *args: run_on_loop(function(*args), _awaiting_loop.get())
     return lambda *args: asyncio.run(function(*args))
 
 
 def _sync_to_async(function: Callable[..., Any]) -> Callable[..., Any]:
-    return lambda *args: asyncio.to_thread(function, *args)
+    async def call(*args: object) -> Any:
+        _awaiting_loop.set(asyncio.get_running_loop())
+        return await asyncio.to_thread(function, *args)
+    return call
 
 
 @dataclass

@@ -3,7 +3,7 @@ import asyncio
 import os
 import signal
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -12,10 +12,30 @@ from typing import Any
 _INSTALLED = {"site-packages", "dist-packages"}
 
 
+def has_green_threads() -> bool:
+    monkey = sys.modules.get("gevent.monkey")
+    return bool(monkey and monkey.is_module_patched("threading"))
+
+
+def run_on_loop(coroutine: Coroutine[Any, Any, Any], loop: asyncio.AbstractEventLoop,
+                is_paused: bool = False) -> Any:
+    """Blocks until the coroutine has run on a loop of another thread, or a paused one of this."""
+    async def catch() -> tuple[Any, BaseException | None]:
+        try:
+            return await coroutine, None
+        except BaseException as error:  # asyncio would convert it, or end the loop for SystemExit
+            return None, error
+    value, error = (loop.run_until_complete(catch()) if is_paused
+                    else asyncio.run_coroutine_threadsafe(catch(), loop).result())
+    if error is not None:
+        raise error
+    return value
+
+
 @contextmanager
 def open_event_loop() -> Iterator[asyncio.AbstractEventLoop]:
     """Yields a new event loop, and afterwards shuts it down as asyncio.run() does."""
-    if (monkey := sys.modules.get("gevent.monkey")) and monkey.is_module_patched("threading"):
+    if has_green_threads():
         _isolate_loops_by_greenlet(sys.modules["greenlet"])
     loop = asyncio.new_event_loop()
     try:

@@ -10,10 +10,10 @@ import sys
 import traceback
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
-from contextvars import ContextVar
+from contextvars import Context, ContextVar, copy_context
 from datetime import datetime
 from functools import partial
-from threading import Event, current_thread, main_thread
+from threading import Event, current_thread, get_ident, main_thread
 from typing import TYPE_CHECKING, Any
 
 from ._config import config
@@ -22,6 +22,8 @@ from ._errors import (
 )
 from ._journal import Journal
 from ._options import to_milliseconds
+from ._process import has_green_threads
+from ._sentry import copy_context_with_span
 from ._values import dump, dump_lossless, load, to_json
 
 if TYPE_CHECKING:
@@ -36,7 +38,7 @@ _REASON_MAX = 240  # characters; this fits the smallest max-payload
 VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
 _OWN_FILES = os.path.dirname(__file__) + os.sep, contextlib.__file__  # left out of tracebacks
 
-running: ContextVar[Run] = ContextVar("muster.running")
+running: ContextVar[Run | None] = ContextVar("muster.running")
 
 
 def current() -> Run:
@@ -51,6 +53,13 @@ class Run:
 
     _journal: Journal | None = None  # until the handler uses steps
     _outer_blocks: Sequence[object] = ()  # a test's transactions, which were open before the run
+    _run_on_loop: Callable[[Coroutine[Any, Any, Any]], Any] | None = None  # not in the fake
+    _context: Context | None = None  # as within the hooks, for the record of a failure
+    _is_interrupted = False
+    # Where the handler runs:
+    _thread_id = 0
+    _greenlet: Any = None
+    _task: asyncio.Task[Any] | None = None
 
     def __init__(self, line: Line, job: Job[..., Any] | None,
                  report: Callable[[Line], None]) -> None:
@@ -151,8 +160,11 @@ class Run:
     def _request_stop(self, reason: str) -> None:
         earlier, self._stop_reason = self._stop_reason, reason
         if not earlier:  # a second cancel would interrupt the job's cleanup
-            for wake in self._wakers.copy():
-                wake()
+            self._wake()
+
+    def _wake(self) -> None:
+        for wake in self._wakers.copy():
+            wake()
 
     @contextmanager
     def _with_stop_callback(self, wake: Callable[[], object]) -> Iterator[None]:
@@ -174,9 +186,16 @@ class Run:
 
         An `async def` under a plain decorator returns one.
         """
-        if inspect.iscoroutine(value):
-            return config.async_to_sync(self._await_handler)(value)
-        return value
+        if not inspect.iscoroutine(value):
+            return value
+        if self._run_on_loop:
+            return self._run_on_loop(self._await_handler(value))
+        return config.async_to_sync(self._await_handler)(value)
+
+    def _remember_thread(self) -> None:
+        self._thread_id = get_ident()
+        if has_green_threads():
+            self._greenlet = sys.modules["greenlet"].getcurrent()
 
     async def _aperform(self) -> Line:
         """Runs the job in this task, which a stop cancels."""
@@ -192,6 +211,8 @@ class Run:
     async def _await_handler(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
+        self._task = task
+        self._remember_thread()
         cancel_task = partial(loop.call_soon_threadsafe, task.cancel)
         with closing(coroutine), self._with_stop_callback(cancel_task):
             async with config.around_coroutine():
@@ -206,10 +227,13 @@ class Run:
     def _enter_hooks_and_set_answer(self) -> Iterator[None]:
         """Enters the run hooks, and turns the handler's result or exception into the answer."""
         before = running.set(self)
+        self._remember_thread()
         try:
             with ExitStack() as hooks:
                 for hook in config.hooks if self.kind != COLLECTOR_KIND else ():
                     hooks.enter_context(hook.run(self))
+                self._context = copy_context()
+                hooks.push(self._keep_context_of_error)
                 try:
                     yield
                 except BaseException as error:
@@ -231,7 +255,11 @@ class Run:
             answer = self._answer_for_error(error)
         finally:
             running.reset(before)
+            self._task = None
         self._answer = {"token": self.token, **answer}
+
+    def _keep_context_of_error(self, error_class: object, *_: object) -> None:
+        self._context = copy_context_with_span() if error_class else None
 
     def _exit_if_forked(self, error: BaseException | None) -> None:
         """Ends a forked child that leaves the handler, before it cleans up or answers for its
@@ -267,6 +295,8 @@ class Run:
         return f"[not stored: {reason}]"
 
     def _answer_for_error(self, raised: BaseException) -> Line:
+        if self._is_interrupted:  # the hang is logged, and the worker decides the outcome
+            return {"release": True}
         error = unwrap_control_error(raised)
         if error is not raised:  # the exception group may also hold real errors
             self._log_traceback(raised)

@@ -18,10 +18,12 @@ from ._calls import collector
 from ._channel import Channel
 from ._config import Hook, config
 from ._errors import InvalidError, MusterError
+from ._interrupt import describe_hang, raise_in_handler
 from ._job import Job, index_by_kind, registered_jobs
 from ._options import check_name
-from ._process import open_event_loop, install_sigterm_handler
+from ._process import open_event_loop, install_sigterm_handler, run_on_loop
 from ._run import Line, Run, running
+from ._sentry import copy_context_with_span, new_job_context
 
 SLOTS = 10
 
@@ -41,12 +43,13 @@ class _Worker:
     """Starts the jobs that arrive on the channel, and sends their answers.
 
     A thread reads the channel, so that a blocked event loop holds up only `async def`. Each job has
-    context variables of its own, which begin empty.
+    context variables of its own, which begin empty except for Sentry's scopes.
     """
 
     def __init__(self, jobs: dict[str, Job[..., Any]], channel: Channel, slots: int,
                  loop: asyncio.AbstractEventLoop) -> None:
         self._jobs, self._channel, self._slots, self._loop = jobs, channel, slots, loop
+        self._new_context = partial(new_job_context, contextvars.copy_context())
         self._runs: dict[str, Run] = {}
         self._tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references
         self._for_main: queue.SimpleQueue[Run | Exception | None] = queue.SimpleQueue()
@@ -62,7 +65,7 @@ class _Worker:
         threading.Thread(target=self._read_channel, name="muster-channel", daemon=True).start()
         threading.Thread(target=self._flush_on_request, name="muster-answers", daemon=True).start()
         while isinstance(run := self._run_loop_until_work(), Run):
-            self._finish_run(_perform(run))
+            self._finish_run(self._perform(run, is_loop_paused=True))
             self._channel.flush()
             del run  # or an idle process would keep its data
         if run:
@@ -102,7 +105,9 @@ class _Worker:
                 config.is_draining = True
             return None
         if "stop" in line:
-            if run := self._runs.get(line["token"]):
+            if (run := self._runs.get(line["token"])) and line.get("interrupt"):
+                threading.Thread(target=self._interrupt, args=(run, line["stop"])).start()
+            elif run:
                 run._request_stop(line["stop"])
         elif "kind" in line:
             job = self._jobs.get(line["kind"])
@@ -112,7 +117,7 @@ class _Worker:
             if self._slots == 1 and len(self._runs) == 1:
                 self._pass_to_main(run)
             else:
-                self._pass_to_thread(partial(_perform, run))
+                self._pass_to_thread(partial(self._perform, run))
         return None
 
     def _pass_to_main(self, run_or_end: Run | Exception | None) -> None:
@@ -147,17 +152,36 @@ class _Worker:
 
     def _start_tasks(self, runs: list[Run]) -> None:
         for run in runs:
-            task = contextvars.Context().run(lambda: self._loop.create_task(self._aperform(run)))
+            task = self._new_context().run(lambda: self._loop.create_task(self._aperform(run)))
             self._tasks.add(task)
             task.add_done_callback(self._forget_task_and_flush)
+
+    def _perform(self, run: Run, is_loop_paused: bool = False) -> Line:
+        run._run_on_loop = partial(run_on_loop, loop=self._loop, is_paused=is_loop_paused)
+        context = self._new_context()
+        context.run(run._perform)
+        return _log_failure_and_get_answer(run, context)
+
+    def _interrupt(self, run: Run, reason: str) -> None:
+        """Logs the hang from this thread, since the job's own may never wake up."""
+        if run._answer:
+            return
+        run._is_interrupted = run._has_seen_stop = True
+        error = describe_hang(run, reason)
+        context = (run._context or self._new_context()).run(copy_context_with_span)
+        run._log_traceback(error)
+        threading.Thread(target=raise_in_handler, args=(run, reason)).start()
+        if reason == "timeout":
+            context.run(_log_failure, run, error)
 
     async def _aperform(self, run: Run) -> None:
         answer = await run._aperform()
         if run._failure is None:
+            run._context = None  # it refers to the run
             self._finish_run(answer)
         else:  # a log handler may block, or use a database
             context = contextvars.copy_context()
-            self._pass_to_thread(lambda: context.run(_log_failure_and_get_answer, run))
+            self._pass_to_thread(partial(_log_failure_and_get_answer, run, context))
 
     def _forget_task_and_flush(self, task: asyncio.Task[None]) -> None:
         self._tasks.remove(task)
@@ -168,22 +192,21 @@ class _Worker:
         self._channel.buffer_answer(answer)
 
 
-def _perform(run: Run) -> Line:
-    context = contextvars.Context()
-    context.run(run._perform)
-    return context.run(_log_failure_and_get_answer, run)
-
-
-def _log_failure_and_get_answer(run: Run) -> Line:
-    """Reports a failure to `logging`, where error trackers listen, and returns the answer."""
-    if (error := run._failure) is not None:
-        run._failure = None  # its traceback refers to the run
-        with suppress(Exception):  # the job needs its answer, whatever a log handler raises
-            # A logger that exists before the application's dictConfig() would be disabled by it.
-            logging.getLogger(config.failure_logger).error(
-                "job %s (%s) failed at attempt %d", run.id, run.kind, run.attempt,
-                exc_info=(type(error), error, error.__traceback__))
+def _log_failure_and_get_answer(run: Run, outside_of_hooks: contextvars.Context) -> Line:
+    if run._failure is not None:
+        (run._context or outside_of_hooks).run(_log_failure, run, run._failure)
+    run._failure = run._context = None  # they refer to the run
     return run._answer
+
+
+def _log_failure(run: Run, error: BaseException) -> None:
+    """Reports a failure to `logging`, where error trackers listen."""
+    running.set(None)  # the job's log has the error already
+    with suppress(Exception):  # the job needs its answer, whatever a log handler raises
+        # A logger that exists before the application's dictConfig() would be disabled by it.
+        logging.getLogger(config.failure_logger).error(
+            "job %s (%s) failed at attempt %d", run.id, run.kind, run.attempt,
+            exc_info=(type(error), error, error.__traceback__))
 
 
 def total_slots(shared: int = SLOTS, own: Iterable[int] = ()) -> int:
