@@ -284,7 +284,8 @@ class Run:
 
     def _answer_for_result(self) -> Line:
         try:
-            return {"ok": _check_fits_channel(dump(self._result, "result"), "the result")}
+            assert self._job
+            return {"ok": _check_fits_channel(self._job._dump_result(self._result), "the result")}
         except BaseException as error:  # the work is done, and must not be repeated for this
             return {"ok": self._note_result_not_stored(error)}
 

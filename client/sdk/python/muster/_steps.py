@@ -169,7 +169,9 @@ class _StepsBase:
                 is_last = attempts is not None and (
                     tries >= attempts or isinstance(unwrap_control_error(error), Park))
                 return await self._fail_step_or_end_run(name, error, is_last, took_ms)
-            result = _check_fits_channel(dump_lossless(value, hint, "the value"), "the value")
+            assert self._run._job
+            result = dump_lossless(value, hint, "the value", keep_unset=self._run._job._keep_unset)
+            _check_fits_channel(result, "the value")
             self._journal.has_worked = True
             return await self._write_row(name, "run", "done", result=result, took_ms=took_ms)
         return await self._perform_step(name, "run", run_and_store_work,
