@@ -11,7 +11,7 @@ import sys
 import tempfile
 import unittest
 
-from lib import sdk
+from lib import import_encodings, sdk
 from lib.pages import FENCED, PART, TOP
 from lib.programs import Program, free_ports, wait_for
 from lib.up import ANY_PORT, UpCase
@@ -176,9 +176,13 @@ class Wheels(Installed):
                 self.assertInstalledPlatforms(self.folder / system, *programs)
 
 
-class Archive(Installed):
-    def test_a_command_runs(self):
+class Archive(Installed, import_encodings.Encodings):
+    def setUp(self):
+        super().setUp()
         self.sh(f"tar -xzf '{PACKAGES}'/muster-*-linux-{ARCH}.tar.gz --strip-components=1")
+        self.program = self.folder / "bin/muster"
+
+    def test_a_command_runs(self):
         self.save_file("muster.yaml", "worker: {exec: {work: echo 7}}")
         self.start_server("bin/muster", "up", "--data=data")
         self.assertEqual(self.run_for_result(), 7)
