@@ -1,6 +1,6 @@
 /* queue_delete.c: deletes a queue that has no jobs and that nothing uses. Only the store knows
  * whether it is empty. A job that is submitted before the store's last answer keeps the queue, and
- * one that is submitted after it creates the queue anew. */
+ * one that is submitted after it creates the queue again. */
 #include <stdio.h>
 
 #include "broker/core/requests/inner.h"
