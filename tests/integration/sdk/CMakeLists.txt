@@ -1,6 +1,6 @@
 muster_integration(conformance conformance_apps django nextjs python rails readme ruby sdk_command sdk_page sdk_unit sidekiq)
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
-muster_integration(hung_jobs python_worker)
+muster_integration(hung_jobs python_worker queue_counts)
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 if(PQ_FOUND)
