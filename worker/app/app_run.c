@@ -271,7 +271,7 @@ static enum job_stop stop_that_counts(const struct app_run *r)
 
 /* Interrupts all jobs of the process, and schedules its kill. The process is never kept, because an
  * exception at an arbitrary point may have corrupted its state. */
-static void end_stuck_process(const struct app_run *r)
+static void interrupt_stuck_process(const struct app_run *r)
 {
     struct app_process *p = r->process;
     char id[JOB_ID_TEXT_BYTES];
@@ -295,11 +295,11 @@ static void end_stuck_process(const struct app_run *r)
 
 /* Returns the latest time to interrupt the job. Soon afterwards, the broker would let it run
  * elsewhere. */
-static uint64_t kill_deadline_us(const struct app_run *r)
+static uint64_t interrupt_deadline_us(const struct app_run *r)
 {
     uint64_t limit_ms = (uint64_t)r->job->run_timeout_ms + RUN_TIMEOUT_GRACE_MS - REPORT_MS;
 
-    return r->claimed_us + limit_ms * 1000;
+    return r->claimed_us + limit_ms * 1000 - CLEANUP_US;
 }
 
 /* Only a kill ends a job that ignores its stop. Unless that is urgent, the other jobs of its
@@ -311,11 +311,11 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
     char id[JOB_ID_TEXT_BYTES];
 
     if (r->stuck || (stop != STOP_CANCEL && stop != STOP_TIMEOUT)) {
-        end_stuck_process(r);
+        interrupt_stuck_process(r);
         return;
     }
     r->stuck = true;
-    r->due_us = min_u64(a->now_us + a->options.drain_ms * 1000, kill_deadline_us(r));
+    r->due_us = min_u64(a->now_us + a->options.drain_ms * 1000, interrupt_deadline_us(r));
     p->stuck_count++;
     if (p->stuck_count == p->run_count)
         return;
@@ -329,7 +329,7 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
 void runs_end_process_if_all_stuck(struct app_process *p)
 {
     if (p->stuck_count == p->run_count)
-        end_stuck_process(run_at(p->runs.next));
+        interrupt_stuck_process(run_at(p->runs.next));
 }
 
 static void enforce_run_deadlines(struct app *a, struct app_run *r)
