@@ -410,8 +410,8 @@ struct op {
         struct {
             struct slice name;
             bool empty;            /* out: it has no unfinished or parked job */
-            bool dry_run;          /* the core's own */
-            uint64_t since, until; /* the same: batches in which the queue must stay unused */
+            bool dry_run;          /* for the core */
+            uint64_t since, until; /* for the core: batches in which the queue must stay unused */
         } queue_empty;
         struct {
             struct queue_info *infos; /* out */

@@ -47,8 +47,8 @@ static void list_add(struct batch_list *list, struct batch *batch)
 
 enum task {
     TASK_COMMIT,
-    TASK_WRITE_BACK, /* the log's deadline has come */
-    TASK_FLUSH       /* on request, or because it is time to stop and everything is done */
+    TASK_END_ROUND, /* the log's deadline has come */
+    TASK_FLUSH      /* on request, or because it is time to stop and everything is done */
 };
 
 /* Waits for work. Only TASK_COMMIT comes with batches. */
@@ -68,7 +68,7 @@ static enum task gather(struct store_thread *t, struct batch *group[GROUP_MAX], 
         list_clear(&t->todo);
     pthread_mutex_unlock(&t->lock);
     *ret_count = count;
-    return count ? TASK_COMMIT : due ? TASK_WRITE_BACK : TASK_FLUSH;
+    return count ? TASK_COMMIT : due ? TASK_END_ROUND : TASK_FLUSH;
 }
 
 static void give_back(struct store_thread *t, struct batch *group[], size_t count, int error,
@@ -110,8 +110,8 @@ static void *run(void *data)
         enum task task = gather(t, group, &count);
         if (task == TASK_COMMIT)
             error = store_commit(t->store, group, count, why, sizeof why);
-        else if (task == TASK_WRITE_BACK)
-            error = store_log_write_back(t->store, why, sizeof why);
+        else if (task == TASK_END_ROUND)
+            error = store_log_end_round(t->store, why, sizeof why);
         else
             error = store_log_flush(t->store, why, sizeof why);
         give_back(t, group, count, error, why);

@@ -279,7 +279,7 @@ uint64_t store_log_deadline(struct store *s)
     return s->logs && !s->dead ? wal_deadline(s->engine) : UINT64_MAX;
 }
 
-int store_log_write_back(struct store *s, char *why, size_t why_size)
+int store_log_end_round(struct store *s, char *why, size_t why_size)
 {
     return run_if_logging(s, end_log_round, why, why_size);
 }

@@ -49,7 +49,7 @@ uint64_t store_log_deadline(struct store *s)
     return write_backs < entered ? 0 : UINT64_MAX;
 }
 
-int store_log_write_back(struct store *s, char *why, size_t why_size)
+int store_log_end_round(struct store *s, char *why, size_t why_size)
 {
     write_backs++;
     commits_before_write_back[write_backs] = entered;

@@ -103,7 +103,7 @@ static void only_small_commits_are_logged(void **state)
 
 static void write_back(struct fixture *fx)
 {
-    assert_int_equal(store_log_write_back(fx->store, fx->why, sizeof fx->why), 0);
+    assert_int_equal(store_log_end_round(fx->store, fx->why, sizeof fx->why), 0);
 }
 
 static void only_logged_changes_have_a_deadline(void **state)
