@@ -19,7 +19,7 @@ from ._info import BatchInfo, JobInfo, parse_batch, parse_job
 from ._options import Duration, Options, check_name, normalize_options, to_milliseconds
 from ._outbox import Entry, get_outbox
 from ._run import running
-from ._values import dump_lossless, load
+from ._values import dump_lossless, load_result
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -82,7 +82,7 @@ class Submitted(Generic[R]):
         if job.state != "completed":
             raise JobFailedError(job)
         where = f"the result of job {job.id}"
-        result: R = load(check_result_stored(job.id, job.result), self._result_type, where)
+        result: R = load_result(check_result_stored(job.id, job.result), self._result_type, where)
         return result
 
 

@@ -4,159 +4,118 @@ import functools
 import json
 from collections import deque
 from collections.abc import Iterator
-from contextlib import suppress
-from enum import Enum, auto
-from typing import Any
+from typing import Any, Literal, get_origin
 
 _UNSET = "muster:unset"  # the paths of the fields that have a value in the JSON, but are not set
-_ROOT = "muster:root"  # the JSON of a model that is no object, and so has no place for _UNSET
+ROOT = "muster:root"  # the JSON of a model that is no object, and so has no place for _UNSET
 _FIELD_TABLES = "__pydantic_fields__", "model_fields", "__fields__"  # from new Pydantic to old
-_COLLECTIONS = list, tuple, deque, set, frozenset
-
-
-class Form(Enum):
-    """How a model is written."""
-
-    OUTPUT = auto()  # as it writes itself, with serialization aliases
-    INPUT = auto()  # with the keys that it reads, which are its validation aliases
-    MENDED = auto()  # as it has arrived, but as INPUT for the fields that the model has missed
-    BOTH = auto()  # with the keys of both
-    MARKED = auto()  # as INPUT, and with _UNSET
-    SPARSE = auto()  # as MARKED, but without unset fields that are None, which it may not accept
 
 
 def is_model(cls: type) -> bool:
     return hasattr(cls, "model_validate") or hasattr(cls, "parse_obj")
 
 
+@functools.lru_cache(maxsize=4096)
+def fields_of(cls: Any) -> dict[str, Any]:
+    if hasattr(cls, "model_rebuild"):
+        cls.model_rebuild(raise_errors=False)  # resolves forward references
+    return next((getattr(cls, name) for name in _FIELD_TABLES if hasattr(cls, name)), {})
+
+
 def field_values_of(value: Any) -> dict[str, Any] | None:
-    if dataclasses.is_dataclass(type(value)):
+    if hasattr(cls := value.__class__, "model_validate"):
+        declared = {name: vars(value)[name] for name in fields_of(cls) if name in vars(value)}
+        return {**(getattr(value, "model_extra", None) or {}), **declared}
+    if dataclasses.is_dataclass(cls):
         return {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if f.init}
-    return dict(value) if isinstance(value, dict) or is_model(type(value)) else None
+    return value if isinstance(value, dict) else vars(value) if is_model(cls) else None
 
 
-def dump_model(model: Any, form: Form) -> Any:
-    data = (model.model_dump(mode="json", by_alias=True, round_trip=True)
-            if hasattr(model, "model_dump") else json.loads(model.json(by_alias=True)))
-    if form is not Form.OUTPUT:
-        data = _rewrite(data, model, form)
-    if form in (Form.MARKED, Form.SPARSE):
-        if unset := _find_lost_unset(model, load_model(data, type(model))):
-            return {**(data if isinstance(data, dict) else {_ROOT: data}), _UNSET: unset}
-    return data
-
-
-def load_model(data: Any, cls: Any) -> Any:
-    if isinstance(data, dict) and _UNSET in data:
-        data = dict(data)
-        unset = set(data.pop(_UNSET))
-        model = load_model(data.get(_ROOT, data), cls)
-        for path, owner, name in _walk_fields(model):
-            if path in unset:
-                _fields_set(owner).discard(name)
-        return model
-    if not hasattr(cls, "model_validate_json"):
-        return cls.parse_obj(data)
-    model = cls.model_validate_json(json.dumps(data))
-    # A model silently takes the default for a field that is under its serialization alias.
-    if _has_aliases(cls) and (mended := _rewrite(data, model, Form.MENDED)) != data:
-        with suppress(ValueError):
-            return load_model(mended, cls)
-    return model
+def output_key(cls: Any, name: str) -> str:
+    field = fields_of(cls).get(name)  # in Pydantic 1, it has only `alias`
+    return getattr(field, "serialization_alias", getattr(field, "alias", None)) or name
 
 
 @functools.lru_cache(maxsize=4096)
-def _has_aliases(cls: Any) -> bool:
-    schema = repr(getattr(cls, "__pydantic_core_schema__", None))  # includes nested models
-    return "validation_alias" in schema or "serialization_alias" in schema
+def input_paths(cls: Any) -> dict[str, tuple[Any, ...]]:
+    """The keys and indexes of each field that the class would not find in its own output."""
+    config, paths = getattr(cls, "model_config", {}), {}
+    written: dict[Any, str] = {(output_key(cls, name),): name for name in fields_of(cls)}
+    for name, field in fields_of(cls).items():
+        if hasattr(field, "validation_alias") and not field.exclude:
+            alias = config.get("validate_by_alias", True) and field.validation_alias or name
+            read = [tuple(getattr(a, "path", [a])) for a in getattr(alias, "choices", [alias])]
+            if config.get("validate_by_name", config.get("populate_by_name")):
+                read.append((name,))
+            if next((written[path] for path in read if path in written), None) != name:
+                paths[name] = read[0]
+    return paths
+
+
+def dump_model(model: Any) -> Any:
+    return (model.model_dump(mode="json", by_alias=True, round_trip=True)
+            if hasattr(model, "model_dump") else json.loads(model.json(by_alias=True)))
+
+
+def dump_with_unset(model: Any, omit_defaults: bool = True) -> Any:
+    """As dump_model(), but each unset field is either left out or listed under _UNSET."""
+    data, unset = dump_model(model), []
+    for path, owner, name, written in walk_fields(model, data):
+        if name not in _fields_set(owner):
+            key = output_key(type(owner), name)
+            if omit_defaults and key in written and _has_plain_default(owner, name):
+                del written[key]
+            else:
+                unset.append(path)
+    marked = {**(data if isinstance(data, dict) else {ROOT: data}), _UNSET: sorted(unset)}
+    return marked if unset else data
+
+
+def load_model(data: Any, cls: Any) -> Any:
+    if not isinstance(data, dict) or _UNSET not in data:
+        return (cls.model_validate_json(json.dumps(data))
+                if hasattr(cls, "model_validate_json") else cls.parse_obj(data))
+    data = dict(data)
+    unset = set(data.pop(_UNSET))
+    model = load_model(data.get(ROOT, data), cls)
+    for path, owner, name, _ in walk_fields(model):
+        if path in unset:
+            _fields_set(owner).discard(name)
+    return model
 
 
 def _fields_set(model: Any) -> Any:
     return model.model_fields_set if hasattr(model, "model_dump") else model.__fields_set__
 
 
-def _find_lost_unset(sent: Any, arrived: Any) -> list[str]:
-    """Returns the paths of unset fields that arrive as set. Raises if a set one arrives changed."""
-    owners, lost = {path: owner for path, owner, _ in _walk_fields(arrived)}, []
-    for path, owner, name in _walk_fields(sent):
-        value, other = getattr(owner, name, None), owners.get(path, owner)
-        if name in _fields_set(owner):
-            if type(value) in (str, int, float) and value != getattr(other, name, None):
-                raise ValueError(f"{path[1:]} would arrive changed; do not exclude it, and let "
-                                 "its validators keep a value that is valid")
-        elif name in _fields_set(other):
-            lost.append(path)
-    return sorted(lost)
+def _has_plain_default(model: Any, name: str) -> bool:
+    """Whether every process would fill in this value. A Literal may be the tag of a union."""
+    field, value = fields_of(model.__class__).get(name), vars(model).get(name)
+    if not field or value is not None and get_origin(getattr(field, "annotation", 0)) is Literal:
+        return False
+    factory = field.default_factory
+    return bool(factory in (list, dict, set) and not value if factory else value == field.default)
 
 
-def _walk_fields(value: Any, path: str = "") -> Iterator[tuple[str, Any, str]]:
-    """Yields the path, the model and the name of each field, at any depth."""
-    if isinstance(value, _COLLECTIONS):  # a set has another order in each process
-        is_set = isinstance(value, (set, frozenset))
-        value = dict(enumerate(sorted(value, key=repr) if is_set else value))
-    for key, item in (field_values_of(value) or {}).items():
-        inner = f"{path}[{key}]" if isinstance(value, dict) else f"{path}.{key}"
-        if is_model(type(value)):
-            yield inner, value, key
-        yield from _walk_fields(item, inner)
+def walk_fields(value: Any, data: Any = None,
+                path: str = "") -> Iterator[tuple[str, Any, str, dict[str, Any]]]:
+    """Yields the path, model and name of each field at any depth, and the model's part of `data`.
 
-
-def _rewrite(data: Any, value: Any, form: Form) -> Any:
-    """Turns the value's OUTPUT into another form. What a serializer has reshaped stays as it is."""
-    if getattr(value, "__pydantic_root_model__", False):
-        return _rewrite(data, value.root, form)
-    if isinstance(data, list) and isinstance(value, _COLLECTIONS) and len(data) == len(value):
-        return [_rewrite(one, item, form) for one, item in zip(data, value)]
-    if isinstance(data, dict) and isinstance(value, dict) and len(data) == len(value):
-        return {key: _rewrite(data[key], item, form) for key, item in zip(data, value.values())}
-    return _rewrite_fields(data, value, form) if isinstance(data, dict) else data
-
-
-def _rewrite_fields(data: dict[str, Any], owner: Any, form: Form) -> dict[str, Any]:
-    cls = type(owner)
-    fields: Any = next((getattr(cls, name) for name in _FIELD_TABLES if hasattr(cls, name)), {})
-    items = field_values_of(owner) or {}
-    paths = {name: _input_path(cls, fields.get(name)) or (name,) for name in items}
-    input_keys = {path[0] for name, path in paths.items() if name in fields}
-    rest, by_path = dict(data), {}
-    for name, item in items.items():
-        field, path = fields.get(name), paths[name]
-        key = _alias(field, "serialization_alias") or name
-        is_set = name in _fields_set(owner) if is_model(cls) else path[0] in data
-        if form is Form.MENDED and (is_set or path[0] in data):
-            key = path[0] if path[0] in data else key
-            path = (key,)
-        elif form is Form.MENDED and key in input_keys:  # it belongs to another field
-            continue
-        if key in rest:
-            by_path[path] = _rewrite(rest.pop(key), item, form)
-            if (form is Form.SPARSE and item is None and is_model(cls) and not is_set
-                    and field and not field.default_factory):
-                del by_path[path]
-    return {**(data if form is Form.BOTH else rest), **_nest(by_path)}
-
-
-def _input_path(cls: type, field: Any) -> tuple[Any, ...]:
-    """The keys and indexes of the field's first validation alias, if the class reads one."""
-    alias = _alias(field, "validation_alias")
-    if not alias or not getattr(cls, "model_config", {}).get("validate_by_alias", True):
-        return ()
-    first = getattr(alias, "choices", [alias])[0]
-    return tuple(getattr(first, "path", [first]))
-
-
-def _alias(field: Any, kind: str) -> Any:
-    return getattr(field, kind, getattr(field, "alias", None))  # Pydantic 1 has only the latter
-
-
-def _nest(by_path: dict[tuple[Any, ...], Any]) -> Any:
-    """Builds the JSON that has each value at its path of keys and indexes, as in an AliasPath."""
-    if () in by_path:
-        return by_path[()]
-    groups: dict[Any, Any] = {}
-    for path, value in by_path.items():
-        groups.setdefault(path[0], {})[path[1:]] = value
-    nested = {key: _nest(group) for key, group in groups.items()}
-    if all(isinstance(key, str) for key in nested):
-        return nested
-    return [nested.get(index) for index in (*range(max(nested) + 1), *range(min(nested), 0))]
+    That part is empty if a serializer has reshaped it.
+    """
+    if isinstance(value, (dict, list, tuple, deque, set, frozenset)):
+        items, parts = ([*one.values()] if isinstance(one, dict) else one for one in (value, data))
+        is_aligned = isinstance(parts, list) and len(parts) == len(items)
+        pairs = list(zip(items, parts if is_aligned else [None] * len(items)))
+        if isinstance(value, (set, frozenset)):  # it has another order in each process
+            pairs.sort(key=repr)
+        for key, (item, part) in zip(value if items is not value else range(len(pairs)), pairs):
+            yield from walk_fields(item, part, f"{path}[{key}]")
+    elif fields := field_values_of(value):
+        is_root = "__root__" in fields or getattr(value, "__pydantic_root_model__", False)
+        written = data if isinstance(data, dict) and not is_root else {}
+        for name, item in fields.items():
+            if is_model(type(value)):
+                yield f"{path}.{name}", value, name, written
+            part = data if is_root else written.get(output_key(type(value), name))
+            yield from walk_fields(item, part, f"{path}.{name}")

@@ -30,7 +30,7 @@ from ._options import Duration, to_milliseconds
 from ._outbox import get_outbox
 from ._rows import check_step_name, read_step_rows, write_step_row
 from ._run import Run, _check_fits_channel, error_code_and_message
-from ._values import dump_lossless, hints_of, load
+from ._values import dump_lossless, hints_of, load, load_result
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -41,14 +41,15 @@ _current_step = contextvars.ContextVar[tuple[Journal | None, str]](
     "muster.step", default=(None, ""))
 
 
-def list_atomic_blocks() -> list[Any]:
-    """Django's open atomic blocks in this thread, except those of a TestCase around each test."""
+def list_atomic_blocks(run: Run | None = None) -> list[Any]:
+    """Django's open atomic blocks in this thread, except a TestCase's and those around `run`."""
     db = sys.modules.get("django.db")
     if not db or sys.modules["django"].VERSION < (4, 1) or not (
             sys.modules["django.conf"].settings.configured):
         return []
     return [block for connection in db.connections.all(initialized_only=True)
-            for block in connection.atomic_blocks if not block._from_testcase]
+            for block in connection.atomic_blocks
+            if not block._from_testcase and not (run and block in run._outer_blocks)]
 
 
 def _return_annotation(work: Any) -> Any:
@@ -115,7 +116,7 @@ class _StepsBase:
         journal, outer = _current_step.get()
         if journal is self._journal:
             raise InvalidError(f"it is inside of step {outer}; put it before or after that step")
-        if any(block not in self._run._outer_blocks for block in list_atomic_blocks()):
+        if list_atomic_blocks(self._run):
             raise InvalidError("it is inside of a transaction, whose rollback would not undo it; "
                                "put the transaction into the step")
 
@@ -240,7 +241,7 @@ class _StepsBase:
                 raise InvalidError("a signal has closed it with a value that is not a list")
             if len(results) != len(children):  # an earlier run had other jobs, whose types are lost
                 return results
-            return [load(result, child.result_type, f"the result of {child.kind}")
+            return [load_result(result, child.result_type, f"the result of {child.kind}")
                     for result, child in zip(results, children)]
         results: list[Any] = await self._perform_step(name, "call", open_row_and_submit_jobs,
                                                       load_results)

@@ -18,16 +18,19 @@ from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
+from ._aliases import translate_keys
 from ._errors import InvalidError
-from ._models import Form, dump_model, field_values_of, is_model, load_model
+from ._models import (
+    dump_model, dump_with_unset, field_values_of, input_paths, is_model, load_model, walk_fields,
+)
 
 _DEPTH_MAX = 31  # muster allows 32, and the line around the value is one of them
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _AS_TEXT = UUID, Decimal, PurePath
 _SEQUENCES = list, tuple, set, frozenset
-# The forms to try for a model. OUTPUT is first, since idempotency keys hash the bytes of the args.
-_FORMS = Form.OUTPUT, Form.INPUT
-_KEEP_UNSET_FORMS = Form.SPARSE, Form.MARKED  # a union may need all keys to tell its models apart
+_Writer = abc.Callable[[Any], Any]  # turns a model into JSON
+# The second is for a union that needs all keys to tell its models apart.
+_UNSET_WRITERS: list[_Writer] = [dump_with_unset, lambda model: dump_with_unset(model, False)]
 
 to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
@@ -53,7 +56,7 @@ def hints_of(annotated: Any) -> dict[str, Any]:
             unknown[name] = Any
 
 
-def dump(value: Any, where: str, depth: int = 0, form: Form = Form.OUTPUT) -> Any:
+def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) -> Any:
     """Returns a copy that has only JSON's types."""
     if isinstance(value, Enum):
         return dump(value.value, where, depth)
@@ -70,23 +73,23 @@ def dump(value: Any, where: str, depth: int = 0, form: Form = Form.OUTPUT) -> An
     if depth >= _DEPTH_MAX:
         raise InvalidError(f"{where} is circular, or nested more than {_DEPTH_MAX} deep")
     if isinstance(value, _SEQUENCES):
-        items = [dump(item, f"{where}[{i}]", depth + 1, form) for i, item in enumerate(value)]
+        items = [dump(item, f"{where}[{i}]", depth + 1, write) for i, item in enumerate(value)]
         # Sets are sorted, since an idempotency key needs the same args in every process.
         return sorted(items, key=to_json) if isinstance(value, abc.Set) else items
     if is_model(type(value)):
-        return dump(_dump_model(value, where, form), where, depth)
+        return dump(_dump_model(value, where, write), where, depth)
     if (fields := field_values_of(value)) is None:
         raise InvalidError(f"{where} is of type {type(value).__name__}, which JSON lacks")
     for key in fields:
         if not isinstance(key, str) or "\0" in key:
             raise InvalidError(f"{where} has the key {key!r}; use text without NUL")
-    return {dump(key, where): dump(item, f"{where}.{key}", depth + 1, form)
+    return {dump(key, where): dump(item, f"{where}.{key}", depth + 1, write)
             for key, item in fields.items()}
 
 
-def _dump_model(model: Any, where: str, form: Form) -> Any:
+def _dump_model(model: Any, where: str, write: _Writer) -> Any:
     try:
-        return dump_model(model, form)
+        return write(model)
     except (TypeError, ValueError) as error:
         raise InvalidError(f"{where} cannot be written as JSON: {error}") from error
 
@@ -189,52 +192,72 @@ def dump_lossless(value: Any, hint: Any, where: str, depth: int = 0,
             return data
     except _NeedsDump:
         pass
-    first, second = _KEEP_UNSET_FORMS if keep_unset else _FORMS
+
+    def dump_and_check(write: _Writer) -> Any:
+        data = dump(value, where, depth, write)
+        _check_round_trip(value, load(data, hint, where), where, keep_unset)
+        return data
+    # A model's own output is first, since idempotency keys hash the bytes of the args.
     with suppress(InvalidError):
-        return _dump_and_check(value, hint, where, depth, first)
-    return _dump_and_check(value, hint, where, depth, second)
+        return dump_and_check(_with_input_keys(_UNSET_WRITERS[0]) if keep_unset else dump_model)
+    return dump_and_check(_with_input_keys(_UNSET_WRITERS[1] if keep_unset else dump_model))
+
+
+def _with_input_keys(write: _Writer) -> _Writer:
+    return lambda model: translate_keys(write(model), type(model))
 
 
 def dump_result(value: Any, hint: Any, keep_unset: bool) -> Any:
-    """As dump(), but in a form that the annotation restores, if there is one.
-
-    Without `keep_unset`, a model keeps the keys that it writes, which other programs may read.
-    """
-    with suppress(_NeedsDump):
-        return _copy_plain_json(value, 0)
-    data = dump(value, "result")
-    if hint is Any:
-        return data
-    if keep_unset or dump(value, "result", form=Form.BOTH) != data:
-        for form in _KEEP_UNSET_FORMS if keep_unset else (Form.OUTPUT, Form.BOTH):
-            with suppress(Exception):  # a validator may raise anything
-                return _dump_and_check(value, hint, "result", 0, form)
-    return data
+    """As dump(). A model keeps the keys that it writes, which other programs may read."""
+    if not keep_unset or hint is Any:
+        return dump(value, "result")
+    classes = {path: type(owner) for path, owner, *_ in walk_fields(value)}
+    for write in _UNSET_WRITERS:
+        with suppress(Exception):  # a validator may raise anything
+            arrived = load_result(data := dump(value, "result", 0, write), hint, "result")
+            owners = {path: type(owner) for path, owner, *_ in walk_fields(arrived)}
+            if owners and all(issubclass(classes[path], cls) for path, cls in owners.items()):
+                return data
+    return dump(value, "result")  # the annotation restores no model
 
 
-def _dump_and_check(value: Any, hint: Any, where: str, depth: int, form: Form) -> Any:
-    data = dump(value, where, depth, form)
-    _check_round_trip(value, load(data, hint, where), where)
-    return data
+def load_result(data: Any, hint: Any, where: str) -> Any:
+    with suppress(Exception):  # a validator may expect the keys that its model writes
+        return load(translate_keys(data, hint), hint, where)
+    return load(data, hint, where)
 
 
-def _check_round_trip(sent: Any, arrived: Any, where: str) -> None:
-    if sent is arrived or type(sent) in (str, int, float):
+def _check_round_trip(sent: Any, arrived: Any, where: str, keep_unset: bool,
+                      exact: bool = False) -> None:
+    """A model may change texts and numbers, but not with `keep_unset` or in input_paths()."""
+    if sent is arrived or type(sent) in (str, int, float) and (not exact or sent == arrived):
         return
+    if exact and _outline(sent) != _outline(arrived) and sent != arrived:
+        raise InvalidError(f"{where} would arrive changed; its model must read what it writes, so "
+                           "check the field's aliases, `exclude`, serializers and validators")
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
-            _check_round_trip(item, other, f"{where}[{i}]")
+            _check_round_trip(item, other, f"{where}[{i}]", keep_unset, exact)
     elif (fields := field_values_of(sent)) is None:
         # Dates are compared by type only: in the hour that repeats when summer time ends, a
         # datetime equals none of another zone.
         if sent != arrived and not (isinstance(sent, date) and type(sent) is type(arrived)):
             raise _round_trip_error(sent, arrived, where)
     elif isinstance(sent, dict) or type(sent) is type(arrived):
-        others = field_values_of(arrived) or {}
+        others, aliased = field_values_of(arrived) or {}, input_paths(sent.__class__)
+        exact = exact or keep_unset and is_model(type(sent))
         for key, item in fields.items():
-            _check_round_trip(item, others.get(key), f"{where}.{key}")
+            _check_round_trip(item, others.get(key), f"{where}.{key}", keep_unset,
+                              exact or key in aliased)
     else:
         raise _round_trip_error(sent, arrived, where)
+
+
+def _outline(value: Any) -> Any:
+    """What only an exact check compares: a length, a date, a text or a number."""
+    if isinstance(value, (list, tuple, dict)):
+        return len(value)
+    return str(value) if isinstance(value, (date, str, int, float)) else None
 
 
 def _round_trip_error(sent: object, arrived: object, where: str) -> InvalidError:

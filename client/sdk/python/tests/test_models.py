@@ -1,7 +1,8 @@
 """Models of Pydantic 1 and 2 arrive as they were submitted."""
 import dataclasses
 import itertools
-from typing import Any, Literal
+from datetime import date
+from typing import Annotated, Any, Literal
 from uuid import UUID, uuid4
 
 import pydantic
@@ -42,6 +43,22 @@ class Home(BaseModel):
     pair: tuple[Patch, Cat] | None = None
 
 
+class Push(BaseModel):
+    keys: dict[str, str] = Field(alias="Keys")
+
+
+class Pets(BaseModel):
+    pets: list[Cat] = Field(alias="Pets")
+
+    def __iter__(self):
+        return iter(self.pets)
+
+
+class InvalidDefaults(BaseModel):
+    name: str = Field("", min_length=1)
+    slug: pydantic.constr(to_lower=True) = "NONE"
+
+
 def home_with_changed_default():
     home = Home()
     home.rooms[1] = [Patch(role="user")]
@@ -52,9 +69,9 @@ UNSET = [
     (Patch, Patch()), (Patch, Patch(name="a", eMail=None, role="user")), (Box, Box(Patch())),
     (list[Patch | None], [Patch(), None]), (dict[str, Cat | Dog], {"a": Dog(tricks=None)}),
     (Home, Home(pet=Dog(), rooms={2: [Patch(), Patch(eMail=None)]}, pair=(Patch(), Cat()))),
-    (Home, home_with_changed_default()),
+    (Home, home_with_changed_default()), (InvalidDefaults, InvalidDefaults()),
 ]
-ALIASED = []
+ALIASED = [(Push, Push(Keys={"a": "b"})), (Pets, Pets(Pets=[Cat(type="cat", name="a")]))]
 
 if IS_V2:
     from pydantic import AliasChoices, AliasPath
@@ -88,18 +105,47 @@ if IS_V2:
     class Note(BaseModel):
         text: str | None = None
 
+    class Shifted(BaseModel):
+        name: str = Field("", validation_alias="display_name")
+        login: str = Field("", validation_alias="name")
+
+    class Post(BaseModel):
+        note: Note
+        author: str | None = Field(None, validation_alias=AliasPath("note", "author"))
+
+    class ByName(BaseModel, populate_by_name=True):
+        note: Note | None
+        author: str = Field("", validation_alias=AliasPath("note", "author"))
+
+    class Joined(BaseModel):
+        type: Literal["joined"]
+        data: User
+
+    class Grown(BaseModel):
+        type: Literal["grown"]
+        data: Node
+
+    def default_case(default, value):
+        cls = pydantic.create_model("M", x=(type(value), Field(default, serialization_alias="X")))
+        return cls, cls(x=value)
+
     def root_case(hint, value):
         return pydantic.RootModel[hint], pydantic.RootModel[hint](value)
 
     USER = User(user_id=7)
-    ALIASED = [
+    ALIASED += [
+        (Shifted, Shifted(display_name="Ada L", name="ada")), (Swapped, Swapped(a=1, b=2)),
+        (Post, Post(note={"text": "a", "author": "b"})), default_case([], [1]),
+        default_case({"a": 1}, {}), default_case(date.min, date.max),
+        root_case(Grown | Joined, Joined(type="joined", data=USER)),
+        root_case(dict[str, User], {"userId": USER}), (ByName, ByName(note=None, author="a")),
         (User, USER), (list[User], [USER]), (Generated, Generated(USERS={"a": USER})),
         (Aliases, Aliases(Both=USER, Read=[USER], e=2, names=[0, {"text": "b"}, "c"], **{"in": 1})),
         root_case(list[User], [USER]), root_case(Point, Point(1)),
         (Node, Node(Size=1, child=Node(Size=2, child=Node(Size=3, child=None, more=4)))),
     ]
     UNSET += [
-        *ALIASED, (Swapped, Swapped(a=1, b=2)), root_case(list[Box], [Box(Patch())]),
+        *ALIASED, default_case(0, 0), root_case(list[Box], [Box(Patch())]),
         root_case(set[Patch], {Patch(), Patch(role="user"), Patch(name="a")}),
         root_case(Cat | Note, Note()),
     ]
@@ -109,7 +155,7 @@ def describe(value):
     """The value with the classes and the set fields of all its models."""
     if isinstance(value, BaseModel):
         given = value.model_fields_set if IS_V2 else value.__fields_set__
-        return type(value), given, describe(dict(value))
+        return type(value), given, describe(dict(BaseModel.__iter__(value)))
     if isinstance(value, (dict, Box)):
         return {key: describe(item) for key, item in getattr(value, "__dict__", value).items()}
     if isinstance(value, set):
@@ -168,9 +214,47 @@ def test_the_args_change_only_with_the_option():
 
 @needs_v2
 def test_args_and_results_keep_their_serialization_aliases():
-    assert make_job(Node)[0].prepare(Node(Size=1)).args == {"value": {"size": 1, "Child": None}}
-    for hint, added in (Any, {}), (dict, {}), (User, {"user_id": 7}):
+    assert make_job(Node)[0].prepare(Node()).args == {"value": {"size": 0, "Child": None}}
+    for hint in Any, dict, User:
         def find() -> hint:
             return USER
         with Fake([job := muster.Job(find, "find")]):
-            assert muster.wait_for(job.submit().id).result == {"userId": 7, **added}
+            assert muster.wait_for(job.submit().id).result == {"userId": 7}
+
+
+@needs_v2
+def test_args_with_a_key_that_the_model_ignores():
+    class Account(BaseModel):
+        admin: bool = Field(False, validation_alias="x_admin")
+    job, seen = make_job(Account)
+    with Fake([job]):
+        muster.prepare("echo", {"value": {"admin": True}}).submit().result()
+    assert not seen[0].admin
+    with pytest.raises(muster.InvalidError):
+        job.prepare({"admin": True})
+
+
+@needs_v2
+def test_a_result_that_changes_keeps_its_unset_fields():
+    class Report(InvalidDefaults):
+        meta: dict[str, Any]
+        mean: Annotated[float, pydantic.PlainSerializer(lambda mean: round(mean, 1))]
+
+    def report() -> Report:
+        return Report(meta={"id": uuid4()}, mean=1.23)
+    with Fake([job := muster.Job(report, "report", keep_unset=True)]):
+        assert job.submit().result().model_fields_set == {"meta", "mean"}
+
+
+@needs_v2
+def test_a_result_is_serialized_once():
+    calls = []
+
+    class Counted(BaseModel):
+        size: Annotated[int, pydantic.PlainSerializer(calls.append)]
+
+    def count() -> Counted:
+        return Counted(size=1)
+    with Fake([job := muster.Job(count, "count")]):
+        muster.wait_for(job.submit().id)
+    assert calls == [1]
