@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from .testing import Fake
 
 _awaiting_loop = ContextVar[asyncio.AbstractEventLoop]("muster.awaiting_loop")
+DJANGO_LOGGER = "django.tasks.muster"  # below `django`, which mails the admins
 
 
 class Hook:

@@ -1,13 +1,15 @@
 """Submits that wait until every transaction around them has committed."""
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import count, pairwise
 from typing import Any
 
 from django.db import connections
 
-from .. import MusterError, Submission, Submitted
+from .. import MusterError, Submission, SubmitManyError, Submitted
 from .._client import submit_now
+from .._run import running
+from .._steps import list_atomic_blocks
 from ._precheck import check_options_and_size
 
 _IN_ERROR = 3  # a status of transactions in libpq
@@ -45,8 +47,11 @@ class _Callback:
         _record_commit_and_send(group)
 
 
-def _record_commit_and_send(callbacks: Iterable[_Callback]) -> None:
-    """Records a commit, and sends the submits that wait for no other database."""
+def _record_commit_and_send(callbacks: Iterable[_Callback], earlier: Sequence[Any] = ()) -> None:
+    """Records a commit, and sends the submits that wait for no other database.
+
+    An error also has the `earlier` results, from the error of this commit that it replaces.
+    """
     due = []
     for callback in callbacks:
         submit = callback.submit
@@ -54,9 +59,16 @@ def _record_commit_and_send(callbacks: Iterable[_Callback]) -> None:
         if submit.is_waiting and not submit.uncommitted:
             submit.is_waiting = False
             due.append(submit)
-    if due:
-        for submit, sent in zip(due, submit_now([submit.submission for submit in due])):
-            submit.on_stored(sent)
+    results: Sequence[Any] = ()
+    try:
+        results = submit_now([submit.submission for submit in due]) if due else ()
+    except SubmitManyError as error:
+        results = error.results
+        raise SubmitManyError([*earlier, *results]) from None
+    finally:
+        for submit, sent in zip(due, results):
+            if isinstance(sent, Submitted):
+                submit.on_stored(sent)
 
 
 class _ConnectionWatcher:
@@ -103,15 +115,18 @@ class _ConnectionWatcher:
 
     def run_and_clear_commit_hooks(self) -> None:
         """Runs Django's callbacks. Ours run even if another raises, when Django drops the rest."""
-        ours = self._pending_submit_callbacks()
+        ours, earlier = self._pending_submit_callbacks(), []
         for (place, first, *_), (other, second, *_) in pairwise(self._connection.run_on_commit):
             if isinstance(first, _Callback) and isinstance(second, _Callback) and place == other:
                 second.group = first.group
                 second.group.append(second)
         try:
             self._wrapped["run_and_clear_commit_hooks"]()
+        except SubmitManyError as error:
+            earlier = error.results
+            raise
         finally:
-            _record_commit_and_send(ours)
+            _record_commit_and_send(ours, earlier)
 
 
 def submit_after_commit(transactions: list[Any], submission: Submission[Any],
@@ -136,8 +151,8 @@ class _Deferred(Submitted[Any]):
     def __getattr__(self, name: str) -> Any:
         if name not in self.__dataclass_fields__:
             raise AttributeError(name)
-        raise MusterError(f"a job with after_commit has no {name} until its transaction has "
-                          "committed; read it in transaction.on_commit()", "wrong_state")
+        raise MusterError(f"a job with after_commit has no {name} until it is stored at the "
+                          "commit; read it in transaction.on_commit()", "wrong_state")
 
     def _fill(self, sent: Submitted[Any]) -> None:
         vars(self).update(vars(sent))
@@ -145,7 +160,8 @@ class _Deferred(Submitted[Any]):
 
 def defer_in_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
     """Makes the jobs wait for the commit. Outside of a transaction, it returns an empty list."""
-    if not (transactions := connections_in_atomic()):
+    transactions, run = connections_in_atomic(), running.get(None)
+    if not transactions or run and not list_atomic_blocks(run):  # a job ignores those of its test
         return []
     for each in submissions:
         check_options_and_size(each)

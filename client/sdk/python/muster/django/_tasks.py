@@ -15,7 +15,7 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 
 from .. import Job, JobFailure, Snooze, current, job
-from .._config import config
+from .._config import DJANGO_LOGGER, config
 from .._errors import unwrap_control_error
 from .._job import F, refuse_generator, registry
 from .._options import normalize_retry_only
@@ -29,7 +29,7 @@ _tasks: dict[str, Task] = {}
 # record goes to the same handlers, such as that for the mail to the admins.
 _is_muted = ContextVar("muster.django.is_muted", default=False)
 logging.getLogger("django.tasks").addFilter(lambda record: not _is_muted.get())
-config.failure_logger = "django.tasks.muster"
+config.failure_logger = DJANGO_LOGGER
 
 
 def find_task(kind: str) -> Task:

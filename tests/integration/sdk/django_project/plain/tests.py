@@ -45,6 +45,19 @@ class Transactions(TransactionTestCase):
             send_receipt.using(backoff="fixed:30").submit(7)
         self.assertFalse(User.objects.exists())
 
+    def test_the_error_has_every_lost_submit_and_the_others_get_ids(self):
+        keyed = send_receipt.using(idempotency_key="taken")
+        keyed.submit(0)
+        with self.assertRaisesRegex(muster.SubmitManyError, "5 of 6"), transaction.atomic():
+            stored = send_receipt.submit(7)
+            keyed.submit(1)  # in the same request
+            for order in range(2, 6):
+                with transaction.atomic():
+                    keyed.submit(order)
+                if order == 3:
+                    transaction.on_commit(lambda: None)
+        self.assertEqual(stored.get().args, {"order": 7})
+
 
 class InTheTransactionOfATest(TestCase):
     def test_other_submits_do_not_wait(self):
@@ -53,6 +66,19 @@ class InTheTransactionOfATest(TestCase):
             self.assertEqual(count_users.submit().result(), 1)
             muster.submit_sql(None, send_receipt.prepare(7))
             self.assertEqual(len(fake.all), 2)
+
+    def test_a_job_waits_only_for_its_own_transactions(self):
+        def parent():
+            with transaction.atomic():
+                send_receipt.submit(1)
+                transaction.set_rollback(True)
+            return send_receipt.submit(2).id
+        with Fake([job := muster.Job(parent, "parent")]) as fake, transaction.atomic():
+            job.submit().result()
+            self.assertEqual(fake.args_of(send_receipt), [{"order": 2}])
+
+    def test_all_public_names_exist(self):
+        self.assertLessEqual(set(muster.django.__all__), set(dir(muster.django)))
 
     def test_a_simulated_commit(self):
         with Fake() as fake, self.captureOnCommitCallbacks(execute=True):

@@ -10,7 +10,7 @@ from django.core.management import BaseCommand, CommandError
 from django.utils.autoreload import get_child_arguments
 
 import muster
-from muster._config import config
+from muster._config import DJANGO_LOGGER, config
 from muster._worker import total_slots
 from muster.cli import exec_muster_with_app
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
@@ -88,7 +88,7 @@ class Command(BaseCommand):
             logging.basicConfig(level=logging.INFO, handlers=[console])
         warn_of_small_pools(total_slots())
         muster.add_hook(Connections())
-        config.failure_logger = "django.tasks.muster"  # below `django`, which mails the admins
+        config.failure_logger = DJANGO_LOGGER
         config.around_coroutine = dedicated_sync_thread
         queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
         try:
