@@ -5,17 +5,23 @@ module Muster
   # must announce its kinds, so it cannot wait for such a job and then look the constant up.
   module Aliases
     # Some modules override these methods.
-    NAME, CONSTANTS, AUTOLOAD, DEFINED, GET =
-      %i[name constants autoload? const_defined? const_get].map { Module.instance_method(_1) }
+    NAME, CONSTANTS, AUTOLOAD, DEFINED, GET, VARIABLE =
+      %i[name constants autoload? const_defined? const_get instance_variable_get]
+      .map { Module.instance_method(_1) }
 
     class << self
       def register
-        kinds = Muster.handlers.keys
-        without_deprecation_warnings { find_all }.each do |old, current|
-          kinds.grep(/\A#{Regexp.escape(current)}(:|\z)/).each do |kind|
-            register_kind(old + kind.delete_prefix(current), kind)
+        kinds = Muster.handlers.keys.to_h { [_1, _1] }
+        aliases = without_deprecation_warnings { find_all }
+        2.times do # the second round finds the aliases within an aliased namespace
+          known = kinds.keys
+          aliases.each do |old, current|
+            known.grep(/\A#{Regexp.escape(current)}(:|\z)/) do |kind|
+              kinds[old + kind.delete_prefix(current)] ||= kinds[kind]
+            end
           end
         end
+        kinds.each { |old, kind| register_kind(old, kind) }
       end
 
       private
@@ -50,7 +56,10 @@ module Muster
         return unless DEFINED.bind_call(owner, constant, false)
 
         value = GET.bind_call(owner, constant, false)
-        NAME.bind_call(value) if value in Module
+        return unless value in Module
+
+        # Rails's DeprecatedConstantProxy has this variable. Its methods would load the target.
+        VARIABLE.bind_call(value, :@new_const)&.to_s&.delete_prefix("::") || NAME.bind_call(value)
       end
 
       def without_deprecation_warnings
