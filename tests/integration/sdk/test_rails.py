@@ -138,6 +138,15 @@ class Rails(Case):
                  ("sidekiq_retry_in", "MailJob", "muster_options"),
                  ("sidekiq_retries_exhausted", "MailJob", "on_failure")])
 
+    def test_stopped_and_interrupted_jobs(self) -> None:
+        for newer in False, True:
+            cases = self.cluster.start(
+                f"stops-{newer}", ["ruby", "stops.rb"],
+                rails.ruby_environment_or_skip("activejob", newer=newer),
+                cwd=rails.copy_application(self.cluster.folder / "app"))
+            self.assertEqual(cases.wait(), 0, cases.out() + cases.log())
+            self.assertRegex(cases.out(), r"[1-9]\d* runs, .* 0 failures, 0 errors, 0 skips")
+
     def check_transactions(self, newer: bool) -> None:
         rule = self.cluster.start("rule", ["ruby", "transactions.rb"],
                                   rails.ruby_environment_or_skip(*GEMS, newer=newer) |

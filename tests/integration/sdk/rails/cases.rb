@@ -329,7 +329,7 @@ class OutcomeTest < MusterTest
     end
   end
 
-  test "only a handler that names Stopped gets it" do
+  test "a time limit is a failure, and a handler for Exception gets its Stopped" do
     id = SlowJob.perform_later.provider_job_id
     assert_outcome(id, "stopped: timeout", "parked", "Muster::Stopped")
     next if Rails.version < "7" # its handlers get only a StandardError
@@ -476,7 +476,7 @@ end
 # Tests that jobs run which were submitted before their class was renamed.
 class AliasTest < MusterTest
   test "an alias of a class or of its namespace" do
-    %w[Shop::FormerPlainJob Store::PlainJob].each do |kind|
+    %w[Shop::FormerPlainJob Store::PlainJob Store::FormerPlainJob Shop::ProxyJob].each do |kind|
       assert_equal "old", Muster.result(Muster.submit(kind).id, timeout: 30).first
     end
   end

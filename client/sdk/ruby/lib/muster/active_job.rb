@@ -76,12 +76,13 @@ module Muster
 
       # Keeps outcomes such as Park from `retry_on`, `discard_on` and `rescue_from`, which would
       # match the error that caused them. Those that run the job again are raised here, so that
-      # `after_discard` is not called.
+      # `after_discard` is not called. After an interrupt, no handler runs.
       def rescue_with_handler(error)
+        Muster.current_run&.raise_if_interrupted
         case error
         when Park, Discard then nil
         when Snooze, Hold, Halt then raise error
-        when Stopped then muster_handles_stop? ? super : raise(error)
+        when Stopped then handler_for_rescue(error) ? super : raise(error)
         else super
         end
       end
@@ -89,7 +90,7 @@ module Muster
       # Settles the job's steps between `perform` and the application's callbacks. The callbacks
       # must see a step's own error, and must not think that `perform` is done if it rescued Halt.
       def run_callbacks(kind, *, &action)
-        kind == :perform ? super { Attempt.call_and_raise_step_ending(self, &action) } : super
+        kind == :perform ? super { Attempt.call_and_raise_ending(self, &action) } : super
       end
 
       # The options for a submit of this job. Lambdas for keys get the job's arguments.
@@ -101,13 +102,6 @@ module Muster
       end
 
       private
-
-      # Whether the handler that Rails would choose for Stopped is meant for it. One for any
-      # Exception would complete or discard a job that a deploy has interrupted.
-      def muster_handles_stop?
-        names = rescue_handlers.map(&:first).reverse & Stopped.ancestors.map(&:name)
-        [Stopped.name, Outcome.name].include?(names.first)
-      end
 
       def muster_remember_options(options)
         @muster_options = @muster_options.to_h.merge(options.slice(*SET_OPTIONS))

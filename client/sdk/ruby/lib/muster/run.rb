@@ -1,8 +1,12 @@
 # frozen_string_literal: true
 
+require_relative "run/interrupts"
+
 module Muster
   # One attempt of a job, as its handler sees it.
   class Run
+    include Interrupts
+
     MAX_TEXT = 65_536 # muster keeps no more of a log
     MAX_REASON = 240 # characters; this fits the smallest max-payload
     MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
@@ -25,6 +29,7 @@ module Muster
       @worker = worker
       @report = report
       @lock = Mutex.new
+      @threads = [] # those that an interrupt hits, the handler's first
       @pid = Process.pid
     end
 
@@ -44,8 +49,12 @@ module Muster
     # The job's durable steps.
     def steps = @steps || @lock.synchronize { @steps ||= Steps.new(self) }
 
-    # Raises the exception with which a step has ended the run, if any. Active Job needs this.
-    def raise_step_ending = @steps&.join_and_raise_ending
+    # Raises the exception with which a step or an interrupt has ended the run, for Active Job.
+    def raise_ending
+      @steps&.join_and_raise_ending
+    ensure
+      raise_if_interrupted
+    end
 
     # Whether the process gets no more jobs, and ends when those that it has are done.
     def draining? = @worker&.draining? || false
@@ -53,9 +62,10 @@ module Muster
     # Whether the job has to stop. Once this has returned true, the attempt counts as stopped even
     # if the handler returns, since its work may be half done.
     def stopped? = @has_seen_stop = !stop_reason.nil?
+    def seen_stop? = @has_seen_stop
 
     def check_stop!
-      raise Stopped, "the job was stopped: #{stop_reason}" if stop_reason
+      raise Stopped, "the job was stopped: #{stop_reason}" if stopped?
     end
 
     # As Kernel#sleep, but raises Stopped as soon as the job is to stop.
@@ -90,6 +100,7 @@ module Muster
 
     # For hooks: the error to report if the job has raised this, or nil if that is no failure.
     def failure(error)
+      error = @interruption || error
       case error
       when Discard, Snooze, Hold, Halt then nil
       when Stopped then error unless %w[drain cancel abandon].include?(stop_reason)
@@ -120,28 +131,16 @@ module Muster
       end
     end
 
-    # Raises Stopped in the handler, whose process is about to be killed. The stack is logged here,
-    # since a thread in a C extension may never get the exception.
-    def interrupt(reason)
-      @lock.synchronize do
-        @interruption = Stopped.new("the job did not stop, and was interrupted: #{reason}")
-        @interruption.set_backtrace(@handler_thread&.backtrace)
-        log(format_backtrace(@interruption))
-        @stop_reason = reason # only now, or the exception could hit a cleanup that this has begun
-        @has_seen_stop = true
-        @handler_thread&.raise(@interruption)
-      end
-    end
-
     # Calls the handler, and returns the answer for the worker, whatever the handler raises. A child
     # that the job has forked without a block ends here, instead of answering.
     def perform
       outer = Muster.current_run
       Thread.current.thread_variable_set(:muster_run, self)
       result = collector? ? Steps::Collector.perform(self) : with_hooks { call_handler }
+      check_stop! if seen_stop? && !@has_result # a hook has swallowed Stopped
       forked? ? exit : answer_for_result(result)
     rescue Exception => e # rubocop:disable Lint/RescueException
-      forked? ? raise : answer_for_error(e)
+      forked? ? raise : answer_for_error(@interruption || e)
     ensure
       Thread.current.thread_variable_set(:muster_run, outer)
       @report = nil
@@ -162,19 +161,13 @@ module Muster
     def call_handler
       handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
       result = interruptibly { handler.block.call(args, self) }
-      check_stop! if @has_seen_stop
+      check_stop! if seen_stop?
+      @steps&.close # may still raise
+      @has_result = true
       result
     ensure
       @steps&.close
-    end
-
-    # The lock keeps the thread in here until an interrupt that has begun is raised.
-    def interruptibly
-      @handler_thread = Thread.current
-      check_stop! if @interruption
-      yield
-    ensure
-      @lock.synchronize { @handler_thread = nil }
+      raise_if_interrupted
     end
 
     # The work is done, so a result that cannot be stored must not fail the job. A Ruby method often

@@ -97,7 +97,7 @@ module Muster
         next known unless known[:state] == "open"
 
         @run.check_stop!
-        stored = yield known
+        stored = @run.interruptibly { yield known }
         stored[:state] == "open" ? raise(Pause.new(snooze: "#{stored[:left_ms]}ms")) : stored
       end
       row[:state] == "failed" ? raise(StepError.new(row[:name], **row[:error])) : row[:result]

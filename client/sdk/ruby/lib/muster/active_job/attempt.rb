@@ -29,8 +29,8 @@ module Muster
         attempt if attempt && job.provider_job_id == attempt.run.id
       end
 
-      # Calls a part of the job, and turns a Halt from it into the exception that it stands for.
-      def self.call_and_raise_step_ending(job)
+      # Calls a part of the job, and raises what a step or an interrupt has ended the run with.
+      def self.call_and_raise_ending(job)
         yield
       rescue NoMethodError => e
         raise unless e.name == :steps && !Muster.current_run && e.receiver.nil?
@@ -39,13 +39,13 @@ module Muster
                      "adapter :muster instead of perform_now, :test or :inline; in tests, use " \
                      "Muster.fake"
       ensure
-        current_for(job)&.run&.raise_step_ending
+        current_for(job)&.run&.raise_ending
       end
 
       # Hides a Pause from Rails and its subscribers, which take any exception for an error. The Run
       # still ends with it. A job within another one's `perform` must pass it on.
       def self.call_and_swallow_pause(job, &perform)
-        call_and_raise_step_ending(job, &perform)
+        call_and_raise_ending(job, &perform)
       rescue Pause
         raise unless current_for(job)
       end
@@ -98,8 +98,11 @@ module Muster
         raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
       end
 
-      # A job with steps stays where it is, since a new job would repeat them.
+      # A job with steps stays where it is, since a new job would repeat them. So does one that
+      # has seen its stop: it cannot complete, so a new job would be a second one.
       def needs_new_job?(changes, state)
+        return false if run.seen_stop?
+
         moved = changes.key?("queue_name") || changes["priority"]
         (moved || JSON.generate(state).bytesize > MAX_STATE) && Muster.find(run.id).steps.empty?
       end

@@ -181,17 +181,16 @@ module Shop
     end
   end
 
-  # A job that runs into its time limit, and would discard any error.
+  # A job that runs into its time limit.
   class SlowJob < ActiveJob::Base
     muster_options run_timeout: 0.1, max_attempts: 1
-    discard_on Exception
 
     def perform = Muster.current_run.sleep(60)
   end
 
   # A job that is meant to be discarded when it is stopped.
   class OptionalJob < SlowJob
-    discard_on Muster::Stopped
+    discard_on Exception
   end
 
   # A job that returns whether it runs within Rails' executor.
@@ -205,4 +204,6 @@ module Shop
 
   FormerGuardedJob = GuardedJob
   FormerPlainJob = PlainJob
+  ProxyJob = ActiveSupport::Deprecation::DeprecatedConstantProxy
+             .new("Shop::ProxyJob", "::Shop::PlainJob", ActiveSupport::Deprecation.new)
 end
