@@ -42,6 +42,11 @@ const { id } = await (await import("./video.js")).encode.submit({ file: "a.mov" 
 console.log((await waitFor(id)).state);
 await import("./jobs.test.js");
 
+type QueueInfo = import("muster-jobs").QueueInfo;
+export const blockedIsOptional = (row: Omit<QueueInfo, "blocked">): QueueInfo => row;
+export const blockedIsListed = async (): Promise<number[]> =>
+  (await (await import("muster-jobs")).listQueues()).map((row) => row.blocked);
+
 export async function wrong() {
   const { greet } = await import("./jobs.js");
   // @ts-expect-error: the args are typed

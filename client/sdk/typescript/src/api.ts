@@ -87,13 +87,14 @@ export async function listJobs({ job, limit = 100, ...rest }: JobFilter = {}): P
 }
 
 /** One entry for each queue. With several brokers, it is `paused` if all of them have paused it. */
-export async function listQueues(): Promise<QueueInfo[]> {
+export async function listQueues(): Promise<Required<QueueInfo>[]> {
   const rows =
     state.fake?.queueRows() ??
     (await request((rows: QueueInfo[]) => Array.isArray(rows) && rows, "GET", "/v1/queues"));
-  const queues = new Map<string, QueueInfo>();
+  const queues = new Map<string, Required<QueueInfo>>();
   for (const row of rows as (QueueInfo & { oldest_waiting_s?: number })[]) {
-    const sum = queues.get(row.queue) ?? ({ queue: row.queue, paused: true } as QueueInfo);
+    const sum =
+      queues.get(row.queue) ?? ({ queue: row.queue, paused: true } as Required<QueueInfo>);
     for (const name of [...(STATES as JobState[]), "blocked" as const])
       sum[name] = (sum[name] ?? 0) + (row[name] ?? 0);
     sum.oldestWaitingS = Math.max(sum.oldestWaitingS ?? 0, row.oldest_waiting_s ?? 0);
