@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
+from threading import get_ident
 from typing import Any
 
 _INSTALLED = {"site-packages", "dist-packages"}
@@ -15,6 +16,11 @@ _INSTALLED = {"site-packages", "dist-packages"}
 def has_green_threads() -> bool:
     monkey = sys.modules.get("gevent.monkey")
     return bool(monkey and monkey.is_module_patched("threading"))
+
+
+def get_thread() -> Any:
+    """This thread's ID, or with gevent its greenlet."""
+    return sys.modules["greenlet"].getcurrent() if has_green_threads() else get_ident()
 
 
 def run_on_loop(coroutine: Coroutine[Any, Any, Any], loop: asyncio.AbstractEventLoop,

@@ -13,7 +13,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import Context, ContextVar, copy_context
 from datetime import datetime
 from functools import partial
-from threading import Event, current_thread, get_ident, main_thread
+from threading import Event, current_thread, main_thread
 from typing import TYPE_CHECKING, Any
 
 from ._config import config
@@ -22,7 +22,7 @@ from ._errors import (
 )
 from ._journal import Journal
 from ._options import to_milliseconds
-from ._process import has_green_threads
+from ._process import get_thread
 from ._sentry import copy_context_with_span
 from ._values import dump, dump_lossless, load, to_json
 
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 Line = dict[str, Any]
 
 COLLECTOR_KIND = "muster.collect"
+POLL_PAUSE = 0.01  # seconds between two looks at a job that has to stop
 _TEXT_MAX = 1 << 16  # muster keeps no more of a log
 _REASON_MAX = 240  # characters; this fits the smallest max-payload
 VALUE_MAX = 15 << 20  # the worker would end the process for a much longer line
@@ -56,9 +57,9 @@ class Run:
     _run_on_loop: Callable[[Coroutine[Any, Any, Any]], Any] | None = None  # not in the fake
     _context: Context | None = None  # as within the hooks, for the record of a failure
     _is_interrupted = False
+    _is_unwinding = False  # the handler has got its exception; another would end its cleanup
     # Where the handler runs:
-    _thread_id = 0
-    _greenlet: Any = None
+    _thread: Any = None
     _task: asyncio.Task[Any] | None = None
 
     def __init__(self, line: Line, job: Job[..., Any] | None,
@@ -83,6 +84,7 @@ class Run:
         self._stop_reason: str | None = None
         self._has_seen_stop = False
         self._wakers: list[Callable[[], object]] = []
+        self._executor_threads: dict[object, Any] = {}  # by the call that each is running
         self._result: Any = None
         self._answer: Line = {}
         self._failure: BaseException | None = None
@@ -115,7 +117,10 @@ class Run:
 
     def raise_if_stopped(self) -> None:
         """Raises Stopped at a time limit, after a cancel, and when the worker stops."""
-        if self._stop_reason:
+        if self.stopping:
+            task = asyncio._get_running_loop() and asyncio.current_task()
+            if (task, get_thread()) == (self._task, self._thread):
+                self._is_unwinding = True
             raise Stopped(self._stop_reason)
 
     def sleep(self, seconds: float) -> None:
@@ -192,11 +197,6 @@ class Run:
             return self._run_on_loop(self._await_handler(value))
         return config.async_to_sync(self._await_handler)(value)
 
-    def _remember_thread(self) -> None:
-        self._thread_id = get_ident()
-        if has_green_threads():
-            self._greenlet = sys.modules["greenlet"].getcurrent()
-
     async def _aperform(self) -> Line:
         """Runs the job in this task, which a stop cancels."""
         with self._enter_hooks_and_set_answer():
@@ -211,9 +211,8 @@ class Run:
     async def _await_handler(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         loop, task = asyncio.get_running_loop(), asyncio.current_task()
         assert task
-        self._task = task
-        self._remember_thread()
-        cancel_task = partial(loop.call_soon_threadsafe, task.cancel)
+        self._task, self._thread = task, get_thread()
+        cancel_task = partial(loop.call_soon_threadsafe, self._cancel_once, task)
         with closing(coroutine), self._with_stop_callback(cancel_task):
             async with config.around_coroutine():
                 try:
@@ -222,12 +221,21 @@ class Run:
                     if self._journal and not self._stop_reason:  # running steps need this loop
                         self._journal.is_closed = True
                         await asyncio.wrap_future(self._journal.idle)
+                    # A cancel does not end threads, and the next attempt must not overlap them.
+                    while self._stop_reason and self._executor_threads:
+                        with suppress(asyncio.CancelledError):
+                            await asyncio.sleep(POLL_PAUSE)
+
+    def _cancel_once(self, task: asyncio.Task[Any]) -> None:
+        if not self._is_unwinding:
+            self._is_unwinding = True
+            task.cancel()
 
     @contextmanager
     def _enter_hooks_and_set_answer(self) -> Iterator[None]:
         """Enters the run hooks, and turns the handler's result or exception into the answer."""
         before = running.set(self)
-        self._remember_thread()
+        self._thread = get_thread()
         try:
             with ExitStack() as hooks:
                 for hook in config.hooks if self.kind != COLLECTOR_KIND else ():
@@ -248,7 +256,8 @@ class Run:
                 # does not undo a timeout.
                 if self._has_seen_stop or self._stop_reason == "timeout":
                     self.raise_if_stopped()
-            answer = self._answer_for_result()
+            # A hook may have swallowed the interrupt.
+            answer = {"release": True} if self._is_interrupted else self._answer_for_result()
         except BaseException as error:  # sys.exit() in a job ends only that job
             if type(error) is KeyboardInterrupt and current_thread() is main_thread():
                 raise  # Ctrl-C

@@ -18,7 +18,7 @@ from ._calls import collector
 from ._channel import Channel
 from ._config import Hook, config
 from ._errors import InvalidError, MusterError
-from ._interrupt import describe_hang, raise_in_handler
+from ._interrupt import describe_hang, raise_in_handler, run_in_tracked_thread
 from ._job import Job, index_by_kind, registered_jobs
 from ._options import check_name
 from ._process import open_event_loop, install_sigterm_handler, run_on_loop
@@ -51,6 +51,7 @@ class _Worker:
         self._jobs, self._channel, self._slots, self._loop = jobs, channel, slots, loop
         self._new_context = partial(new_job_context, contextvars.copy_context())
         self._runs: dict[str, Run] = {}
+        self._interrupts: list[Callable[[], None]] = []
         self._tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references
         self._for_main: queue.SimpleQueue[Run | Exception | None] = queue.SimpleQueue()
         self._for_threads: queue.SimpleQueue[Callable[[], Line]] = queue.SimpleQueue()
@@ -87,6 +88,8 @@ class _Worker:
             for lines in self._channel:
                 if runs := [run for line in lines if (run := self._on_channel_line(line))]:
                     self._loop.call_soon_threadsafe(self._start_tasks, runs)
+                while self._interrupts:  # only now, so that a freed loop finds all runs prepared
+                    threading.Thread(target=self._interrupts.pop()).start()
         except Exception as error:
             if not self._channel.is_forked:  # gevent's threads live on in a child
                 self._pass_to_main(error)
@@ -106,7 +109,7 @@ class _Worker:
             return None
         if "stop" in line:
             if (run := self._runs.get(line["token"])) and line.get("interrupt"):
-                threading.Thread(target=self._interrupt, args=(run, line["stop"])).start()
+                self._prepare_interrupt(run, line["stop"])
             elif run:
                 run._request_stop(line["stop"])
         elif "kind" in line:
@@ -162,17 +165,18 @@ class _Worker:
         context.run(run._perform)
         return _log_failure_and_get_answer(run, context)
 
-    def _interrupt(self, run: Run, reason: str) -> None:
+    def _prepare_interrupt(self, run: Run, reason: str) -> None:
         """Logs the hang from this thread, since the job's own may never wake up."""
         if run._answer:
             return
         run._is_interrupted = run._has_seen_stop = True
+        run._is_unwinding = False
         error = describe_hang(run, reason)
         context = (run._context or self._new_context()).run(copy_context_with_span)
         run._log_traceback(error)
-        threading.Thread(target=raise_in_handler, args=(run, reason)).start()
+        self._interrupts.append(partial(raise_in_handler, run, reason, {*run._executor_threads}))
         if reason == "timeout":
-            context.run(_log_failure, run, error)
+            self._interrupts.append(lambda: context.run(_log_failure, run, error))
 
     async def _aperform(self, run: Run) -> None:
         answer = await run._aperform()
@@ -257,6 +261,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
     logging.root.addHandler(handler)
     with open_event_loop() as loop, ExitStack() as started:
+        vars(loop)["run_in_executor"] = partial(run_in_tracked_thread, loop.run_in_executor)
         for hook in config.hooks:
             _call_start_or_stop(hook, "start", loop)
             started.callback(_call_stop_hook, hook, loop)

@@ -126,6 +126,7 @@ export class JobRun implements Run {
   #controller: AbortController | undefined;
   #signalWasRead = false;
   #stopped: string | undefined;
+  #interrupted = false;
   #unhandled: { error: unknown } | undefined;
   #steps: StepRunner | undefined;
   /** These two settle the promise of #validateAndCallHandler(). */
@@ -239,23 +240,22 @@ export class JobRun implements Run {
   }
 
   /** Aborts the signal with an AbortError whose `code` is the worker's reason for the stop. */
-  stop(code: string): void {
+  stop(code: string): Error {
     this.#stopped = code;
     const error = new Error(STOP_MESSAGES[code] ?? `the job was stopped: ${code}`);
     this.#abort(Object.assign(error, { name: "AbortError", code }));
+    return error;
   }
 
   /**
-   * Ends the run for its hooks, since the process is about to be killed. JavaScript can neither
-   * throw into an `await`, nor tell where a function waits.
+   * Reports the hang, since the process is about to be killed. JavaScript cannot throw into an
+   * `await`, so the handler goes on, and its hooks must keep waiting for it.
    */
-  interrupt(code: string): void {
-    const wasStopped = this.stopped;
-    this.stop(code);
-    if (wasStopped) this.log("the job did not stop; pass its `signal` to whatever it awaits");
-    const scope = this.#handlerScope ?? new AsyncResource("muster.failure");
-    this.#thrown ??= { error: this.signal.reason, scope };
-    this.#reject?.(this.#thrown.error);
+  interrupt(code: string, onFailure: Hooks["failure"]): void {
+    if (this.stopped) this.log("the job did not stop; pass its `signal` to whatever it awaits");
+    this.#interrupted = true;
+    const error = this.stop(code);
+    if (code === "timeout") this.#callFailureHooks(error, onFailure, this.#handlerScope);
   }
 
   /** Fails the attempt because of an unhandled rejection of one of the job's promises. */
@@ -292,6 +292,7 @@ export class JobRun implements Run {
       const call = () => this.#validateAndCallHandler(job);
       const result = await (job === collector ? call() : runInsideHooks("run", this, call));
       if (this.#unhandled) throw this.#unhandled.error;
+      if (this.#interrupted && this.#thrown) throw this.#thrown.error; // a hook has swallowed it
       answer = this.#answerForResult(result);
     } catch (error) {
       answer = this.#answerForError(this.#unhandled ? this.#unhandled.error : error);
@@ -303,8 +304,8 @@ export class JobRun implements Run {
     return answer;
   }
 
-  #callFailureHooks(error: Error, onFailure: Hooks["failure"]): void {
-    const scope = this.#thrown?.scope ?? new AsyncResource("muster.failure");
+  #callFailureHooks(error: Error, onFailure: Hooks["failure"], scope = this.#thrown?.scope): void {
+    scope ??= new AsyncResource("muster.failure");
     for (const hooks of [...(state.config.hooks ?? []), { failure: onFailure }])
       scope
         .runInAsyncScope(async () => hooks.failure?.(this, error))
@@ -323,7 +324,8 @@ export class JobRun implements Run {
       this.#reject = reject;
       this.#steps = this.#thrown = undefined; // a hook may call the handler again
       if (state.config.hooks?.length) this.#handlerScope = new AsyncResource("muster.failure");
-      if (!job.schema) this.#invokeHandler(job, this.#args);
+      if (this.#interrupted) this.end(this.#controller?.signal.reason);
+      else if (!job.schema) this.#invokeHandler(job, this.#args);
       else
         validateArgs(job.schema, this.#args).then(
           (args) => this.#invokeHandler(job, args),
@@ -379,6 +381,7 @@ export class JobRun implements Run {
   }
 
   #answerForError(error: unknown): Answer {
+    if (this.#interrupted) return ["release", "true"]; // the worker decides the outcome
     try {
       const control = findControlError(error);
       if (control instanceof Hold) return answerForHold(control);

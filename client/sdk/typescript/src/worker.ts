@@ -83,7 +83,8 @@ function serveChannel(kinds: Map<string, AnyJob>, greeting: object): void {
     const { token, stop, interrupt, kind } = message;
     if (token === undefined) return;
     const run = stop ? running.get(token) : undefined;
-    if (stop && run) runInJobContext(run, () => (interrupt ? run.interrupt(stop) : run.stop(stop)));
+    if (stop && run)
+      runInJobContext(run, () => (interrupt ? run.interrupt(stop, printFailure) : run.stop(stop)));
     else if (!stop && kind) startRun(message as JobLine);
   }
 

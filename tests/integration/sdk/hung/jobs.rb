@@ -7,26 +7,27 @@ require "muster/worker"
 def note(event, run) = File.write(ENV.fetch("HANDLER_LOG"), "#{event} #{run.id}\n", mode: "a")
 
 def ask_the_bank(how, run)
+  note("start", run)
   case how
   when "logs" then loop { run.progress(text: "x" * 50_000) }
-  when "ends late" then sleep 0.01 until File.exist?("#{ENV.fetch("GATES")}/gate")
   else IO.pipe.then { |reader, _writer| reader.read }
   end
 end
 
-# Stands for an error tracker.
+# Stands for an error tracker and a lock.
 module Tracker
   def self.run(run)
     yield
   rescue Exception => e # rubocop:disable Lint/RescueException
     note("error", run) if run.failure(e)
     raise
+  ensure
+    note("unlock", run)
   end
 end
 
 Muster.config.hooks << Tracker
 Muster.register("hang") do |args, run|
-  note("start", run)
   ask_the_bank(args["how"], run)
 rescue StandardError
   note("swallowed", run)

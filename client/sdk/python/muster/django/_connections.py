@@ -1,7 +1,8 @@
 """Treats the connections to databases and caches around a job as a server does around a request."""
+import asyncio
 import logging
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any
 
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
@@ -49,7 +50,11 @@ async def dedicated_sync_thread() -> AsyncIterator[None]:
             yield
         finally:
             if context in SyncToAsync.context_to_thread_executor:  # the job has used its thread
-                await sync_to_async(connections.close_all)()
+                closed = asyncio.create_task(sync_to_async(connections.close_all)())
+                while not closed.done():  # or the context's exit would block the loop to join it
+                    with suppress(asyncio.CancelledError):
+                        await asyncio.wait([closed])
+                closed.result()
 
 
 def warn_of_small_pools(slots: int) -> None:
