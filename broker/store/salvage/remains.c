@@ -170,16 +170,6 @@ static int add_stray_row(void *user, enum table table, struct slice key, struct 
     return wanted ? add_row(g->r, table, key, value) : 0;
 }
 
-/* Returns the highest job ID that the rows record, or 0 if it cannot be read. */
-static uint64_t read_id_high(struct engine *rows)
-{
-    struct dec d;
-    struct slice key = slice_str(META_ID_HIGH), value;
-    bool good =
-        engine_get(rows, TABLE_META, key, &value) == 0 && frame_open(TABLE_META, key, value, &d);
-    return good ? dec_u64(&d) : 0;
-}
-
 static uint64_t read_last_history_number(struct engine *rows)
 {
     struct key k;
@@ -196,8 +186,9 @@ static uint64_t read_last_history_number(struct engine *rows)
 static int gather_strays(struct gathering *g)
 {
     struct remains *r = g->r;
-    bool knows_high = read_id_high(r->rows) || !remains_table_has_gaps(r, TABLE_META);
-    g->id_high = r->commits_lost && knows_high ? read_id_high(r->rows) : UINT64_MAX;
+    uint64_t id_high = meta_peek_number(r->rows, META_ID_HIGH);
+    bool knows_high = id_high || !remains_table_has_gaps(r, TABLE_META);
+    g->id_high = r->commits_lost && knows_high ? id_high : UINT64_MAX;
     g->history_last = r->commits_lost ? read_last_history_number(r->rows) : UINT64_MAX;
     return lmdb_salvage_read_stray_rows(r->file, STRAY_TABLES, add_stray_row, g);
 }
@@ -245,7 +236,7 @@ static int apply_log(struct remains *r, const struct log *log)
 {
     struct slice rest = buf_slice(&log->changes);
     int error = write_set_apply(slice_of(rest.data, log->gapless), r->rows);
-    r->sure_id = read_id_high(r->rows);
+    r->sure_id = meta_peek_number(r->rows, META_ID_HIGH);
     if (error || rest.len == log->gapless)
         return error;
     slice_skip(&rest, log->gapless);

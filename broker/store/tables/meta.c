@@ -26,6 +26,19 @@ int meta_put_number(struct store *s, const char *name, uint64_t value)
     return row_put(s, &e, TABLE_META, slice_str(name), PUT_SET);
 }
 
+uint64_t meta_decode_number(const char *name, struct slice value)
+{
+    struct dec d;
+    return frame_open(TABLE_META, slice_str(name), value, &d) ? dec_u64(&d) : 0;
+}
+
+uint64_t meta_peek_number(struct engine *e, const char *name)
+{
+    struct slice value;
+    int error = engine_get(e, TABLE_META, slice_str(name), &value);
+    return error ? 0 : meta_decode_number(name, value);
+}
+
 static int make(struct store *s)
 {
     struct enc e;

@@ -18,6 +18,9 @@
 /* 0 if there is no such row. */
 int meta_get_number(struct store *s, const char *name, uint64_t *ret) MUSTER_MUSTCHECK;
 int meta_put_number(struct store *s, const char *name, uint64_t value) MUSTER_MUSTCHECK;
+/* These two need no store, and return 0 if the row is missing or cannot be read. */
+uint64_t meta_decode_number(const char *name, struct slice value);
+uint64_t meta_peek_number(struct engine *e, const char *name);
 /* Checks the format of an existing store, or initializes a new one. Call within a transaction. */
 int meta_check(struct store *s) MUSTER_MUSTCHECK;
 

@@ -51,19 +51,6 @@ struct slice wal_value_without_stamp(enum table table, struct slice key, struct 
     return is_format && wal_stamp_decode(value, &round, &plain) ? plain : value;
 }
 
-/* Returns the number in a row of META, or 0 if it has none. */
-static uint64_t decode_counter(struct slice key, struct slice value)
-{
-    struct dec d;
-    return frame_open(TABLE_META, key, value, &d) ? dec_u64(&d) : 0;
-}
-
-static uint64_t read_counter(struct engine *e, struct slice key)
-{
-    struct slice value;
-    return engine_get(e, TABLE_META, key, &value) == 0 ? decode_counter(key, value) : 0;
-}
-
 int wal_count_round(struct engine *e)
 {
     struct slice key = slice_str(META_WAL_ROUNDS);
@@ -72,7 +59,7 @@ int wal_count_round(struct engine *e)
     buf_init(&row, WAL_BYTES);
     int error = frame_begin(&row, sizeof(uint64_t), &to);
     if (!error) {
-        enc_u64(&to, read_counter(e, key) + 1);
+        enc_u64(&to, meta_peek_number(e, META_WAL_ROUNDS) + 1);
         frame_end(&row, &to, TABLE_META, key);
         error = engine_put(e, TABLE_META, key, buf_slice(&row), PUT_SET);
     }
@@ -92,7 +79,7 @@ int wal_is_newer(struct engine *e, const char *directory, bool *ret)
     for (size_t i = 0; i < sizeof counters / sizeof *counters && !error; i++) {
         struct slice key = slice_str(counters[i]);
         struct slice logged = write_set_last_value(buf_slice(&changes), TABLE_META, key);
-        *ret |= decode_counter(key, logged) > read_counter(e, key);
+        *ret |= meta_decode_number(counters[i], logged) > meta_peek_number(e, counters[i]);
     }
     buf_fini(&changes);
     return error;
