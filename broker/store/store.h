@@ -45,7 +45,7 @@ int store_commit(struct store *s, struct batch **batches, size_t count, char *wh
 bool store_log_begin(struct store *s, char *why, size_t why_size);
 /* Lets readers of store_engine() see all commits so far. Errors are fatal. */
 int store_log_flush(struct store *s, char *why, size_t why_size) MUSTER_MUSTCHECK;
-/* Returns when to call store_log_end_round(), by clock_ms(); UINT64_MAX: there is no need. */
+/* Returns when to call store_log_end_round(), by clock_ms(); UINT64_MAX if nothing is logged. */
 uint64_t store_log_deadline(struct store *s);
 /* Commits the log's changes to the data file, so that losing the log costs only later ones. Errors
  * are fatal. */

@@ -55,7 +55,7 @@ def _choices(*hints: Any) -> list[Any]:
 
 
 def _hints_by_key(cls: Any) -> dict[str, Any]:
-    with suppress(NameError, AttributeError, TypeError):  # it is no class, or cannot be resolved
+    with suppress(NameError, AttributeError, TypeError):  # not a class, or its hints are undefined
         return {output_key(cls, name): field.annotation
                 for name, field in fields_of(cls).items()} or get_type_hints(cls)
     return {}

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Literal, get_origin
 
 _UNSET = "muster:unset"  # the paths of the fields that have a value in the JSON, but are not set
-ROOT = "muster:root"  # the JSON of a model that is no object, and so has no place for _UNSET
+ROOT = "muster:root"  # wraps JSON that is not an object, so that _UNSET can be added
 _FIELD_TABLES = "__pydantic_fields__", "model_fields", "__fields__"  # from new Pydantic to old
 
 
