@@ -21,11 +21,11 @@ class Lines:
     """Starts a subject, and exchanges lines of JSON with it. `redirect` tells the shell where the
     subject gets the socket, which is standard input at first."""
 
-    def __init__(self, cluster, command, redirect, environment):
+    def __init__(self, cluster, command, redirect, environment, name="subject"):
         self.socket, theirs = socket.socketpair()
         with theirs:
             self.program = cluster.start(
-                "subject", ["sh", "-c", f'exec "$@" {redirect}', "sh", *command], environment,
+                name, ["sh", "-c", f'exec "$@" {redirect}', "sh", *command], environment,
                 stdin=theirs)
         self.socket.settimeout(2 * PATIENCE)
         self.reader = self.socket.makefile("rb")
@@ -52,8 +52,8 @@ class Lines:
 class Client(Lines):
     """Sends commands to `subject client` or `subject fake`."""
 
-    def __init__(self, cluster, command, **environment):
-        super().__init__(cluster, command, ">&0", environment)
+    def __init__(self, cluster, command, name="subject", **environment):
+        super().__init__(cluster, command, ">&0", environment, name)
         self.count, self.answers = 0, {}
 
     def send_command(self, do, **more):

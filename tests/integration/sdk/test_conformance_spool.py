@@ -1,0 +1,473 @@
+"""The spool, as an application and its operator see it. On a busy machine, a submit's single try
+can run out although muster is well, so no case relies on one try."""
+import datetime
+import json
+import os
+import pathlib
+import re
+import shutil
+import stat
+import time
+import unittest
+from typing import Any
+
+from conformance import cases, peers
+from conformance.cases import Has
+from conformance.outage import App, OutageCase, Process, in_each_language
+from lib.main import main
+from lib.programs import let_time_pass, wait_for
+from test_conformance import setUpModule  # noqa: F401
+
+ORDERED: dict[str, Any] = {"group_key": "g", "ordered": True}
+SPOOLED = {"spooled": True}
+EMPTY = {"files": 0, "bytes": 0, "oldest_age_s": 0, "refused": 0}
+BEHIND = {"thrown": {"code": "spool_behind", "may_exist": False}}
+IS_ROOT = os.geteuid() == 0
+OBEYING_MODES = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-all"] if IS_ROOT else []
+# A write beyond 64 KiB fails in the middle, as on a full disk.
+SMALL_DISK = ["sh", "-c", 'trap "" XFSZ; exec prlimit --fsize=65536 "$@"', "sh"]
+
+
+def submit_until_direct(process: Process, args: object, **options: Any) -> Any:
+    """Repeats a submit until muster itself has answered, and returns that answer."""
+    def direct_answer() -> Any:
+        wait_for(lambda: not process.ask("spool_status")["files"], "an empty spool")
+        answer = process.try_submit(args, idempotency_key=f"direct-{args}"[:50], **options)
+        return "spooled" not in answer and answer
+    return wait_for(direct_answer, "a submit that is not spooled")
+
+
+def submit_time(file: pathlib.Path) -> float:
+    return int(file.name[:16]) / 1e6
+
+
+def unix_time(text: str) -> float:
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
+class Submits(OutageCase):
+    @in_each_language
+    def test_an_outage_from_beginning_to_end(self, app: App) -> None:
+        process, began = app.start(), time.time()
+        self.assertEqual(process.ask("spool_status"), EMPTY)
+        sent = [f"private-{number}" for number in range(20)]
+        keys = [process.spool(args) for args in sent]
+        files = app.files()
+        self.assertEqual([json.loads(file.read_bytes()) for file in files],
+                         [json.loads(app.line(args, idempotency_key=key))
+                          for args, key in zip(sent, keys)])
+        self.assertEqual(stat.S_IMODE(app.folder.stat().st_mode), 0o700)
+        for file in files:
+            self.assertRegex(file.name, rf"^\d{{16}}-[0-9a-f]{{8}}-{file.stat().st_size}\.jsonl$")
+            self.assertEqual(stat.S_IMODE(file.stat().st_mode), 0o600)
+            self.assertTrue(began - 1 < submit_time(file) < time.time() + 1, file.name)
+        self.assertFits(process.ask("spool_status"),
+                        {"files": 20, "bytes": sum(file.stat().st_size for file in files)})
+        app.end_outage()
+        self.assertEqual(app.stored(), sent)
+        self.assertLess(len(app.gateway.submits), 10, "delivery is in bulk")
+        self.assertEqual(process.ask("spool_status"), EMPTY)
+        process.await_log("has caught up")
+        log = process.program.log()
+        self.assertEqual([log.count(text) for text in (f"spooling jobs in {app.folder}",
+                                                       "has caught up", "private")], [1, 1, 0], log)
+        self.assertIn("id", submit_until_direct(process, 1))
+        self.assertFits(submit_until_direct(process, "1"), {"thrown": {"code": "key_conflict"}})
+        self.assertNotIn("temporary_key=true", str(app.gateway.submits))
+
+    @in_each_language
+    def test_each_kind_of_failure_spools_and_doubles_nothing(self, app: App) -> None:
+        process = app.start()
+        replies = ["lose_answer", "reply_no_broker", "reply_502", "reply_login_page"]
+        for reply in replies:
+            app.gateway.switch(reply)
+            process.spool(reply)
+            app.end_outage()
+        self.assertEqual(app.stored(), replies)
+
+    @in_each_language
+    def test_a_silent_host_gets_only_the_first_try(self, app: App) -> None:
+        app.gateway.switch("stall")
+        process = app.start()
+        for number in range(80):  # With a second for each, they would all reach the gateway.
+            process.spool(number)
+        alone = {lines[0] for _, lines in app.gateway.submits}
+        self.assertLessEqual({json.loads(line)["args"] for line in alone}, {0})
+        process.close()
+        self.assertEqual(process.program.wait(), 0)
+        self.assertEqual(len(app.files()), 80)
+
+    @in_each_language
+    def test_the_command_line_takes_a_file(self, app: App) -> None:
+        process = app.start(MUSTER_API_TOKEN="secret-token")
+        process.try_submit([1, 2, 3], "submit_many", delay="1h", priority=2, spool="always")
+        self.assertEqual(process.spool(4, idempotency_key="own", **ORDERED), "own")
+        self.assertEqual(len(app.files()), 2)
+        for file in app.files():
+            self.assertNotIn("secret-token", file.read_text() + process.program.log())
+            self.muster("submit", "--file", file)
+        self.assertEqual(app.stored(), [1, 2, 3, 4])
+        process.program.kill()
+        app.start()
+        app.end_outage()
+        self.assertEqual(app.stored(), [1, 2, 3, 4])
+        self.assertEqual(list(app.folder.glob("refused/*")), [])
+
+    @in_each_language
+    def test_a_large_call_whose_answer_is_lost(self, app: App) -> None:
+        app.gateway.switch("lose_answer")
+        sent = list(range(1100))
+        self.assertFits(app.start().try_submit(sent, "submit_many"), [SPOOLED] * len(sent))
+        self.assertEqual([file.read_bytes().count(b"\n") for file in app.files()], [1000, 100])
+        app.end_outage()
+        self.assertEqual(app.stored(), sent)
+
+    @in_each_language
+    def test_always_and_never(self, app: App) -> None:
+        app.gateway.switch("forward")
+        process = app.start(MUSTER_SPOOL="")
+        self.assertIn("id", process.try_submit(0, spool="always"))
+        self.assertEqual(process.ask("spool_status"), EMPTY)
+        process.configure(spool_dir=str(app.folder))
+        process.spool(1, spool="always")
+        process.configure(spool="always")
+        process.spool(2)
+        self.assertFits(process.try_submit(3, "result"), {"thrown": {"code": "spooled"}})
+        app.await_files()
+        app.gateway.switch("reply_no_broker")
+        command = process.begin_submit(4, spool=False)
+        app.gateway.await_tries(4, 3)
+        self.assertEqual(app.files(), [])
+        app.gateway.switch("forward")
+        self.assertIn("id", process.await_answer(command))
+        self.assertEqual(app.stored(), [0, 1, 2, 3, 4])
+
+    @in_each_language
+    def test_what_muster_would_refuse_raises_at_once(self, app: App) -> None:
+        process = app.start()
+        wrong: list[dict[str, Any]] = [{"priority": 10}, {"queue": "two words"}, {"ordered": True},
+                                       {"delay": "soon"}, {"spool": "sometimes"}]
+        for mode in True, "always":
+            for options in wrong:
+                self.assertFits(process.try_submit(0, **{"spool": mode, **options}),
+                                {"thrown": {"code": "invalid", "message": Has(*options)}})
+            self.assertFits(process.ask("submit", kind="a b", args=0, options={"spool": mode}),
+                            {"thrown": {"code": "invalid"}})
+        self.assertEqual(app.files(), [])
+
+    @in_each_language
+    def test_a_worker_delivers_but_its_handlers_do_not_spool(self, app: App) -> None:
+        app.gateway.switch("reply_no_broker")
+        left = app.leave_file(app.line("left"))
+        worker = peers.Worker(self.cluster, [app.subject, "work", 1], **app.environment)
+        self.assertIn("hello", worker.hello)
+        # The child's key is its parent's ID, so the languages all submit the same job.
+        worker.send(cases.step_sending_job(cases.A, "submit", {"kind": "echo", "args": 1})["send"])
+        app.gateway.await_tries(1, 3)
+        self.assertEqual(app.files(), [left])
+        app.end_outage()
+        self.assertEqual([worker.receive().get("ok")], [job["id"] for job in app.jobs("default")])
+        self.assertEqual(app.stored(), ["left"])
+
+    @in_each_language
+    def test_a_fake_neither_spools_nor_delivers(self, app: App) -> None:
+        app.gateway.switch("forward")
+        left = app.leave_file(app.line("left"))
+        fake = peers.Client(self.cluster, [app.subject, "fake"], **app.environment)
+        fake.submit("echo", 1, spool="always")
+        let_time_pass(1.3, "delivery would begin after a second")
+        self.assertEqual((app.files(), app.gateway.submits), ([left], []))
+
+    @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
+    @in_each_language
+    def test_files_are_synced(self, app: App) -> None:
+        trace = self.cluster.folder / f"{app.name}.trace"
+        process = app.start(wrapper=["strace", "-fy", "--seccomp-bpf", "-o", str(trace),
+                                     "--trace=fsync,fdatasync"], UV_USE_IO_URING="0")
+
+        def is_synced(file: pathlib.Path) -> bool:
+            return bool(re.search(rf"(?s){file.name}>.*/spool>", trace.read_text()))
+        app.gateway.switch("stall")
+        process.spool(1, spool="always")
+        wait_for(lambda: is_synced(app.files()[0]), "a sync while the delivery hangs")
+        process.spool(2)
+        self.assertTrue(is_synced(app.files()[1]), trace.read_text())
+        process.spool(3, spool="always")
+        process.close()
+        self.assertEqual(process.program.wait(), 0)
+        self.assertTrue(is_synced(app.files()[2]), trace.read_text())
+
+
+class Delivery(OutageCase):
+    def fill_queue(self, app: App) -> str:
+        queue = f"{app.name}-full"
+        self.muster("limit", "set", f"--queue={queue}", "--max-waiting=1")
+        self.submit("echo", "0", f"--queue={queue}")
+        return queue
+
+    @in_each_language
+    def test_order_across_processes(self, app: App) -> None:
+        first, second = app.start(), app.start()
+        for number in range(6):
+            (first, second)[number % 2].spool(number, **ORDERED)
+        self.assertFits(second.try_submit("overtaker", spool=False, **ORDERED), BEHIND)
+        first.program.kill()
+        # This process reaches muster at once, and has no files of its own.
+        self.assertNotIn("thrown", app.start(MUSTER_URL=self.url).try_submit(6, **ORDERED))
+        app.end_outage()
+        self.assertEqual(app.stored(), list(range(7)))
+
+    @in_each_language
+    def test_followers_are_sent_after_the_answer_for_what_they_follow(self, app: App) -> None:
+        process = app.start()
+        process.spool("plain")
+        process.try_submit(["member-1", "member-2"], "submit_many", batch=app.name)
+        process.spool("waiter", after=[app.name], expect=2)
+        for args in "draft", "final":
+            process.spool(args, unique_key="document", debounce="1h")
+        process.try_submit(["older", "newer"], "submit_many", **ORDERED)
+        app.end_outage()
+        self.assertEqual(app.stored(),
+                         ["plain", "member-1", "member-2", "waiter", "final", "older", "newer"])
+        for _, lines in app.gateway.submits:
+            together = {json.loads(line)["args"] for line in lines}
+            for pair in {"member-2", "waiter"}, {"draft", "final"}, {"older", "newer"}:
+                self.assertFalse(pair <= together, together)
+
+    @in_each_language
+    def test_a_full_queue_holds_only_what_depends_on_it(self, app: App) -> None:
+        full = self.fill_queue(app)
+        app.leave_file(app.line(1, queue=full, batch=app.name, **ORDERED) + app.line("beside"))
+        app.leave_file(app.line(2, queue=full, **ORDERED))
+        app.leave_file(app.line("waiter", after=[app.name], expect=1))
+        app.gateway.switch("forward")
+        process = app.start()
+        app.await_stored("beside")
+        process.spool(3, queue=full, **ORDERED)
+        process.spool("later", spool="always")
+        app.await_stored("later")
+        app.gateway.await_tries(1, 2)
+        self.assertEqual([app.gateway.tries_of(args) for args in (2, 3, "waiter")], [0, 0, 0])
+        self.assertEqual(app.files()[0].read_bytes().count(b"\n"), 1)
+        process.await_log("full")
+        self.muster("limit", "set", f"--queue={full}", "--max-waiting=10")
+        app.await_files()
+        self.assertEqual(app.stored(full), [0, 1, 2, 3])
+        self.assertEqual(app.stored(), ["beside", "later", "waiter"])
+
+    @in_each_language
+    def test_delays_and_expiries_count_from_the_submit(self, app: App) -> None:
+        at = "2090-01-31T09:00:00Z"
+        expired = app.line("expired", expires_in="30m")
+        file = app.leave_file(app.line("later", delay="1h30m", expires_in="1d") + expired
+                              + app.line("due", delay="10m") + app.line("at", at=at), age_s=3600)
+        app.leave_file(app.line("clock set back", delay="1h"), age_s=-3600)
+        self.assertAlmostEqual(app.start().ask("spool_status")["oldest_age_s"], 3600, delta=60)
+        app.end_outage()
+        later, due, fixed, early = app.jobs()
+        for moment, seconds in ((later["run_at"], 5400), (later["expires_at"], 86400),
+                                (early["run_at"], 7200)):
+            self.assertAlmostEqual(unix_time(moment), submit_time(file) + seconds, delta=60)
+        self.assertFits(due, {"args": "due", "state": "ready"})
+        self.assertEqual(unix_time(fixed["run_at"]), unix_time(at))
+        self.assertEqual((app.folder / "refused" / file.name).read_bytes(), expired)
+        self.assertIn("expire", (app.folder / f"refused/{file.name}.txt").read_text())
+
+    @in_each_language
+    def test_args_keep_their_bytes(self, app: App) -> None:
+        args = '{"delay":"1h","2":18446744073709551615,"1":[1.0,1e2,"é\u2028\\u00e9"]}'.encode()
+        app.leave_file(app.line("ARGS", delay="1h").replace(b'"ARGS"', args), age_s=60)
+        app.start()
+        app.end_outage()
+        self.assertIn(args, app.gateway.submits[0][1][0])
+        self.assertEqual(len(app.jobs()), 1)
+
+    @in_each_language
+    def test_files_outlast_answers_that_acknowledge_nothing(self, app: App) -> None:
+        process = app.start()
+        process.spool(1)
+        for reply in "reply_404", "reply_login_page", "reply_shard_away", "lose_answer":
+            app.gateway.switch(reply)
+            app.gateway.await_tries(1, app.gateway.tries_of(1) + 1)
+        app.end_outage()
+        self.assertEqual(app.stored(), [1])
+        self.assertEqual(process.ask("spool_status"), EMPTY)
+
+    @in_each_language
+    def test_a_line_too_large_for_a_proxy_holds_up_no_other(self, app: App) -> None:
+        app.gateway.switch("forward_if_small")
+        app.leave_file(app.line(1) + app.line("x" * 20_000) + app.line(2))
+        app.start()
+        app.await_stored(2)
+        app.end_outage()
+        self.assertEqual(len(app.jobs()), 3)
+
+    @in_each_language
+    def test_the_lock_ends_with_its_process(self, app: App) -> None:
+        app.gateway.switch("stall")
+        first = app.start()
+        first.spool(1, spool="always")
+        app.gateway.await_tries(1, 1)
+        first.program.kill()
+        app.start()
+        app.end_outage()
+        self.assertEqual(app.stored(), [1])
+
+
+class Tokens(OutageCase):
+    def start_web(self, *flags: str, **more: Any) -> None:
+        self.tokens = {role: self.muster("web", "token", role, f"--role={role}",
+                                         "--tokens=tokens").out.strip()
+                       for role in ("read", "submit")}
+        super().start_web("--tokens=tokens")
+
+    @in_each_language
+    def test_a_rotated_token_loses_nothing(self, app: App) -> None:
+        app.reader_headers = {"Authorization": f"Bearer {self.tokens['read']}"}
+        app.gateway.switch("forward")
+        for number, token in enumerate(["withdrawn-4711", self.tokens["read"]]):  # 401 and 403
+            process = app.start(MUSTER_API_TOKEN=token)
+            process.spool(number, spool="always")
+            process.await_log("token")
+            process.close()
+            self.assertEqual(process.program.wait(), 0)
+            self.assertNotIn(token, process.program.log())
+        app.start(MUSTER_API_TOKEN=self.tokens["submit"])
+        app.await_files()
+        self.assertEqual(app.stored(), [0, 1])
+
+
+class BadInput(OutageCase):
+    def assert_bypasses_the_spool(self, app: App, process: Process, args: object) -> None:
+        """Checks that the job raises in an outage, and goes straight to muster afterwards."""
+        self.assertFits(process.run_out_of_time(process.begin_submit(args)),
+                        {"thrown": {"may_exist": False, "message": Has("spool")}})
+        process.await_log(str(app.folder))
+        self.assertEqual(list(app.folder.glob(".*.jsonl")), [])
+        process.configure(fail_fast=False)
+        app.gateway.switch("forward")
+        self.assertIn("id", process.try_submit(args, spool="always"))
+
+    @in_each_language
+    def test_a_deleted_folder_is_made_again(self, app: App) -> None:
+        process = app.start()
+        process.spool(1)
+        app.folder.rename(app.folder.with_name("gone"))
+        process.spool(2)
+        app.end_outage()
+        self.assertIn(2, app.stored())
+
+    @in_each_language
+    def test_a_file_in_place_of_the_folder(self, app: App) -> None:
+        app.folder.parent.mkdir()
+        app.folder.touch()
+        self.assert_bypasses_the_spool(app, app.start(), 1)
+
+    @in_each_language
+    def test_a_read_only_folder(self, app: App) -> None:
+        app.leave_file(app.line("left"))
+        app.folder.chmod(0o500)
+        self.addCleanup(app.folder.chmod, 0o700)
+        self.assert_bypasses_the_spool(app, app.start(wrapper=OBEYING_MODES), 1)
+        app.await_stored("left")
+        let_time_pass(2.2, "two more passes could send the file again")
+        self.assertLessEqual(app.gateway.tries_of("left"), 2)
+        self.assertCountEqual(app.stored(), ["left", 1])
+
+    @in_each_language
+    def test_a_full_disk(self, app: App) -> None:
+        process = app.start(wrapper=SMALL_DISK)
+        self.assert_bypasses_the_spool(app, process, "x" * 100_000)
+        self.assertEqual(app.files(), [])
+        app.gateway.switch("lose_answer")
+        command = process.begin_submit("y" * 100_000)
+        app.gateway.await_tries("y" * 100_000, 3)
+        app.gateway.switch("forward")
+        self.assertIn("id", process.await_answer(command))
+        self.assertEqual(len(app.jobs()), 2)
+
+    @in_each_language
+    def test_the_limits(self, app: App) -> None:
+        app.leave_file(app.line(0))
+        process = app.start("200ms")
+        process.configure(spool_max_files=2)
+        process.spool(1)
+        full = {"thrown": {"may_exist": False, "message": Has("spool")}}
+        self.assertFits(process.try_submit("over"), full)
+        self.assertFits(process.try_submit("overtaker", **ORDERED), BEHIND)
+        process.configure(spool_max_files=100, spool_max_bytes=process.ask("spool_status")["bytes"])
+        self.assertFits(process.try_submit("over", spool="always"), full)
+        process.configure(timeout="1m")
+        app.end_outage()
+        self.assertEqual(app.stored(), [0, 1])
+        wait_for(lambda: "spooled" in process.try_submit(2, spool="always"), "room in the spool")
+
+    @unittest.skipUnless(IS_ROOT, "only root can give a file to another user")
+    @in_each_language
+    def test_another_users_file(self, app: App) -> None:
+        foreign = app.leave_file(app.line("foreign"))
+        os.chown(foreign, 65534, 65534)
+        app.gateway.switch("forward")
+        process = app.start()
+        process.spool(1, spool="always")
+        app.await_files(foreign)
+        process.await_log("another user")
+        self.assertIn("id", process.try_submit(2, spool=False, **ORDERED))
+        self.assertEqual(app.stored(), [1, 2])
+
+    @in_each_language
+    def test_what_is_no_spool_file(self, app: App) -> None:
+        link, pipe, folder = (app.new_path(size) for size in range(3))
+        notes, fresh, stale = (app.folder / name for name in (
+            "notes.jsonl", f".{app.new_path().name}", f".{app.new_path(age_s=7200).name}"))
+        for file in notes, fresh, stale:
+            file.write_bytes(app.line(file.name))
+        os.utime(stale, (time.time() - 7200,) * 2)
+        link.symlink_to(notes)
+        os.mkfifo(pipe)
+        folder.mkdir()
+        app.gateway.switch("forward")
+        app.start().spool(1, spool="always")
+        app.await_files(link, pipe, folder)
+        wait_for(lambda: not stale.exists(), "the half-written file is deleted")
+        self.assertTrue(notes.exists() and fresh.exists())
+        self.assertEqual(app.stored(), [1])
+
+    @in_each_language
+    def test_damaged_and_refused_lines(self, app: App) -> None:
+        bad = [app.line("cut")[:30] + b"\n", b"\0" * 100 + b"\n", b"[1]\n", b"null\n",
+               b"[" * 100_000 + b"\n", b'{"kind":"echo","args":"no key"}\n',
+               app.line("é").decode().encode("latin-1"), app.line("a", delay="soon"),
+               app.line("b", delay={}, after=7, group_key=[], ordered=True),
+               app.line("c", colour="red"), app.line("d", idempotency_key="key-0"),
+               app.line("e", after=["unknown"], expect=3), app.line("x" * 3_000_000)]
+        files = {app.leave_file(app.line(2 * number) + line + app.line(2 * number + 1)): line
+                 for number, line in enumerate(bad)}
+        files[app.leave_file(b"")] = b""
+        process = app.start()
+        app.end_outage()
+        self.assertEqual(app.stored(), list(range(2 * len(bad))))
+        for file, line in files.items():
+            self.assertTrue((app.folder / "refused" / file.name).read_bytes() == line, line[:80])
+            self.assertTrue((app.folder / f"refused/{file.name}.txt").read_bytes().strip())
+            process.await_log(f"refused/{file.name}")
+        self.assertEqual(process.ask("spool_status"), {**EMPTY, "refused": len(files)})
+
+    @in_each_language
+    def test_a_refused_job_can_be_mended_and_moved_back(self, app: App) -> None:
+        app.gateway.switch("forward")
+        process = app.start()
+        process.spool(1, after=["unknown"], expect=3, spool="always", **ORDERED)
+        process.spool(2, spool="always", **ORDERED)
+        app.await_files()
+        process.await_log("unknown")
+        [file] = app.folder.glob("refused/*.jsonl")
+        file.write_bytes(b"\xef\xbb\xbf" + app.line(3)[:-1] + b"\r\n\r\n" + app.line(4)[:-1])
+        file.rename(app.folder / file.name)
+        app.await_files()
+        self.assertEqual(app.stored(), [2, 3, 4])
+        self.assertEqual(process.ask("spool_status"), EMPTY)
+
+
+if __name__ == "__main__":
+    main()
