@@ -60,12 +60,8 @@ module Muster
         submissions.each(&:finalize_options)
         # A job that waits for a commit is checked now, while the application can still roll back.
         refusals = @after_commit&.defer(submissions) { backend.find_refusal(_1) unless @fake } || {}
-        accepted = submissions.reject { refusals.key?(_1) }
-        # With `sql`, a job must stay in its transaction, which may end before the bulk does.
-        current_bulk&.concat(accepted.reject(&:sql).each { _1.await(:bulk) })
-        due = accepted.reject(&:waiting?)
-        outcomes = refusals.merge(due.zip(store_submissions(due)).to_h)
-        outcomes.empty? ? [] : submissions.map { outcomes[_1] }
+        all_due = refusals.empty? && !current_bulk && submissions.none?(&:waiting?)
+        all_due ? store_submissions(submissions) : store_or_collect(submissions, refusals)
       end
     end
 
@@ -117,6 +113,7 @@ module Muster
 
     # Runs jobs as a child of muster-worker, and returns when the worker closes the channel.
     def work
+      @working = true
       DevSources.track
       @before_work.each(&:call)
       Aliases.register
@@ -125,6 +122,9 @@ module Muster
     end
 
     def current_run = Thread.current.thread_variable_get(:muster_run)
+
+    # In a worker, this also holds for the threads that a job starts, which have no `current_run`.
+    def in_handler? = @working || !current_run.nil?
 
     # Writes to the log of the current job, and outside of jobs to standard error.
     def logger
@@ -154,8 +154,17 @@ module Muster
 
     private
 
+    def store_or_collect(submissions, refusals)
+      accepted = submissions.reject { refusals.key?(_1) }
+      # With `sql`, a job must stay in its transaction, which may end before the bulk does.
+      current_bulk&.concat(accepted.reject(&:sql).each { _1.await(:bulk) })
+      due = accepted.reject(&:waiting?)
+      outcomes = refusals.merge(due.zip(store_submissions(due)).to_h)
+      outcomes.empty? ? [] : submissions.map { outcomes[_1] }
+    end
+
     def store_submissions(submissions)
-      outcomes = submissions.chunk_while { |a, b| a.sql.equal?(b.sql) }.flat_map do |part|
+      outcomes = Submission.chunks(submissions, &:sql).flat_map do |part|
         part.first.sql && !@fake ? SQL.submit(part) : backend.submit(part)
       end
       submissions.zip(outcomes) { |job, sent| job.on_stored&.call(sent) if sent.is_a?(Submitted) }

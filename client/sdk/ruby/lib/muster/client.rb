@@ -3,6 +3,7 @@
 require "securerandom"
 require "time"
 require_relative "http"
+require_relative "outage"
 require_relative "outbox"
 require_relative "client/routes"
 require_relative "client/steps"
@@ -25,7 +26,8 @@ module Muster
       @config = config
       @pid = Process.pid
       @http = HTTP.new(config)
-      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, method(:next_idempotency_key))] }
+      @outage = Outage.new(config)
+      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, @outage, method(:generate_key))] }
       @prefix = SecureRandom.urlsafe_base64(16)
       @count = 0
       @lock = Mutex.new
@@ -64,8 +66,8 @@ module Muster
         wait = [deadline.seconds_left, run ? PATIENCE : POLL].min
         limit = [wait + @config.timeout, deadline.seconds_left + 1].min
         job = parse_job(fetch_json("GET", job_path(id), "attempts", wait:, limit:))
-        return job if job.ended? || deadline.seconds_left.zero?
-        next unless run && job.state == "ready" && patience.seconds_left.zero?
+        return job if job.ended? || deadline.over?
+        next unless run && job.state == "ready" && patience.over?
 
         warn_of_starved_job(run, job)
         run = nil
@@ -96,7 +98,7 @@ module Muster
       limit, expiry = @max_payload
       return limit if expiry&.seconds_left&.positive?
 
-      limit = fetch_max_payload
+      limit = (fetch_max_payload unless @outage.active?)
       @max_payload = [limit, HTTP::Deadline.new(INFO_LIFETIME)]
       limit
     end
@@ -114,8 +116,7 @@ module Muster
       until entries.empty?
         temporary = entries.first.temporary
         part = Outbox.entries_for_one_request(entries).take_while { _1.temporary == temporary }
-        deadline = HTTP::Deadline.new(@config.timeout)
-        failure = @outboxes[temporary].deliver(part, deadline, wait_for_shards:)
+        failure = @outboxes[temporary].deliver(part, @outage.deadline, wait_for_shards:)
         return failure if failure && (wait_for_shards || !single_broker_failure?(part, failure))
 
         held, entries = partition_blocked_group_jobs(part, entries.drop(part.size))
@@ -135,7 +136,7 @@ module Muster
 
     def build_entry(submission)
       options = submission.options
-      key = options[:idempotency_key] || next_idempotency_key
+      key = options[:idempotency_key] || generate_key
       grouped = GROUPING.any? { options[_1] && options[_1] != [] }
       Outbox::Entry.new(key, submission.to_json_line(idempotency_key: key),
                         options[:idempotency_key].nil?,
@@ -143,10 +144,11 @@ module Muster
     end
 
     # Generates an idempotency key. Sequential keys are cheaper for the broker than random ones.
-    def next_idempotency_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
+    def generate_key = @prefix + @lock.synchronize { @count += 1 }.to_s(36).rjust(7, "0")
 
     def fetch_json(method, path, expected, **options)
       request_with_retries(method, path, **options) { parse_json_with_key(_1, expected) }
+        .tap { @outage.record_answer }
     end
 
     # Parses an answer. Returns nil if it lacks the `expected` key, and so is not muster's.

@@ -5,6 +5,7 @@ module Muster
   class Config
     DEFAULT_URL = "http://127.0.0.1:7680"
     TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
+    FLAGS = { nil => true, "true" => true, "1" => true, "false" => false, "0" => false }.freeze
 
     attr_accessor :slots, :queues, :hooks
     attr_reader :timeout, :queue_slots
@@ -28,6 +29,12 @@ module Muster
       raise Error, "timeout must be from 1 ms to 5 minutes" unless TIMEOUTS.cover?(seconds)
 
       @timeout = seconds
+    end
+
+    def fail_fast = @fail_fast.nil? ? read_env_flag("MUSTER_FAIL_FAST") : @fail_fast
+
+    def fail_fast=(flag)
+      @fail_fast = Options.to_flag(flag, "fail_fast")
     end
 
     def queue_slots=(slots)
@@ -54,5 +61,6 @@ module Muster
     private
 
     def read_env(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
+    def read_env_flag(name) = read_env(name).then { Options.to_flag(FLAGS.fetch(_1, _1), name) }
   end
 end

@@ -12,34 +12,48 @@ module Muster
       # because a SubmitError says that about all tries together.
       STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
 
-      attr_reader :temporary, :in_doubt
+      attr_reader :temporary, :in_doubt, :status
 
-      def self.from_error(code, message, temporary: !PERMANENT.include?(code))
-        new(message.sub(STORED_CLAUSE, ""), code:, temporary:, in_doubt: code == "timeout")
+      def self.from_error(code, message, status: nil)
+        temporary = status ? status >= 500 : !PERMANENT.include?(code)
+        new(message.sub(STORED_CLAUSE, ""), code:, temporary:, in_doubt: code == "timeout", status:)
       end
 
-      def initialize(message, code:, temporary:, in_doubt:)
+      def initialize(message, code:, temporary:, in_doubt:, status: nil)
         super(message, code:)
         @temporary = temporary
         @in_doubt = in_doubt
+        @status = status
       end
 
       def shard_away? = code == "shard_away"
       def unsent? = code == "unreachable" && !in_doubt
+      def foreign? = code == "bad_answer"
+      def outage? = foreign? ? status >= 500 : %w[unreachable no_broker timeout].include?(code)
+      def broker_alive? = %w[key_conflict too_many_lanes queue_full shard_away].include?(code)
     end
 
     # The time that is left for the requests of one call, in seconds.
     class Deadline
-      def initialize(seconds)
-        @end = now + seconds
+      attr_reader :start, :seconds
+
+      def self.now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+      # Retries end early once the block returns true.
+      def initialize(seconds, &hopeless)
+        @start = Deadline.now
+        @seconds = seconds
+        @hopeless = hopeless
         @reserve = [seconds / 4.0, 0.25].min
         @failures = 0
       end
 
-      def seconds_left = [@end - now, 0].max
+      def seconds_left = [@start + @seconds - Deadline.now, 0].max
+      def over? = seconds_left.zero?
+      def single? = false
 
       # Whether too little time is left. A request without time for its answer would end in doubt.
-      def nearly_over? = seconds_left <= @reserve
+      def nearly_over? = seconds_left <= @reserve || @hopeless&.call
 
       # Counts a failure, pauses once all addresses have failed, and returns whether time is left.
       def pause_and_retry?(addresses)
@@ -48,10 +62,12 @@ module Muster
         sleep [0.025 * (2**[rounds, 5].min) * rand(0.5..1.0), seconds_left].min if rest.zero?
         !nearly_over?
       end
+    end
 
-      private
-
-      def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+    # A deadline that allows one request to each address, without pauses.
+    class SingleTry < Deadline
+      def single? = true
+      def pause_and_retry?(addresses) = (@failures += 1) < addresses && !nearly_over?
     end
 
     MAX_IDLE = 2 # seconds; later, a firewall or a proxy may have dropped the connection in silence
@@ -88,7 +104,7 @@ module Muster
       http = @lock.synchronize { @idle[url]&.pop } || new_connection(url)
       # The time is shared, so that a silent server leaves some for the others, and a dead reused
       # connection leaves some for a new one.
-      shares = [all.size, http.started? ? 2 : 1].max
+      shares = [all.size, http.started? && !deadline.single? ? 2 : 1].max
       timeout = [wait + ((deadline.seconds_left - wait) / shares), 0.001].max
       http.open_timeout = http.read_timeout = http.write_timeout = timeout
       yield send_on_connection(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http
@@ -170,7 +186,7 @@ module Muster
       end
 
       JSON.parse(text, symbolize_names: true) => { code: String => code, detail: String => detail }
-      raise Failure.from_error(code, detail, temporary: status >= 500)
+      raise Failure.from_error(code, detail, status:)
     rescue JSON::ParserError, NoMatchingPatternError
       raise bad_answer_failure(url, http, status)
     end
@@ -180,7 +196,7 @@ module Muster
       Failure.new("#{format_url_with_proxy(url, http)} answered with status #{status}, " \
                   "but not as muster web does",
                   code: "bad_answer", temporary: in_doubt || [408, 429].include?(status),
-                  in_doubt:)
+                  in_doubt:, status:)
     end
   end
 end

@@ -19,7 +19,11 @@ module Muster
         @options = options
       end
 
-      def set(**options) = Submitter.new(@kind, @options.merge(options.transform_keys(ALIASES)))
+      def set(**options)
+        return self if options.empty?
+
+        Submitter.new(@kind, @options.merge(options.transform_keys(ALIASES)))
+      end
 
       # Returns a Submitted. The `perform_` methods return only IDs.
       def submit(*args) = Muster.submit(@kind, check_args(args, "args"), **@options)

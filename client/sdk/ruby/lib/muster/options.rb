@@ -75,6 +75,10 @@ module Muster
         value.to_time.getutc.strftime("%FT%T.%LZ")
       end
 
+      def to_flag(value, what)
+        value == !!value ? value : raise_invalid(value, what, "true or false")
+      end
+
       private
 
       def type_of(option)
@@ -88,10 +92,6 @@ module Muster
 
       def to_number(value, what)
         value.is_a?(Integer) ? value : raise_invalid(value, what, "an Integer")
-      end
-
-      def to_flag(value, what)
-        value == !!value ? value : raise_invalid(value, what, "true or false")
       end
 
       # `true` stands for the class's own handler, whose kind only the Submission knows.

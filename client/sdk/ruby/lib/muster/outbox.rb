@@ -15,6 +15,7 @@ module Muster
       end
 
       def may_change_shard? = away && temporary && !grouped
+      def waits_for_shard? = away && !may_change_shard?
 
       # Replaces the generated key, since another key may lead to a broker that is up.
       def renew_key(other)
@@ -34,8 +35,9 @@ module Muster
     end
 
     # An outbox holds either generated keys or the callers' own. `next_key` generates one.
-    def initialize(http, next_key)
+    def initialize(http, outage, next_key)
       @http = http
+      @outage = outage
       @next_key = next_key
       @waiting = {}.compare_by_identity # maps each entry to all entries of its caller
       @lock = Mutex.new
@@ -47,30 +49,45 @@ module Muster
     # that remain wait for a shard. Returns the last failure if the deadline passes.
     def deliver(entries, deadline, wait_for_shards:)
       add_waiting(entries)
-      loop do
-        failure = send_next_request(entries, deadline) if wait_for_turn(entries)
-        end_turn(entries)
-        done = entries.all? do |entry|
-          entry.outcome || (!wait_for_shards && entry.away && !entry.may_change_shard?)
-        end
-        return if done
-        return failure if failure && !deadline.pause_and_retry?(@http.urls.size)
-      end
+      failure = send_until_done(entries, deadline, wait_for_shards)
+      failure&.tap { @outage.record_failure(failure, deadline) }
     ensure
-      end_turn(entries)
       remove_waiting(entries)
+      end_turn(entries)
     end
 
     private
 
-    # Returns true when the caller may send, or false once others have settled its entries. A Mutex
-    # would not do: a thread that submits in a loop takes it again before any other wakes up.
-    def wait_for_turn(entries)
+    # A caller that gives up still has its turn, so the next one does not put its jobs in doubt.
+    def send_until_done(entries, deadline, wait_for_shards)
+      loop do
+        failure = wait_for_turn(entries, deadline) ? send_next_request(entries, deadline) : overdue
+        return if entries.all? { _1.outcome || (!wait_for_shards && _1.waits_for_shard?) }
+        return failure if failure && deadline.nearly_over?
+
+        end_turn(entries) unless deadline.single?
+        return failure if failure && !deadline.pause_and_retry?(@http.urls.size)
+      end
+    end
+
+    # Returns true when the caller may send, or false once others have settled its entries or used
+    # up its time. A Mutex would not do: a thread that submits in a loop takes it again before any
+    # other wakes up.
+    def wait_for_turn(entries, deadline)
       @lock.synchronize do
         @turns << entries
-        @turn_ended.wait(@lock) until @turns.first.equal?(entries) || entries.all?(&:outcome)
-        !entries.all?(&:outcome)
+        until entries.all?(&:outcome)
+          break true if @turns.first.equal?(entries)
+          break if deadline.over?
+
+          @turn_ended.wait(@lock, deadline.seconds_left)
+        end
       end
+    end
+
+    # The failure of a caller whose time has passed during the request of another.
+    def overdue
+      @failure || HTTP::Failure.from_error("unreachable", "no answer from #{@http.urls.join(",")}")
     end
 
     def end_turn(entries)
@@ -110,9 +127,11 @@ module Muster
       @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
         lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
         answers = lines.map { parse_answer(_1) }
+        @outage.record_answer if answers.any? { _1.is_a?(Submitted) || _1.broker_alive? }
         answers if answers.size == entries.size || error_applies_to_rest?(answers.last)
       end
     rescue HTTP::Failure => e
+      @outage.record_answer if e.broker_alive?
       [e]
     end
 

@@ -6,6 +6,9 @@ module Muster
     attr_reader :kind, :args, :json, :options, :sql, :number
     attr_accessor :on_stored
 
+    # Splits submissions wherever the block's value changes. A lone one skips the costly Enumerator.
+    def self.chunks(all) = all.one? ? [all] : all.chunk_while { yield(_1).equal?(yield(_2)) }
+
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)
       @kind = Options.to_name(kind, "the kind")

@@ -173,12 +173,13 @@ def run_management_command(command, name, options)
   when "signal"
     { duplicate: !Muster.send_signal(command["id"], name, *command.slice("value").values) }
   when "page" then request_page(command)
-  else control_fake(command["do"])
+  else control_library(command["do"], options)
   end
 end
 
-def control_fake(action)
+def control_library(action, options)
   case action
+  when "configure" then Muster.configure { |config| options.each { config.send("#{_1}=", _2) } }
   when "schedules" then FAKE.schedules
   when "inline" then FAKE.inline = true
   when "clear" then FAKE.clear
