@@ -7,7 +7,7 @@ module Muster
     TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
     FLAGS = { nil => true, "true" => true, "1" => true, "false" => false, "0" => false }.freeze
 
-    attr_accessor :slots, :queues, :hooks
+    attr_accessor :slots, :queues, :hooks, :sql_database
     attr_reader :timeout, :queue_slots
     attr_writer :url, :token
 

@@ -28,6 +28,7 @@ module Muster
         options.compact.to_h do |option, value|
           may_be_lambda = option == :sql || key_option?(option)
           next [option, value] if may_be_lambda && value.respond_to?(:call)
+          next [option, value] if option == :sql && value == false
 
           [option, send(:"to_#{type_of(option)}", value, option)]
         end

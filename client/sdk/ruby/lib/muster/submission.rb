@@ -7,7 +7,7 @@ module Muster
     attr_accessor :on_stored
 
     # Splits submissions wherever the block's value changes. A lone one skips the costly Enumerator.
-    def self.chunks(all) = all.one? ? [all] : all.chunk_while { yield(_1).equal?(yield(_2)) }
+    def self.chunks(all) = all.one? ? [all] : all.chunk_while { |a, b| yield(a).equal?(yield(b)) }
 
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)
@@ -35,7 +35,13 @@ module Muster
       Thread.current[:muster_submits] = @number
     end
 
-    def after_commit? = @after_commit && !sql
+    def use_sql(sql, may_wait:)
+      @sql = sql
+      @may_wait = may_wait
+    end
+
+    def may_wait? = !sql || @may_wait
+    def after_commit? = @after_commit && may_wait?
 
     # Holds the submission back until `scope` has ended: a `bulk` or a transaction.
     def await(scope) = @awaited << scope
@@ -67,7 +73,12 @@ module Muster
                          keyword_init: true) do
     alias_method :duplicate?, :duplicate
 
-    def result(timeout: nil) = Muster.result(id, timeout:)
+    def result(timeout: nil)
+      return Muster.result(id, timeout:) if id
+
+      raise Error.new("a job that is submitted through SQL has no ID; submit it with sql: false " \
+                      "to wait for its result", code: "wrong_state")
+    end
   end
 
   # A job as muster has stored it. `error`, `progress`, attempts and steps have symbols as keys.
