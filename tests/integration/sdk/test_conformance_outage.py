@@ -2,9 +2,11 @@
 The cases count requests and move the library's clock, so that a busy machine changes nothing."""
 import uuid
 
+from conformance import cases, peers
 from conformance.outage import App, OutageCase, Process, in_each_language
 from lib.main import main
 from lib.programs import wait_for
+from lib.up import ANY_PORT, UpCase
 from test_conformance import setUpModule  # noqa: F401
 
 
@@ -125,6 +127,28 @@ class FailFast(OutageCase):
         wait_for(lambda: process.try_submit(1, queue=full)["thrown"]["code"] == "queue_full",
                  "the broker's refusal")
         self.assert_bridges_a_restart(app, process)
+
+    @in_each_language
+    def test_handlers_keep_waiting(self, app: App) -> None:
+        app.gateway.switch("reply_no_broker")
+        worker = peers.Worker(self.cluster, [app.subject, "work", 1], MUSTER_URL=app.gateway.url)
+        self.assertIn("hello", worker.hello)
+        worker.send(cases.step_sending_job(cases.A, "submit", {"kind": "echo", "args": 1})["send"])
+        while "error" not in worker.said.get(cases.A, {}):
+            worker.merge_report_line(worker.receive())
+        worker.send(cases.step_sending_job(cases.B, "submit", {"kind": "echo", "args": 2})["send"])
+        app.gateway.await_tries(2, 3)
+
+
+class Variables(UpCase):
+    def test_the_programs_pass_them_on_without_a_word(self) -> None:
+        self.save_file("muster.yaml",
+                       "worker: {exec: {work: echo $MUSTER_SPOOL $MUSTER_FAIL_FAST}}")
+        up = self.start("up", "--data", "data", *ANY_PORT,
+                        environment={"MUSTER_SPOOL": "spool", "MUSTER_FAIL_FAST": "false"})
+        self.assertEqual(self.run_for_result().split(), ["spool", "false"])
+        self.assertEqual(up.stop(), 0)
+        self.assertNotRegex(up.log(), "MUSTER_SPOOL|MUSTER_FAIL_FAST")
 
 
 if __name__ == "__main__":
