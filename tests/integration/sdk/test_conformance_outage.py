@@ -74,10 +74,10 @@ class FailFast(OutageCase):
 
     @in_each_language
     def test_waiting_submits_stop_with_the_first(self, app: App) -> None:
-        app.gateway.switch("reply_no_broker")
-        process = app.start("10m", MUSTER_SPOOL="")
+        app.gateway.switch("reply_502")
+        process = app.start("5m", MUSTER_SPOOL="")
         commands = []
-        for args, seconds in ("first", 200), ("second", 200), ("third", 201):
+        for args, seconds in ("first", 100), ("second", 100), ("third", 101):
             commands.append(process.begin_submit(args))
             app.gateway.await_tries(args, 1)
             process.ask("skip_time", seconds=seconds)
@@ -105,7 +105,7 @@ class FailFast(OutageCase):
         process.configure(url=other.gateway.url)
         self.assert_bridges_a_restart(other, process)
         self.time_out(other, process)
-        process.configure(timeout="10m")
+        process.configure(timeout="5m")
         self.assert_bridges_a_restart(other, process)
 
     @in_each_language
