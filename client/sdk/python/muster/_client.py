@@ -17,7 +17,7 @@ from ._errors import InvalidError, JobFailedError, MusterError, SubmitError, Sub
 from ._http import request
 from ._info import BatchInfo, JobInfo, parse_batch, parse_job
 from ._options import Duration, Options, check_name, normalize_options, to_milliseconds
-from ._outbox import Entry, get_outbox
+from ._outbox import Entry, Patience, get_outbox
 from ._run import running
 from ._values import dump_lossless, load_result
 
@@ -125,6 +125,11 @@ def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[
                for each in submissions]
 
 
+def _patience() -> Patience:
+    """A handler holds up no web request, so its submits never fail fast."""
+    return "timeout" if running.get(None) else "fail_fast"
+
+
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
     if any(each._after_commit for each in submissions):
         from .django._commit import defer_in_transaction  # only such jobs need Django
@@ -140,7 +145,7 @@ def submit_now(submissions: list[Submission[R]], alone: bool = False) -> list[Su
             fake._run_attempt(job)
         return sent
     with jobs_within_submit_hooks(submissions) as jobs:
-        entries, settled = get_outbox().queue_and_send(jobs, block=True)
+        entries, settled = get_outbox().queue_and_send(jobs, _patience(), block=True)
         settled.result()
         return _to_submitted_or_raise(submissions, entries, alone)
 
@@ -156,7 +161,7 @@ async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> lis
             await fake._arun_attempt(job)
         return sent
     with jobs_within_submit_hooks(submissions) as jobs:
-        entries, settled = get_outbox().queue_and_send(jobs, block=False)
+        entries, settled = get_outbox().queue_and_send(jobs, _patience(), block=False)
         await asyncio.wrap_future(settled)
         return _to_submitted_or_raise(submissions, entries, alone)
 

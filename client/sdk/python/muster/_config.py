@@ -62,6 +62,7 @@ class Config:
     url: str | None = None
     token: str | None = field(default=None, repr=False)
     timeout: float = 10  # seconds
+    fail_fast: bool | None = None  # None until MUSTER_FAIL_FAST is read
     hooks: list[Hook] = field(default_factory=list)
     entered_fake: Fake | None = None
     is_draining: bool = False  # the worker wants this process to end
@@ -95,13 +96,17 @@ config = Config()
 
 
 def configure(*, url: str | None = None, token: str | None = None,
-              timeout: Duration = None) -> None:
+              timeout: Duration = None, fail_fast: bool | None = None) -> None:
     """Overrides MUSTER_URL and MUSTER_API_TOKEN, and sets how long a call is retried."""
     if timeout is not None:
         seconds = to_milliseconds(timeout, "timeout") / 1000
         if not 0 < seconds <= 300:  # the broker forgets a generated key after ten minutes
             raise InvalidError(f"timeout is {timeout}; use 1ms to 5m")
         config.timeout = seconds
+    if fail_fast is not None:
+        if not isinstance(fail_fast, bool):
+            raise InvalidError(f"fail_fast is {fail_fast!r}; use True or False")
+        config.fail_fast = fail_fast
     config.url = url or config.url
     config.token = token or config.token
 

@@ -34,11 +34,12 @@ class Failure(MusterError):
     """The failure of one request. If it is `in_doubt`, the request may have taken effect."""
 
     def __init__(self, message: str, code: str, temporary: bool, in_doubt: bool,
-                 status: int | None = None) -> None:
+                 status: int | None = None, proxy_status: int = 0) -> None:
         super().__init__(message, code)
         self.temporary = temporary
         self.in_doubt = in_doubt
         self.status = status  # None unless muster web itself has answered
+        self.proxy_status = proxy_status  # 0 unless something else has answered
 
 
 def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
@@ -53,7 +54,20 @@ def bad_answer_failure(url: str, status: int = 200) -> Failure:
     """Builds the Failure for an answer that is not muster web's, such as a proxy's error page."""
     in_doubt = not 300 <= status < 500
     return Failure(f"{url} answered with status {status}, but not as muster web does",
-                   "bad_answer", in_doubt or status in (408, 429), in_doubt)
+                   "bad_answer", in_doubt or status in (408, 429), in_doubt, proxy_status=status)
+
+
+def url_setting() -> str:
+    return config.url or os.environ.get("MUSTER_URL") or DEFAULT_URL
+
+
+@functools.lru_cache(maxsize=1)
+def _parse_urls(setting: str) -> list[str]:
+    urls = [url.strip().rstrip("/") for url in setting.split(",")]
+    if not all(map(_URL.fullmatch, urls)):
+        shown = re.sub("//.*@", "//...@", setting)
+        raise InvalidError(f"MUSTER_URL or url is {shown!r}; use one such as {DEFAULT_URL}")
+    return urls
 
 
 @functools.lru_cache(maxsize=1)
@@ -130,16 +144,14 @@ class Call:
     """The requests of one call, which are repeated until the configured timeout.
 
     `wait` is how long the server may take on purpose, and `limit` ends the call sooner; in seconds.
+    A `single_try` goes to each URL at most once.
     """
 
     _failovers = 0  # shared, so that a call begins with the URL that worked last
 
-    def __init__(self, wait: float = 0, limit: float = math.inf, token: str | None = None) -> None:
-        setting = config.url or os.environ.get("MUSTER_URL") or DEFAULT_URL
-        self._urls = [url.strip().rstrip("/") for url in setting.split(",")]
-        if not all(map(_URL.fullmatch, self._urls)):
-            shown = re.sub("//.*@", "//...@", setting)
-            raise InvalidError(f"MUSTER_URL or url is {shown!r}; use one such as {DEFAULT_URL}")
+    def __init__(self, wait: float = 0, limit: float = math.inf, token: str | None = None, *,
+                 single_try: bool = False) -> None:
+        self._urls, self._is_single_try = _parse_urls(url_setting()), single_try
         self._headers = {"Content-Type": "application/json"}
         token = token or config.token or os.getenv("MUSTER_API_TOKEN") or os.getenv("MUSTER_TOKEN")
         if token:
@@ -174,7 +186,7 @@ class Call:
         """Makes one request, and returns its answer or raises a Failure."""
         reused = _pop_idle_connection(self.url) if self._may_reuse else None
         left = self._seconds_left
-        if reused:  # a reused connection may be dead, so leave half of the time for a new one
+        if reused and not self._is_single_try:  # it may be dead, so leave time for a new connection
             left = min(left, (left + self._wait) / 2)
         self._may_reuse = False
         reply = _exchange(self.url, reused, method, path, body, self._headers | headers,
@@ -208,6 +220,8 @@ class Call:
     def fail_over_and_pause(self) -> bool:
         """Switches to the next URL, and pauses after each round. Returns whether time is left."""
         if not self.fail_over():
+            if self._is_single_try:
+                return False
             rounds = self._failures // len(self._urls)
             pause = min(0.025 * 2**rounds, 1) * random.uniform(0.5, 1)
             time.sleep(max(0, min(pause, self._seconds_left)))

@@ -5,17 +5,20 @@ import json
 import os
 import secrets
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any
+from typing import Any, Literal
 
 from ._errors import MusterError
 from ._http import Call, Failure, failure_from_error
+from ._outage import get_outage
 from ._values import to_json
 
 _LINES_MAX = 1000
 _BYTES_MAX = 1 << 20  # small for muster web, and for nginx's default
 _COLLECT_MAX = 0.02  # seconds
+_FAIL_FAST_LIMIT = 0.5 - _COLLECT_MAX
 _GROUPING = "group_key", "unique_key", "batch", "after"
 _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io")
 
@@ -50,6 +53,8 @@ class Entry:
 
 
 Post = tuple[list[Entry], Future[None]]  # one caller's jobs, and the future that it waits for
+# How long a submit is retried: for the timeout, or only until an outage is known.
+Patience = Literal["timeout", "fail_fast"]
 
 
 def _split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
@@ -84,15 +89,25 @@ def _parse_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
     return answers
 
 
+def send_lines(call: Call, lines: list[bytes], *, bulk: bool,
+               temporary_key: bool) -> list[dict[str, Any] | Failure]:
+    """Makes one request, and returns the answer to each line."""
+    path = "/v1/jobs/bulk?watch_tokens=true&" if bulk else "/v1/jobs?"
+    path += f"temporary_key={'true' if temporary_key else 'false'}"
+    try:
+        answers = call.send_and_parse("POST", path, functools.partial(_parse_answers, len(lines)),
+                                      b"\n".join(lines))
+    except Failure as failure:
+        answers = [failure] * len(lines)
+    get_outage().record_answers(answers)
+    return answers
+
+
 def _send_entries_once(call: Call, entries: list[Entry]) -> list[Entry]:
     """Makes one request. Returns the entries to try again."""
-    path = "/v1/jobs/bulk?watch_tokens=true&" if len(entries) > 1 else "/v1/jobs?"
-    path += f"temporary_key={to_json(entries[0].has_generated_key)}"
     try:
-        answers = call.send_and_parse("POST", path, functools.partial(_parse_answers, len(entries)),
-                                      b"\n".join(entry.line for entry in entries))
-    except Failure as failure:
-        answers = [failure] * len(entries)
+        answers = send_lines(call, [entry.line for entry in entries], bulk=len(entries) > 1,
+                             temporary_key=entries[0].has_generated_key)
     except BaseException:
         for entry in entries:
             entry.may_exist = True
@@ -109,14 +124,32 @@ def _send_entries_once(call: Call, entries: list[Entry]) -> list[Entry]:
     return again
 
 
-def _send_until_settled(entries: list[Entry], keys: Iterator[str], wait_for_shards: bool) -> None:
+def _fails_fast(patience: Patience) -> bool:
+    return patience == "fail_fast" and get_outage().fails_fast()
+
+
+def _probe(entry: Entry) -> None:
+    """Gives one job a single short try during an outage. Raises if the outage goes on."""
+    call, began = Call(limit=_FAIL_FAST_LIMIT, single_try=True), time.monotonic()
+    while _send_entries_once(call, [entry]) and get_outage().fails_fast():
+        if isinstance(failure := entry.outcome, Failure) and not call.fail_over_and_pause():
+            get_outage().record_failure(failure, began)
+            raise failure
+
+
+def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Patience,
+                        wait_for_shards: bool) -> None:
     """Sends the entries until each has a final outcome.
 
     Without `wait_for_shards`, it returns when all that remain wait for a shard. Raises if the time
     runs out, or if the settings are wrong.
     """
-    call, count = Call(), len(entries)
+    call, count, began = Call(), len(entries), time.monotonic()
     while entries:
+        if _fails_fast(patience):
+            _probe(entries[0])
+            entries = [*filter(Entry.is_pending, entries)]
+            continue
         again = _send_entries_once(call, entries[:count])
         entries = again + entries[count:]
         count = len(entries)
@@ -130,6 +163,7 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], wait_for_shar
             # New keys need no pause.
             may_retry = call.has_time_left() if movable else call.fail_over_and_pause()
             if not may_retry:
+                get_outage().record_failure(failure, began)
                 raise failure
             if failure.code == "no_broker":
                 # Probe with one job, which is refused at once; a bulk request would wait, and end
@@ -143,7 +177,8 @@ def _is_single_broker_failure(part: list[Entry], failure: MusterError) -> bool:
         failure.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
 
 
-def _send_submits(posts: list[Post], keys: Iterator[str], wait_for_shards: bool) -> list[Post]:
+def _send_submits(posts: list[Post], keys: Iterator[str], patience: Patience,
+                  wait_for_shards: bool) -> list[Post]:
     """Sends the entries of all posts. Returns the posts that still wait for a shard."""
     entries = [entry for own, _ in posts for entry in own if entry.is_pending()]
     hold_groups = False  # later jobs of groups must not overtake one that waits or is in doubt
@@ -151,7 +186,7 @@ def _send_submits(posts: list[Post], keys: Iterator[str], wait_for_shards: bool)
         part = [entry for entry in request
                 if entry.is_pending() and not (hold_groups and entry.grouped)]
         try:
-            _send_until_settled(part, keys, wait_for_shards)
+            _send_until_settled(part, keys, patience, wait_for_shards)
         except MusterError as error:
             ends_all = wait_for_shards or not _is_single_broker_failure(part, error)
             if any(entry.grouped and entry.is_pending() for entry in part):
@@ -173,14 +208,17 @@ class Outbox:
         prefix = secrets.token_urlsafe(16)
         # Keys that follow each other are cheaper for the broker than random ones.
         self._keys = map(f"{prefix}{{:09x}}".format, itertools.count())
-        self._waiting: list[Post] = []
+        self._waiting: dict[Patience, list[Post]] = {}  # these never share a request
         self._lock = threading.Lock()
         self._send_lock = threading.Lock()
+        # Submits have their own threads, since other calls wait for their timeout in an outage.
+        self._send_threads = ThreadPoolExecutor(64, "muster-submit")
         self.threads = ThreadPoolExecutor(32, "muster-http")
         # Steps wait for submits, so they must not fill the threads that send those.
         self.step_threads = ThreadPoolExecutor(32, "muster-steps")
 
-    def queue_and_send(self, jobs: list[dict[str, Any]], *, block: bool) -> Post:
+    def queue_and_send(self, jobs: list[dict[str, Any]], patience: Patience, *,
+                       block: bool) -> Post:
         """Queues the jobs. The returned future is done when their entries have outcomes.
 
         The caller that finds the outbox empty sends all that gathers there: in its own thread with
@@ -190,15 +228,15 @@ class Outbox:
         settled: Future[None] = Future()
         settled.set_running_or_notify_cancel()
         with self._lock:
-            first = not self._waiting
-            self._waiting.append((entries, settled))
+            first = patience not in self._waiting
+            self._waiting.setdefault(patience, []).append((entries, settled))
         if first and block:
-            self._flush()
+            self._flush(patience)
         elif first:
-            self.threads.submit(self._flush)
+            self._send_threads.submit(self._flush, patience)
         return entries, settled
 
-    def _flush(self) -> None:
+    def _flush(self, patience: Patience) -> None:
         has_lock = False
         posts: list[Post] = []
         waiting: list[Post] = []
@@ -207,10 +245,11 @@ class Outbox:
                 has_lock = self._send_lock.acquire(timeout=_COLLECT_MAX)
             finally:
                 with self._lock:
-                    posts, self._waiting = self._waiting, []
-            if left := _send_submits(posts, self._keys, wait_for_shards=False):
+                    posts = self._waiting.pop(patience)
+            if left := _send_submits(posts, self._keys, patience, wait_for_shards=False):
                 # Jobs for an unreachable shard are retried in a thread, so other callers go on.
-                threading.Thread(target=self._retry_for_shards, args=(left,), daemon=True).start()
+                threading.Thread(target=self._retry_for_shards, args=(left, patience),
+                                 daemon=True).start()
                 waiting = left
         finally:
             if has_lock:
@@ -220,9 +259,9 @@ class Outbox:
                 if future not in later:
                     future.set_result(None)
 
-    def _retry_for_shards(self, posts: list[Post]) -> None:
+    def _retry_for_shards(self, posts: list[Post], patience: Patience) -> None:
         try:
-            _send_submits(posts, self._keys, wait_for_shards=True)
+            _send_submits(posts, self._keys, patience, wait_for_shards=True)
         finally:
             for _, future in posts:
                 future.set_result(None)

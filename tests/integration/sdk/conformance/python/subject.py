@@ -311,6 +311,7 @@ def run_management_command(do, options, name=None, entry=None, entries=None, **r
         "api": lambda: muster.api(**request, **options),
         "page": lambda: request_page(**request),
         "skip_time": lambda: skip_time(**request),
+        "configure": lambda: muster.configure(**options),
         "schedules": lambda: fake.schedules,
         "inline": lambda: setattr(fake, "inline", True),
         "clear": lambda: fake.clear(),

@@ -1,0 +1,51 @@
+"""Remembers that submits reach no broker, so that later ones fail fast."""
+import functools
+import math
+import os
+import time
+
+from ._config import config
+from ._errors import InvalidError
+from ._http import Failure, url_setting
+
+_QUIET_TIME = 300  # seconds without a failed submit, after which an outage is forgotten
+_NO_BROKER_CODES = "unreachable", "no_broker", "timeout", "shutting_down"
+_BROKER_CODES = "queue_full", "too_many_lanes", "key_conflict", "disk_reserve", "shard_away"
+
+
+class Outage:
+    def __init__(self) -> None:
+        self._timeout = 0.0  # the timeout that has passed in vain, or 0
+        self._answered_at = self._failed_at = -math.inf
+
+    def fails_fast(self) -> bool:
+        return (_is_fail_fast_on() and config.timeout <= self._timeout
+                and time.monotonic() - self._failed_at < _QUIET_TIME)
+
+    def record_answers(self, answers: list[dict[str, object] | Failure]) -> None:
+        if any(isinstance(one, dict) or one.code in _BROKER_CODES for one in answers):
+            self._timeout, self._answered_at = 0, time.monotonic()
+
+    def record_failure(self, failure: Failure, began: float) -> None:
+        """Records that a submit has given up. That is no outage if others got through meanwhile."""
+        reached_nobody = failure.code in _NO_BROKER_CODES or failure.proxy_status >= 500
+        if reached_nobody and self._answered_at < began:
+            self._timeout, self._failed_at = config.timeout, time.monotonic()
+
+
+def _is_fail_fast_on() -> bool:
+    if config.fail_fast is None:
+        if (text := os.getenv("MUSTER_FAIL_FAST") or "true") not in ("true", "false"):
+            raise InvalidError(f"MUSTER_FAIL_FAST is {text!r}; use true or false")
+        config.fail_fast = text == "true"
+    return config.fail_fast
+
+
+@functools.lru_cache(maxsize=16)
+def _outage_for(pid: int, urls: str) -> Outage:
+    return Outage()
+
+
+def get_outage() -> Outage:
+    """Returns what this process knows about the configured URLs. A forked child knows nothing."""
+    return _outage_for(os.getpid(), url_setting())
