@@ -1,12 +1,15 @@
 """The Ruby library: its unit tests, its gems, and the examples of docs/ruby.md."""
+import json
 import pathlib
 import re
 import shlex
 import shutil
+import socket
 import tempfile
 import unittest
+import urllib.request
 
-from lib import sdk
+from lib import rails, sdk
 from lib.cluster import Case
 from lib.main import main
 from lib.pages import FENCED, PART, TOP
@@ -96,7 +99,7 @@ def setUpModule():
 
 class Unit(unittest.TestCase):
     def test_library(self):
-        for test in "library", "application", "steps", "page", "http", "open_telemetry":
+        for test in "library", "application", "steps", "page", "http", "spool", "open_telemetry":
             self.assertRegex(sdk.run_for_stdout(*RUBY, LIBRARY / f"test/{test}_test.rb"),
                              r"(?m)^[1-9]\d* runs")
 
@@ -208,6 +211,26 @@ class Page(Case):
         self.assertIn("from a child", worker.log())
         self.assertEqual(worker.stop(), 0)
         self.assertEqual(worker.log().count("the stop hook"), 1)
+
+    def test_the_spool_in_rails_under_a_puma_that_preloads(self):
+        environment = rails.ruby_environment_or_skip("railties", "activejob", "activerecord",
+                                                     "actionmailer", "sqlite3", "puma")
+        rails.copy_application(self.project)
+        with socket.socket() as down:
+            down.bind(("127.0.0.1", 0))
+            puma = self.start_in_project(
+                "ruby", "-rpuma/cli", "-e", "Puma::CLI.new(ARGV).run", "--", "--preload",
+                "--workers=1", "--bind=tcp://127.0.0.1:0", "spool.ru", MUSTER_SPOOL="spool",
+                MUSTER_URL=f"http://127.0.0.1:{down.getsockname()[1]}", **environment)
+            url = wait_for(lambda: re.search(r"Listening on (\S+)\n", puma.out()), "Puma")[1]
+            with urllib.request.urlopen(url, timeout=30) as answer:
+                self.assertEqual(json.load(answer), {"threads": 1, "id": None, "wrong": "invalid"})
+            puma.stop()
+        self.assertNotIn("muster spool", puma.out())
+        self.assertIn("spooling jobs in", (self.project / "log/development.log").read_text())
+        files = [file.read_text() for file in sorted((self.project / "spool").iterdir())]
+        self.assertEqual([re.findall(r"job-\w+", text) for text in files],
+                         [["job-alone"], ["job-first", "job-second"]])
 
     def test_work(self):
         self.cluster.start_broker()

@@ -26,6 +26,7 @@ module Muster
   autoload :Page, "#{__dir__}/muster/page"
   autoload :ScheduleEntry, "#{__dir__}/muster/schedule_entry"
   autoload :Sentry, "#{__dir__}/muster/sentry"
+  autoload :Spool, "#{__dir__}/muster/spool"
   autoload :Worker, "#{__dir__}/muster/worker"
 
   extend Management
@@ -41,8 +42,13 @@ module Muster
     attr_reader :config, :handlers
     # The Railtie sets this to AfterCommit once Active Record is loaded.
     attr_accessor :after_commit
+    # The Railtie holds back the spool's delivery with this, while the settings may still change.
+    attr_writer :booting
 
-    def configure = yield(config)
+    def configure = yield(config).tap { start_spool }
+
+    def start_spool = (client.spool if !@booting && config.spool_dir)
+    def spool_status = client.spool&.folder&.status || SpoolStatus.new(0, 0, 0.0, 0)
 
     def find(id) = backend.find(id)
     def cancel(id) = backend.cancel(id)
@@ -74,6 +80,7 @@ module Muster
       @before_work.each(&:call)
       Aliases.register
       config.hooks.unshift(Sentry) if defined?(::Sentry.with_scope)
+      start_spool
       Worker.new.work
     end
 
@@ -99,13 +106,16 @@ module Muster
     end
 
     # Returns the fake if one is active, and otherwise the Client of this process.
-    def backend
-      return @fake if @fake
+    def backend = @fake || client
 
-      @client = Client.new(config) unless @client&.pid == Process.pid
-      @client
+    def client
+      return @client if @client&.pid == Process.pid
+
+      @client&.close_after_fork
+      @client = Client.new(config)
     end
   end
 end
 
 require "muster/railtie" if defined?(Rails::Railtie)
+Muster.start_spool

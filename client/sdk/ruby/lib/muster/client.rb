@@ -5,20 +5,19 @@ require "time"
 require_relative "http"
 require_relative "outage"
 require_relative "outbox"
+require_relative "client/checks"
 require_relative "client/routes"
 require_relative "client/steps"
 
 module Muster
   # The calls to `muster web`. Each process has its own, with its own connections and keys.
   class Client
+    include Checks
     include Routes
     include Steps
 
-    GROUPING = %i[group_key unique_key batch after].freeze
     POLL = 30 # seconds
     PATIENCE = 10 # seconds that a job may wait for a ready one before a warning
-    LEAST_MAX_PAYLOAD = 1024
-    INFO_LIFETIME = 10 # seconds
 
     attr_reader :pid
 
@@ -34,24 +33,49 @@ module Muster
     end
 
     def submit(submissions)
-      entries = submissions.map { build_entry(_1) }
+      return spool.submit(submissions) if @config.spool_dir && !Muster.in_handler?
+
+      deliver(submissions.map { build_entry(_1) })
+    end
+
+    # The Spool, which this starts if need be, or nil without a folder.
+    def spool
+      path = @config.spool_dir or return
+      @lock.synchronize { @spool = Spool.new(self, @config) unless @spool&.folder&.path == path }
+      @spool
+    end
+
+    # A forked child must not keep its parent's lock on the spool.
+    def close_after_fork = @spool&.folder&.close_lock
+
+    # A job that may be spooled needs a key that outlasts an outage.
+    def build_entry(submission, lasting_key: false)
+      own_key = submission.options[:idempotency_key]
+      key = own_key || generate_key
+      Outbox::Entry.new(submission, key, submission.to_json_line(idempotency_key: key),
+                        !own_key && !lasting_key, 0)
+    end
+
+    # Gives each request a single try. Stops at the first failure, and returns it.
+    def try_once(entries)
+      Outbox.requests(entries).each do |part|
+        failure = @outboxes[false].deliver(part, @outage.single_try(1), wait_for_shards: true)
+        failure ||= part.find(&:foreign_answer?)&.outcome
+        return failure if failure
+      end
+      nil
+    end
+
+    def post_spooled(lines)
+      @outboxes[false].post(lines, HTTP::Deadline.new(@config.timeout), temporary: false)
+    end
+
+    # Sends entries, with retries, and returns their outcomes.
+    def deliver(entries)
       # Jobs for an unreachable shard get a second pass, so that they hold up no others.
       failure = deliver_in_order(entries, wait_for_shards: false)
       failure ||= deliver_in_order(entries.reject(&:outcome), wait_for_shards: true)
       entries.map { _1.outcome || _1.fail_unless_settled(failure) }
-    end
-
-    # Checks a submission without sending it. Returns the SubmitError that it would get, or nil.
-    def find_refusal(submission)
-      @http.check_settings
-      OptionRules.check(submission.options)
-      size = Values.packed_size(JSON.parse(submission.json))
-      return unless size > LEAST_MAX_PAYLOAD && (limit = max_payload) && size > limit
-
-      raise Error.new("#{submission.kind}: args have #{size} bytes; the limit is #{limit} " \
-                      "(max-payload)", code: "too_big")
-    rescue Error => e
-      SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
     end
 
     def find(id) = parse_job(fetch_json("GET", job_path(id), "attempts"))
@@ -93,23 +117,6 @@ module Muster
       warn "muster: #{text}"
     end
 
-    # The broker's limit for args, or nil if muster web is away, too old or without a broker.
-    def max_payload
-      limit, expiry = @max_payload
-      return limit if expiry&.seconds_left&.positive?
-
-      limit = (fetch_max_payload unless @outage.active?)
-      @max_payload = [limit, HTTP::Deadline.new(INFO_LIFETIME)]
-      limit
-    end
-
-    def fetch_max_payload
-      info = @http.request("GET", "/v1/info", HTTP::Deadline.new(1)) { |text| JSON.parse(text) }
-      info["max_payload"] if info.is_a?(Hash) && info["max_payload"].is_a?(Integer)
-    rescue HTTP::Failure
-      nil
-    end
-
     # Sends one request after the other, which keeps the jobs in order. If the timeout passes, it
     # stops and returns the reason, unless this is the first pass and only one shard is to blame.
     def deliver_in_order(entries, wait_for_shards:)
@@ -132,15 +139,6 @@ module Muster
     # overtake one that waits or is in doubt.
     def partition_blocked_group_jobs(part, rest)
       part.any? { _1.grouped && !_1.outcome } ? rest.partition(&:grouped) : [[], rest]
-    end
-
-    def build_entry(submission)
-      options = submission.options
-      key = options[:idempotency_key] || generate_key
-      grouped = GROUPING.any? { options[_1] && options[_1] != [] }
-      Outbox::Entry.new(key, submission.to_json_line(idempotency_key: key),
-                        options[:idempotency_key].nil?,
-                        options.key?(:unique_key), grouped, 0)
     end
 
     # Generates an idempotency key. Sequential keys are cheaper for the broker than random ones.

@@ -8,7 +8,7 @@ module Muster
     FLAGS = { nil => true, "true" => true, "1" => true, "false" => false, "0" => false }.freeze
 
     attr_accessor :slots, :queues, :hooks, :sql_database
-    attr_reader :timeout, :queue_slots
+    attr_reader :timeout, :queue_slots, :spool, :spool_max_files, :spool_max_bytes
     attr_writer :url, :token
 
     def initialize
@@ -16,6 +16,9 @@ module Muster
       @slots = 10
       @queue_slots = {}.freeze
       @hooks = []
+      @spool = true
+      @spool_max_files = 100_000
+      @spool_max_bytes = 1 << 30
     end
 
     def url = @url || read_env("MUSTER_URL") || DEFAULT_URL
@@ -35,6 +38,26 @@ module Muster
 
     def fail_fast=(flag)
       @fail_fast = Options.to_flag(flag, "fail_fast")
+    end
+
+    def spool_dir = @spool_dir ||= read_env("MUSTER_SPOOL")&.then { File.expand_path(_1) }
+
+    def spool_dir=(path)
+      @spool_dir = (File.expand_path(path) unless path.to_s.empty?)
+    rescue TypeError, ArgumentError
+      raise Error, "spool_dir is #{path.inspect}; use the path of a folder"
+    end
+
+    def spool=(mode)
+      @spool = Options.to_spool_mode(mode, "spool")
+    end
+
+    def spool_max_files=(limit)
+      @spool_max_files = check_limit(limit, "spool_max_files")
+    end
+
+    def spool_max_bytes=(limit)
+      @spool_max_bytes = check_limit(limit, "spool_max_bytes")
     end
 
     def queue_slots=(slots)
@@ -59,6 +82,12 @@ module Muster
     end
 
     private
+
+    def check_limit(limit, name)
+      return limit if limit.is_a?(Integer) && limit.positive?
+
+      raise Error, "#{name} is #{limit.inspect}; use an Integer of 1 or more"
+    end
 
     def read_env(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
     def read_env_flag(name) = read_env(name).then { Options.to_flag(FLAGS.fetch(_1, _1), name) }

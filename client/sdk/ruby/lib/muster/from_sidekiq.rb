@@ -90,7 +90,7 @@ module Muster
       job = JSON.parse(payload)
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
-      build_submission(job, **Options.normalize(queue: job["queue"],
+      build_submission(job, **Options.normalize(queue: job["queue"], spool: false,
                                                 idempotency_key: "sidekiq/#{job["jid"]}",
                                                 at: at&.to_f,
                                                 max_attempts: (attempts_left(job) unless dead)))

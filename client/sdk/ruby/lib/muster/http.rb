@@ -7,7 +7,9 @@ module Muster
   class HTTP
     # A request has failed. If `in_doubt`, it may have had its effect all the same.
     class Failure < Error
-      PERMANENT = %w[invalid too_big denied key_conflict too_many_lanes queue_full].freeze
+      BAD_JOB = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict
+                   too_few_members].freeze
+      PERMANENT = (BAD_JOB + %w[denied too_many_lanes queue_full]).freeze
       # The part of muster's message that says whether one request stored the job. It is removed,
       # because a SubmitError says that about all tries together.
       STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/

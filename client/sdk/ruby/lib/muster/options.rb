@@ -13,6 +13,7 @@ module Muster
       number: %i[priority max_attempts expect],
       flag: %i[ordered skip_parked keep_result discard_failed after_commit],
       duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max],
+      spool_mode: %i[spool],
       time: %i[at]
     }.flat_map { |type, names| names.product([type]) }.to_h.freeze
 
@@ -78,6 +79,12 @@ module Muster
 
       def to_flag(value, what)
         value == !!value ? value : raise_invalid(value, what, "true or false")
+      end
+
+      def to_spool_mode(value, what)
+        return :always if value in :always | "always"
+
+        value == !!value ? value : raise_invalid(value, what, "true, false or :always")
       end
 
       private

@@ -9,7 +9,11 @@ module Muster
 
     # A `grouped` job belongs to the lowest of several shards, whatever its key. `doubts` counts the
     # requests that may have stored the job. `away`: none has, and its broker does not answer.
-    Entry = Struct.new(:key, :line, :temporary, :unique, :grouped, :doubts, :away, :outcome) do
+    Entry = Struct.new(:submission, :key, :line, :temporary, :doubts, :away, :outcome) do
+      def grouped = submission.any_option?(%i[group_key unique_key batch after])
+      def follows? = submission.any_option?(%i[ordered debounce after])
+      def foreign_answer? = outcome.is_a?(SubmitError) && outcome.code == "bad_answer"
+
       def fail_unless_settled(reason)
         self.outcome ||= SubmitError.new(reason, idempotency_key: key, may_exist: doubts.positive?)
       end
@@ -34,7 +38,15 @@ module Muster
       fitting.empty? ? entries.first(1) : fitting
     end
 
-    # An outbox holds either generated keys or the callers' own. `next_key` generates one.
+    # Splits entries into those of one request each.
+    def self.requests(entries)
+      rest = entries.dup
+      parts = []
+      parts << rest.shift(entries_for_one_request(rest).size) while rest.any?
+      parts
+    end
+
+    # An outbox holds either temporary keys or lasting ones. `next_key` generates one.
     def initialize(http, outage, next_key)
       @http = http
       @outage = outage
@@ -54,6 +66,20 @@ module Muster
     ensure
       remove_waiting(entries)
       end_turn(entries)
+    end
+
+    # Sends lines of JSON once. Returns their answers; the last one also holds for any rest.
+    def post(jobs, deadline, temporary:)
+      path = "/v1/jobs#{jobs.one? ? "?" : "/bulk?watch_tokens=true&"}temporary_key=#{temporary}"
+      @http.request("POST", path, deadline, body: jobs.join("\n")) do |text|
+        lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
+        answers = lines.map { parse_answer(_1) }
+        @outage.record_answer if answers.any? { _1.is_a?(Submitted) || _1.broker_alive? }
+        answers if answers.size == jobs.size || error_applies_to_rest?(answers.last)
+      end
+    rescue HTTP::Failure => e
+      @outage.record_answer if e.broker_alive?
+      [e]
     end
 
     private
@@ -113,26 +139,12 @@ module Muster
         unsettled = @waiting.keys.reject(&:outcome)
         Outbox.entries_for_one_request(unsettled, limit).each { _1.doubts += 1 }
       end
-      answers = post_entries(entries, deadline)
+      answers = post(entries.map(&:line), deadline, temporary: entries.first.temporary)
       entries.each_with_index { |entry, i| apply_answer(entry, answers[i] || answers.last) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
       movable = entries.select(&:may_change_shard?)
       movable.each { _1.renew_key(@next_key.call) }
       @failure if movable.empty? # new keys need no pause
-    end
-
-    def post_entries(entries, deadline)
-      path = "/v1/jobs#{entries.one? ? "?" : "/bulk?watch_tokens=true&"}" \
-             "temporary_key=#{entries.first.temporary}"
-      @http.request("POST", path, deadline, body: entries.map(&:line).join("\n")) do |text|
-        lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
-        answers = lines.map { parse_answer(_1) }
-        @outage.record_answer if answers.any? { _1.is_a?(Submitted) || _1.broker_alive? }
-        answers if answers.size == entries.size || error_applies_to_rest?(answers.last)
-      end
-    rescue HTTP::Failure => e
-      @outage.record_answer if e.broker_alive?
-      [e]
     end
 
     # muster ends its answer early only with an error that holds for the rest.
@@ -154,8 +166,8 @@ module Muster
       entry.away = false
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
-        # The original can only be our own earlier try.
-        answer.duplicate = false if entry.temporary && !entry.unique
+        # Without such a key, the original can only be our own earlier try.
+        answer.duplicate &&= entry.submission.any_option?(%i[idempotency_key unique_key])
         entry.outcome = answer
       else
         entry.doubts -= 1 unless answer.in_doubt

@@ -22,6 +22,12 @@ module Muster
     # The default for slots is the size of the connection pool in Rails's generated database.yml.
     Muster.config.slots = ENV.fetch("RAILS_MAX_THREADS", "").to_i.nonzero? || 5
 
+    Muster.booting = true
+    config.after_initialize do
+      Muster.booting = false
+      Muster.start_spool
+    end
+
     ActiveSupport.on_load(:active_job) { require "muster/active_job" }
     ActiveSupport.on_load(:active_record) { Muster.after_commit = AfterCommit }
 

@@ -7,6 +7,7 @@ module Muster
                 description].freeze
     JOB_OPTIONS = %i[queue priority delay expires_in max_attempts backoff run_timeout stall
                      total_timeout meta on_failure discard_failed].freeze
+    LIBRARY_OPTIONS = %i[sql after_commit spool].freeze
 
     class << self
       def build(name, schedule)
@@ -37,7 +38,7 @@ module Muster
       # Refuses options that a schedule cannot have. It ignores those such as `ordered`, which only
       # modify a refused one.
       def check_options(options)
-        wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - %i[sql after_commit]
+        wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - LIBRARY_OPTIONS
         return if wrong.empty?
 
         raise Error, "a schedule cannot have #{wrong.join(", ")}; use nil to leave out an option " \

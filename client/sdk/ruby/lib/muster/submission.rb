@@ -3,7 +3,7 @@
 module Muster
   # A job on its way to muster. Its args are copied at once; hooks may still change its options.
   class Submission
-    attr_reader :kind, :args, :json, :options, :sql, :number
+    attr_reader :kind, :args, :json, :options, :sql, :spool, :number
     attr_accessor :on_stored
 
     # Splits submissions wherever the block's value changes. A lone one skips the costly Enumerator.
@@ -29,6 +29,7 @@ module Muster
       options[:on_failure] = "#{kind}#{OnFailure::SUFFIX}" if options[:on_failure] == true
       checked = Options.normalize(options.merge(on_failure: options[:on_failure] || nil))
       @sql = checked.delete(:sql)
+      @spool = checked.delete(:spool) { Muster.config.spool }
       @after_commit = checked.delete(:after_commit) != false
       @options = checked.freeze
       @number = Thread.current[:muster_submits].to_i + 1
@@ -40,6 +41,7 @@ module Muster
       @may_wait = may_wait
     end
 
+    def any_option?(names) = names.any? { options[_1] && options[_1] != [] }
     def may_wait? = !sql || @may_wait
     def after_commit? = @after_commit && may_wait?
 
@@ -73,6 +75,8 @@ module Muster
                          keyword_init: true) do
     alias_method :duplicate?, :duplicate
 
+    def spooled? = false
+
     def result(timeout: nil)
       return Muster.result(id, timeout:) if id
 
@@ -80,6 +84,20 @@ module Muster
                       "to wait for its result", code: "wrong_state")
     end
   end
+
+  # A job that waits in the spool. It has only its idempotency key, and `self[:id]` is nil.
+  class Spooled < Submitted
+    def spooled? = true
+
+    def id
+      raise Error.new("the job is safe in the spool, but has no ID yet; submit it with " \
+                      "spool: false where you need one", code: "spooled")
+    end
+    alias watch_token id
+    alias batch_watch_token id
+  end
+
+  SpoolStatus = Struct.new(:files, :bytes, :oldest_age_s, :refused)
 
   # A job as muster has stored it. `error`, `progress`, attempts and steps have symbols as keys.
   JobInfo = Struct.new(:id, :kind, :queue, :state, :args, :result, :error, :progress, :checkpoint,

@@ -157,7 +157,9 @@ end
 
 def skip_time(seconds)
   before = Process.method(:clock_gettime)
-  Process.define_singleton_method(:clock_gettime) { |clock| before.call(clock) + seconds }
+  Process.define_singleton_method(:clock_gettime) do |clock, *unit|
+    before.call(clock, *unit) + (clock == Process::CLOCK_MONOTONIC ? seconds : 0)
+  end
 end
 
 def run_management_command(command, name, options)
@@ -179,7 +181,9 @@ end
 
 def control_library(action, options)
   case action
-  when "configure" then Muster.configure { |config| options.each { config.send("#{_1}=", _2) } }
+  when "configure"
+    Muster.configure { |config| options.each { |key, value| config.send("#{key}=", value) } }
+  when "spool_status" then Muster.spool_status.to_h
   when "schedules" then FAKE.schedules
   when "inline" then FAKE.inline = true
   when "clear" then FAKE.clear
@@ -187,6 +191,7 @@ def control_library(action, options)
 end
 
 def outcome_as_hash(outcome)
+  return { spooled: true, **outcome.to_h.compact } if outcome.is_a?(Muster::Spooled)
   return outcome.to_h unless outcome.is_a?(Muster::Error)
 
   may_exist = outcome.is_a?(Muster::SubmitError) && outcome.may_exist?

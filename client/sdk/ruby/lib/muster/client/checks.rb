@@ -1,0 +1,53 @@
+# frozen_string_literal: true
+
+module Muster
+  class Client
+    # Finds out early whether muster would refuse a job that waits for a commit or in the spool.
+    module Checks
+      LEAST_MAX_PAYLOAD = 1024
+      ALWAYS_FITS = LEAST_MAX_PAYLOAD / 3 # bytes of JSON; msgpack takes 9 for a float such as 1.0
+      INFO_LIFETIME = 10 # seconds
+
+      # Checks a submission without sending it. Returns the SubmitError that it would get, or nil.
+      def find_refusal(submission)
+        @http.check_settings
+        OptionRules.check(submission.options) if submission.options.any?
+        check_size(submission) if submission.json.bytesize > ALWAYS_FITS
+      rescue Error => e
+        SubmitError.new(e, idempotency_key: submission.options[:idempotency_key])
+      end
+
+      # The broker's limit for args, or nil if muster web is away, too old or without a broker.
+      def max_payload
+        limit, expiry = @max_payload
+        return limit if expiry && !expiry.over?
+
+        limit = (fetch_max_payload unless @outage.active?)
+        @last_max_payload = limit if limit
+        @max_payload = [limit, HTTP::Deadline.new(INFO_LIFETIME)]
+        limit
+      end
+
+      private
+
+      # A job that may be spooled does not wait for the limit, which the spool's thread keeps fresh.
+      def check_size(submission)
+        size = Values.packed_size(JSON.parse(submission.json))
+        return if size <= LEAST_MAX_PAYLOAD
+
+        limit = submission.spool && !Muster.in_handler? && spool ? @last_max_payload : max_payload
+        return unless limit && size > limit
+
+        raise Error.new("#{submission.kind}: args have #{size} bytes; the limit is #{limit} " \
+                        "(max-payload)", code: "too_big")
+      end
+
+      def fetch_max_payload
+        info = @http.request("GET", "/v1/info", HTTP::Deadline.new(1)) { |text| JSON.parse(text) }
+        info["max_payload"] if info.is_a?(Hash) && info["max_payload"].is_a?(Integer)
+      rescue HTTP::Failure
+        nil
+      end
+    end
+  end
+end

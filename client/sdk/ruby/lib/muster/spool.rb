@@ -1,0 +1,87 @@
+# frozen_string_literal: true
+
+require_relative "spool/background"
+require_relative "spool/delivery"
+require_relative "spool/folder"
+require_relative "spool/line"
+require_relative "spool/log"
+
+module Muster
+  # Keeps the submits that muster cannot take as files, for later delivery. See docs/outages.md.
+  class Spool
+    BEHIND = Error.new("it must follow jobs that are still in the spool; let it spool too, or " \
+                       "submit it again later", code: "spool_behind")
+
+    attr_reader :folder
+
+    def initialize(client, config)
+      @client = client
+      @log = Log.new(config.spool_dir)
+      @folder = Folder.new(config, @log)
+      @background = Background.new(client, @folder, @log)
+    end
+
+    def submit(submissions)
+      start = Folder.now
+      Submission.chunks(submissions, &:spool).flat_map do |part|
+        mode = part.first.spool
+        entries = part.map { @client.build_entry(_1, lasting_key: mode) }
+        case mode
+        when :always then write(entries, start, sync: @background.syncs_overdue?)
+        when true then try_then_write(entries, start)
+        else send_without_spool(entries)
+        end
+        entries.map(&:outcome)
+      end
+    end
+
+    private
+
+    def try_then_write(entries, start)
+      behind = @folder.include?(@last_of_outage)
+      failure = @client.try_once(without_overtakers(entries)) unless behind
+      unsent = entries.select { !_1.outcome || _1.foreign_answer? }
+      name = write(unsent, start, sync: true) or return
+      @last_of_outage = name if behind || failure
+      @log.outage(failure) if failure
+    end
+
+    def without_overtakers(entries)
+      entries.any?(&:follows?) && @folder.files? ? entries.reject(&:follows?) : entries
+    end
+
+    # Gives each entry its outcome. Returns the name of the last file, if all were written.
+    def write(entries, start, sync:)
+      entries.each { _1.outcome = @client.find_refusal(_1.submission) }
+      Outbox.requests(entries.reject(&:outcome)).map { write_file(_1, start, sync) }.last
+    rescue SystemCallError, Folder::Full => e
+      reason = "the spool #{@folder.path} cannot take jobs: #{e.message}"
+      @log.lasting(:write, reason)
+      send_instead(entries.reject(&:outcome), reason)
+      nil
+    end
+
+    def write_file(entries, start, sync)
+      name = @folder.add(entries.map { "#{_1.line}\n" }.join, start, sync:)
+      entries.each { _1.outcome = Spooled.new(idempotency_key: _1.key) }
+      @background.track(name, synced: sync)
+      name
+    end
+
+    def send_instead(entries, reason)
+      send_without_spool(entries)
+      entries.select { _1.outcome.is_a?(SubmitError) }.each do |entry|
+        entry.outcome = entry.outcome.exception("#{entry.outcome.message}; #{reason}")
+      end
+    end
+
+    def send_without_spool(entries)
+      followers = entries.select(&:follows?)
+      now = Folder.now
+      if followers.any? && !@background.hurry_until { !@folder.files?(before: now) }
+        followers.each { _1.fail_unless_settled(BEHIND) }
+      end
+      @client.deliver(entries.reject(&:outcome))
+    end
+  end
+end

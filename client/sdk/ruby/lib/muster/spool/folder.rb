@@ -1,0 +1,158 @@
+# frozen_string_literal: true
+
+require "fileutils"
+
+module Muster
+  class Spool
+    # The spool's files, which processes in any language may share. A name is
+    # TIME-WRITER-BYTES.jsonl, so a listing tells the files' order, age and size.
+    class Folder
+      class Full < Error; end
+
+      NAME = /\A\d{16}-\h{8}-\d+\.jsonl\z/
+      MAX_FILE = 64 << 20 # bytes
+      ABANDONED = 3600 # seconds after which nobody still writes a hidden file
+      Survey = Struct.new(:files, :bytes, :oldest, :newest)
+
+      attr_reader :path
+
+      def self.now = Process.clock_gettime(Process::CLOCK_REALTIME, :microsecond)
+      def self.age(name) = [now - name.to_i, 0].max / 1e6
+
+      def initialize(config, log)
+        @config = config
+        @path = config.spool_dir
+        @log = log
+        @writer = SecureRandom.hex(4)
+        @time = 0
+        @naming = Mutex.new
+      end
+
+      def join(name) = "#{path}/#{name}"
+      def include?(name) = name && File.exist?(join(name))
+      def own?(name) = if_present { File.lstat(join(name)).then { _1.file? && _1.owned? } }
+      def names = Enumerator.new { each_name(&_1) }
+      def files?(before: Float::INFINITY) = names.any? { _1.to_i <= before && own?(_1) }
+
+      # The last survey, with what this process has added and deleted since.
+      def usage = @usage || survey
+
+      def each_name
+        Dir.each_child(path, encoding: Encoding::BINARY) do |name|
+          name.match?(NAME) ? yield(name) : delete_if_abandoned(name)
+        end
+      rescue SystemCallError => e
+        @log.stuck(e) unless e.is_a?(Errno::ENOENT)
+      end
+
+      def survey
+        found = Survey.new(0, 0)
+        each_name do |name|
+          count(found, name, 1)
+          found.oldest = [found.oldest || name, name].min
+          found.newest = [found.newest || name, name].max
+        end
+        @usage = found
+      end
+
+      def status
+        files, bytes, oldest = *survey
+        SpoolStatus.new(files, bytes, oldest ? Folder.age(oldest) : 0.0,
+                        Dir.glob("refused/*.jsonl", base: path).size)
+      end
+
+      # Writes a new file for a submit that began at `time`, and returns its name.
+      def add(text, time, sync:)
+        check_room(text.bytesize)
+        name = new_name(text, time)
+        write_atomically(name, text, sync:)
+        count(usage, name, 1)
+        name
+      end
+
+      def replace(name, text) = write_atomically(name, text, via: new_name(text, Folder.now))
+      def delete(name) = if_present { File.delete(join(name)) && count(usage, name, -1) }
+
+      # Puts these lines of a file into refused/, or else the whole file.
+      def refuse(name, reasons, lines = nil)
+        target = "refused/#{name}"
+        write("#{target}.txt", "#{reasons.join("\n")}\n", "ab")
+        lines ? write(target, lines, "ab") : File.rename(join(name), join(target))
+        sync("#{target}.txt", target, "refused", ".")
+        @log.write(:error, "jobs were not delivered, and are in #{join(target)}: #{reasons.first}")
+      end
+
+      def sync(*names)
+        names.each do |name|
+          if_present { File.open(join(name), &:fsync) }
+        rescue Errno::EINVAL, Errno::EISDIR, Errno::EACCES
+          next # not every system can sync a folder
+        end
+      end
+
+      # Yields unless another process is delivering. Returns whether it has.
+      def with_lock
+        flock(File::LOCK_EX | File::LOCK_NB).tap { yield if _1 }
+      ensure
+        flock(File::LOCK_UN) # closing is not enough while a new child has the descriptor too
+        close_lock
+      end
+
+      def close_lock = @lock = @lock&.close
+
+      private
+
+      def flock(operation)
+        (@lock ||= File.open(path)).flock(operation)
+      rescue SystemCallError
+        true # without locks, the keys make a second delivery harmless
+      end
+
+      def new_name(text, time)
+        time = @naming.synchronize { @time = [time, @time + 1].max }
+        "#{time.to_s.rjust(16, "0")}-#{@writer}-#{text.bytesize}.jsonl"
+      end
+
+      def count(totals, name, change)
+        totals.files += change
+        totals.bytes += change * name[(name.rindex("-") + 1)..].to_i
+      end
+
+      def check_room(bytes)
+        raise Full, "a job has more than #{MAX_FILE} bytes" if bytes > MAX_FILE
+        raise Full, "spool_max_files is reached" if usage.files >= @config.spool_max_files
+        raise Full, "spool_max_bytes is reached" if usage.bytes + bytes > @config.spool_max_bytes
+      end
+
+      def write_atomically(name, text, via: name, sync: true)
+        hidden = ".#{via}"
+        write(hidden, text, "wbx")
+        sync(hidden) if sync
+        renamed = File.rename(join(hidden), join(name))
+        sync(".") if sync
+      ensure
+        FileUtils.rm_f(join(hidden)) unless renamed
+      end
+
+      def write(name, text, mode)
+        File.write(join(name), text, mode:, perm: 0o600)
+      rescue Errno::ENOENT
+        FileUtils.mkdir_p(File.dirname(join(name)), mode: 0o700)
+        File.write(join(name), text, mode:, perm: 0o600)
+      end
+
+      def delete_if_abandoned(name)
+        return unless name.delete_prefix(".").match?(NAME) && own?(name)
+
+        if_present { FileUtils.rm_f(join(name)) if Time.now - File.mtime(join(name)) > ABANDONED }
+      end
+
+      # Another process may deliver a file at any moment.
+      def if_present
+        yield
+      rescue Errno::ENOENT
+        nil
+      end
+    end
+  end
+end

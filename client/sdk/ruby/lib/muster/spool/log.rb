@@ -1,0 +1,47 @@
+# frozen_string_literal: true
+
+module Muster
+  class Spool
+    # Tells the application's log what happens to the spool, without flooding it.
+    class Log
+      REPEAT = 60 # seconds
+
+      def initialize(path)
+        @path = path
+        @muted = {}
+      end
+
+      def outage(cause)
+        return if @outage
+
+        @outage = true
+        write(:warn, "spooling jobs in #{@path}: #{cause.message}")
+      end
+
+      def caught_up
+        write(:warn, "the spool #{@path} has caught up") if @outage
+        @outage = false
+      end
+
+      # Reports a condition that may last, at most once in REPEAT for each topic.
+      def lasting(topic, text, level: :error)
+        return if @muted[topic] && !@muted[topic].over?
+
+        @muted[topic] = HTTP::Deadline.new(REPEAT)
+        write(level, text)
+      end
+
+      def stuck(error)
+        topic = error.is_a?(Error) ? error.code : error.class
+        lasting(topic, "the spool #{@path} is held up: #{error.message}")
+      end
+
+      def write(level, text)
+        logger = (::Rails.logger if defined?(::Rails.logger)) || Muster.logger
+        logger.public_send(level, "muster: #{text}")
+      rescue StandardError
+        nil # a broken logger must stop neither a submit nor the delivery
+      end
+    end
+  end
+end

@@ -1,0 +1,70 @@
+# frozen_string_literal: true
+
+require "json"
+require "minitest/autorun"
+require "socket"
+require "timeout"
+require "tmpdir"
+
+# The spool with Ruby's forks, exits and interrupts. The conformance suite has the rest.
+class SpoolTest < Minitest::Test
+  def setup
+    @folder = Dir.mktmpdir("muster-spool-")
+    @server = TCPServer.new("127.0.0.1", 0)
+    @sockets = []
+  end
+
+  def teardown
+    [@server, *@sockets, @program].each(&:close)
+    FileUtils.remove_entry(@folder)
+  end
+
+  { fork: "exit! if fork", daemon: "Process.daemon(true, true)",
+    trap: "trap(:USR1) { exit! if fork }; Process.kill(:USR1, $$)" }.each do |name, code|
+    define_method(:"test_a_child_by_#{name}_takes_over_from_a_parent_that_had_the_lock") do
+      start("Muster.submit('a', spool: :always); gets; #{code}; gets")
+      unanswered = next_submit
+      @program.puts
+      assert_equal unanswered, next_submit
+    end
+  end
+
+  def test_a_submit_in_the_last_exit_hook_is_delivered
+    start("at_exit { Muster.submit('late', spool: :always) }")
+    assert_equal "late", next_submit["kind"]
+  end
+
+  def test_the_timeout_of_the_application_leaves_no_file
+    start(<<~RUBY)
+      File.prepend(Module.new { def fsync = sleep })
+      Muster.config.timeout = 0.01
+      p((Timeout.timeout(0.2) { Muster.submit("a") } rescue $!.class))
+    RUBY
+    assert_equal ["Timeout::Error\n", []], [@program.read, Dir.children(@folder)]
+  end
+
+  def test_a_bulk_is_one_file_and_plain_jobs_have_no_id
+    start(<<~RUBY)
+      class Note; include Muster::Job; muster_options spool: :always; end
+      sent = Muster.bulk { 3.times { Note.perform_async(_1) } }
+      Muster.bulk { Note.perform_async || raise } rescue nil
+      p [sent.uniq.count(&:spooled?), sent.inspect.class, Note.perform_async, Note.perform_bulk([[]])]
+      p Muster::ScheduleEntry.build("note", job: Note, every: 60).key?(:spool)
+    RUBY
+    assert_equal ["[3, String, nil, [nil]]\n", "false\n"], Array.new(2) { @program.gets }
+    assert_equal([3, 1, 1], Dir["#{@folder}/*"].map { File.readlines(_1).size })
+  end
+
+  def start(code)
+    environment = { "MUSTER_SPOOL" => @folder, "RUBYLIB" => "#{__dir__}/../lib",
+                    "MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}" }
+    @program = IO.popen(environment, ["ruby", "-rmuster", "-e", "$>.sync = true; #{code}"], "r+")
+  end
+
+  # Returns the job of the next submit, and leaves that unanswered.
+  def next_submit
+    @sockets << (socket = Timeout.timeout(30) { @server.accept })
+    length = socket.gets("\r\n\r\n")[/^content-length: (\d+)/i, 1]
+    length ? JSON.parse(socket.read(length.to_i)) : next_submit
+  end
+end
