@@ -12,6 +12,7 @@ import {
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
 import { encode, FOR_LINE, type Reader, decodeWithReaderOrFalse } from "./json.js";
 import { checkName } from "./options.js";
+import { outageOf } from "./outage.js";
 import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
 import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
@@ -53,6 +54,8 @@ export interface WaitOptions {
 const POLL_MS = 30_000;
 const LAST_ANSWER_MS = 1000;
 const STARVED_MS = 10_000;
+/** `muster web` cannot answer these without a broker. */
+const BROKER_ROUTES = /^\/v1\/(jobs|batches|queues|schedules)/;
 
 function camelCaseKeys(object: object): object {
   const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
@@ -108,6 +111,7 @@ export async function request<Value>(
     let reply = await call.send(method, path + query, body, token);
     if (typeof reply === "string") {
       const value = decodeWithReaderOrFalse(read, wrapExportAsArray(path, reply));
+      if (value && BROKER_ROUTES.test(path)) outageOf(call).end();
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }

@@ -27,6 +27,11 @@ export interface Wait {
   signal?: AbortSignal | undefined;
 }
 
+interface CallOptions extends Partial<Wait> {
+  /** Each URL gets at most one request, so no time is kept back for a retry. */
+  singleTry?: boolean;
+}
+
 export interface Failure {
   error: MusterError;
   /** Trying again may help. */
@@ -43,6 +48,10 @@ const PERMANENT_CODES = [
   "key_conflict",
   "too_many_lanes",
   "queue_full",
+  "batch_ended",
+  "batch_cycle",
+  "batch_conflict",
+  "too_few_members",
 ];
 /** The codes of a broker that is too old for what `muster web` has asked of it. */
 export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
@@ -148,22 +157,24 @@ function failureFromResponse(url: string, response: Response): Failure {
 
 /** The requests of one call, which are repeated until the configured timeout. */
 export class Call {
-  readonly #urls = baseUrls();
-  readonly #limitMs: number;
+  readonly urls = baseUrls();
+  readonly limitMs: number;
+  readonly began = { wall: Date.now(), steady: performance.now() };
   readonly #waitMs: number;
   readonly #signal: AbortSignal | undefined;
-  readonly #began = { wall: Date.now(), steady: performance.now() };
+  readonly #singleTry: boolean;
   #failovers = state.failovers;
   #failures = 0;
 
-  constructor({ ms, limitMs, signal }: Wait = { ms: 0, limitMs: Infinity }) {
-    this.#limitMs = Math.min(timeoutMs() + ms, limitMs);
+  constructor({ ms = 0, limitMs = Infinity, signal, singleTry = false }: CallOptions = {}) {
+    this.limitMs = Math.min(timeoutMs() + ms, limitMs);
     this.#waitMs = ms;
     this.#signal = signal;
+    this.#singleTry = singleTry;
   }
 
   get url(): string {
-    return this.#urls[this.#failovers % this.#urls.length] as string;
+    return this.urls[this.#failovers % this.urls.length] as string;
   }
 
   /**
@@ -171,8 +182,8 @@ export class Call {
    * one stops while the machine is suspended.
    */
   get #leftMs(): number {
-    const { wall, steady } = this.#began;
-    return this.#limitMs - Math.max(Date.now() - wall, performance.now() - steady);
+    const { wall, steady } = this.began;
+    return this.limitMs - Math.max(Date.now() - wall, performance.now() - steady);
   }
 
   /** Makes one request, and returns the text of a successful answer, or the Failure. */
@@ -183,16 +194,17 @@ export class Call {
     token?: string,
   ): Promise<string | Failure> {
     // One request gets only its share of the time, so a silent server leaves some for the others.
-    const shareMs = this.#waitMs + (this.#limitMs - this.#waitMs) / this.#urls.length;
+    const shareMs = this.#waitMs + (this.limitMs - this.#waitMs) / this.urls.length;
     const leftMs = this.#leftMs;
     const timeoutMs = Math.max(1, Math.min(shareMs, leftMs));
+    const halfMs = this.#waitMs + (leftMs - this.#waitMs) / 2;
     const response = await (state.transport ?? fetchTransport)({
       method,
       url: this.url + path,
       headers: buildHeaders(body, token),
       body,
       timeoutMs,
-      keptTimeoutMs: Math.min(timeoutMs, this.#waitMs + (leftMs - this.#waitMs) / 2),
+      keptTimeoutMs: this.#singleTry ? timeoutMs : Math.min(timeoutMs, halfMs),
       signal: this.#signal,
     });
     this.#signal?.throwIfAborted();
@@ -201,11 +213,16 @@ export class Call {
     return failureFromResponse(this.url, response);
   }
 
+  /** Goes on to the next URL. Returns false if each has had its turn. */
+  failOver(): boolean {
+    state.failovers = ++this.#failovers;
+    return ++this.#failures % this.urls.length !== 0;
+  }
+
   /** Goes on to the next URL, and pauses when all have failed. Returns false if the time is up. */
   async failOverAndPause(): Promise<boolean> {
-    state.failovers = ++this.#failovers;
-    const rounds = ++this.#failures / this.#urls.length;
-    if (Number.isInteger(rounds) && this.#leftMs > 0) {
+    if (!this.failOver() && this.#leftMs > 0) {
+      const rounds = this.#failures / this.urls.length;
       const pauseMs = Math.min(25 * 2 ** rounds, 1000) * (0.5 + Math.random() / 2);
       await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
     }
@@ -215,6 +232,6 @@ export class Call {
 
   /** Whether another request fits. One without time for its answer would end in doubt. */
   get hasTime(): boolean {
-    return this.#leftMs > Math.min(250, this.#limitMs / 4);
+    return this.#leftMs > Math.min(250, this.limitMs / 4);
   }
 }

@@ -9,6 +9,7 @@ import type { Hooks } from "./hooks.js";
 import type { Transport } from "./http.js";
 import type { JobInfo } from "./info.js";
 import type { Run } from "./job.js";
+import type { Outage } from "./outage.js";
 
 export interface Config {
   /**
@@ -20,6 +21,11 @@ export interface Config {
   token?: string | undefined;
   /** How long a call is retried while muster is away. Default: "10s"; at most "5m". */
   timeout?: Duration | undefined;
+  /**
+   * After a submit has reached no broker for a whole `timeout`, later ones make one short try.
+   * Default: MUSTER_FAIL_FAST, or true.
+   */
+  failFast?: boolean | undefined;
   /** Code around submits and runs. The first hook is the outermost. */
   hooks?: readonly Hooks[] | undefined;
 }
@@ -38,6 +44,7 @@ interface State {
   runningJob?: () => Run | undefined;
   /** The number of times that a URL has failed, which selects the one in use. */
   failovers: number;
+  outages?: Record<string, Outage>;
 }
 
 const KEY: unique symbol = Symbol.for("muster.state.1");
@@ -45,7 +52,7 @@ const shared = globalThis as { [KEY]?: State };
 shared[KEY] ??= { config: {}, failovers: 0 };
 export const state: State = shared[KEY];
 
-const SETTINGS = ["url", "token", "timeout", "hooks"];
+const SETTINGS = ["url", "token", "timeout", "failFast", "hooks"];
 // Half of the time for which muster keeps a temporary key, so that no retry comes after it.
 const TIMEOUT_MAX_MS = 5 * 60_000;
 
@@ -60,6 +67,8 @@ export function configure(config: Config): void {
   const unknown = Object.keys(config).find((name) => !SETTINGS.includes(name));
   if (unknown) throw invalidError(`unknown setting "${unknown}"; there are ${SETTINGS.join(", ")}`);
   timeoutMs(config); // throws if the timeout is invalid
+  if (typeof (config.failFast ?? true) !== "boolean")
+    throw invalidError("failFast must be true or false");
   state.config = { ...state.config, ...config };
 }
 

@@ -4,6 +4,7 @@ import { Call, type Failure, failureFromError, badAnswerFailure } from "./http.j
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, OPTIONS } from "./options.js";
+import { isFromBroker, type Outage, outageOf, reachedNoBroker } from "./outage.js";
 import { state } from "./state.js";
 
 /** Jobs of one kind. `args` has the JSON of each. */
@@ -44,6 +45,15 @@ interface Entry {
   settle(outcome: Stored | SubmitError): void;
 }
 
+/** What the entries that share a request have in common. */
+interface Mode {
+  /** Their keys are temporary. */
+  temporary: boolean;
+  /** They come from handlers, which hold up no web request, and so never fail fast. */
+  patient: boolean;
+}
+
+const FAIL_FAST_MS = 500;
 const LINES_MAX = 1000;
 const CHARACTERS_MAX = 2 ** 20 / 3; // at most 1 MiB: small for muster web, and for nginx's default
 const COLLECT_MAX_MS = 20;
@@ -100,6 +110,7 @@ async function sendOnce(
   const reply = await call.send("POST", path, entries.map(({ line }) => line).join("\n"));
   const answers =
     typeof reply === "string" ? parseAnswers(reply, entries.length, call.url) : [reply];
+  if (answers.some((answer) => "id" in answer || isFromBroker(answer))) outageOf(call).end();
   const again: [Entry, Failure][] = [];
   for (const [i, entry] of entries.entries()) {
     const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
@@ -116,33 +127,68 @@ async function sendOnce(
   return again;
 }
 
+const unsettled = (entries: readonly Entry[]) => entries.filter(({ settled }) => !settled);
+
+/** Tries each URL at most once, without pauses. Returns an error if entries remain unsettled. */
+async function tryEachUrl(
+  entries: Entry[],
+  temporary: boolean,
+  limitMs: number,
+): Promise<MusterError | undefined> {
+  const call = new Call({ limitMs, singleTry: true });
+  while (true) {
+    const [again] = await sendOnce(call, unsettled(entries), temporary);
+    if (!again || !call.failOver()) return again?.[1].error;
+  }
+}
+
+/** During an outage, probes with one job. Returns the error, unless a broker has answered. */
+async function probe(
+  outage: Outage,
+  entries: Entry[],
+  temporary: boolean,
+): Promise<MusterError | undefined> {
+  for (const entry of entries) {
+    const error = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
+    if (!outage.failsFast) break;
+    outage.extend();
+    if (error) return error;
+  }
+  return undefined;
+}
+
 /**
  * Sends the entries until they are settled. Without `waitForShards`, it returns when all that
  * remain wait for a shard. Returns the last error if the time ran out.
  */
 async function sendUntilSettled(
   entries: Entry[],
-  temporary: boolean,
+  { temporary, patient }: Mode,
   waitForShards: boolean,
 ): Promise<MusterError | undefined> {
   const call = new Call();
-  let lastError: MusterError | undefined;
-  for (let open = entries; open.length; ) {
+  const outage = outageOf(call);
+  const failsFast = () => !patient && outage.failsFast;
+  const probeError = failsFast() && (await probe(outage, entries, temporary));
+  if (probeError) return probeError;
+  let last: Failure | undefined;
+  for (let open = unsettled(entries); open.length; ) {
     // Without a broker, probe with one job: it is refused at once, while a bulk request would wait
     // and end in doubt.
-    const count = lastError?.code === "no_broker" ? 1 : open.length;
+    const count = last?.error.code === "no_broker" ? 1 : open.length;
     const again = await sendOnce(call, open.slice(0, count), temporary);
     open = [...again.map(([entry]) => entry), ...open.slice(count)];
     const away = again.filter(([entry, failure]) => isShardAway(failure) && !entry.mayExist);
     const movable = away.filter(([entry]) => temporary && !entry.grouped);
     for (const [entry] of movable) renewKey(entry);
     if (!waitForShards && !movable.length && away.length === open.length) return undefined;
-    lastError = again[0]?.[1].error;
-    if (!lastError) continue;
+    last = again[0]?.[1];
+    if (!last) continue;
     const mayRetry = movable.length ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
-    if (!mayRetry) break;
+    if (!mayRetry && reachedNoBroker(last)) outage.begin(call);
+    if (!mayRetry || failsFast()) break;
   }
-  return lastError;
+  return last?.error;
 }
 
 function failUnsettled(entries: readonly Entry[], error: MusterError): void {
@@ -160,18 +206,14 @@ function isSingleBrokerFailure(part: readonly Entry[], { code }: MusterError): b
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
  */
-async function sendAllInOrder(
-  entries: Entry[],
-  temporary: boolean,
-  waitForShards = false,
-): Promise<void> {
+async function sendAllInOrder(entries: Entry[], mode: Mode, waitForShards = false): Promise<void> {
   for (let open = entries, begin = 0, end = 0; begin < open.length; begin = end) {
     for (let size = 0; end < open.length && end - begin < LINES_MAX; end++) {
       size += (open[end] as Entry).line.length + 1;
       if (size > CHARACTERS_MAX && end > begin) break;
     }
     const part = open.slice(begin, end);
-    const lastError = await sendUntilSettled(part, temporary, waitForShards).catch((error) =>
+    const lastError = await sendUntilSettled(part, mode, waitForShards).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
     if (lastError && (waitForShards || !isSingleBrokerFailure(part, lastError)))
@@ -185,19 +227,19 @@ async function sendAllInOrder(
         lastError,
       );
   }
-  const waiting = entries.filter(({ settled }) => !settled);
-  if (waiting.length) await sendAllInOrder(waiting, temporary, true);
+  const waiting = unsettled(entries);
+  if (waiting.length) await sendAllInOrder(waiting, mode, true);
 }
 
 /** Collects the submits that are made together, or while a request is under way. */
 class Outbox {
-  readonly #temporary: boolean;
+  readonly #mode: Mode;
   #waiting: Entry[] = [];
   #inFlight = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(temporary: boolean) {
-    this.#temporary = temporary;
+  constructor(mode: Mode) {
+    this.#mode = mode;
   }
 
   add(entry: Entry): void {
@@ -215,15 +257,19 @@ class Outbox {
     if (!entries.length) return;
     this.#waiting = [];
     this.#inFlight++;
-    await sendAllInOrder(entries, this.#temporary);
+    await sendAllInOrder(entries, this.#mode);
     this.#inFlight--;
     if (state.transport) void this.#flush();
   };
 }
 
-// A request's keys are all temporary, or none is.
-const withGeneratedKeys = new Outbox(true);
-const withOwnKeys = new Outbox(false);
+const outboxes: Record<string, Outbox> = {};
+
+function outboxFor(mode: Mode): Outbox {
+  const key = `${mode.temporary} ${mode.patient}`;
+  outboxes[key] ??= new Outbox(mode);
+  return outboxes[key];
+}
 
 export function idempotencyKeyOf({ options, many }: NewJobs, index: number): string | undefined {
   if (options.idempotencyKey === undefined) return undefined;
@@ -244,6 +290,8 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
   const tails = jobs.keys?.map(encodeOptions); // if one is refused, no job is sent
   const options = { ...jobs.options, ...jobs.keys?.[0] };
   const grouped = GROUPING.some((name) => String(options[name] ?? ""));
+  const temporary = options.idempotencyKey === undefined;
+  const outbox = outboxFor({ temporary, patient: Boolean(state.runningJob?.()) });
   return new Promise((resolve) => {
     const outcomes = new Array<Stored | SubmitError>(jobs.args.length);
     let open = outcomes.length;
@@ -252,7 +300,7 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
       const own = idempotencyKeyOf(jobs, i);
       const key = own ?? generateKey();
       const quoted = own === undefined ? `"${key}"` : encode(own, "idempotencyKey");
-      (own === undefined ? withGeneratedKeys : withOwnKeys).add({
+      outbox.add({
         key,
         line: `${head}${tails?.[i] ?? ""},"idempotency_key":${quoted},"args":${args}}`,
         mayExist: false,

@@ -37,6 +37,7 @@ async function startFakeWeb(t: TestContext, ...steps: Step[]) {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   t.after(close);
   configure({ url });
+  state.outages = {}; // an earlier server may have had this port
   return { url, requests, close, sizes: () => requests.map(({ lines }) => lines.length) };
 }
 
@@ -138,6 +139,26 @@ for (const transport of [nodeTransport, undefined]) {
         assert.deepEqual([error.code, error.mayExist], [code, mayExist], error.message);
         assert.match(error.message, mayExist ? /may have been stored/ : /was not stored/);
       }
+    });
+
+    check("after a whole timeout, submits probe once until a broker answers", async (t) => {
+      const away = problem(503, "no_broker");
+      const late: Step = (response, lines) => {
+        advanceClock(t, 10_000);
+        away(response, lines);
+      };
+      const server = await startFakeWeb(t, late, away, accept, away, accept);
+      await assert.rejects(echo.submit(1), { code: "no_broker" });
+      await assert.rejects(echo.submitMany([1, 2]), /2 of 2 .* was not stored/);
+      await echo.submitMany([1, 2, 3]);
+      assert.deepEqual(server.sizes(), [1, 1, 1, 2, 1, 1]);
+    });
+
+    check("a batch's refusal in a bulk answer is not retried", async (t) => {
+      const ended: Step = (response, lines) =>
+        response.end(toNdjson(lines.map(() => refusedAnswer("batch_ended"))));
+      await startFakeWeb(t, ended, accept);
+      await assert.rejects(echo.submitMany([1, 2]), { code: "batch_ended" });
     });
 
     check("a silent server is given up", async (t) => {

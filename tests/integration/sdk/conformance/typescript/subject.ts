@@ -242,6 +242,7 @@ const commands = {
     const { status } = reply;
     return { status, headers: Object.fromEntries(reply.headers), body: await reply.text() };
   },
+  configure: ({ options }) => configure(camelCaseKeys(options)) ?? null,
   skip_time({ seconds }) {
     const before = performance.now.bind(performance);
     performance.now = () => before() + seconds * 1000;
