@@ -3,6 +3,7 @@
 # It installs nothing and needs no rights. A download that fails is reported, and is no error.
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/django5/  Django 5.2, likewise
+#   build/frameworks/drivers/  Django 5.2, SQLAlchemy and PostgreSQL's drivers, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 # usage: frameworks.sh
 set -u
@@ -14,7 +15,7 @@ frameworks=$top/build/frameworks
 RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid
     ruby-concurrent ruby-i18n ruby-sidekiq ruby-redis-client ruby-connection-pool ruby-railties
     ruby-actionpack ruby-actionview ruby-actionmailer ruby-useragent ruby-rails-html-sanitizer'
-PYTHON='django=6 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django'
+PYTHON='django=6 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django gunicorn'
 
 # from_conda_forge FOLDER PACKAGE...
 from_conda_forge() {
@@ -29,6 +30,11 @@ get_python() {
 
 get_django5() {
     from_conda_forge "$1" django=5.2
+}
+
+# These have a folder of their own, because they are not built for the newest Python.
+get_drivers() {
+    from_conda_forge "$1" django=5.2 sqlalchemy=2 greenlet asyncpg psycopg psycopg2
 }
 
 get_rails() {
@@ -54,3 +60,4 @@ mkdir -p "$frameworks"
 provide rails "Active Job 7.2"
 provide python "Django 6"
 provide django5 "Django 5.2"
+provide drivers "SQLAlchemy"
