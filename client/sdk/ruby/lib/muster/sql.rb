@@ -4,11 +4,14 @@ module Muster
   # Submits within the application's PostgreSQL transaction, with muster.submit().
   module SQL
     CASTS = { number: "int4", flag: "boolean", duration: "interval", time: "timestamptz" }.freeze
+    JOBS_PER_STATEMENT = 1000
 
     class << self
       # Jobs that set the same options share a statement, whose only parameter is their JSON.
       def submit(submissions)
-        submissions.chunk { _1.options.keys | [:idempotency_key] }.flat_map do |names, part|
+        slices = submissions.each_slice(JOBS_PER_STATEMENT)
+        parts = slices.flat_map { |all| all.chunk { _1.options.keys | [:idempotency_key] }.to_a }
+        parts.flat_map do |names, part|
           keys = part.map { _1.options[:idempotency_key] || SecureRandom.uuid }
           rows = part.zip(keys).map do |job, key|
             job.to_json_line(idempotency_key: key, **durations_as_intervals(job))
