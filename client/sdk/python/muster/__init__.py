@@ -19,6 +19,8 @@ from ._schedules import (
     Schedule, Synced, adelete_schedule, aput_schedule, delete_schedule, put_schedule,
     sync_schedules,
 )
+from ._spool import get_spool, spool_status
+from ._spool_folder import SpoolStatus
 from ._sql import asubmit_sql, submit_sql
 from ._steps import AsyncSteps, Steps
 from ._worker import work
@@ -26,14 +28,15 @@ from ._worker import work
 __all__ = [
     "AsyncJob", "AsyncSteps", "Attempt", "BatchInfo", "Discard", "Hold", "Hook", "InvalidError",
     "Job", "JobFailedError", "JobFailure", "JobFilter", "JobInfo", "JobOptions", "MusterError",
-    "Options", "Park", "QueueInfo", "Run", "Schedule", "Signalled", "Snooze", "StepError",
-    "StepInfo", "Steps", "Stopped", "Submission", "SubmitError", "SubmitManyError", "Submitted",
-    "Synced", "aapi", "abatch_results", "acancel", "add_hook", "adelete_schedule", "aget_batch",
-    "aget_job", "alist_jobs", "alist_queues", "api", "aput_schedule", "asend_signal",
+    "Options", "Park", "QueueInfo", "Run", "Schedule", "Signalled", "Snooze", "SpoolStatus",
+    "StepError", "StepInfo", "Steps", "Stopped", "Submission", "SubmitError", "SubmitManyError",
+    "Submitted", "Synced", "aapi", "abatch_results", "acancel", "add_hook", "adelete_schedule",
+    "aget_batch", "aget_job", "alist_jobs", "alist_queues", "api", "aput_schedule", "asend_signal",
     "asubmit_many", "asubmit_sql", "await_for", "batch_results", "cancel", "configure", "current",
     "delete_schedule", "get_batch", "get_job", "job", "list_jobs", "list_queues", "prepare",
-    "put_schedule", "registered_jobs", "send_signal", "submit_many", "submit_sql", "sync_schedules",
-    "wait_for", "work",
+    "put_schedule", "registered_jobs", "send_signal", "spool_status", "submit_many", "submit_sql",
+    "sync_schedules", "wait_for", "work",
 ]
 
 report_sources_to_dev()  # as early as possible, since loading the application may fail
+get_spool()  # delivers what earlier processes have left

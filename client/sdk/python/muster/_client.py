@@ -9,16 +9,19 @@ import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, ParamSpec, TypeVar
 from urllib.parse import quote
 
 from ._config import config
 from ._errors import InvalidError, JobFailedError, MusterError, SubmitError, SubmitManyError
 from ._http import request
 from ._info import BatchInfo, JobInfo, parse_batch, parse_job
-from ._options import Duration, Options, check_name, normalize_options, to_milliseconds
+from ._options import (
+    LOCAL_OPTIONS, Duration, Options, check_name, normalize_options, to_milliseconds,
+)
 from ._outbox import Entry, Patience, get_outbox
 from ._run import running
+from ._spool import Spool, get_spool
 from ._values import dump_lossless, load_result
 
 if TYPE_CHECKING:
@@ -46,9 +49,10 @@ class Submission(Generic[R]):
     # Options that apply unless the caller or a hook sets them.
     _defaults: dict[str, Any] = field(default_factory=dict, repr=False)
     _after_commit: bool = field(default=False, repr=False)
+    _early_id: str | None = field(default=None, repr=False)  # Django's substitute, if it spools
 
     def submit(self) -> Submitted[R]:
-        """Returns when the job is on the broker's disk, or raises SubmitError."""
+        """Returns when the job is on the broker's disk or in the spool, or raises SubmitError."""
         return _submit([self], alone=True)[0]
 
     async def asubmit(self) -> Submitted[R]:
@@ -64,6 +68,8 @@ class Submitted(Generic[R]):
     watch_token: str = field(repr=False)
     batch_watch_token: str | None = field(repr=False)
     _result_type: Any = field(repr=False)
+    spooled: ClassVar[bool] = False
+    idempotency_key: ClassVar[str | None] = None  # only a spooled job has it
 
     def result(self, timeout: Duration = None) -> R:
         """Waits through all retries. Raises JobFailedError unless the job completes."""
@@ -84,6 +90,24 @@ class Submitted(Generic[R]):
         where = f"the result of job {job.id}"
         result: R = load_result(check_result_stored(job.id, job.result), self._result_type, where)
         return result
+
+
+@dataclass(frozen=True)
+class _SpooledFields:
+    idempotency_key: str | None
+    spooled: bool = True
+
+
+class Spooled(_SpooledFields, Submitted[R]):
+    """A job in the spool. With fields of its own, it can be printed, compared and copied."""
+
+    duplicate = False
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in ("id", "watch_token", "batch_watch_token"):
+            raise AttributeError(name)
+        raise MusterError(f"the job is safe in the spool, and has no {name} yet; submit it with "
+                          "spool=False where you need its ID or result", "spooled")
 
 
 def check_result_stored(id: str, result: Any) -> Any:
@@ -112,8 +136,7 @@ def evaluate_options(kind: str, options: Any, arguments: Callable[[], Any]) -> d
 
 
 @contextmanager
-def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
-    """Enters the submit hooks, and yields the jobs in the JSON form of muster's API."""
+def _enter_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[Submission[R]]]:
     with ExitStack() as hooks:
         if config.hooks:  # hooks change copies, since a submission may be submitted again
             submissions = [replace(each, options=dict(each.options)) for each in submissions]
@@ -121,8 +144,57 @@ def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[
                 hooks.enter_context(hook.submit(submissions))
             for each in submissions:
                 each.options = normalize_options(each.kind, each.options)
-        yield [{"kind": each.kind, **each._defaults, **each.options, "args": each.args}
-               for each in submissions]
+        yield submissions
+
+
+def _to_job(submission: Submission[R]) -> dict[str, Any]:
+    job = {"kind": submission.kind, **submission._defaults, **submission.options,
+           "args": submission.args}
+    return {key: value for key, value in job.items() if key not in LOCAL_OPTIONS}
+
+
+@contextmanager
+def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[dict[str, Any]]]:
+    """Enters the submit hooks, and yields the jobs in the JSON form of muster's API."""
+    with _enter_submit_hooks(submissions) as hooked:
+        yield [*map(_to_job, hooked)]
+
+
+def _to_entry(submission: Submission[R], keys: Iterator[str], has_spool: bool) -> Entry:
+    job = _to_job(submission)
+    mode = has_spool and submission.options.get("spool", config.spool)
+    # As the key, the substitute also finds a job that an unanswered try has stored without it.
+    early_id = submission._early_id if mode else None
+    entry = Entry(job, job.get("idempotency_key") or early_id or next(keys), mode)
+    if early_id and "meta" not in submission.options:
+        entry.spooled_meta = f"{early_id} {job['meta']}" if "meta" in job else early_id
+    return entry
+
+
+def _to_entries(submissions: list[Submission[R]]) -> tuple[list[Entry], Spool | None]:
+    """Also returns the spool, if it has a part in this submit. It has none in a handler's."""
+    spool, keys = None if running.get(None) else get_spool(), get_outbox().keys
+    entries = [_to_entry(each, keys, spool is not None) for each in submissions]
+    return entries, spool if spool and spool.is_involved(entries) else None
+
+
+def _send_or_spool(submissions: list[Submission[R]]) -> list[Entry]:
+    entries, spool = _to_entries(submissions)
+    if to_send := spool.begin(entries) if spool else entries:
+        get_outbox().send(to_send, "spool" if spool else _patience(), block=True).result()
+    if spool:
+        spool.finish(entries)
+    return entries
+
+
+async def _asend_or_spool(submissions: list[Submission[R]]) -> list[Entry]:
+    entries, spool = _to_entries(submissions)
+    if to_send := spool.begin(entries) if spool else entries:
+        await asyncio.wrap_future(
+            get_outbox().send(to_send, "spool" if spool else _patience(), block=False))
+    if spool and any(map(Entry.is_unanswered, entries)):
+        await asyncio.wrap_future(get_outbox().step_threads.submit(spool.finish, entries))
+    return entries
 
 
 def _patience() -> Patience:
@@ -144,10 +216,8 @@ def submit_now(submissions: list[Submission[R]], alone: bool = False) -> list[Su
         for job in due:
             fake._run_attempt(job)
         return sent
-    with jobs_within_submit_hooks(submissions) as jobs:
-        entries, settled = get_outbox().queue_and_send(jobs, _patience(), block=True)
-        settled.result()
-        return _to_submitted_or_raise(submissions, entries, alone)
+    with _enter_submit_hooks(submissions) as hooked:
+        return _to_submitted_or_raise(submissions, _send_or_spool(hooked), alone)
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
@@ -160,10 +230,8 @@ async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> lis
         for job in due:
             await fake._arun_attempt(job)
         return sent
-    with jobs_within_submit_hooks(submissions) as jobs:
-        entries, settled = get_outbox().queue_and_send(jobs, _patience(), block=False)
-        await asyncio.wrap_future(settled)
-        return _to_submitted_or_raise(submissions, entries, alone)
+    with _enter_submit_hooks(submissions) as hooked:
+        return _to_submitted_or_raise(submissions, await _asend_or_spool(hooked), alone)
 
 
 def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
@@ -184,6 +252,8 @@ def _to_submitted_or_raise(submissions: list[Submission[R]], entries: list[Entry
             results.append(error)
             if alone:
                 raise error from outcome.__cause__
+        elif "spooled" in outcome:
+            results.append(Spooled(entry.key))
         else:
             results.append(Submitted(outcome["id"], outcome["duplicate"], outcome["watch_token"],
                                      outcome.get("batch_watch_token"), submission.result_type))

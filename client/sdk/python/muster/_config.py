@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
@@ -10,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ._errors import InvalidError
-from ._options import Duration, to_milliseconds
+from ._options import Duration, SpoolMode, normalize_options, to_milliseconds
 from ._process import run_on_loop
 
 if TYPE_CHECKING:
@@ -63,14 +64,26 @@ class Config:
     token: str | None = field(default=None, repr=False)
     timeout: float = 10  # seconds
     fail_fast: bool | None = None  # None until MUSTER_FAIL_FAST is read
+    spool_dir: str | None = None
+    spool: SpoolMode = True
+    spool_max_files: int = 100_000
+    spool_max_bytes: int = 1 << 30
     hooks: list[Hook] = field(default_factory=list)
     entered_fake: Fake | None = None
+    is_worker: bool = False
     is_draining: bool = False  # the worker wants this process to end
     failure_logger: str = "muster"
     around_coroutine: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
     async_to_sync: Callable[..., Any] = _async_to_sync
     sync_to_async: Callable[..., Any] = _sync_to_async
     prepare_task: Callable[..., Submission[Any]] | None = None  # for a task of Django
+
+    @property
+    def sql_database(self) -> str | None:
+        """The alias of the database of Django through which jobs are submitted, or None."""
+        settings = getattr(sys.modules.get("django.conf"), "settings", None)
+        is_loaded = settings is not None and settings.configured
+        return getattr(settings, "MUSTER_SQL_DATABASE", None) if is_loaded else None
 
     @property
     def fake(self) -> Fake | None:
@@ -96,8 +109,10 @@ config = Config()
 
 
 def configure(*, url: str | None = None, token: str | None = None,
-              timeout: Duration = None, fail_fast: bool | None = None) -> None:
-    """Overrides MUSTER_URL and MUSTER_API_TOKEN, and sets how long a call is retried."""
+              timeout: Duration = None, fail_fast: bool | None = None,
+              spool_dir: str | os.PathLike[str] | None = None, spool: SpoolMode | None = None,
+              spool_max_files: int | None = None, spool_max_bytes: int | None = None) -> None:
+    """Overrides the MUSTER_ variables, and sets what calls do while muster is unreachable."""
     if timeout is not None:
         seconds = to_milliseconds(timeout, "timeout") / 1000
         if not 0 < seconds <= 300:  # the broker forgets a generated key after ten minutes
@@ -109,6 +124,22 @@ def configure(*, url: str | None = None, token: str | None = None,
         config.fail_fast = fail_fast
     config.url = url or config.url
     config.token = token or config.token
+    _configure_spool(spool_dir, spool, spool_max_files=spool_max_files,
+                     spool_max_bytes=spool_max_bytes)
+
+
+def _configure_spool(folder: object, mode: SpoolMode | None, **limits: int | None) -> None:
+    config.spool = normalize_options("configure", {"spool": mode}).get("spool", config.spool)
+    for name, limit in limits.items():
+        if limit is not None and (type(limit) is not int or limit < 1):
+            raise InvalidError(f"{name} is {limit!r}; use a whole number from 1")
+        setattr(config, name, limit or getattr(config, name))
+    if folder is not None:
+        if not isinstance(folder, (str, os.PathLike)) or "\0" in str(folder):
+            raise InvalidError(f"spool_dir is {folder!r}; use the path of a folder")
+        config.spool_dir = os.path.abspath(folder) if folder else None
+        from ._spool import get_spool  # it imports this module
+        get_spool()
 
 
 def add_hook(hook: Hook) -> None:

@@ -10,6 +10,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from contextvars import ContextVar
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
@@ -28,6 +29,9 @@ _PERMANENT_CODES = {"invalid", "too_big", "denied", "key_conflict", "too_many_la
 # The part of muster's message that says whether one request stored the job. It is removed, because
 # a SubmitError says that about all tries together.
 _STORED_CLAUSE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
+
+# The spool's thread has connections of its own, since gevent's cannot move between real threads.
+connection_pool = ContextVar("muster.connection_pool", default="")
 
 
 class Failure(MusterError):
@@ -72,7 +76,7 @@ def _parse_urls(setting: str) -> list[str]:
 
 @functools.lru_cache(maxsize=1)
 def _idle_connections(pid: int) -> defaultdict[str, list[tuple[HTTPConnection, float]]]:
-    """The idle connections by URL, each with the time of its last use.
+    """The idle connections by pool and URL, each with the time of its last use.
 
     The cache is keyed by the process ID, so a forked child does not share its parent's sockets.
     """
@@ -81,7 +85,7 @@ def _idle_connections(pid: int) -> defaultdict[str, list[tuple[HTTPConnection, f
 
 def _pop_idle_connection(url: str) -> HTTPConnection | None:
     """Removes an idle connection that is still open from the pool, and closes stale ones."""
-    idle = _idle_connections(os.getpid())[url]
+    idle = _idle_connections(os.getpid())[connection_pool.get() + url]
     with suppress(IndexError):
         while True:
             reused, since = idle.pop()
@@ -136,7 +140,8 @@ def _exchange(url: str, reused: HTTPConnection | None, method: str, path: str, b
         hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""
         raise Failure(f"no answer from {url} ({error}){hint}", "unreachable", True, sent) from error
     if connection.sock:
-        _idle_connections(os.getpid())[url].append((connection, time.time()))
+        _idle_connections(os.getpid())[connection_pool.get() + url].append(
+            (connection, time.time()))
     return response, answer
 
 

@@ -83,7 +83,7 @@ class Job(Generic[P, R]):
         return other
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Submitted[R]:
-        """Returns when the job is on the broker's disk, or raises SubmitError."""
+        """Returns when the job is on the broker's disk or in the spool, or raises SubmitError."""
         return self.prepare(*args, **kwargs).submit()
 
     delay = submit

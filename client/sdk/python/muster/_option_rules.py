@@ -1,4 +1,4 @@
-"""Finds options that muster would certainly refuse, for submits that wait for a commit.
+"""Finds options that muster would certainly refuse, for submits that are sent later.
 
 proto/vectors/job_options.txt keeps these rules the same as muster's.
 """
@@ -33,7 +33,7 @@ _AFTER_MAX = 32
 
 
 def find_option_fault(options: dict[str, Any]) -> str | None:
-    faults = (_find_wrong_value(name, value) for name, value in options.items())
+    faults = (_find_wrong_value(name, value) for name, value in options.items() if name != "args")
     return next(filter(None, faults), None) or _find_conflict(options)
 
 

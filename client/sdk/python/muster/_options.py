@@ -11,6 +11,7 @@ from ._values import dump
 
 Duration: TypeAlias = Union[str, timedelta, None]
 Key: TypeAlias = Union[str, int, UUID, None]
+SpoolMode: TypeAlias = Union[bool, Literal["always"]]
 KeyOfArguments: TypeAlias = Callable[[Mapping[str, Any]], object]
 ExceptionClasses: TypeAlias = Union[type[BaseException], Sequence[type[BaseException]]]
 
@@ -37,6 +38,8 @@ class JobOptions(TypedDict, total=False):
     debounce_max: Duration
     on_failure: str | None
     discard_failed: bool | None
+    spool: SpoolMode | None
+    sql: bool | None
 
 
 class Options(JobOptions, total=False):
@@ -52,6 +55,7 @@ class Options(JobOptions, total=False):
     keep_result: bool | None
 
 
+LOCAL_OPTIONS = "spool", "sql"  # they choose the way to muster, and are never sent
 DURATIONS = {name for name, hint in Options.__annotations__.items() if hint == Duration}
 NAME = re.compile(r"[A-Za-z0-9][\w.:/-]{0,127}", re.ASCII)
 _DURATION = re.compile(r"(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?", re.ASCII)
@@ -86,6 +90,8 @@ def normalize_options(kind: str, options: Mapping[str, Any],
 def _normalize_option(name: str, value: Any, what: str) -> Any:
     if name in ("group_key", "unique_key", "batch", "after") and callable(value):
         return value
+    if name == "spool" and not isinstance(value, bool) and value != "always":
+        raise InvalidError(f"{what} is {value!r}; use True, False or 'always'")
     if name in DURATIONS or isinstance(value, timedelta):
         return f"{to_milliseconds(value, what)}ms"
     if name in ("queue", "batch"):

@@ -12,13 +12,16 @@ from typing import Any, Literal
 
 from ._errors import MusterError
 from ._http import Call, Failure, failure_from_error
+from ._options import SpoolMode
 from ._outage import get_outage
 from ._values import to_json
 
-_LINES_MAX = 1000
-_BYTES_MAX = 1 << 20  # small for muster web, and for nginx's default
+LINES_MAX = 1000
+BYTES_MAX = 1 << 20  # small for muster web, and for nginx's default
 _COLLECT_MAX = 0.02  # seconds
 _FAIL_FAST_LIMIT = 0.5 - _COLLECT_MAX
+_SPOOL_TRY_LIMIT = 1 - _COLLECT_MAX
+BATCH_CODES = "batch_ended", "too_few_members", "batch_cycle", "batch_conflict"
 _GROUPING = "group_key", "unique_key", "batch", "after"
 _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io")
 
@@ -26,10 +29,14 @@ _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io
 class Entry:
     """A job that is being submitted. Its `outcome` becomes muster's answer, or an error."""
 
-    def __init__(self, job: dict[str, Any], key: str) -> None:
-        self.key = key
+    time = 0  # its place in the spool's order, in Unix microseconds
+    spooled_meta: str | None = None  # replaces the job's meta if it is spooled
+
+    def __init__(self, job: dict[str, Any], key: str, spool: SpoolMode = False) -> None:
+        self.job, self.key, self.spool = job, key, spool
         self.line = to_json({**job, "idempotency_key": key}).encode()
         self.has_generated_key = "idempotency_key" not in job
+        self.has_temporary_key = self.has_generated_key and not spool  # an outage may outlast one
         self.can_merge = not self.has_generated_key or "unique_key" in job
         # A grouped job always goes to the lowest shard, whatever its key is.
         self.grouped = any(map(job.get, _GROUPING))
@@ -37,10 +44,12 @@ class Entry:
         self.given_up = False
         self.outcome: dict[str, Any] | MusterError = _INTERRUPTED
 
-    def is_pending(self) -> bool:
+    def is_unanswered(self) -> bool:
         outcome = self.outcome
-        return outcome is _INTERRUPTED or (
-            isinstance(outcome, Failure) and outcome.temporary and not self.given_up)
+        return outcome is _INTERRUPTED or isinstance(outcome, Failure) and outcome.temporary
+
+    def is_pending(self) -> bool:
+        return not self.given_up and self.is_unanswered()
 
     def waits_for_shard(self) -> bool:
         """Whether the job's broker is unreachable, and has certainly not received the job."""
@@ -53,21 +62,21 @@ class Entry:
 
 
 Post = tuple[list[Entry], Future[None]]  # one caller's jobs, and the future that it waits for
-# How long a submit is retried: for the timeout, or only until an outage is known.
-Patience = Literal["timeout", "fail_fast"]
+# How long a submit is retried: for the timeout, until an outage is known, or not, since it spools.
+Patience = Literal["timeout", "fail_fast", "spool"]
 
 
-def _split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
+def split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
     """Splits the entries into requests, in order.
 
-    One request never mixes generated keys with the caller's own.
+    One request never mixes temporary keys with lasting ones.
     """
     part: list[Entry] = []
     size = 0
     for entry in entries:
         size += len(entry.line) + 1
-        if part and (len(part) == _LINES_MAX or size > _BYTES_MAX
-                     or entry.has_generated_key != part[0].has_generated_key):
+        if part and (len(part) == LINES_MAX or size > BYTES_MAX
+                     or entry.has_temporary_key != part[0].has_temporary_key):
             yield part
             part, size = [], len(entry.line) + 1
         part.append(entry)
@@ -103,15 +112,27 @@ def send_lines(call: Call, lines: list[bytes], *, bulk: bool,
     return answers
 
 
-def _send_entries_once(call: Call, entries: list[Entry]) -> list[Entry]:
+def _mark_temporary(answers: list[dict[str, Any] | Failure], patience: Patience) -> None:
+    """A batch's refusal is final unless earlier lines have failed. A proxy's always spools."""
+    has_temporary = False
+    for failure in (one for one in answers if isinstance(one, Failure)):
+        if failure.code in BATCH_CODES:
+            failure.temporary = has_temporary
+        elif failure.proxy_status and patience == "spool":
+            failure.temporary = True
+        has_temporary |= failure.temporary
+
+
+def _send_entries_once(call: Call, entries: list[Entry], patience: Patience) -> list[Entry]:
     """Makes one request. Returns the entries to try again."""
     try:
         answers = send_lines(call, [entry.line for entry in entries], bulk=len(entries) > 1,
-                             temporary_key=entries[0].has_generated_key)
+                             temporary_key=entries[0].has_temporary_key)
     except BaseException:
         for entry in entries:
             entry.may_exist = True
         raise
+    _mark_temporary(answers, patience)
     again = []
     for entry, answer in zip(entries, answers):
         entry.outcome = answer
@@ -124,14 +145,10 @@ def _send_entries_once(call: Call, entries: list[Entry]) -> list[Entry]:
     return again
 
 
-def _fails_fast(patience: Patience) -> bool:
-    return patience == "fail_fast" and get_outage().fails_fast()
-
-
 def _probe(entry: Entry) -> None:
     """Gives one job a single short try during an outage. Raises if the outage goes on."""
     call, began = Call(limit=_FAIL_FAST_LIMIT, single_try=True), time.monotonic()
-    while _send_entries_once(call, [entry]) and get_outage().fails_fast():
+    while _send_entries_once(call, [entry], "fail_fast") and get_outage().fails_fast():
         if isinstance(failure := entry.outcome, Failure) and not call.fail_over_and_pause():
             get_outage().record_failure(failure, began)
             raise failure
@@ -144,13 +161,14 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
     Without `wait_for_shards`, it returns when all that remain wait for a shard. Raises if the time
     runs out, or if the settings are wrong.
     """
-    call, count, began = Call(), len(entries), time.monotonic()
+    call = Call(limit=_SPOOL_TRY_LIMIT, single_try=True) if patience == "spool" else Call()
+    count, began = len(entries), time.monotonic()
     while entries:
-        if _fails_fast(patience):
+        if patience == "fail_fast" and get_outage().fails_fast():
             _probe(entries[0])
             entries = [*filter(Entry.is_pending, entries)]
             continue
-        again = _send_entries_once(call, entries[:count])
+        again = _send_entries_once(call, entries[:count], patience)
         entries = again + entries[count:]
         count = len(entries)
         away = [entry for entry in again if entry.waits_for_shard()]
@@ -163,7 +181,8 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
             # New keys need no pause.
             may_retry = call.has_time_left() if movable else call.fail_over_and_pause()
             if not may_retry:
-                get_outage().record_failure(failure, began)
+                if patience != "spool":
+                    get_outage().record_failure(failure, began)
                 raise failure
             if failure.code == "no_broker":
                 # Probe with one job, which is refused at once; a bulk request would wait, and end
@@ -182,7 +201,7 @@ def _send_submits(posts: list[Post], keys: Iterator[str], patience: Patience,
     """Sends the entries of all posts. Returns the posts that still wait for a shard."""
     entries = [entry for own, _ in posts for entry in own if entry.is_pending()]
     hold_groups = False  # later jobs of groups must not overtake one that waits or is in doubt
-    for request in _split_into_requests(entries):
+    for request in split_into_requests(entries):
         part = [entry for entry in request
                 if entry.is_pending() and not (hold_groups and entry.grouped)]
         try:
@@ -207,24 +226,22 @@ class Outbox:
     def __init__(self) -> None:
         prefix = secrets.token_urlsafe(16)
         # Keys that follow each other are cheaper for the broker than random ones.
-        self._keys = map(f"{prefix}{{:09x}}".format, itertools.count())
+        self.keys = map(f"{prefix}{{:09x}}".format, itertools.count())
         self._waiting: dict[Patience, list[Post]] = {}  # these never share a request
         self._lock = threading.Lock()
         self._send_lock = threading.Lock()
         # Submits have their own threads, since other calls wait for their timeout in an outage.
         self._send_threads = ThreadPoolExecutor(64, "muster-submit")
         self.threads = ThreadPoolExecutor(32, "muster-http")
-        # Steps wait for submits, so they must not fill the threads that send those.
+        # Steps and the spool must not wait for the threads that other calls have filled.
         self.step_threads = ThreadPoolExecutor(32, "muster-steps")
 
-    def queue_and_send(self, jobs: list[dict[str, Any]], patience: Patience, *,
-                       block: bool) -> Post:
+    def send(self, entries: list[Entry], patience: Patience, *, block: bool) -> Future[None]:
         """Queues the jobs. The returned future is done when their entries have outcomes.
 
         The caller that finds the outbox empty sends all that gathers there: in its own thread with
         `block`, and otherwise in one of the pool.
         """
-        entries = [Entry(job, job.get("idempotency_key") or next(self._keys)) for job in jobs]
         settled: Future[None] = Future()
         settled.set_running_or_notify_cancel()
         with self._lock:
@@ -234,7 +251,7 @@ class Outbox:
             self._flush(patience)
         elif first:
             self._send_threads.submit(self._flush, patience)
-        return entries, settled
+        return settled
 
     def _flush(self, patience: Patience) -> None:
         has_lock = False
@@ -246,7 +263,8 @@ class Outbox:
             finally:
                 with self._lock:
                     posts = self._waiting.pop(patience)
-            if left := _send_submits(posts, self._keys, patience, wait_for_shards=False):
+            wait_for_shards = patience == "spool"  # its single try ends at once
+            if left := _send_submits(posts, self.keys, patience, wait_for_shards):
                 # Jobs for an unreachable shard are retried in a thread, so other callers go on.
                 threading.Thread(target=self._retry_for_shards, args=(left, patience),
                                  daemon=True).start()
@@ -261,7 +279,7 @@ class Outbox:
 
     def _retry_for_shards(self, posts: list[Post], patience: Patience) -> None:
         try:
-            _send_submits(posts, self._keys, patience, wait_for_shards=True)
+            _send_submits(posts, self.keys, patience, wait_for_shards=True)
         finally:
             for _, future in posts:
                 future.set_result(None)

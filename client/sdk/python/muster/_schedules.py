@@ -10,7 +10,7 @@ from ._config import config
 from ._errors import InvalidError, MusterError
 from ._http import request
 from ._job import Job
-from ._options import Duration, JobOptions, check_name, normalize_options
+from ._options import LOCAL_OPTIONS, Duration, JobOptions, check_name, normalize_options
 
 _FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
 _DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",
@@ -70,6 +70,7 @@ def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     own |= {key: at.replace(microsecond=0) for key, at in own.items() if isinstance(at, datetime)}
     entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _DEPENDENT_OPTIONS}
     entry |= normalize_options(what, own, Schedule.__annotations__)
+    entry = {key: value for key, value in entry.items() if key not in LOCAL_OPTIONS}
     if key := next((key for key in _FORBIDDEN_OPTIONS if key in entry), None):
         raise InvalidError(f"{what} cannot have a {key}; set it to None in the schedule")
     if ("cron" in entry) == ("every" in entry):

@@ -256,6 +256,7 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     hello = {"hello": 1, "slots": slots, "kinds": [*kinds, collector.kind],
              "queues": sorted({check_name(name, "the queue") for name in (*queues, *own)})}
     channel = Channel()
+    config.is_worker = True
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
     handler = _JobLogHandler()
     handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))

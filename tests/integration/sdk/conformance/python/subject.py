@@ -312,6 +312,7 @@ def run_management_command(do, options, name=None, entry=None, entries=None, **r
         "page": lambda: request_page(**request),
         "skip_time": lambda: skip_time(**request),
         "configure": lambda: muster.configure(**options),
+        "spool_status": lambda: outcome_as_dict(muster.spool_status()),
         "schedules": lambda: fake.schedules,
         "inline": lambda: setattr(fake, "inline", True),
         "clear": lambda: fake.clear(),
@@ -323,7 +324,7 @@ def outcome_as_dict(outcome):
     if isinstance(outcome, muster.MusterError):
         return {"thrown": {"code": outcome.code, "message": str(outcome),
                            "may_exist": getattr(outcome, "may_exist", None)}}
-    if isinstance(outcome, muster.Submitted):
+    if isinstance(outcome, muster.Submitted) and not outcome.spooled:
         return {name: getattr(outcome, name) for name in ("id", "duplicate", "watch_token")}
     return dataclasses.asdict(outcome)
 

@@ -1,0 +1,189 @@
+"""The spool's folder, which several processes share: its files, its lock, and refused/."""
+import logging
+import math
+import os
+import re
+import stat
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+
+FILE_BYTES_MAX = 64 << 20
+_NAME = re.compile(r"\d{16}-[\da-f]{8}-\d+\.jsonl", re.ASCII)  # TIME-WRITER-BYTES.jsonl
+_HIDDEN_AGE_MAX = 3600  # seconds, after which a file's writer must have died
+_LOG_PAUSE = 60  # seconds
+_CREATE = os.O_WRONLY | os.O_CREAT | getattr(os, "O_BINARY", 0)
+
+
+@dataclass
+class SpoolStatus:
+    """The undelivered files of all processes, and the number of files in refused/."""
+
+    files: int = 0
+    bytes: int = 0
+    oldest_age_s: float = 0
+    refused: int = 0
+
+
+def age_of(name: str) -> float:
+    return max(0, time.time() - int(name[:16]) / 1e6)
+
+
+def _size_of(name: str) -> int:
+    return int(name.rpartition("-")[2].removesuffix(".jsonl"))
+
+
+def log(level: int, message: str) -> None:
+    with suppress(Exception):  # a broken handler must not end a submit or the delivery
+        logging.getLogger("muster").log(level, "muster: %s", message)
+
+
+def _list_folder(path: str) -> Iterator[str]:
+    with suppress(FileNotFoundError, NotADirectoryError), os.scandir(path) as entries:
+        yield from (entry.name for entry in entries)
+
+
+def _write_file(path: str, flag: int, data: bytes, sync: bool) -> None:
+    try:
+        file = os.open(path, _CREATE | flag, 0o600)
+    except FileNotFoundError:
+        os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
+        file = os.open(path, _CREATE | flag, 0o600)
+    try:
+        while data:
+            data = data[os.write(file, data):]
+        if sync:
+            os.fsync(file)
+    finally:
+        os.close(file)
+
+
+class Folder:
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self.usage: SpoolStatus | None = None  # the last survey, with our own changes since
+        self._foreign: set[str] = set()
+        self._logged_at: dict[str, float] = {}
+        self._lock_file: int | None = None
+
+    def report(self, condition: str, detail: object, level: int = logging.ERROR) -> None:
+        """Logs a lasting condition, at most once a minute."""
+        if time.monotonic() - self._logged_at.get(condition, -math.inf) >= _LOG_PAUSE:
+            self._logged_at[condition] = time.monotonic()
+            log(level, f"the spool {self.path} {condition}: {detail}")
+
+    def has(self, name: str) -> bool:
+        """Whether this is the name of a regular file of our user."""
+        if not name:
+            return False
+        try:
+            found = os.lstat(f"{self.path}/{name}")
+        except OSError:
+            return False
+        if stat.S_ISREG(found.st_mode) and (os.name == "nt" or found.st_uid == os.geteuid()):
+            return True
+        self._foreign.add(name)
+        self.report("ignores what belongs to another user, or is no file", name, logging.WARNING)
+        return False
+
+    def names(self) -> Iterator[str]:
+        """Yields the spool's files in no order, and deletes those that were left half written."""
+        for name in _list_folder(self.path):
+            if _NAME.fullmatch(name) and (name not in self._foreign or self.has(name)):
+                yield name
+            elif name[0] == "." and _NAME.fullmatch(name, 1) and self.has(name):
+                with suppress(OSError):
+                    if time.time() - os.path.getmtime(f"{self.path}/{name}") > _HIDDEN_AGE_MAX:
+                        os.unlink(f"{self.path}/{name}")
+
+    def has_files(self, before: float = math.inf) -> bool:
+        with suppress(OSError):
+            return any(int(name[:16]) < before and self.has(name) for name in self.names())
+        return False
+
+    def survey(self) -> tuple[SpoolStatus, str]:
+        """Counts the files. Also returns the newest name."""
+        usage, oldest, newest = SpoolStatus(), "", ""
+        for name in self.names():
+            usage.files += 1
+            usage.bytes += _size_of(name)
+            oldest, newest = min(oldest or name, name), max(newest, name)
+        usage.oldest_age_s = age_of(oldest) if oldest else 0
+        self.usage = usage
+        return usage, newest
+
+    def count_refused(self) -> int:
+        return sum(name.endswith(".jsonl") for name in _list_folder(f"{self.path}/refused"))
+
+    def write(self, name: str, data: bytes, sync: bool = True) -> None:
+        """Creates or replaces a file atomically."""
+        hidden = f"{self.path}/.{name}"
+        try:
+            _write_file(hidden, os.O_EXCL, data, sync)
+            os.replace(hidden, f"{self.path}/{name}")
+        except BaseException:
+            with suppress(OSError):
+                os.unlink(hidden)
+            raise
+        if sync:
+            self.sync(".")
+
+    def sync(self, name: str) -> None:
+        with suppress(OSError):  # the file may be delivered, and not every system syncs folders
+            file = os.open(f"{self.path}/{name}", os.O_RDWR if os.name == "nt" else os.O_RDONLY)
+            try:
+                os.fsync(file)
+            finally:
+                os.close(file)
+
+    def read(self, name: str) -> bytes:
+        """Returns the file's lines, or raises ValueError if it cannot have any."""
+        with open(f"{self.path}/{name}", "rb", buffering=0) as file:
+            if os.fstat(file.fileno()).st_size > FILE_BYTES_MAX:
+                raise ValueError("the file is larger than 64 MiB; split it")
+            data = file.readall().removeprefix(b"\xef\xbb\xbf")
+        if not data or data.isspace():
+            raise ValueError("the file is empty")
+        return data
+
+    def delete(self, name: str) -> None:
+        with suppress(FileNotFoundError):
+            os.unlink(f"{self.path}/{name}")
+        if usage := self.usage:
+            usage.files -= 1
+            usage.bytes -= _size_of(name)
+
+    def refuse(self, name: str, reasons: list[str], lines: bytes | None = None) -> None:
+        """Keeps these lines in refused/, or else the whole file."""
+        target, text = f"{self.path}/refused/{name}", "\n".join(reasons) + "\n"
+        _write_file(f"{target}.txt", os.O_APPEND, text.encode(errors="replace"), sync=True)
+        if lines is None:
+            os.replace(f"{self.path}/{name}", target)
+        else:
+            _write_file(target, os.O_APPEND, lines, sync=True)
+        self.sync("refused")
+        log(logging.ERROR, f"jobs that cannot be delivered are in {target}: {reasons[0]}")
+
+    @contextmanager
+    def try_lock(self) -> Iterator[bool]:
+        """Yields False if another process delivers. Where there are no locks, all may."""
+        is_free = True
+        try:
+            import fcntl
+            self._lock_file = os.open(self.path, os.O_RDONLY)
+            fcntl.flock(self._lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except (ImportError, OSError) as error:
+            is_free = not isinstance(error, BlockingIOError)
+        try:
+            yield is_free
+        finally:
+            if self._lock_file is not None:
+                with suppress(OSError):  # a child that was forked by C code still has the file
+                    fcntl.flock(self._lock_file, fcntl.LOCK_UN)
+            self.close_lock_file()
+
+    def close_lock_file(self) -> None:
+        file, self._lock_file = self._lock_file, None
+        if file is not None:
+            os.close(file)
