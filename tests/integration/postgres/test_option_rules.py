@@ -8,6 +8,7 @@ import unittest
 
 from test_sql_jobs import FromSql
 
+from lib import sdk
 from lib.main import main
 from lib.pages import TOP
 from lib.web import WebCase
@@ -28,6 +29,19 @@ for line in sys.stdin:
         print(find_option_fault(muster.prepare("k", {}, **json.loads(line)).options) or "")
     except muster.InvalidError as error:
         print(error)"""
+TYPESCRIPT = r"""
+const { checkOptions } = require("./src/options.ts");
+const { checkOptionRules } = require("./src/spool/option-rules.ts");
+for (const line of require("node:fs").readFileSync(0, "utf8").split("\n")) {
+  const json = line.replace(/_(\w)(?=\w*":)/g, (_, letter) => letter.toUpperCase());
+  try {
+    checkOptionRules("k", checkOptions("k", JSON.parse(json)));
+    console.log();
+  } catch (error) {
+    if (error.code !== "invalid") throw error;
+    console.log(JSON.stringify(error.message));
+  }
+}"""
 SQL = """
 CREATE FUNCTION refusal(options json) RETURNS text LANGUAGE plpgsql AS $$
 BEGIN
@@ -73,6 +87,10 @@ class Libraries(unittest.TestCase):
 
     def test_python(self):
         self.check("python", sys.executable, "-Bc", PYTHON)
+
+    def test_typescript(self):
+        sdk.skip_without_node_tools()
+        self.check("typescript", "node", "--require=tsx/cjs", "-e", TYPESCRIPT)
 
     def test_each_option_has_both_verdicts(self):
         table = (TOP / "proto/model/job_options.def").read_text()

@@ -64,6 +64,7 @@ export async function submitChildrenAndCollector<Args, Result, Input>(
     ...options,
     batch,
     keepResult: true,
+    spool: false,
     idempotencyKey: batch,
   });
   const collection: Collection = { id, name, ids: sent.map((child) => child.id) };
@@ -77,6 +78,7 @@ export async function submitChildrenAndCollector<Args, Result, Input>(
     },
     keys: undefined,
     many: false,
+    spool: false,
   });
 }
 

@@ -1,6 +1,6 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
-import { invalidError, JobFailedError, MusterError, type SubmitError } from "./errors.js";
+import { invalidError, JobFailedError, MusterError } from "./errors.js";
 import {
   Call,
   type Failure,
@@ -16,11 +16,11 @@ import { outageOf } from "./outage.js";
 import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
 import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
-import { type NewJobs, type Stored, submitOverHttp } from "./submit.js";
+import { type NewJobs, type Outcome, type Stored, submitOverHttp } from "./submit.js";
 
 /** The operations on jobs, which either muster or the fake carries out. */
 export interface Backend {
-  submit(jobs: NewJobs): Promise<(Stored | SubmitError)[]>;
+  submit(jobs: NewJobs): Promise<Outcome[]>;
   /** Gets a job. With `wait`, it waits for the job's end, but may return earlier. */
   get(id: string, wait?: Wait): Promise<JobInfo>;
   cancel(id: string): Promise<JobInfo>;
@@ -271,7 +271,7 @@ export class Submitted<Result = unknown> {
     this.duplicate = stored.duplicate;
   }
 
-  get(): Promise<JobInfo<Result>> {
+  async get(): Promise<JobInfo<Result>> {
     return getJob(this.id);
   }
 
@@ -285,7 +285,7 @@ export class Submitted<Result = unknown> {
     return checkResultStored(job.id, job.result);
   }
 
-  cancel(): Promise<JobInfo> {
+  async cancel(): Promise<JobInfo> {
     return cancel(this.id);
   }
 }

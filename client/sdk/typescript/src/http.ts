@@ -10,6 +10,8 @@ export interface Request {
   timeoutMs: number;
   /** The shorter timeout for a reused connection, which may have died unnoticed. */
   keptTimeoutMs: number;
+  /** The request does not keep the process alive. */
+  background: boolean;
   signal?: AbortSignal | undefined;
 }
 
@@ -30,6 +32,7 @@ export interface Wait {
 interface CallOptions extends Partial<Wait> {
   /** Each URL gets at most one request, so no time is kept back for a retry. */
   singleTry?: boolean;
+  background?: boolean;
 }
 
 export interface Failure {
@@ -38,21 +41,22 @@ export interface Failure {
   temporary: boolean;
   /** The request may have had its effect. */
   inDoubt: boolean;
+  /** The HTTP status, if the whole request was refused. */
+  status?: number;
 }
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
-const PERMANENT_CODES = [
+/** The codes with which muster refuses a job for good. */
+export const REFUSAL_CODES = [
   "invalid",
   "too_big",
-  "denied",
   "key_conflict",
-  "too_many_lanes",
-  "queue_full",
   "batch_ended",
   "batch_cycle",
   "batch_conflict",
   "too_few_members",
 ];
+const PERMANENT_CODES = [...REFUSAL_CODES, "denied", "too_many_lanes", "queue_full"];
 /** The codes of a broker that is too old for what `muster web` has asked of it. */
 export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */
@@ -118,6 +122,12 @@ export function buildHeaders(body: string | undefined, token?: string): Record<s
   };
 }
 
+/** Throws if the URL or the token cannot be right. */
+export function checkSettings(): void {
+  baseUrls();
+  buildHeaders(undefined);
+}
+
 /** Adapts muster's message to the library's users, and names the limit where muster does not. */
 function adaptServerErrorMessage(code: string, message: string): string {
   const namesCause = message.includes("max-") || message.startsWith("step ");
@@ -136,7 +146,7 @@ export function badAnswerFailure(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
   const inDoubt = status < 300 || status >= 500;
   const temporary = inDoubt || status === 408 || status === 429;
-  return { error: new MusterError("bad_answer", message), temporary, inDoubt };
+  return { error: new MusterError("bad_answer", message), temporary, inDoubt, status };
 }
 
 function failureFromResponse(url: string, response: Response): Failure {
@@ -147,12 +157,13 @@ function failureFromResponse(url: string, response: Response): Failure {
     const error = new MusterError("unreachable", text, { cause: response.error });
     return { error, temporary: true, inDoubt: response.sent };
   }
+  const { status, text } = response;
   try {
-    const { code, detail } = JSON.parse(response.text);
+    const { code, detail } = JSON.parse(text);
     if (typeof code === "string" && typeof detail === "string")
-      return { ...failureFromError(code, detail), temporary: response.status >= 500 };
+      return { ...failureFromError(code, detail), temporary: status >= 500, status };
   } catch {} // not JSON
-  return badAnswerFailure(url, response.status);
+  return badAnswerFailure(url, status);
 }
 
 /** The requests of one call, which are repeated until the configured timeout. */
@@ -160,17 +171,19 @@ export class Call {
   readonly urls = baseUrls();
   readonly limitMs: number;
   readonly began = { wall: Date.now(), steady: performance.now() };
+  readonly singleTry: boolean;
+  readonly background: boolean;
   readonly #waitMs: number;
   readonly #signal: AbortSignal | undefined;
-  readonly #singleTry: boolean;
   #failovers = state.failovers;
   #failures = 0;
 
-  constructor({ ms = 0, limitMs = Infinity, signal, singleTry = false }: CallOptions = {}) {
+  constructor({ ms = 0, limitMs = Infinity, signal, singleTry, background }: CallOptions = {}) {
     this.limitMs = Math.min(timeoutMs() + ms, limitMs);
     this.#waitMs = ms;
     this.#signal = signal;
-    this.#singleTry = singleTry;
+    this.singleTry = singleTry ?? false;
+    this.background = background ?? false;
   }
 
   get url(): string {
@@ -204,8 +217,9 @@ export class Call {
       headers: buildHeaders(body, token),
       body,
       timeoutMs,
-      keptTimeoutMs: this.#singleTry ? timeoutMs : Math.min(timeoutMs, halfMs),
+      keptTimeoutMs: this.singleTry ? timeoutMs : Math.min(timeoutMs, halfMs),
       signal: this.#signal,
+      background: this.background,
     });
     this.#signal?.throwIfAborted();
     if ("status" in response && response.status >= 200 && response.status < 300)

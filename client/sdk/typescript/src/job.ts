@@ -13,6 +13,7 @@ import {
   type SubmitOptions,
 } from "./options.js";
 import { encodeWithSchema, type Schema } from "./schema.js";
+import { type Sent, spooledHandle } from "./spooled.js";
 import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
 import { state } from "./state.js";
 import type { Steps } from "./steps.js";
@@ -144,9 +145,9 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     return this;
   }
 
-  /** Resolves when the job is stored; with `sql`, it is stored if the transaction commits. */
+  /** Resolves when the job is stored or spooled; with `sql`, it is stored at the commit. */
   submit(args: Input, options: InSql<Input>): Promise<SubmittedInSql>;
-  submit(args: Input, options?: SubmitOptions<Input>): Promise<Submitted<StoredResult<Result>>>;
+  submit(args: Input, options?: SubmitOptions<Input>): Promise<Sent<StoredResult<Result>>>;
   async submit(args: Input, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     return (await this.#submit([args], options, false))[0];
   }
@@ -156,7 +157,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   submitMany(
     args: Iterable<Input>,
     options?: SubmitOptions<Input>,
-  ): Promise<Submitted<StoredResult<Result>>[]>;
+  ): Promise<Sent<StoredResult<Result>>[]>;
   async submitMany(args: Iterable<Input>, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     if (typeof args !== "object" || !(Symbol.iterator in Object(args)))
       throw invalidError(`${this.kind}: submitMany() needs an array with the args of each job`);
@@ -180,7 +181,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
         );
       }
       const keys = computeKeyOptions(kind, submission.options, all);
-      const jobs = { definition: this, args, options, keys, many };
+      const jobs = { definition: this, args, options, keys, many, spool: submission.options.spool };
       if (!jsonb) return storeJobs(jobs);
       if (typeof sql !== "function")
         throw invalidError(`${kind}: sql must be a function (text, values)`);
@@ -203,7 +204,10 @@ function parseFailureMeta(meta = ""): JobFailure {
 
 export async function storeJobs(jobs: NewJobs): Promise<Submitted[]> {
   const outcomes = await currentBackend().submit(jobs);
-  const results = outcomes.map((outcome) => ("id" in outcome ? new Submitted(outcome) : outcome));
+  const results = outcomes.map((outcome) => {
+    if ("id" in outcome) return new Submitted(outcome);
+    return outcome instanceof SubmitError ? outcome : spooledHandle(outcome.idempotencyKey);
+  });
   const first = results.find((result) => result instanceof SubmitError);
   if (first) throw jobs.many ? new SubmitManyError(results, first) : first;
   return results as Submitted[];

@@ -1,13 +1,15 @@
 // The entry point for Node, whose own HTTP client takes a quarter of the time that fetch takes.
 import http from "node:http";
 import https from "node:https";
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import type { Transport } from "./http.js";
+import { currentSpool } from "./spool/spool.js";
 import { state } from "./state.js";
 
 export * from "./index.js";
 
 const IDLE_MAX_MS = 2000;
+const BACKGROUND_CONNECT_MS = 1500;
 const idleSince = new WeakMap<Socket, number>();
 
 /**
@@ -21,8 +23,20 @@ function closeIdleSockets(agent: http.Agent, idleMs: number): void {
       if ((idleSince.get(socket) ?? Infinity) <= limit) socket.destroy();
 }
 
+/** Lets the process end during the request. A connect would keep it alive, so it gets less time. */
+function unrefRequest(request: http.ClientRequest, giveUp: () => void): void {
+  request.on("socket", (socket) => {
+    socket.unref();
+    if (!socket.connecting) return;
+    const limit = () =>
+      setTimeout(() => socket.connecting && giveUp(), BACKGROUND_CONNECT_MS).unref();
+    if (isIP(request.host)) limit();
+    else socket.once("lookup", limit);
+  });
+}
+
 // The global agents keep connections, and have the application's settings for proxies and TLS.
-const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, ...options }) =>
+const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, background, ...options }) =>
   new Promise((resolve) => {
     const secure = url.startsWith("https:");
     const client = secure ? https : http;
@@ -30,6 +44,10 @@ const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, ...options 
     const request = client.request(url, options);
     const giveUp = () => request.destroy(new Error("no answer in time"));
     const timer = setTimeout(giveUp, request.reusedSocket ? keptTimeoutMs : timeoutMs);
+    if (background) {
+      timer.unref();
+      unrefRequest(request, giveUp);
+    }
     let sent = true;
     const fail = (error: Error) => {
       clearTimeout(timer);
@@ -61,3 +79,6 @@ const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, ...options 
 
 // Bun and Deno imitate node:http, and their fetch is the better client.
 if (!process.versions.bun && !process.versions.deno) state.transport = transport;
+// The first copy of the package that is loaded spools for all.
+state.spool ??= currentSpool;
+state.spool();

@@ -5,6 +5,8 @@ import { invalidError } from "./errors.js";
 /** Text of up to 256 bytes or a number, or a function that takes it from the submitted args. */
 export type Key<Input> = string | number | ((args: Input) => string | number);
 
+export type SpoolMode = boolean | "always";
+
 /** What a definition sets for all its jobs. Options that nobody sets get the broker's defaults. */
 export interface JobOptions<Input = unknown> {
   /** Default: "default". */
@@ -47,6 +49,8 @@ export interface JobOptions<Input = unknown> {
   onFailure?: string | undefined;
   /** End as cancelled instead of parked. */
   discardFailed?: boolean | undefined;
+  /** With a spool: use it in an outage (true, the default), "always", or never, to get an ID. */
+  spool?: SpoolMode | undefined;
 }
 
 export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
@@ -67,6 +71,9 @@ export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   /** With `batch`: keep the result for as long as the batch, for `batchResults()`. */
   keepResult?: boolean | undefined;
 }
+
+/** The options that are sent to muster. */
+type OptionName = Exclude<keyof SubmitOptions, "spool">;
 
 /** Each option's name in JSON, and its type in SQL. */
 export const OPTIONS = {
@@ -97,7 +104,7 @@ export const OPTIONS = {
   keepResult: ["keep_result", "boolean"],
   onFailure: ["on_failure", "text"],
   discardFailed: ["discard_failed", "boolean"],
-} as const satisfies Record<keyof SubmitOptions, readonly [string, string]>;
+} as const satisfies Record<OptionName, readonly [string, string]>;
 
 /** The options that a definition cannot have. */
 export const SUBMIT_ONLY_OPTIONS = [
@@ -109,16 +116,16 @@ export const SUBMIT_ONLY_OPTIONS = [
   "runIf",
   "expect",
   "keepResult",
-] as const satisfies readonly (keyof SubmitOptions)[];
+] as const satisfies readonly OptionName[];
 
 /** The options that may be functions of the args. */
 export const KEYS = ["groupKey", "uniqueKey"] as const;
 
-type TypeOf<Name extends keyof SubmitOptions> = (typeof OPTIONS)[Name][1];
+type TypeOf<Name extends OptionName> = (typeof OPTIONS)[Name][1];
 
 /** Options that have been checked. Those that are not set are left out. */
 export type CheckedOptions = {
-  [Name in keyof SubmitOptions]?: TypeOf<Name> extends "boolean"
+  [Name in OptionName]?: TypeOf<Name> extends "boolean"
     ? boolean
     : Name extends "after"
       ? string[]
@@ -129,6 +136,11 @@ export function checkName(name: unknown, what: string): void {
   if (typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name)) return;
   const rule = "use up to 128 letters, digits and ._:/-, beginning with a letter or digit";
   throw invalidError(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
+}
+
+export function checkSpoolMode(mode: unknown, what: string): void {
+  if (mode != null && typeof mode !== "boolean" && mode !== "always")
+    throw invalidError(`${what} must be true, false or "always"`);
 }
 
 function isKeyOption(name: string): boolean {
@@ -143,7 +155,7 @@ export function toKeyText(value: unknown, what: string): string {
   throw invalidError(`${what} is ${shown}; use a string or number, such as the ID of a user`);
 }
 
-function checkOption(name: keyof SubmitOptions, value: unknown, what: string): unknown {
+function checkOption(name: OptionName, value: unknown, what: string): unknown {
   const type = OPTIONS[name][1];
   if (isKeyOption(name)) return toKeyText(value, what);
   if (type === "boolean") {
@@ -170,18 +182,19 @@ function checkOption(name: keyof SubmitOptions, value: unknown, what: string): u
 
 /**
  * Checks names and types, and leaves functions of the args to `computeKeyOptions()`. Ranges, and
- * which options go together, are left to muster, so that they are written in one place.
+ * which options go together, are left to muster, or to the spool.
  */
-export function checkOptions(kind: string, options: SubmitOptions): CheckedOptions {
+export function checkOptions(kind: string, { spool, ...options }: SubmitOptions): CheckedOptions {
+  checkSpoolMode(spool, `${kind}: spool`);
   const checked: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(OPTIONS, key)) {
       if (isKeyOption(`${key}Key`))
         throw invalidError(`${kind}: unknown option "${key}"; did you mean "${key}Key"?`);
-      const known = Object.keys(OPTIONS).join(", ");
+      const known = [...Object.keys(OPTIONS), "spool"].join(", ");
       throw invalidError(`${kind}: unknown option "${key}"; the options are ${known}`);
     }
-    const name = key as keyof SubmitOptions;
+    const name = key as OptionName;
     if (value == null || (isKeyOption(name) && typeof value === "function")) continue;
     checked[name] = checkOption(name, value, `${kind}: ${name}`);
   }

@@ -1,4 +1,4 @@
-// Checks the size of args for submits with `sql`, which the broker sees only after the commit.
+// Checks the size of args for submits with `sql` and into the spool, which the broker sees later.
 import { MusterError } from "./errors.js";
 import { Call } from "./http.js";
 import { decode } from "./json.js";
@@ -11,9 +11,9 @@ const CACHE_MS = 10_000;
 let cached: { limit: Promise<number>; at: number } | undefined;
 
 /** Returns the broker's max-payload, or Infinity if no muster web answers: SQL needs none. */
-async function fetchMaxPayload(): Promise<number> {
+export async function fetchMaxPayload({ background = false } = {}): Promise<number> {
   try {
-    const reply = await new Call({ ms: 0, limitMs: ANSWER_MS }).send("GET", "/v1/info");
+    const reply = await new Call({ limitMs: ANSWER_MS, background }).send("GET", "/v1/info");
     return (typeof reply === "string" && JSON.parse(reply).max_payload) || Infinity;
   } catch {
     return Infinity;
@@ -29,15 +29,21 @@ function minPackedSize(value: unknown): number {
   return parts.reduce<number>((sum, part) => sum + minPackedSize(part), 1);
 }
 
+function exceeds(json: string, limit: number): boolean {
+  return 3 * json.length > limit && minPackedSize(decode(json)) > limit;
+}
+
+export function checkPayloadSize(kind: string, json: string, limit: number): void {
+  if (!exceeds(json, limit)) return;
+  const problem = `${kind}: args exceed the broker's max-payload of ${limit} bytes`;
+  throw new MusterError("too_big", `${problem}; store the data elsewhere, and pass on its name`);
+}
+
 export async function checkPayloadSizes({ definition, args }: NewJobs): Promise<void> {
   for (const json of args) {
-    const bytes = 3 * json.length > LIMIT_MIN_BYTES ? minPackedSize(decode(json)) : 0;
-    if (bytes <= LIMIT_MIN_BYTES) continue;
+    if (!exceeds(json, LIMIT_MIN_BYTES)) continue;
     if (!cached || Date.now() - cached.at > CACHE_MS)
       cached = { limit: fetchMaxPayload(), at: Date.now() };
-    const limit = await cached.limit;
-    if (bytes <= limit) continue;
-    const problem = `${definition.kind}: args exceed the broker's max-payload of ${limit} bytes`;
-    throw new MusterError("too_big", `${problem}; store the data elsewhere, and pass on its name`);
+    checkPayloadSize(definition.kind, json, await cached.limit);
   }
 }

@@ -75,7 +75,7 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
     if (entry[key] != null)
       throw invalidError(`${what} cannot have a ${key}; set \`${key}: null\``);
   if (!entry.cron === !entry.every) throw invalidError(`${what} needs either cron or every`);
-  const given = Object.entries(entry).filter(([, value]) => value != null);
+  const given = Object.entries(entry).filter(([key, value]) => value != null && key !== "spool");
   checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
   const root = `${what}: args`;
   const json = job.schema

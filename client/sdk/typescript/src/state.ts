@@ -9,7 +9,9 @@ import type { Hooks } from "./hooks.js";
 import type { Transport } from "./http.js";
 import type { JobInfo } from "./info.js";
 import type { Run } from "./job.js";
+import { checkCount, checkSpoolMode, type SpoolMode } from "./options.js";
 import type { Outage } from "./outage.js";
+import type { SpoolBackend } from "./spooled.js";
 
 export interface Config {
   /**
@@ -26,6 +28,13 @@ export interface Config {
    * Default: MUSTER_FAIL_FAST, or true.
    */
   failFast?: boolean | undefined;
+  /** The folder for submits that muster cannot take. Default: MUSTER_SPOOL, or none. */
+  spoolDir?: string | undefined;
+  /** The default for the option `spool`. */
+  spool?: SpoolMode | undefined;
+  /** The limits of the folder. Defaults: 100,000 files and 1 GiB. */
+  spoolMaxFiles?: number | undefined;
+  spoolMaxBytes?: number | undefined;
   /** Code around submits and runs. The first hook is the outermost. */
   hooks?: readonly Hooks[] | undefined;
 }
@@ -45,6 +54,8 @@ interface State {
   /** The number of times that a URL has failed, which selects the one in use. */
   failovers: number;
   outages?: Record<string, Outage>;
+  /** In Node: returns the spool, if it has a folder, and starts it. */
+  spool?: () => SpoolBackend | undefined;
 }
 
 const KEY: unique symbol = Symbol.for("muster.state.1");
@@ -52,7 +63,17 @@ const shared = globalThis as { [KEY]?: State };
 shared[KEY] ??= { config: {}, failovers: 0 };
 export const state: State = shared[KEY];
 
-const SETTINGS = ["url", "token", "timeout", "failFast", "hooks"];
+const SPOOL_LIMITS = ["spoolMaxFiles", "spoolMaxBytes"] as const;
+const SETTINGS = [
+  "url",
+  "token",
+  "timeout",
+  "failFast",
+  "hooks",
+  "spoolDir",
+  "spool",
+  ...SPOOL_LIMITS,
+];
 // Half of the time for which muster keeps a temporary key, so that no retry comes after it.
 const TIMEOUT_MAX_MS = 5 * 60_000;
 
@@ -69,7 +90,11 @@ export function configure(config: Config): void {
   timeoutMs(config); // throws if the timeout is invalid
   if (typeof (config.failFast ?? true) !== "boolean")
     throw invalidError("failFast must be true or false");
+  if (typeof (config.spoolDir ?? "") !== "string") throw invalidError("spoolDir must be a string");
+  checkSpoolMode(config.spool, "spool");
+  for (const name of SPOOL_LIMITS) checkCount(config[name] ?? 1, name);
   state.config = { ...state.config, ...config };
+  state.spool?.();
 }
 
 /** Reads an environment variable. It is not cached, since the application may load .env later. */

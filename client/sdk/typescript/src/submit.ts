@@ -3,7 +3,7 @@ import { MusterError, SubmitError } from "./errors.js";
 import { Call, type Failure, failureFromError, badAnswerFailure } from "./http.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
-import { type CheckedOptions, OPTIONS } from "./options.js";
+import { type CheckedOptions, OPTIONS, type SpoolMode } from "./options.js";
 import { isFromBroker, type Outage, outageOf, reachedNoBroker } from "./outage.js";
 import { state } from "./state.js";
 
@@ -16,6 +16,7 @@ export interface NewJobs {
   keys: readonly CheckedOptions[] | undefined;
   /** From `submitMany()`: each job's number is appended to the idempotency key. */
   many: boolean;
+  spool?: SpoolMode | undefined;
 }
 
 export interface Stored {
@@ -34,15 +35,21 @@ interface AnswerLine {
   error: { code: string; message: string };
 }
 
-interface Entry {
+/** A job is stored, has failed, or is in the spool with this key. */
+export type Outcome = Stored | SubmitError | { idempotencyKey: string };
+
+export interface Entry {
   key: string;
+  hasOwnKey: boolean;
   line: string;
   mayExist: boolean;
   unique: boolean;
   /** A grouped job always goes to the lowest shard, whatever its key is. */
   grouped: boolean;
   settled: false | "stored" | "failed";
-  settle(outcome: Stored | SubmitError): void;
+  /** Why the spool has not taken the job. */
+  spoolError?: string;
+  settle(outcome: Outcome): void;
 }
 
 /** What the entries that share a request have in common. */
@@ -54,8 +61,9 @@ interface Mode {
 }
 
 const FAIL_FAST_MS = 500;
-const LINES_MAX = 1000;
-const CHARACTERS_MAX = 2 ** 20 / 3; // at most 1 MiB: small for muster web, and for nginx's default
+export const LINES_MAX = 1000;
+/** At most 1 MiB: small for muster web, and for nginx's default. */
+export const CHARACTERS_MAX = 2 ** 20 / 3;
 const COLLECT_MAX_MS = 20;
 const GROUPING = ["groupKey", "uniqueKey", "batch", "after"] as const;
 
@@ -99,38 +107,51 @@ function parseAnswers(text: string, count: number, url: string): (Stored | Failu
   return [badAnswerFailure(url, 200)];
 }
 
+/** Makes one request, and returns an answer for each line. */
+export async function postLines(
+  call: Call,
+  lines: readonly string[],
+  temporary: boolean,
+): Promise<(Stored | Failure)[]> {
+  const body = lines.join("\n");
+  // Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
+  const isBulk = lines.length > 1 || (call.background && body.length > CHARACTERS_MAX);
+  const route = isBulk ? "/v1/jobs/bulk?watch_tokens=true&" : "/v1/jobs?";
+  const reply = await call.send("POST", `${route}temporary_key=${temporary}`, body);
+  const answers = typeof reply === "string" ? parseAnswers(reply, lines.length, call.url) : [reply];
+  if (answers.some((answer) => "id" in answer || isFromBroker(answer))) outageOf(call).end();
+  return lines.map((_, i) => (answers[i] ?? answers.at(-1)) as Stored | Failure);
+}
+
 /** Sends the entries once. Returns those to try again, each with its failure. */
 async function sendOnce(
   call: Call,
   entries: Entry[],
   temporary: boolean,
 ): Promise<[Entry, Failure][]> {
-  const route = entries.length > 1 ? "/v1/jobs/bulk?watch_tokens=true&" : "/v1/jobs?";
-  const path = `${route}temporary_key=${temporary}`;
-  const reply = await call.send("POST", path, entries.map(({ line }) => line).join("\n"));
-  const answers =
-    typeof reply === "string" ? parseAnswers(reply, entries.length, call.url) : [reply];
-  if (answers.some((answer) => "id" in answer || isFromBroker(answer))) outageOf(call).end();
+  const lines = entries.map(({ line }) => line);
+  const answers = await postLines(call, lines, temporary);
   const again: [Entry, Failure][] = [];
   for (const [i, entry] of entries.entries()) {
-    const answer = answers[Math.min(i, answers.length - 1)] as Stored | Failure;
+    const answer = answers[i] as Stored | Failure;
     if ("id" in answer) {
       // The original can only be our own earlier try.
-      if (temporary && !entry.unique) answer.duplicate = false;
+      if (!entry.hasOwnKey && !entry.unique) answer.duplicate = false;
       entry.settle(answer);
       continue;
     }
     entry.mayExist ||= answer.inDoubt;
-    if (answer.temporary) again.push([entry, answer]);
+    const isForeign = answer.error.code === "bad_answer";
+    if (answer.temporary || (call.singleTry && isForeign)) again.push([entry, answer]);
     else failUnsettled([entry], answer.error);
   }
   return again;
 }
 
-const unsettled = (entries: readonly Entry[]) => entries.filter(({ settled }) => !settled);
+export const unsettled = (entries: readonly Entry[]) => entries.filter(({ settled }) => !settled);
 
 /** Tries each URL at most once, without pauses. Returns an error if entries remain unsettled. */
-async function tryEachUrl(
+export async function tryEachUrl(
   entries: Entry[],
   temporary: boolean,
   limitMs: number,
@@ -191,9 +212,29 @@ async function sendUntilSettled(
   return last?.error;
 }
 
-function failUnsettled(entries: readonly Entry[], error: MusterError): void {
-  for (const entry of entries)
-    if (!entry.settled) entry.settle(new SubmitError(error, entry.mayExist, entry.key));
+export function failUnsettled(entries: readonly Entry[], error: MusterError): void {
+  for (const entry of unsettled(entries)) {
+    const message = `${error.message}; ${entry.spoolError}`;
+    const reason = entry.spoolError ? new MusterError(error.code, message, error) : error;
+    entry.settle(new SubmitError(reason, entry.mayExist, entry.key));
+  }
+}
+
+/** Returns the entries from `begin` on that fit into one request. */
+function nextRequest(entries: readonly Entry[], begin: number): Entry[] {
+  let end = begin;
+  for (let size = 0; end < entries.length && end - begin < LINES_MAX; end++) {
+    size += (entries[end] as Entry).line.length + 1;
+    if (size > CHARACTERS_MAX && end > begin) break;
+  }
+  return entries.slice(begin, end);
+}
+
+export function splitIntoRequests(entries: readonly Entry[]): Entry[][] {
+  const parts: Entry[][] = [];
+  for (let begin = 0; begin < entries.length; begin += (parts.at(-1) as Entry[]).length)
+    parts.push(nextRequest(entries, begin));
+  return parts;
 }
 
 /** Whether a request ran out of time because of one broker, while others accept jobs. */
@@ -208,11 +249,8 @@ function isSingleBrokerFailure(part: readonly Entry[], { code }: MusterError): b
  */
 async function sendAllInOrder(entries: Entry[], mode: Mode, waitForShards = false): Promise<void> {
   for (let open = entries, begin = 0, end = 0; begin < open.length; begin = end) {
-    for (let size = 0; end < open.length && end - begin < LINES_MAX; end++) {
-      size += (open[end] as Entry).line.length + 1;
-      if (size > CHARACTERS_MAX && end > begin) break;
-    }
-    const part = open.slice(begin, end);
+    const part = nextRequest(open, begin);
+    end += part.length;
     const lastError = await sendUntilSettled(part, mode, waitForShards).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
@@ -232,19 +270,23 @@ async function sendAllInOrder(entries: Entry[], mode: Mode, waitForShards = fals
 }
 
 /** Collects the submits that are made together, or while a request is under way. */
-class Outbox {
-  readonly #mode: Mode;
-  #waiting: Entry[] = [];
+export class Outbox<Item> {
+  readonly #send: (items: Item[]) => Promise<void>;
+  /** A slow request holds up the next only briefly. */
+  readonly #overlap: boolean;
+  #waiting: Item[] = [];
   #inFlight = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(mode: Mode) {
-    this.#mode = mode;
+  constructor(send: (items: Item[]) => Promise<void>, { overlap = true } = {}) {
+    this.#send = send;
+    this.#overlap = overlap;
   }
 
-  add(entry: Entry): void {
-    this.#waiting.push(entry);
+  add(item: Item): void {
+    this.#waiting.push(item);
     if (this.#waiting.length > 1) return; // a flush is already scheduled
+    if (this.#inFlight && !this.#overlap) return;
     // Edge runtimes stop a request's work with its response, so there a submit never waits for
     // another's.
     if (this.#inFlight && state.transport) this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
@@ -253,22 +295,24 @@ class Outbox {
 
   readonly #flush = async (): Promise<void> => {
     clearTimeout(this.#timer);
-    const entries = this.#waiting;
-    if (!entries.length) return;
+    const items = this.#waiting;
+    if (!items.length) return;
     this.#waiting = [];
     this.#inFlight++;
-    await sendAllInOrder(entries, this.#mode);
+    await this.#send(items);
     this.#inFlight--;
-    if (state.transport) void this.#flush();
+    if (state.transport || !this.#overlap) void this.#flush();
   };
 }
 
-const outboxes: Record<string, Outbox> = {};
+const outboxes: Record<string, Outbox<Entry>> = {};
 
-function outboxFor(mode: Mode): Outbox {
-  const key = `${mode.temporary} ${mode.patient}`;
-  outboxes[key] ??= new Outbox(mode);
-  return outboxes[key];
+/** Sends the entries of one submit without the spool. */
+export function sendDirectly(entries: readonly Entry[], patient = false): void {
+  const temporary = !entries[0]?.hasOwnKey && !entries[0]?.spoolError;
+  const key = `${temporary} ${patient}`;
+  outboxes[key] ??= new Outbox((all) => sendAllInOrder(all, { temporary, patient }));
+  for (const entry of entries) outboxes[key].add(entry);
 }
 
 export function idempotencyKeyOf({ options, many }: NewJobs, index: number): string | undefined {
@@ -284,24 +328,25 @@ function encodeOptions(options: CheckedOptions): string {
   return json;
 }
 
-/** Resolves when each job is stored or has failed. */
-export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]> {
+/** Resolves when each job has its outcome. */
+export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
   const head = `{"kind":"${jobs.definition.kind}"${encodeOptions(jobs.options)}`;
   const tails = jobs.keys?.map(encodeOptions); // if one is refused, no job is sent
   const options = { ...jobs.options, ...jobs.keys?.[0] };
   const grouped = GROUPING.some((name) => String(options[name] ?? ""));
-  const temporary = options.idempotencyKey === undefined;
-  const outbox = outboxFor({ temporary, patient: Boolean(state.runningJob?.()) });
+  const isInHandler = Boolean(state.runningJob?.());
+  const spool = !isInHandler && state.spool?.();
   return new Promise((resolve) => {
-    const outcomes = new Array<Stored | SubmitError>(jobs.args.length);
+    const outcomes = new Array<Outcome>(jobs.args.length);
     let open = outcomes.length;
     if (!open) resolve(outcomes);
-    jobs.args.forEach((args, i) => {
+    const entries = jobs.args.map((args, i): Entry => {
       const own = idempotencyKeyOf(jobs, i);
       const key = own ?? generateKey();
       const quoted = own === undefined ? `"${key}"` : encode(own, "idempotencyKey");
-      outbox.add({
+      return {
         key,
+        hasOwnKey: own !== undefined,
         line: `${head}${tails?.[i] ?? ""},"idempotency_key":${quoted},"args":${args}}`,
         mayExist: false,
         unique: "uniqueKey" in options,
@@ -312,7 +357,9 @@ export function submitOverHttp(jobs: NewJobs): Promise<(Stored | SubmitError)[]>
           outcomes[i] = outcome;
           if (--open === 0) resolve(outcomes);
         },
-      });
+      };
     });
+    if (spool) spool.submit(jobs, entries);
+    else sendDirectly(entries, isInHandler);
   });
 }

@@ -1,6 +1,7 @@
 // One process runs all of these, because starting one costs more than the tests.
 import "./library/values.js";
 import "./library/submit.js";
+import "./library/spool.js";
 import "./library/fake.js";
 import "./library/steps.js";
 import "./library/worker.js";

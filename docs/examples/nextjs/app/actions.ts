@@ -6,22 +6,23 @@ import { parseCustomersCsv, submitImport } from "@/lib/upload";
 const url = process.env.MUSTER_PUBLIC_URL ?? "http://127.0.0.1:7680";
 
 export async function startSync(_: unknown, form: FormData) {
-  const { id, watchToken } = await syncCustomers.submit({ notify: String(form.get("notify")) });
+  const notify = String(form.get("notify"));
+  const { id, watchToken } = await syncCustomers.submit({ notify }, { spool: false });
   return { url, id, watchToken };
 }
 
 export async function startTierUpdate() {
-  const { id, watchToken } = await updateTiers.submit();
+  const { id, watchToken } = await updateTiers.submit(undefined, { spool: false });
   return { url, id, watchToken };
 }
 
 export async function startExport() {
-  const { id, watchToken } = await exportCustomers.submit();
+  const { id, watchToken } = await exportCustomers.submit(undefined, { spool: false });
   return { url, id, watchToken };
 }
 
 export async function placeOrder() {
-  const { id, watchToken } = await fulfilOrder.submit({ yen: 4200 });
+  const { id, watchToken } = await fulfilOrder.submit({ yen: 4200 }, { spool: false });
   return { url, id, watchToken };
 }
 

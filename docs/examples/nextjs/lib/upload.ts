@@ -31,7 +31,8 @@ export async function submitImport(rows: NewCustomer[], notify: string) {
   const name = `import/${createHash("sha256").update(JSON.stringify(rows)).digest("hex").slice(0, 16)}`;
   const slices = [];
   for (let at = 0; at < rows.length; at += SLICE) slices.push({ rows: rows.slice(at, at + SLICE) });
-  const [first] = await importSlice.submitMany(slices, { batch: name, idempotencyKey: name });
+  const options = { batch: name, idempotencyKey: name, spool: false }; // to get a watch token
+  const [first] = await importSlice.submitMany(slices, options);
   // The members come first: the job that waits for a batch seals it.
   await reportImport.submit(
     { notify },

@@ -22,6 +22,7 @@ import {
   StepError,
   SubmitManyError,
   sendSignal,
+  spoolStatus,
   syncSchedules,
   waitFor,
 } from "muster-jobs";
@@ -193,6 +194,7 @@ function makeScriptedHook(file, number, name, action) {
 }
 
 function outcomeAsJson(outcome) {
+  if (outcome.spooled) return { spooled: true, idempotency_key: outcome.idempotencyKey };
   const { id, duplicate, watchToken, code, message, mayExist } = outcome;
   if (outcome instanceof Error) return { thrown: { code, message, may_exist: mayExist } };
   return { id, duplicate, watch_token: watchToken };
@@ -243,6 +245,7 @@ const commands = {
     return { status, headers: Object.fromEntries(reply.headers), body: await reply.text() };
   },
   configure: ({ options }) => configure(camelCaseKeys(options)) ?? null,
+  spool_status: () => spoolStatus().then(snakeCaseKeys),
   skip_time({ seconds }) {
     const before = performance.now.bind(performance);
     performance.now = () => before() + seconds * 1000;
@@ -276,5 +279,7 @@ if (role === "work") {
   work(jobs, { slots: Number(value), queueSlots });
 } else {
   if (!fake) configure({ timeout: value });
-  createInterface({ input: process.stdin }).on("line", answerCommand).on("close", process.exit);
+  const input = createInterface({ input: process.stdin }).on("line", answerCommand);
+  // process.exit() would leave the spool no time for its last delivery.
+  if (!process.env.MUSTER_SPOOL) input.on("close", process.exit);
 }

@@ -1,0 +1,216 @@
+// The spool's folder, with files named TIME-WRITER-BYTES.jsonl. Calls on one file are synchronous,
+// since they cost less than a trip to the thread pool. Listings and syncs leave the event loop.
+import fs from "node:fs";
+import { dirname } from "node:path";
+import { state } from "../state.js";
+import { log } from "./log.js";
+
+export const FILE_MAX_BYTES = 64 << 20;
+const NAME = /^\d{16}-[0-9a-f]{8}-\d+\.jsonl$/;
+const ABANDONED_MS = 3_600_000;
+const RUN_LENGTH = 20_000;
+const SYNCS_AT_ONCE = 16;
+
+export const timeOf = (name: string) => Number(name.slice(0, 16));
+export const ageMsOf = (name: string) => Math.max(0, Date.now() - Math.floor(timeOf(name) / 1000));
+const bytesOf = (name: string) => Number.parseInt(name.slice(26), 10);
+
+/** Another process may deliver a file at any time. */
+export function ignoreMissing(error: unknown): undefined {
+  if (!["ENOENT", "ENOTDIR"].includes(Object(error).code)) throw error;
+}
+
+async function* namesIn(path: string): AsyncGenerator<string> {
+  const entries = await fs.promises.opendir(path, { bufferSize: 256 }).catch(ignoreMissing);
+  for await (const { name } of entries ?? []) yield name;
+}
+
+async function syncPath(path: string): Promise<void> {
+  // Windows syncs only what is open for writing, and no folders.
+  const handle = await (process.platform === "win32"
+    ? fs.promises.open(path, "r+").catch(() => {})
+    : fs.promises.open(path).catch(ignoreMissing));
+  await handle?.sync().finally(() => handle.close());
+}
+
+/** Merges sorted lists of names, each of which is one string with a name on each line. */
+function* merge(runs: string[]): Generator<string> {
+  for (let run = runs.sort().shift(); run !== undefined; run = runs.sort().shift()) {
+    const end = run.indexOf("\n");
+    if (end > 0) runs.push(run.slice(end + 1));
+    if (run) yield end > 0 ? run.slice(0, end) : run;
+  }
+}
+
+class Usage {
+  files = 0;
+  bytes = 0;
+  oldest = "";
+  newest = "";
+
+  add(name: string): void {
+    this.files++;
+    this.bytes += bytesOf(name);
+    if (!this.oldest || name < this.oldest) this.oldest = name;
+    if (name > this.newest) this.newest = name;
+  }
+}
+
+export class Folder {
+  /** This process's files that are not synced yet, each with the time of its write. */
+  readonly unsynced = new Map<string, number>();
+  /** The last survey, with this process's writes and deletions since. */
+  usage: Usage | undefined;
+  readonly #writer = crypto.randomUUID().slice(0, 8);
+  #survey: Promise<Usage> | undefined;
+  readonly #writtenInSurvey = new Set<string>();
+
+  constructor(readonly path: string) {}
+
+  pathOf(name: string): string {
+    return `${this.path}/${name}`;
+  }
+
+  has(name: string | undefined): boolean {
+    return name !== undefined && fs.existsSync(this.pathOf(name));
+  }
+
+  /** Returns the size of a regular file of this user, and otherwise undefined. */
+  sizeIfOwn(name: string): number | undefined {
+    const stats = fs.lstatSync(this.pathOf(name), { throwIfNoEntry: false });
+    if (!stats || (stats.isFile() && stats.uid === (process.geteuid?.() ?? 0))) return stats?.size;
+    const problem = "it belongs to another user, or is not a regular file";
+    log("warn", `${this.pathOf(name)} is not delivered: ${problem}`, "foreign");
+    return undefined;
+  }
+
+  async hasFileBefore(time: number): Promise<boolean> {
+    for await (const name of namesIn(this.path))
+      if (NAME.test(name) && timeOf(name) < time && this.sizeIfOwn(name)) return true;
+    return false;
+  }
+
+  survey(): Promise<Usage> {
+    this.#survey ??= this.#count().finally(() => {
+      this.#survey = undefined;
+      this.#writtenInSurvey.clear();
+    });
+    return this.#survey;
+  }
+
+  async #count(): Promise<Usage> {
+    const usage = new Usage();
+    for await (const name of namesIn(this.path)) {
+      if (NAME.test(name) && !this.#writtenInSurvey.has(name)) usage.add(name);
+      if (name[0] === "." && NAME.test(name.slice(1)) && ageMsOf(name.slice(1)) > ABANDONED_MS)
+        await fs.promises.unlink(this.pathOf(name)).catch(() => {});
+    }
+    for (const name of this.#writtenInSurvey) usage.add(name);
+    this.usage = usage;
+    return usage;
+  }
+
+  async countRefused(): Promise<number> {
+    let count = 0;
+    for await (const name of namesIn(this.pathOf("refused"))) if (name.endsWith(".jsonl")) count++;
+    return count;
+  }
+
+  /** Sorts in runs, which neither block the event loop nor need an object for each name. */
+  async sortedNames(newest: string): Promise<Iterable<string>> {
+    const runs: string[] = [];
+    const run: string[] = [];
+    for await (const name of namesIn(this.path)) {
+      if (NAME.test(name) && name <= newest) run.push(name);
+      if (run.length === RUN_LENGTH) runs.push(run.splice(0).sort().join("\n"));
+    }
+    return merge([...runs, run.sort().join("\n")]);
+  }
+
+  #checkRoom(size: number): void {
+    const { spoolMaxFiles, spoolMaxBytes } = state.config;
+    const { files, bytes } = this.usage ?? new Usage();
+    if (size > FILE_MAX_BYTES) throw new Error("the job has more than 64 MiB");
+    if (files >= (spoolMaxFiles ?? 100_000)) throw new Error("the limit spoolMaxFiles is reached");
+    if (bytes + size > (spoolMaxBytes ?? 2 ** 30))
+      throw new Error("the limit spoolMaxBytes is reached");
+  }
+
+  /** Writes a file without a sync, and returns its name. */
+  write(time: number, text: string): string {
+    const size = Buffer.byteLength(text);
+    this.#checkRoom(size);
+    const name = `${String(time).padStart(16, "0")}-${this.#writer}-${size}.jsonl`;
+    const hidden = this.pathOf(`.${name}`);
+    try {
+      this.#create(hidden, text);
+      fs.renameSync(hidden, this.pathOf(name));
+    } catch (error) {
+      fs.rmSync(hidden, { force: true });
+      throw error;
+    }
+    this.usage?.add(name);
+    if (this.#survey) this.#writtenInSurvey.add(name);
+    this.unsynced.set(name, performance.now());
+    return name;
+  }
+
+  #create(path: string, data: string | Buffer, flag = "wx"): void {
+    const write = () => fs.writeFileSync(path, data, { flag, mode: 0o600 });
+    try {
+      write();
+    } catch (error) {
+      ignoreMissing(error);
+      fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      write();
+    }
+  }
+
+  async sync(names: readonly string[]): Promise<void> {
+    for (let at = 0; at < names.length; at += SYNCS_AT_ONCE) {
+      const some = names.slice(at, at + SYNCS_AT_ONCE);
+      await Promise.all(some.map((name) => syncPath(this.pathOf(name))));
+    }
+    if (names.length) await syncPath(this.path);
+    for (const name of names) this.unsynced.delete(name);
+  }
+
+  syncAtExit(): void {
+    for (const name of this.unsynced.size ? [...this.unsynced.keys(), "."] : []) {
+      try {
+        const fd = fs.openSync(this.pathOf(name), "r");
+        fs.fsyncSync(fd);
+        fs.closeSync(fd);
+      } catch {} // another process has delivered it
+    }
+  }
+
+  remove(name: string): void {
+    fs.unlinkSync(this.pathOf(name));
+    this.unsynced.delete(name);
+    if (!this.usage) return;
+    this.usage.files--;
+    this.usage.bytes -= bytesOf(name);
+  }
+
+  async replace(name: string, data: Buffer): Promise<void> {
+    const hidden = this.pathOf(`.${Date.now() * 1000}-${this.#writer}-${data.length}.jsonl`);
+    try {
+      this.#create(hidden, data);
+      await syncPath(hidden);
+      fs.renameSync(hidden, this.pathOf(name));
+    } finally {
+      fs.rmSync(hidden, { force: true });
+    }
+  }
+
+  /** Puts these lines into refused/, or else the whole file. */
+  async refuse(name: string, reasons: string[], lines?: Buffer): Promise<void> {
+    const target = this.pathOf(`refused/${name}`);
+    this.#create(`${target}.txt`, `${reasons.join("\n")}\n`, "a");
+    if (lines) this.#create(target, lines, "a");
+    else fs.renameSync(this.pathOf(name), target);
+    await this.sync([`refused/${name}`, `refused/${name}.txt`, "refused"]);
+    log("error", `spooled jobs were moved to ${target}: ${reasons[0]}`);
+  }
+}

@@ -1,0 +1,109 @@
+// Finds options that the broker would refuse, which a submit must learn before it spools.
+// proto/vectors/job_options.txt keeps these rules the same as the broker's.
+import { parseDuration } from "../duration.js";
+import { invalidError } from "../errors.js";
+import type { CheckedOptions } from "../options.js";
+
+type Name = keyof CheckedOptions;
+type ByOption<Value> = { [name in Name]?: Value };
+type Rule = [isValid: (text: string) => boolean, advice: string];
+
+const JOB_ID = /^[6-9][0-9a-hjkmnp-tv-z]{12}$/;
+const TIME =
+  /^(\d{4}-\d\d-\d\d)[T ]((?!24)\d\d:\d\d)(?::(?:[0-5]\d|60)(?:\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/;
+const BACKOFF = /^(?:fixed|linear|exponential):([^:]+)(?::([^:]+))?$/;
+const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
+
+const toMs = (text: unknown) => parseDuration(text, "a delay of backoff");
+
+function range(min: string, max: string, parse: (text: string) => number = toMs): Rule {
+  return [(text) => parse(min) <= parse(text) && parse(text) <= parse(max), `${min} to ${max}`];
+}
+
+function bytes(max: number): Rule {
+  const fits = (text: string) => Buffer.byteLength(text) <= max && !text.includes("\0");
+  return [fits, `up to ${max} bytes, without a NUL`];
+}
+
+function isTime(text: string): boolean {
+  const [, day = "", minute, zone] = TIME.exec(text.toUpperCase()) ?? [];
+  return Date.parse(`${day}T${minute}${zone}`) >= 0 && new Date(day).toJSON().startsWith(day);
+}
+
+function isBackoff(text: string): boolean {
+  const [, base, cap = base] = BACKOFF.exec(text) ?? [];
+  return base !== undefined && toMs(base) <= toMs(cap) && toMs(cap) <= toMs("3650d");
+}
+
+function areBatches(text: string): boolean {
+  const names = text.split(",");
+  return names.every((name, i) => i < 32 && names.indexOf(name) === i && !JOB_ID.test(name));
+}
+
+const RULES: ByOption<Rule> = {
+  priority: range("0", "9", Number),
+  maxAttempts: range("1", "1000000", Number),
+  expect: range("0", "1000000000000", Number),
+  delay: range("0s", "3650d"),
+  runTimeout: range("1ms", "4294967294ms"),
+  stall: range("1ms", "4294967294ms"),
+  expiresIn: range("1ms", "3650d"),
+  totalTimeout: range("1ms", "3650d"),
+  debounce: range("1ms", "3650d"),
+  debounceMax: range("1ms", "3650d"),
+  idempotencyKey: bytes(256),
+  groupKey: bytes(256),
+  uniqueKey: bytes(256),
+  meta: bytes(1024),
+  at: [isTime, "a Date from 1970 on, or text like 2030-01-31T09:00:00Z"],
+  backoff: [isBackoff, "one like fixed:30s, or linear:5s:10m with the shorter delay first"],
+  traceparent: [(text) => TRACEPARENT.test(text), "00-TRACEID-PARENTID-FLAGS"],
+  uniqueUntil: [(text) => text === "ended", "started or ended"],
+  runIf: [(text) => /^(completed|ended|failed)$/.test(text), "completed, ended or failed"],
+  batch: [areBatches, "a name that is not the ID of a job"],
+  after: [areBatches, "up to 32 names of batches, each once"],
+};
+const NEEDS: ByOption<Name> = {
+  ordered: "groupKey",
+  skipParked: "ordered",
+  uniqueUntil: "uniqueKey",
+  debounce: "uniqueKey",
+  debounceMax: "debounce",
+  runIf: "after",
+  expect: "after",
+  keepResult: "batch",
+};
+const EXCLUDES: ByOption<Name[]> = {
+  delay: ["at"],
+  debounce: ["uniqueUntil", "delay", "at"],
+  uniqueKey: ["batch", "after"],
+};
+/** These values say the same as leaving the option out. */
+const UNSET =
+  /^((at|backoff|traceparent|uniqueUntil)=none|uniqueUntil=started|delay=[0a-z]+|after=)$/;
+
+function checkOption(kind: string, name: Name, given: CheckedOptions): void {
+  const [isValid, advice] = RULES[name] ?? [];
+  if (isValid && !isValid(String(given[name])))
+    throw invalidError(`${kind}: ${name} is not valid; use ${advice}`);
+  const needed = NEEDS[name];
+  if (needed && !given[needed]) throw invalidError(`${kind}: ${name} needs ${needed}`);
+  const excluded = EXCLUDES[name]?.find((other) => given[other]);
+  if (excluded) throw invalidError(`${kind}: ${name} cannot be combined with ${excluded}`);
+}
+
+export function checkOptionRules(kind: string, options: CheckedOptions): void {
+  const isSet = ([name, value]: [string, unknown]) =>
+    value !== false && !UNSET.test(`${name}=${value}`);
+  const given: CheckedOptions = Object.fromEntries(Object.entries(options).filter(isSet));
+  if (given.uniqueKey && !given.groupKey) {
+    if (options.ordered === false)
+      throw invalidError(`${kind}: uniqueKey needs groupKey unless ordered`);
+    Object.assign(given, { groupKey: given.uniqueKey, ordered: true }); // the key is its group
+  }
+  for (const name of Object.keys(given) as Name[]) checkOption(kind, name, given);
+  if (given.after?.some((name) => name === given.batch))
+    throw invalidError(`${kind}: after cannot name the job's own batch`);
+  if (given.debounceMax && toMs(given.debounceMax) < toMs(given.debounce))
+    throw invalidError(`${kind}: debounceMax must be at least as long as debounce`);
+}

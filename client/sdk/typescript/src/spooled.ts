@@ -1,0 +1,53 @@
+// What an application sees of the spool. The spool itself needs Node, and is in spool/.
+import { Submitted } from "./client.js";
+import { MusterError } from "./errors.js";
+import { state } from "./state.js";
+import type { Entry, NewJobs } from "./submit.js";
+
+export interface SpoolStatus {
+  files: number;
+  bytes: number;
+  oldestAgeS: number;
+  /** The number of files in refused/. */
+  refused: number;
+}
+
+export interface SpoolBackend {
+  submit(jobs: NewJobs, entries: Entry[]): void;
+  status(): Promise<SpoolStatus>;
+}
+
+/** A job in the spool. Whatever needs its ID throws with the code `spooled`. */
+export type Spooled<Result = unknown> = Submitted<Result> & {
+  spooled: true;
+  idempotencyKey: string;
+};
+
+/** What a submit returns. */
+export type Sent<Result = unknown> = (Submitted<Result> & { spooled?: false }) | Spooled<Result>;
+
+function throwSpooled(): never {
+  const advice = "submit it with `spool: false` where you need one";
+  throw new MusterError("spooled", `the job is safe in the spool, but has no ID yet; ${advice}`);
+}
+
+export function spooledHandle(idempotencyKey: string): Spooled {
+  return Object.assign(Object.create(WITHOUT_ID), {
+    idempotencyKey,
+    duplicate: false,
+    spooled: true,
+  });
+}
+
+// The getters are inherited and not enumerable, so printing or copying a handle calls none.
+const WITHOUT_ID = Object.create(Submitted.prototype, {
+  id: { get: throwSpooled },
+  watchToken: { get: throwSpooled },
+  batchWatchToken: { get: throwSpooled },
+});
+Object.defineProperty(Submitted.prototype, "spooled", { value: false, writable: true });
+
+/** Counts the files that wait in the spool, for a health check. */
+export async function spoolStatus(): Promise<SpoolStatus> {
+  return state.spool?.()?.status() ?? { files: 0, bytes: 0, oldestAgeS: 0, refused: 0 };
+}

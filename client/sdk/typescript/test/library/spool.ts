@@ -1,0 +1,138 @@
+// What is particular to the spool in Node. The conformance suite has all other cases.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { text } from "node:stream/consumers";
+import { after, before, describe, type TestContext, test } from "node:test";
+import { promisify } from "node:util";
+import { buildSync } from "esbuild";
+
+const PRELUDE = `const fs = require("node:fs");
+const muster = require("../node.js");
+const echo = muster.job("echo");
+const always = { spool: "always" };
+const print = (value) => fs.writeSync(1, JSON.stringify(value));
+muster.configure({ timeout: "5m" });`;
+
+describe("the spool", () => {
+  let root: string;
+  before(() => {
+    root = fs.mkdtempSync(`${tmpdir()}/muster-spool-`);
+    const entryPoints = { node: "src/node.ts", copy: "src/node.ts", lock: "src/spool/lock.ts" };
+    buildSync({ entryPoints, outdir: root, bundle: true, platform: "node" });
+  });
+  after(() => fs.rmSync(root, { recursive: true }));
+
+  /** Runs a script to its end, beside a server that leaves its first submits unanswered. */
+  async function run(t: TestContext, script: string, { unanswered = 0 } = {}) {
+    const stored: unknown[] = [];
+    const server = http.createServer(async (request, response) => {
+      const body = await text(request);
+      if (!body || unanswered-- > 0) return;
+      for (const line of body.split("\n")) stored.push(JSON.parse(line).args);
+      response.end(body.replace(/.+/g, '{"id":"1"}'));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close().closeAllConnections());
+    const cwd = fs.mkdtempSync(`${root}/app-`);
+    const MUSTER_SPOOL = `${cwd}/spool`;
+    const MUSTER_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    fs.mkdirSync(MUSTER_SPOOL);
+    fs.writeFileSync(`${cwd}/app.js`, `${PRELUDE}\n(async () => { ${script} })();`);
+    const options = { cwd, env: { MUSTER_SPOOL, MUSTER_URL }, timeout: 60_000 };
+    const { stdout } = await promisify(execFile)(process.execPath, ["app.js"], options);
+    const files = fs.readdirSync(MUSTER_SPOOL).filter((name) => name.endsWith(".jsonl"));
+    return { printed: stdout && JSON.parse(stdout), stored, files };
+  }
+
+  test("a script delivers its jobs before it ends", async (t) => {
+    // On a busy machine, the second at exit could be too short.
+    const { stored, files } = await run(
+      t,
+      `const { setTimeout: real } = globalThis;
+      globalThis.setTimeout = (action, ms) => real(action, ms === 1000 ? 300_000 : ms);
+      await echo.submit(1, always);`,
+    );
+    assert.deepEqual([stored, files], [[1], []]);
+  });
+
+  test("a delivery that hangs does not keep the process alive", async (t) => {
+    const { files } = await run(t, "await echo.submit(1, always)", { unanswered: Infinity });
+    assert.equal(files.length, 1);
+  });
+
+  test("only process.exit() syncs on the event loop, and nothing lists there", async (t) => {
+    const { printed, files } = await run(
+      t,
+      `const calls = [];
+      for (const name of ["fsyncSync", "fdatasyncSync", "readdirSync", "opendirSync"])
+        fs[name] = () => calls.push(name);
+      await echo.submit(1, { groupKey: "g", ordered: true });
+      await muster.spoolStatus();
+      await echo.submit(2, always);
+      calls.push("exit");
+      process.on("exit", () => print(calls)).exit();`,
+      { unanswered: Infinity },
+    );
+    assert.deepEqual([printed, files.length], [["exit", "fsyncSync", "fsyncSync"], 2]);
+  });
+
+  test("unawaited submits keep their order, also through two copies of the package", async (t) => {
+    const { stored } = await run(
+      t,
+      `const copies = [echo, require("../copy.js").job("echo")];
+      const { setTimeout: pause } = require("node:timers/promises");
+      const all = [];
+      for (let i = 0; i < 4; i++) {
+        all.push(copies[i % 2].submit(i, { groupKey: "g", ordered: true }));
+        await pause(30); // longer than submits are collected for one request
+      }
+      await Promise.all(all);
+      while ((await muster.spoolStatus()).files) await pause(10);`,
+      { unanswered: 1 },
+    );
+    assert.deepEqual(stored, [0, 1, 2, 3]);
+  });
+
+  test("one worker of a cluster has the lock, however long the path is", async (t) => {
+    const { printed } = await run(
+      t,
+      `const cluster = require("node:cluster");
+      const { once } = require("node:events");
+      const dir = "long".repeat(50);
+      if (cluster.isWorker) {
+        await require("../lock.js").ifUnlocked(dir, () => new Promise(() => process.send(true)));
+        return process.send(false);
+      }
+      fs.mkdirSync(dir);
+      const first = cluster.fork();
+      const got = [await once(first, "message"), await once(cluster.fork(), "message")];
+      first.process.kill("SIGKILL");
+      await once(first, "exit");
+      got.push(await once(cluster.fork(), "message"));
+      print(got.map(([hasLock]) => hasLock));
+      process.exit();`,
+    );
+    assert.deepEqual(printed, [true, false, true]);
+  });
+
+  test("a handle can be printed and copied, but has no ID", async (t) => {
+    const { printed } = await run(
+      t,
+      `const sent = await echo.submit(1, { ...always, idempotencyKey: "k" });
+      console.error(sent, structuredClone(sent));
+      const asks = [async () => sent.id, async () => sent.watchToken, () => sent.cancel()];
+      print([{ ...sent }, ...(await Promise.all(asks.map((ask) => ask().catch((e) => e.code))))]);`,
+    );
+    const copy = { idempotencyKey: "k", duplicate: false, spooled: true };
+    assert.deepEqual(printed, [copy, "spooled", "spooled", "spooled"]);
+  });
+
+  test("the entry point for edge runtimes imports nothing of Node's", () => {
+    buildSync({ entryPoints: ["src/index.ts"], bundle: true, platform: "browser", write: false });
+  });
+});
