@@ -251,11 +251,20 @@ static struct result_frame *first_unsent(const struct results *o)
     return frame_of(it);
 }
 
+/* The broker may delay the acknowledgement of completions. A retry, a failure handler or a sleep
+ * must not wait behind those, and its frame makes the broker commit at once. */
+static uint32_t unacked_frames_max(const struct result_frame *open, bool eager)
+{
+    if (open->any_code)
+        return EAGER_FRAMES + 1;
+    return eager ? EAGER_FRAMES : 1;
+}
+
 bool results_next(struct results *o, bool eager, struct msg_results *ret)
 {
     struct result_frame *f = first_unsent(o);
 
-    if (!f && o->open && o->unacked_frames < (eager ? EAGER_FRAMES : 1)) {
+    if (!f && o->open && o->unacked_frames < unacked_frames_max(o->open, eager)) {
         f = o->open;
         close_open(o);
     }

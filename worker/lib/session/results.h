@@ -43,7 +43,8 @@ int results_add(struct results *o, const struct result_entry *entry) MUSTER_MUST
 
 /* Returns the next frame to send now and marks it as sent, or returns false. Full frames are sent
  * as far as the window allows. Others are sent if nothing is unacknowledged or, if the sender is
- * `eager`, if few frames are. `ret` is borrowed until the frame is acknowledged. */
+ * `eager` or a job did not complete, if few frames are. `ret` is borrowed until the frame is
+ * acknowledged. */
 bool results_next(struct results *o, bool eager, struct msg_results *ret);
 
 /* All sent frames up to `number` are durable. */

@@ -186,6 +186,21 @@ static void frames_close_at_their_target(void **state)
     assert_int_equal(results_first(&box), 5);
 }
 
+static void a_failure_does_not_wait_behind_completions(void **state)
+{
+    struct msg_results m;
+    uint64_t id = 0;
+
+    (void)state;
+    do
+        add(++id << 8, 1, OUTCOME_COMPLETED, SLICE_EMPTY, NULL);
+    while (results_next(&box, true, &m));
+    add(++id << 8, 1, OUTCOME_FAILED, SLICE_EMPTY, NULL);
+    assert_true(results_next(&box, false, &m));
+    add(++id << 8, 1, OUTCOME_FAILED, SLICE_EMPTY, NULL);
+    assert_false(results_next(&box, false, &m)); /* the first one has started a commit */
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -196,6 +211,7 @@ int main(void)
         TEST(a_log_gives_way),
         TEST(a_result_that_is_now_too_large_is_left_out),
         TEST(frames_close_at_their_target),
+        TEST(a_failure_does_not_wait_behind_completions),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
