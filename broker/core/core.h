@@ -13,7 +13,9 @@
 struct core;
 
 /* How long an idle store may leave ends that nobody waits for to the next commit. */
-#define END_DELAY_MS 5
+#define END_DELAY_MS 50
+/* The same while the feed's job.completed has a subscriber, who may be following that very job. */
+#define WATCHED_END_DELAY_MS 5
 
 struct core_options {
     uint64_t heartbeat_ms; /* interval of heartbeats in both directions */

@@ -24,7 +24,7 @@ static void take_batch(struct core *core, struct batch *b)
         }
     core->stored = b;
     if (core->ends_due_ms) /* whoever is answered now may soon bring the next commit */
-        core->ends_due_ms = core->now_ms + core->options.end_delay_ms;
+        core_start_end_delay(core);
     core->read_cost -= b->read_cost;
 }
 

@@ -248,6 +248,10 @@ static bool give_round(struct core *core, bool prefetch, uint32_t chunk)
         struct session *s = CONTAINER_OF(it, struct session, hungry);
         if (core->bands_ready == 0)
             return any;
+        /* Some jobs are never prefetched, and the worker may be keeping back the results that
+         * would free a slot for them. */
+        if (s->out >= s->slots && s->batch == core->batch_last)
+            core_hurry_ends(core);
         if (prefetch && (s->start_batch > core->batch_stored || suspects_any_fits_session(core, s)))
             continue;
         uint32_t most = prefetch || s->slots > s->credit ? s->credit : s->slots;

@@ -28,6 +28,8 @@ struct batch *core_batch(struct core *core);
 struct op *core_op(struct core *core, enum op_type type);
 /* Adds an OP_END that nobody waits for, so it may wait for the next commit. */
 struct op *core_op_delayed_end(struct core *core);
+/* Sets the time at which delayed ends get a commit of their own, counted from now. */
+void core_start_end_delay(struct core *core);
 /* Makes the open batch urgent if it has delayed ends, because somebody may now wait for them. */
 void core_hurry_ends(struct core *core);
 /* Adds an action that is sent when batch `after` is durable; at once if `after` is 0 or durable

@@ -62,6 +62,13 @@ struct op *core_op(struct core *core, enum op_type type)
     return &lost;
 }
 
+void core_start_end_delay(struct core *core)
+{
+    bool watched = core_watches(core, TOPIC_JOB_COMPLETED);
+    uint64_t delay_ms = watched ? WATCHED_END_DELAY_MS : core->options.end_delay_ms;
+    core->ends_due_ms = core->now_ms + delay_ms;
+}
+
 struct op *core_op_delayed_end(struct core *core)
 {
     (void)core_batch(core);
@@ -69,7 +76,7 @@ struct op *core_op_delayed_end(struct core *core)
     struct op *op = core_op(core, OP_END);
     core->open_urgent = urgent;
     if (!core->ends_due_ms)
-        core->ends_due_ms = core->now_ms + core->options.end_delay_ms;
+        core_start_end_delay(core);
     return op;
 }
 

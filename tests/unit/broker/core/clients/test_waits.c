@@ -208,6 +208,119 @@ static void test_many_ends_are_not_delayed(void **state)
     assert_int_equal(acked, 1);
 }
 
+static void step_and_settle(struct event e)
+{
+    harness_step(&crowd.h, &e);
+    event_release(&e);
+    harness_settle(&crowd.h);
+}
+
+static void limit_kind(const char *kind, struct limit limit)
+{
+    struct limit_row to = {.scope = LIMIT_OF_KIND, .name = slice_str(kind), .limit = limit};
+    step_and_settle((struct event){
+        .type = EV_LIMIT_SET, .route = 1, .limit_set = {LIMIT_CONCURRENCY | LIMIT_RATE, to}});
+}
+
+/* Leaves an end that waits for a commit. */
+static void delay_an_end(void)
+{
+    crowd_submit(&crowd, "k", 1, 10, 0);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(acked, crowd.results - 1);
+}
+
+static void test_jobs_40_ms_apart_cost_one_commit_each(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 10; i++) {
+        delay_an_end();
+        harness_advance(&crowd.h, 40, true);
+        assert_int_equal(acked, crowd.results - 1);
+    }
+}
+
+static void test_a_request_after_the_end_hurries_it(void **state)
+{
+    static const enum event_type types[] = {EV_WAIT, EV_GET, EV_CANCEL};
+    (void)state;
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        uint64_t id = crowd.held[0];
+        delay_an_end();
+        step_and_settle(event_ids(types[i], 1, &id, 1));
+        assert_int_equal(acked, crowd.results);
+    }
+    delay_an_end();
+    step_and_settle((struct event){.type = EV_QUEUES, .route = 1});
+    assert_int_equal(acked, crowd.results);
+    delay_an_end();
+    step_and_settle((struct event){.type = EV_DRAIN, .route = 1, .drain = {slice_str("w"), true}});
+    assert_int_equal(acked, crowd.results);
+}
+
+static void expect_no_delay(const char *kind, struct job_text job, struct job_spec spec)
+{
+    struct submit_text text = {.number = ++crowd.submitted,
+                               .queue = "q",
+                               .kind = kind,
+                               .spec = spec,
+                               .jobs = &job,
+                               .count = 1};
+    job.args = "x";
+    step_and_settle(event_submit(1, &text));
+    assert_int_equal(crowd.held_count, 1);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(acked, crowd.results);
+}
+
+static void test_ends_that_other_jobs_depend_on_are_not_delayed(void **state)
+{
+    struct job_spec ordered = job_spec_default, unique = ordered, member = ordered;
+    (void)state;
+    ordered.ordered = unique.unique_until = 1;
+    member.batch = slice_str("b");
+    crowd_complete(&crowd, 2);
+    expect_no_delay("k", (struct job_text){.group = "g"}, ordered);
+    expect_no_delay("k", (struct job_text){.group = "u", .unique = "u"}, unique);
+    expect_no_delay("k", (struct job_text){0}, member);
+    limit_kind("limited", (struct limit){.capped = true, .concurrency = 1});
+    expect_no_delay("limited", (struct job_text){0}, job_spec_default);
+}
+
+static void test_other_outcomes_are_not_delayed(void **state)
+{
+    static const uint8_t outcomes[] = {OUTCOME_FAILED,  OUTCOME_TIMEOUT,   OUTCOME_PARKED,
+                                       OUTCOME_SNOOZED, OUTCOME_DISCARDED, OUTCOME_RELEASED};
+    (void)state;
+    crowd_submit(&crowd, "k", sizeof outcomes, 10, 0);
+    for (size_t i = 0; i < sizeof outcomes; i++) {
+        struct result_text result = {.id = crowd.held[i], .run = 1, .outcome = outcomes[i]};
+        step_and_settle(event_results(2, crowd.hello, ++crowd.results, &result, 1));
+        assert_int_equal(acked, crowd.results);
+    }
+}
+
+/* A job under a rate is not prefetched, so the worker's credit does not run out. */
+static void test_a_job_that_needs_a_free_slot_hurries_the_ends(void **state)
+{
+    (void)state;
+    crowd_return(&crowd, 1, 200);
+    limit_kind("rated", (struct limit){.rate_count = 100, .rate_period_ms = 1000});
+    crowd_submit(&crowd, "rated", 1, 10, 0);
+    assert_int_equal(crowd.held_count, 2);
+    crowd_complete(&crowd, 1);
+    assert_int_equal(acked, 1);
+}
+
+static void test_a_watcher_of_the_feed_shortens_the_delay(void **state)
+{
+    (void)state;
+    step_and_settle((struct event){.type = EV_WATCH, .watch.topics = 1u << TOPIC_JOB_COMPLETED});
+    delay_an_end();
+    harness_advance(&crowd.h, WATCHED_END_DELAY_MS, true);
+    assert_int_equal(acked, 1);
+}
+
 #define DELAYING(test) cmocka_unit_test_setup_teardown(test, start_delaying, stop)
 
 int main(void)
@@ -222,6 +335,12 @@ int main(void)
         DELAYING(test_a_done_is_not_delayed),
         DELAYING(test_a_worker_without_credit_is_not_delayed),
         DELAYING(test_many_ends_are_not_delayed),
+        DELAYING(test_jobs_40_ms_apart_cost_one_commit_each),
+        DELAYING(test_a_request_after_the_end_hurries_it),
+        DELAYING(test_ends_that_other_jobs_depend_on_are_not_delayed),
+        DELAYING(test_other_outcomes_are_not_delayed),
+        DELAYING(test_a_job_that_needs_a_free_slot_hurries_the_ends),
+        DELAYING(test_a_watcher_of_the_feed_shortens_the_delay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
