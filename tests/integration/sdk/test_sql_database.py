@@ -69,6 +69,15 @@ class SqlDatabase(Case):
     def test_drivers(self) -> None:
         self.run_without_muster(self.python_or_skip("drivers"), "-m", "unittest", "drivers")
 
+    def test_django_5(self) -> None:
+        self.run_without_muster(self.python_or_skip("drivers"), "-m", "unittest", "cases.Down")
+
+    def test_django_6(self) -> None:
+        python = self.python_or_skip("python")
+        self.run_without_muster(python, "-m", "unittest", "cases.Down")
+        self.run_with_muster([python, "-c", "from muster.cli import main; main()", "up", "app"],
+                             python, "-m", "unittest", "cases.Up")
+
 
 if __name__ == "__main__":
     main()

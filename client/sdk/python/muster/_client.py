@@ -69,7 +69,7 @@ class Submitted(Generic[R]):
     batch_watch_token: str | None = field(repr=False)
     _result_type: Any = field(repr=False)
     spooled: ClassVar[bool] = False
-    idempotency_key: ClassVar[str | None] = None  # only a spooled job has it
+    idempotency_key: ClassVar[str | None] = None  # only a job without an ID has it
 
     def result(self, timeout: Duration = None) -> R:
         """Waits through all retries. Raises JobFailedError unless the job completes."""
@@ -203,10 +203,10 @@ def _patience() -> Patience:
 
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
-    if any(each._after_commit for each in submissions):
-        from .django._commit import defer_in_transaction  # only such jobs need Django
-        if deferred := defer_in_transaction(submissions):
-            return deferred
+    if config.sql_database or any(each._after_commit for each in submissions):
+        from .django._commit import join_transaction  # only such jobs need Django
+        if joined := join_transaction(submissions):
+            return joined
     return submit_now(submissions, alone)
 
 
@@ -221,10 +221,10 @@ def submit_now(submissions: list[Submission[R]], alone: bool = False) -> list[Su
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
-    if any(each._after_commit for each in submissions):
-        from .django._commit import defer_in_transaction
-        if deferred := await config.sync_to_async(defer_in_transaction)(submissions):
-            return list(deferred)
+    if config.sql_database or any(each._after_commit for each in submissions):
+        from .django._commit import join_transaction
+        if joined := await config.sync_to_async(join_transaction)(submissions):
+            return list(joined)
     if fake := config.fake:
         sent, due = _submit_to_fake(fake, submissions, alone)
         for job in due:

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -11,12 +12,12 @@ from django.tasks.signals import task_enqueued
 from django.utils import timezone
 
 from .. import Options, Submission, prepare
-from .._client import evaluate_options
+from .._client import evaluate_options, submit_now
 from .._config import config
 from .._job import bind_arguments
 from .._options import ExceptionClasses, normalize_retry_only, options_from_celery
 from .._values import signature_of
-from . import _commit, _placement, _results, _tasks
+from . import _commit, _database, _placement, _results, _tasks
 from ._precheck import check_options_and_size
 
 if TYPE_CHECKING:
@@ -83,17 +84,21 @@ class Backend(BaseTaskBackend):
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
                 **own: Any) -> TaskResult:
-        """Returns when the job is on the broker's disk.
+        """Returns when the job is on the broker's disk, in the spool or in MUSTER_SQL_DATABASE.
 
-        In a transaction, it returns at once, and submits the job after the commit.
+        In a transaction that the job cannot join, it returns at once, and submits after the commit.
         """
         self.validate_task(task)
         declared = {**self.options, **getattr(task.func, "muster_options", {})}
-        transactions = _commit.connections_in_atomic() if declared.get("after_commit", True) else []
+        after_commit = declared.get("after_commit", True)
+        transactions = _commit.connections_in_atomic() if after_commit else []
         submission = _prepare_submission(task, args, kwargs, declared, own)
         note = _placement.format_priority_time_note(task, _tasks.find_task(task.module_path))
         result = _results.new_result(task, "", args, kwargs)
-        if transactions:
+        if after_commit and (early_id := _try_insert(transactions, submission, note)):
+            _results.set_fields(result, id=early_id)
+            self._send_enqueued_signal(result)
+        elif transactions:
             self._submit_after_commit(transactions, submission, note, result)
         else:
             self._submit_now(submission, note, result)
@@ -102,8 +107,9 @@ class Backend(BaseTaskBackend):
     def _submit_now(self, submission: Submission[Any], note: str | None,
                     result: TaskResult) -> None:
         submission._defaults = {"meta": note} if note else {}
-        submitted = submission.submit()
-        _results.set_fields(result, id=submitted.id)
+        submission._early_id = _results.new_early_id()
+        [submitted] = submit_now([submission], alone=True)
+        _results.set_fields(result, id=submission._early_id if submitted.spooled else submitted.id)
         self._send_enqueued_signal(result)
 
     def _submit_after_commit(self, transactions: list[Any], submission: Submission[Any],
@@ -124,6 +130,15 @@ class Backend(BaseTaskBackend):
         job = _results.get_job(result_id)
         task = _placement.task_as_enqueued(_tasks.find_task(job.kind), job.queue, job.meta, job)
         return _results.result_from_job(task, result_id, job)
+
+
+def _try_insert(transactions: list[Any], submission: Submission[Any], note: str | None) -> str:
+    """Returns the substitute ID if the job went through SQL. Its meta outlasts its key."""
+    if not config.sql_database:
+        return ""
+    id = _results.new_early_id()
+    marks = {"idempotency_key": id, "meta": f"{id} {note}" if note else id}
+    return id if _database.try_insert([replace(submission, _defaults=marks)], transactions) else ""
 
 
 def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],

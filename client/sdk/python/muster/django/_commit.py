@@ -10,6 +10,7 @@ from .. import MusterError, Submission, SubmitManyError, Submitted
 from .._client import submit_now
 from .._run import running
 from .._steps import list_atomic_blocks
+from ._database import try_insert, wants_sql
 from ._precheck import check_options_and_size
 
 _IN_ERROR = 3  # a status of transactions in libpq
@@ -61,7 +62,8 @@ def _record_commit_and_send(callbacks: Iterable[_Callback], earlier: Sequence[An
             due.append(submit)
     results: Sequence[Any] = ()
     try:
-        results = submit_now([submit.submission for submit in due]) if due else ()
+        if submissions := [submit.submission for submit in due]:
+            results = try_insert(submissions, []) or submit_now(submissions)
     except SubmitManyError as error:
         results = error.results
         raise SubmitManyError([*earlier, *results]) from None
@@ -151,14 +153,23 @@ class _Deferred(Submitted[Any]):
     def __getattr__(self, name: str) -> Any:
         if name not in self.__dataclass_fields__:
             raise AttributeError(name)
+        if sent := vars(self).get("_sent"):  # a job from the spool or SQL says why it has no ID
+            return getattr(sent, name)
         raise MusterError(f"a job with after_commit has no {name} until it is stored at the "
                           "commit; read it in transaction.on_commit()", "wrong_state")
 
     def _fill(self, sent: Submitted[Any]) -> None:
-        vars(self).update(vars(sent))
+        vars(self).update(vars(sent), _sent=sent)
 
 
-def defer_in_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
+def join_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
+    """Inserts the jobs or makes them wait. It returns an empty list if they are to be sent now."""
+    if not any(each._after_commit or wants_sql(each) for each in submissions):
+        return []
+    return try_insert(submissions, connections_in_atomic()) or _defer_in_transaction(submissions)
+
+
+def _defer_in_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
     """Makes the jobs wait for the commit. Outside of a transaction, it returns an empty list."""
     transactions, run = connections_in_atomic(), running.get(None)
     if not transactions or run and not list_atomic_blocks(run):  # a job ignores those of its test

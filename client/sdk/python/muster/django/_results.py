@@ -14,13 +14,14 @@ from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .. import JobInfo, MusterError, _client
+from .. import JobInfo, MusterError, _client, list_jobs
 from .._config import config
-from .._http import request
+from .._http import Call, request
 from .._run import VALUE_MAX
 
 EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}(?= priority=|\Z)")
 _CLOCK_SKEW = 3600  # seconds
+_RECENT = 60  # seconds
 _STATUS = {"scheduled": "READY", "ready": "READY", "running": "RUNNING", "completed": "SUCCESSFUL"}
 
 
@@ -56,6 +57,8 @@ def _has_early_id(meta: str | None, early_id: str) -> bool:
 def _resolve_early_id(early: re.Match[str]) -> str:
     if config.fake:
         return next((job.id for job in config.fake.all if _has_early_id(job.meta, early[0])), "")
+    if config.sql_database and (id := _find_by_key(early[0])):  # faster than the search
+        return id
     earliest = time.gmtime(max(0, int(early[1], 16) - _CLOCK_SKEW))
     since = time.strftime("%Y-%m-%dT%H:%M:%SZ", earliest)
     before = ""
@@ -66,14 +69,28 @@ def _resolve_early_id(early: re.Match[str]) -> str:
         for job in jobs:
             if _has_early_id(job["meta"], early[0]):  # another job may have it in its args
                 return str(job["id"])
-    return ""
+    return _find_by_key(early[0])
+
+
+def _find_by_key(early_id: str) -> str:
+    """A job from the spool or from SQL has the ID as its key, and may have another meta."""
+    return next((job.id for job in list_jobs(idempotency_key=early_id, limit=1)), "")
+
+
+def _wait_for_intake(early: re.Match[str]) -> str:
+    """Resolves the ID. The broker gets a second to take a recent job from SQL."""
+    is_recent = time.time() - int(early[1], 16) < _RECENT
+    retries = Call(limit=1) if config.sql_database and is_recent and not config.fake else None
+    while True:
+        if (id := _resolve_early_id(early)) or not retries or not retries.fail_over_and_pause():
+            return id
 
 
 def get_job(result_id: str) -> JobInfo:
     """The job behind the ID of a TaskResult. Raises TaskResultDoesNotExist."""
     early = EARLY_ID.fullmatch(str(result_id))
     try:
-        return _client.get_job(_resolve_early_id(early) if early else result_id)
+        return _client.get_job(_wait_for_intake(early) if early else result_id)
     except MusterError as error:
         if error.code in ("invalid", "not_found", "gone"):
             raise TaskResultDoesNotExist(result_id) from None

@@ -1,0 +1,62 @@
+"""With MUSTER_SQL_DATABASE, submits go through muster.submit() on Django's own connection."""
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db import DatabaseError, connections
+
+from .. import InvalidError, MusterError, Submission, Submitted
+from .._client import Spooled, jobs_within_submit_hooks
+from .._config import config
+from .._option_rules import find_option_fault
+from .._sql import insert_jobs
+
+_NOT_SET_UP = "3F000", "42883", "42501"  # SQLSTATE: no schema, no such function, no right
+
+
+class _Inserted(Spooled[Any]):
+    """What a submit through SQL returns. The broker gives the job its ID only later."""
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in Submitted.__dataclass_fields__:
+            raise AttributeError(name)
+        raise MusterError(f"a job that is submitted through SQL has no {name}; submit it with "
+                          "sql=False if you need that", "wrong_state")
+
+
+def wants_sql(submission: Submission[Any]) -> bool:
+    """Whether the setting applies. It does not in a TestCase, which never commits."""
+    return bool(config.sql_database) and submission.options.get("sql") is not False and not any(
+        block._from_testcase for one in connections.all(initialized_only=True)
+        for block in one.atomic_blocks)
+
+
+def _needs_broker(options: dict[str, Any]) -> bool:
+    """A batch may end when a handler returns, so the broker must have its members by then."""
+    return config.is_worker and ("batch" in options or "after" in options)
+
+
+def try_insert(submissions: list[Submission[Any]], transactions: list[Any]) -> list[Submitted[Any]]:
+    """Inserts the jobs, unless one cannot go this way, or all must wait for another database."""
+    if config.fake or any(not wants_sql(one) or _needs_broker(one.options) for one in submissions):
+        return []
+    alias = config.sql_database
+    if alias not in connections or connections[alias].vendor != "postgresql":
+        raise ImproperlyConfigured(f"MUSTER_SQL_DATABASE is {alias!r}; use the alias in DATABASES "
+                                   "of the PostgreSQL database in which muster keeps its jobs")
+    if transactions and connections[alias].get_autocommit():
+        return []
+    with jobs_within_submit_hooks(submissions) as jobs, connections[alias].cursor() as cursor:
+        if any(map(_needs_broker, jobs)):  # a hook has set the batch
+            return []
+        for job in jobs:  # an error in SQL would abort the transaction
+            if fault := find_option_fault(job):
+                raise InvalidError(f"{job['kind']}: {fault}")
+        try:
+            return [_Inserted(key, spooled=False) for key in insert_jobs(cursor, jobs)]
+        except DatabaseError as error:
+            report = getattr(error.__cause__, "diag", None)
+            if not report or report.sqlstate not in _NOT_SET_UP:
+                raise
+            raise ImproperlyConfigured(
+                f"MUSTER_SQL_DATABASE is {alias!r}, but {report.message_primary}; run `musterd "
+                "--migrate` for that database, and GRANT USAGE ON SCHEMA muster") from error
