@@ -64,6 +64,9 @@ static void warn_of_place(const char *data)
             "the data directory is on tmpfs and will be lost when the machine restarts",
         [MOUNT_UNTIL_STOP] =
             "the data directory is private to this service and will be lost when it stops",
+        [MOUNT_UNTIL_DEPLOY] =
+            ("the jobs are on this container's own disk, and can be lost when it "
+             "is replaced; mount a named volume, or set MUSTERD_STORE"),
     };
     enum mount_lifetime lifetime = mount_lifetime_of(data);
     if (lifetime != MOUNT_PERMANENT)

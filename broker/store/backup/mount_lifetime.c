@@ -77,6 +77,16 @@ static bool is_service_private_mount(const struct mount *root, const struct moun
            (root->from_host && !m->from_host && is_memory_filesystem(m));
 }
 
+/* Whether the mount is a container's writable layer, or an anonymous volume, whose name is 64 hex
+ * digits. Docker makes one for the image's VOLUME if nothing is mounted there. */
+static bool is_container_disk(const struct mount *root, const struct mount *m)
+{
+    const char *volume = strstr(m->root, "/volumes/");
+    if (m->id == root->id)
+        return strstr(m->type, "overlay") || strstr(m->root, "/docker/");
+    return volume && strspn(volume + strlen("/volumes/"), "0123456789abcdef") == 64;
+}
+
 /* systemd deletes a service's runtime directory when the service stops. */
 static bool is_in_runtime_directory(const char *directory)
 {
@@ -94,5 +104,7 @@ enum mount_lifetime mount_lifetime_of(const char *directory)
     if (is_in_runtime_directory(directory) ||
         (folder.id && is_service_private_mount(&root, &folder)))
         return MOUNT_UNTIL_STOP;
+    if (is_container_disk(&root, &folder))
+        return MOUNT_UNTIL_DEPLOY;
     return is_memory_filesystem(&folder) ? MOUNT_UNTIL_REBOOT : MOUNT_PERMANENT;
 }

@@ -7,6 +7,7 @@ enum mount_lifetime {
     MOUNT_PERMANENT,    /* on a disk, as far as can be determined */
     MOUNT_UNTIL_REBOOT, /* in memory: until the machine shuts down */
     MOUNT_UNTIL_STOP,   /* until this service stops; invisible to other processes */
+    MOUNT_UNTIL_DEPLOY, /* until this container is replaced */
 };
 
 enum mount_lifetime mount_lifetime_of(const char *directory);

@@ -221,6 +221,14 @@ class Places(DataDirectory):
         self.assertTrue(self.json("backup", place / "two")["in_memory"])
         self.assertFalse(self.json("backup", self.cluster.folder / "three")["in_memory"])
 
+    @unittest.skipUnless(MOUNTS, "nothing may be mounted here")
+    def test_an_anonymous_volume_gets_a_warning(self):
+        self.start_with_mount('mkdir -p "$0/data" "$0/volumes/$NAME/_data" && '
+                              'mount --bind "$0/volumes/$NAME/_data" "$0/data"', NAME="3f" * 32)
+        self.assertIn("container's own disk", self.cluster.broker.log())
+        self.cluster.environment["NAME"] = "beef"
+        self.assertNotIn("container's own disk", self.cluster.restart_broker().log())
+
     def test_runtime_directory(self):
         place = self.cluster.folder / "run"
         place.mkdir()
