@@ -7,6 +7,7 @@
 #include "client/cli/bench/bench.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands.h"
+#include "client/cli/up/addresses.h"
 #include "proto/base/os/signals.h"
 #include "proto/base/text/nearest.h"
 #include "proto/settings/flags.h"
@@ -26,7 +27,7 @@ static void parse_environment(struct cli *cli, int argc, char **argv)
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
         cli->json = cli->json || strcmp(argv[i], "--json") == 0;
     const char *broker = getenv("MUSTER_BROKER");
-    cli->broker = cli->broker_unasked = broker && *broker ? broker : MUSTER_DEFAULT_BROKER;
+    cli->broker = cli->broker_unasked = broker && *broker ? broker : address_find_default_broker();
     cli->terminal = isatty(STDOUT_FILENO);
     cli->typed = argv;
     cli->typed_count = argc;

@@ -3,7 +3,7 @@ add_subdirectory(auth)
 if(NOT MUSTER_WEB)
   return()
 endif()
-add_library(muster_web STATIC loop.c openapi.c options.c routes.c)
+add_library(muster_web STATIC loop.c openapi.c options.c routes.c standby.c)
 target_link_libraries(
   muster_web
   PUBLIC muster_feed muster_input muster_schedules muster_web_auth PkgConfig::MHD PkgConfig::CZMQ)

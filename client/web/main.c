@@ -9,6 +9,7 @@
 #include "client/web/request/admission.h"
 #include "client/web/request/redact.h"
 #include "client/web/routes.h"
+#include "client/web/standby.h"
 #include "client/web/web.h"
 #include "proto/base/os/log_line.h"
 #include "proto/base/os/notify.h"
@@ -53,6 +54,7 @@ static int open_http_server(struct web *w, char *why, size_t why_size)
 {
     struct http_options options = {
         .listen = w->options.listen,
+        .listen_fd = (int)w->options.listen_fd,
         .web = w,
         .max_body = w->options.max_body,
         .max_connections = w->options.max_connections,
@@ -61,9 +63,17 @@ static int open_http_server(struct web *w, char *why, size_t why_size)
         .handle = routes_handle,
         .refuse = routes_answer_error,
         .end = routes_on_request_end,
-        .may_listen = admission_check_listen_address,
+        .may_listen = w->options.standby ? NULL : admission_check_listen_address,
     };
     return http_new(&options, &w->http, why, why_size);
+}
+
+static int serve(struct web *w, int signal_fd, char *why, size_t why_size)
+{
+    if (w->options.standby)
+        return standby_run(w, signal_fd);
+    int error = open_broker_client(w, why, why_size);
+    return error ? error : web_run(w, signal_fd, why, why_size);
 }
 
 int main(int argc, char **argv)
@@ -83,14 +93,13 @@ int main(int argc, char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     int signal_fd = signals_open_fd(); /* before there are other threads */
     raise_open_file_limit(&web.options);
-    if (web.options.key || web.options.tokens)
+    if (web.options.key || web.options.tokens || token_from_environment())
         (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump would contain the secret key */
     int error = admission_load_tokens(&web, why, sizeof why);
     bool wrong_tokens = error != 0;
     error = error ? error : zones_new(&web.zones, NULL);
     error = error ? error : open_http_server(&web, why, sizeof why);
-    error = error ? error : open_broker_client(&web, why, sizeof why);
-    error = error ? error : web_run(&web, signal_fd, why, sizeof why);
+    error = error ? error : serve(&web, signal_fd, why, sizeof why);
     if (error)
         fprintf(stderr, "muster-web: %s\n", *why ? why : err_text(error));
     http_free(&web.http);

@@ -96,6 +96,8 @@ void options_read(int argc, char **argv, struct options *ret)
 char *options_data_dir(const struct options *o)
 {
     const char *state = getenv("STATE_DIRECTORY");
+    if (o->standby) /* The directory may still belong to the server that it will replace. */
+        return NULL;
     if (o->data)
         return strdup(o->data);
     /* there may be several, separated by colons */

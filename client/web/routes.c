@@ -14,6 +14,7 @@
 #include "client/web/page.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/audit.h"
+#include "client/web/standby.h"
 #include "client/web/web.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/utf8.h"
@@ -246,8 +247,12 @@ void routes_on_headers(struct request *r)
 {
     if (r->web->ending)
         answer_problem(r, MUSTER_ESHUTDOWN, "%s", "");
-    else if (find_route_or_answer(r) && admission_check(r) && check_params(r) &&
-             check_content_encoding(r) && r->route->body == ROUTE_UPLOAD)
+    else if (!find_route_or_answer(r))
+        return;
+    else if (r->web->options.standby)
+        standby_answer(r);
+    else if (admission_check(r) && check_params(r) && check_content_encoding(r) &&
+             r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);
 }
 

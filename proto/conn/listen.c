@@ -88,7 +88,7 @@ int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t
         return error == EAI_AGAIN ? MUSTER_EIO : MUSTER_EINVAL; /* no name server answers yet */
     }
     error = o->check ? o->check(o->user, found->ai_addr, why, why_size) : 0;
-    *ret_fd = error ? -1 : bind_and_listen(found);
+    *ret_fd = error ? -1 : o->inherited_fd ? o->inherited_fd : bind_and_listen(found);
     if (!error && *ret_fd < 0 && errno == EADDRINUSE)
         (void)snprintf(
             why, why_size,

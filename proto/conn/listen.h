@@ -15,6 +15,7 @@ struct listen_options {
     const char *scheme;     /* of the URL */
     listen_check_fn *check; /* may refuse the address before it is bound; or NULL */
     void *user;
+    int inherited_fd; /* a socket that already listens at the address, or 0 */
 };
 
 /* Opens a listening socket that does not block. Returns 0 with the socket and its URL, or

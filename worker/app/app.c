@@ -248,7 +248,7 @@ static const struct pool_ops ops = {
 
 static int start_listening(struct app *a, char *why, size_t why_size)
 {
-    struct listen_options where = {a->options.listen, "--app-listen", "tcp", NULL, NULL};
+    struct listen_options where = {a->options.listen, "--app-listen", "tcp", NULL, NULL, 0};
     int err = listen_at(&where, &a->listener, a->address, sizeof a->address, why, why_size);
 
     if (err)

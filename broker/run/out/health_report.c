@@ -56,7 +56,7 @@ static void add_standby_and_inbox_warnings(struct findings *f, const struct brok
     uint64_t served_ms = b->now_ms - b->started_ms;
     if (standby)
         add_finding(f, standby->code, "%s", standby->text);
-    if (b->serving.stood_by && served_ms < TOOK_OVER_MS)
+    if (b->serving.stood_by && !b->config->alone && served_ms < TOOK_OVER_MS)
         add_finding(f, "took_over", "this broker took over from another one %" PRIu64 " s ago",
                     served_ms / 1000);
     if (intake->oldest_ms >= WAITING_MS)

@@ -80,7 +80,8 @@ void standby_watch_check(struct broker *b)
     }
     struct standbys standbys = serving_copy_standbys(&b->serving);
     enum standby_watch_state state = best_standby_state(&standbys);
-    log_standby_changes(b, state);
+    if (!b->config->alone)
+        log_standby_changes(b, state);
     hand_over_if_disk_full(b, state);
 }
 

@@ -6,13 +6,18 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "proto/base/map.h"
+#include "proto/base/os/log_line.h"
+#include "proto/conn/listen.h"
 
 #define WEB_PORT     7680
 #define WEB_ADDRESS  "127.0.0.1:7680"
 #define BROKER_PORTS 7670 /* the frontend's port; the backend and the feed have the next two */
+#define LABEL_BYTES  64
 
 const char *const socket_names[SOCKET_COUNT] = {"frontend", "backend", "feed"};
 
@@ -90,6 +95,70 @@ int addresses_check_ports_free(const struct up *up)
                           port, WEB_PORT + 10);
 }
 
+/* A container's command needs no shell for this, which might not pass signals on. */
+const char *address_expand_port(const char *address, char room[ADDRESS_BYTES])
+{
+    const char *colon = address ? strrchr(address, ':') : NULL, *port = getenv("PORT");
+    if (!colon || strcmp(colon, ":$PORT") != 0)
+        return address;
+    (void)snprintf(room, ADDRESS_BYTES, "%.*s:%s", (int)(colon - address), address,
+                   port && *port ? port : strchr(WEB_ADDRESS, ':') + 1);
+    return room;
+}
+
+/* A port in use is no error, since the `muster up` that serves may have the same address. */
+void address_listen_for_standby(struct up *up)
+{
+    char url[ADDRESS_BYTES], why[512];
+    struct listen_options where = {
+        .address = web_listen_address(up), .flag = "--listen", .scheme = "http"};
+    if (listen_at(&where, &up->listen_fd, url, sizeof url, why, sizeof why))
+        log_line("warn", "this standby answers no health checks: %s", why);
+}
+
+/* The label identifies the current directory, or the whole container by its root. */
+static void format_label(bool container, char ret[LABEL_BYTES])
+{
+    struct stat info = {0};
+    (void)stat(container ? "/" : ".", &info);
+    (void)snprintf(ret, LABEL_BYTES, "@muster-up-%d-%jx-%jx=", container, (uintmax_t)info.st_dev,
+                   (uintmax_t)info.st_ino);
+}
+
+/* Publishes the frontend in the name of an abstract socket, which stays open. Unlike a file, that
+ * needs no writable directory, and ends with the process. */
+static void publish_frontend(const char *frontend)
+{
+    static int fd = -1;
+    char label[LABEL_BYTES];
+    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    format_label(getpid() == 1, label);
+    size_t len = (size_t)snprintf(name.sun_path, sizeof name.sun_path, "%s%s", label, frontend);
+    name.sun_path[0] = '\0';
+    if (fd >= 0)
+        (void)close(fd);
+    fd = len < sizeof name.sun_path ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+    if (fd >= 0)
+        (void)!bind(fd, (struct sockaddr *)&name, (socklen_t)(sizeof name.sun_family + len));
+}
+
+const char *address_find_default_broker(void)
+{
+    static char found[ADDRESS_BYTES];
+    char line[ADDRESS_BYTES], folder[LABEL_BYTES], container[LABEL_BYTES];
+    unsigned count = 0;
+    FILE *sockets = is_port_in_use(BROKER_PORTS) ? NULL : fopen("/proc/net/unix", "re");
+    if (!sockets)
+        return MUSTER_DEFAULT_BROKER;
+    format_label(false, folder);
+    format_label(true, container);
+    while (fgets(line, sizeof line, sockets))
+        if (strstr(line, folder) || strstr(line, container))
+            count += sscanf(line, "%*[^=]=%200[^\n]", found) == 1;
+    (void)fclose(sockets);
+    return count == 1 ? found : MUSTER_DEFAULT_BROKER;
+}
+
 /* Copies the text that follows " KEY=" in the line, up to the next occurrence of `end`. */
 static void extract_key_value_from_line(const char *line, const char *key, const char *end,
                                         char ret[ADDRESS_BYTES])
@@ -108,6 +177,7 @@ void addresses_parse_broker_line(struct up *up, const char *line)
     static const char *const ends[SOCKET_COUNT] = {" backend=", " feed=", "\n"};
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         extract_key_value_from_line(line, socket_names[i], ends[i], up->endpoints[i]);
+    publish_frontend(up->endpoints[SOCKET_FRONTEND]);
 }
 
 void addresses_parse_web_line(struct up *up, const char *line)

@@ -16,6 +16,13 @@ const char *address_choose_for_broker_socket(const struct up *up, enum broker_so
 bool address_of_web_is_public(const struct up *up);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */
 int addresses_check_ports_free(const struct up *up);
+/* Returns the address, which may be NULL, or a copy in `room` with $PORT at its end replaced. */
+const char *address_expand_port(const char *address, char room[ADDRESS_BYTES]);
+/* Opens up->listen_fd at web's address, or logs why it cannot. */
+void address_listen_for_standby(struct up *up);
+/* Returns the broker for a command that names none: the usual one if it runs, otherwise that of the
+ * only `muster up` in this directory or container. */
+const char *address_find_default_broker(void);
 
 /* These parse the addresses in a part's ready line, and store them in `up`. */
 void addresses_parse_broker_line(struct up *up, const char *line);

@@ -15,20 +15,29 @@
         name, OPTION_##KIND, argument, help, offsetof(struct up_options, field), 0, 0              \
     }
 
-/* The first option is only for `muster dev`; `muster up` has all the others. */
-static const struct option_row rows[] = {
+#define COMMON_ROWS                                                                                \
+    ROW("config", config, TEXT, "FILE", "the settings (" CONFIG_FILE_NAME ", if there is one)"),   \
+        ROW("data", data, TEXT, "DIR", "the data directory"),                                      \
+        ROW("listen", listen, TEXT, "HOST:PORT",                                                   \
+            "address of the web page and HTTP API (127.0.0.1:7680); port 0 is any free one"),      \
+        ROW("queue", queues, TEXTS, "NAME[:WEIGHT]", "a queue for the worker; may be repeated"),   \
+        ROW("slots", slots, TEXT, "N",                                                             \
+            "number of jobs that each process of COMMAND runs at once"),                           \
+        ROW("queue-slots", queue_slots, TEXTS, "QUEUE=N,...",                                      \
+            "slots that queues have to themselves, in addition to --slots"),                       \
+        ROW("processes", processes, TEXT, "N", "number of processes of COMMAND (1)"),              \
+        ROW("max-memory", max_memory, TEXT, "SIZE", "replace a process of COMMAND that uses more")
+
+static const struct option_row up_rows[] = {
+    COMMON_ROWS,
+    ROW("standby", standby, FLAG, NULL, "if the data directory is in use, wait and then take over"),
+    {0},
+};
+
+static const struct option_row dev_rows[] = {
     ROW("app-listen", app_listen, TEXT, "HOST:PORT",
         "let handlers connect over TCP, for use in a container"),
-    ROW("config", config, TEXT, "FILE", "the settings (" CONFIG_FILE_NAME ", if there is one)"),
-    ROW("data", data, TEXT, "DIR", "the data directory"),
-    ROW("listen", listen, TEXT, "HOST:PORT",
-        "address of the web page and HTTP API (127.0.0.1:7680); port 0 is any free one"),
-    ROW("queue", queues, TEXTS, "NAME[:WEIGHT]", "a queue for the worker; may be repeated"),
-    ROW("slots", slots, TEXT, "N", "number of jobs that each process of COMMAND runs at once"),
-    ROW("queue-slots", queue_slots, TEXTS, "QUEUE=N,...",
-        "slots that queues have to themselves, in addition to --slots"),
-    ROW("processes", processes, TEXT, "N", "number of processes of COMMAND (1)"),
-    ROW("max-memory", max_memory, TEXT, "SIZE", "replace a process of COMMAND that uses more"),
+    COMMON_ROWS,
     {0},
 };
 
@@ -64,16 +73,6 @@ static bool clients_lack_key(const struct up *up)
            !config_file_env_or_value(&up->config, SECTION_WEB, "key", "MUSTER_KEY");
 }
 
-/* Makes a token if other hosts can reach web and no tokens are configured. `muster dev` ignores an
- * address in muster.yaml for this, since that is meant for production. */
-static int prepare_token_if_needed(struct up *up)
-{
-    up->own_tokens =
-        address_of_web_is_public(up) && (up->options->listen || !up->dev) &&
-        !config_file_env_or_value(&up->config, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
-    return up->own_tokens || up->options->app_listen ? data_dir_load_or_create_token(up) : 0;
-}
-
 /* Whether the word names a source file instead of a command, as in `muster dev jobs.ts`. */
 static bool is_non_executable_local_file(const char *word)
 {
@@ -105,24 +104,23 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
                          "the broker has a key, so the other parts need keys too: set `key` and "
                          "`server-key` under `web` and `worker` in %s",
                          up->config.path);
-    int status = data_dir_open(up);
-    if (status)
-        return status;
-    (void)data_dir_file_path(up, DATA_SOURCES, up->sources.imports.list);
-    status = addresses_check_ports_free(up);
-    return status ? status : prepare_token_if_needed(up);
+    return data_dir_open(up);
 }
 
-static int run_up_or_dev(struct cli *cli, const struct up_options *options, bool dev, char **words,
+static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool dev, char **words,
                          int count)
 {
+    char listen[ADDRESS_BYTES];
+    struct up_options options = *given;
+    options.listen = address_expand_port(given->listen, listen);
     struct up up = {
         .cli = cli,
-        .options = options,
+        .options = &options,
         .dev = dev,
-        .config = {.path = options->config ? options->config : CONFIG_FILE_NAME,
-                   .required = options->config != NULL},
+        .config = {.path = given->config ? given->config : CONFIG_FILE_NAME,
+                   .required = given->config != NULL},
         .lock_fd = -1,
+        .listen_fd = -1,
         .stop_from = PART_COUNT,
         .sources.fd = -1,
     };
@@ -147,11 +145,12 @@ static int run_up(struct cli *cli, const void *values, char **args, int count)
 
 static int run_dev(struct cli *cli, const void *values, char **args, int count)
 {
+    (void)unsetenv(TOKEN_VARIABLE); /* It is meant for production, and dev prints its token. */
     return run_up_or_dev(cli, values, true, args, count);
 }
 
 const struct cli_command cmd_up = {
-    .rows = rows + 1,
+    .rows = up_rows,
     .values_size = sizeof(struct up_options),
     .max_args = -1,
     .run = run_up,
@@ -165,7 +164,7 @@ const struct cli_command cmd_up = {
 };
 
 const struct cli_command cmd_dev = {
-    .rows = rows,
+    .rows = dev_rows,
     .values_size = sizeof(struct up_options),
     .max_args = -1,
     .run = run_dev,

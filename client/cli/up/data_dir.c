@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "client/cli/up/addresses.h"
 #include "client/cli/up/dev_log.h"
 #include "proto/settings/setting_table.h"
 
@@ -53,24 +54,48 @@ static void make_parent_directories(const char *path)
     }
 }
 
+/* The parts of a killed `muster up` outlive its lock by a moment, but have locks of their own. */
+static bool is_used_by_parts(const struct up *up)
+{
+    static const char *const locks[] = {"lock", "postgresql/lock", DATA_WEB "/history",
+                                        DATA_ALERTS};
+    char path[PATH_MAX];
+    bool used = false;
+    for (size_t i = 0; i < sizeof locks / sizeof *locks && !used; i++) {
+        int fd = open(data_dir_file_path(up, locks[i], path), O_RDONLY | O_CLOEXEC);
+        used = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK;
+        if (fd >= 0)
+            (void)close(fd);
+    }
+    return used;
+}
+
 static int lock_directory(struct up *up)
 {
     char path[PATH_MAX], holder[64] = "";
-    up->lock_fd = open(data_dir_file_path(up, LOCK_FILE, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    (void)data_dir_file_path(up, LOCK_FILE, path);
+    if (up->lock_fd < 0)
+        up->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (up->lock_fd < 0)
         return report_write_error(up, up->data);
     if (flock(up->lock_fd, LOCK_EX | LOCK_NB) == 0) {
+        if (up->options->standby && is_used_by_parts(up))
+            return 0;
+        up->owns_data = true;
         (void)!ftruncate(up->lock_fd, 0);
         (void)dprintf(up->lock_fd, "muster %s, process %ld", up_command_name(up), (long)getpid());
         return 0;
     }
     if (errno != EWOULDBLOCK)
         return report_write_error(up, path);
+    if (up->options->standby)
+        return 0;
     (void)!read(up->lock_fd, holder, sizeof holder - 1);
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
                           "%s is in use by %s: stop that process, or run this one beside it with "
-                          "--data DIR --listen HOST:PORT",
-                          up->data, *holder ? holder : "another muster");
+                          "--data DIR --listen HOST:PORT%s",
+                          up->data, *holder ? holder : "another muster",
+                          up->dev ? "" : "; to wait for it, add --standby");
 }
 
 static int create_and_lock_directory(struct up *up, const char *path)
@@ -79,7 +104,7 @@ static int create_and_lock_directory(struct up *up, const char *path)
     if (mkdir(path, 0700) && errno != EEXIST)
         return report_write_error(up, path);
     up->data = realpath(path, NULL);
-    return up->data ? lock_directory(up) : report_write_error(up, path);
+    return up->data ? data_dir_claim(up) : report_write_error(up, path);
 }
 
 /* `muster dev` does not use the data directory in muster.yaml, which is meant for production. */
@@ -157,7 +182,8 @@ static bool has_no_tokens(const char *path)
     return none;
 }
 
-int data_dir_load_or_create_token(struct up *up)
+/* Sets up->token. The first start creates the token, and a tokens file with its hash for web. */
+static int load_or_create_token(struct up *up)
 {
     char path[PATH_MAX];
     bool known = read_token(up) || !up->dev; /* An operator may have deleted the readable copy. */
@@ -168,6 +194,32 @@ int data_dir_load_or_create_token(struct up *up)
         dev_log(up, "info", "made a token for the web page and the HTTP API; it is in %s",
                 data_dir_file_path(up, plain_token_file_name(up), path));
     return status;
+}
+
+/* Makes a token if other hosts can reach web and no tokens are configured. `muster dev` ignores an
+ * address in muster.yaml for this, since that is meant for production. */
+static int prepare_token_if_needed(struct up *up)
+{
+    char path[PATH_MAX];
+    const char *given = token_from_environment();
+    up->own_tokens =
+        (given || (address_of_web_is_public(up) && (up->options->listen || !up->dev))) &&
+        !config_file_env_or_value(&up->config, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
+    if (!given)
+        return up->own_tokens || up->options->app_listen ? load_or_create_token(up) : 0;
+    (void)snprintf(up->token, sizeof up->token, "%s", given);
+    bool lacks_file = up->own_tokens && access(data_dir_tokens_path(up, path), F_OK);
+    return lacks_file ? write_one_line_file(up, "tokens", "", 0600) : 0;
+}
+
+int data_dir_claim(struct up *up)
+{
+    int status = lock_directory(up);
+    if (status || !up->owns_data)
+        return status;
+    (void)data_dir_file_path(up, DATA_SOURCES, up->sources.imports.list);
+    status = up->stood_by ? 0 : addresses_check_ports_free(up);
+    return status ? status : prepare_token_if_needed(up);
 }
 
 void data_dir_close(struct up *up)

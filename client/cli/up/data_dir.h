@@ -10,10 +10,11 @@
 
 /* These return 0, or the exit status after printing the error. */
 
-/* Chooses the directory, creates and locks it, and sets up->data. */
+/* Chooses the directory, creates it, sets up->data, and calls data_dir_claim(). */
 int data_dir_open(struct up *up);
-/* Sets up->token. The first start creates the token, and a tokens file with its hash for web. */
-int data_dir_load_or_create_token(struct up *up);
+/* Locks the directory, sets up->owns_data, and prepares the tokens. With --standby, a directory in
+ * use is no error: call this again later. */
+int data_dir_claim(struct up *up);
 
 /* Returns `ret` with the path of a file in the directory. */
 const char *data_dir_file_path(const struct up *up, const char *name, char ret[PATH_MAX]);

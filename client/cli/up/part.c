@@ -37,6 +37,7 @@ static const struct {
     enum section section;
     bool reloads; /* on SIGHUP */
 } rows[PART_COUNT] = {
+    [PART_STANDBY] = {"muster web", "muster web: standby ", SECTION_WEB, false},
     [PART_BROKER] = {"the broker", "musterd: ready ", SECTION_BROKER, true},
     [PART_DEFAULTS] = {"muster defaults", NULL, SECTION_DEFAULTS, false},
     [PART_LIMITS] = {"muster limit", NULL, SECTION_LIMITS, false},
@@ -75,6 +76,23 @@ static int open_relay(struct relay *r)
     return ends[1];
 }
 
+void part_begin_standby(struct up *up)
+{
+    if (!up->stood_by && !up->dev && !up->parts[PART_WEB].started_ms)
+        address_listen_for_standby(up);
+    up->stood_by = true;
+    notify_state("READY=1"); /* Otherwise systemd would time out while the standby waits. */
+}
+
+/* Web has inherited the socket, so no connection is refused in between. */
+static void end_standby(struct up *up)
+{
+    (void)close(up->listen_fd);
+    up->listen_fd = -1;
+    if (up->parts[PART_STANDBY].pid)
+        part_send_next_stop_signal(up, PART_STANDBY);
+}
+
 void part_start(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
@@ -95,6 +113,8 @@ void part_start(struct up *up, enum part_id id)
     p->pid = pid;
     if (pid < 0)
         part_on_exit(up, id, STATUS_OF_EXIT(EXIT_FAILURE));
+    if (id == PART_WEB && up->listen_fd >= 0)
+        end_standby(up);
 }
 
 /* ---- output ---- */
@@ -115,7 +135,7 @@ static struct slice consume_ready_line(void *user, struct slice line)
     (void)snprintf(s->line, sizeof s->line, "%.*s", SLICE_FMT(line));
     if (s->id == PART_BROKER && starts_with(s->line, STANDBY)) {
         p->proven = true;
-        notify_state("READY=1"); /* Otherwise systemd would time out while the standby waits. */
+        part_begin_standby(s->up);
     }
     bool listens = s->id == PART_WORKER && starts_with(s->line, LISTENING);
     if (!listens && !starts_with(s->line, ready))
@@ -132,7 +152,7 @@ static struct slice consume_ready_line(void *user, struct slice line)
         *s->up->code_broken = false;
     if (listens)
         addresses_parse_channel_line(s->up, s->line);
-    return SLICE_EMPTY;
+    return s->id == PART_STANDBY ? line : SLICE_EMPTY;
 }
 
 static struct slice filter_stderr(void *user, struct slice line)

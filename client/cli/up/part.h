@@ -5,6 +5,8 @@
 #include "client/cli/up/up.h"
 
 void part_start(struct up *up, enum part_id id);
+/* Has PART_STANDBY answer health checks until web starts. Later calls do nothing. */
+void part_begin_standby(struct up *up);
 /* Passes on the part's output, and notices its ready line. */
 void part_relay_output(struct up *up, enum part_id id);
 /* Asks the part to stop. Call it again at the part's due_ms to send a stronger signal. */

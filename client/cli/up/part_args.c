@@ -3,6 +3,7 @@
  * needs to be freed. */
 #include "client/cli/up/part_args.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 
 #include "client/cli/program_exec.h"
@@ -53,6 +54,8 @@ static void build_broker_args(struct words *w, const struct up *up)
     add_option(w, "data", up->data);
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         add_option(w, socket_names[i], address_choose_for_broker_socket(up, i, room));
+    if (up->options->standby && !is_configured(up, SECTION_BROKER, "alone", "MUSTERD_ALONE"))
+        add_word(w, "--alone");
     if (!up->dev)
         return;
     add_option(w, "log-format", "text");
@@ -64,14 +67,29 @@ static void build_broker_args(struct words *w, const struct up *up)
         add_option(w, "retain-args", "256KiB");
 }
 
+static void add_web_and_address(struct words *w, const struct up *up)
+{
+    char fd[16];
+    add_program_and_config(w, up, "muster-web", SECTION_WEB);
+    add_option(w, "listen", *up->listen ? up->listen : up->options->listen);
+    (void)snprintf(fd, sizeof fd, "%d", up->listen_fd);
+    if (up->listen_fd >= 0 && fcntl(up->listen_fd, F_SETFD, 0) == 0)
+        add_option(w, "fd", fd);
+    add_option(w, "key", up->cli->key);
+    add_option(w, "server-key", up->cli->server_key);
+}
+
+static void build_standby_args(struct words *w, const struct up *up)
+{
+    add_web_and_address(w, up);
+    add_word(w, "--only-health");
+}
+
 static void build_web_args(struct words *w, const struct up *up)
 {
     char path[PATH_MAX];
-    add_program_and_config(w, up, "muster-web", SECTION_WEB);
+    add_web_and_address(w, up);
     add_option(w, "broker", up->endpoints[SOCKET_FRONTEND]);
-    add_option(w, "listen", *up->listen ? up->listen : up->options->listen);
-    add_option(w, "key", up->cli->key);
-    add_option(w, "server-key", up->cli->server_key);
     if (up->dev || !is_configured(up, SECTION_WEB, "data", NULL))
         add_option(w, "data", data_dir_file_path(up, DATA_WEB, path));
     if (up->own_tokens)
@@ -100,7 +118,7 @@ static void build_worker_args_and_env(struct words *w, const struct up *up)
     /* These variables are for handlers that submit jobs. */
     (void)setenv("MUSTER_URL", up->url, 1);
     (void)setenv("MUSTER_BROKER", up->endpoints[SOCKET_FRONTEND], 1);
-    if (up->own_tokens && *up->token && !getenv("MUSTER_API_TOKEN"))
+    if ((up->own_tokens || !up->dev) && *up->token && !getenv("MUSTER_API_TOKEN"))
         (void)setenv("MUSTER_TOKEN", up->token, 0);
     if (o->app_listen)
         (void)setenv("MUSTER_CHANNEL_TOKEN", up->token, 0);
@@ -176,6 +194,8 @@ static void build_alerts_args(struct words *w, const struct up *up)
 
 bool part_is_wanted(const struct up *up, enum part_id id)
 {
+    if (id == PART_STANDBY)
+        return up->listen_fd >= 0;
     if (id == PART_DEFAULTS)
         return up->config.hashes[SECTION_DEFAULTS];
     if (id == PART_LIMITS)
@@ -203,9 +223,11 @@ int part_exec(struct up *up, enum part_id id)
         [PART_BROKER] = build_broker_args,       [PART_DEFAULTS] = build_defaults_args,
         [PART_LIMITS] = build_limits_args,       [PART_WEB] = build_web_args,
         [PART_SCHEDULER] = build_scheduler_args, [PART_WORKER] = build_worker_args_and_env,
-        [PART_ALERTS] = build_alerts_args,
+        [PART_ALERTS] = build_alerts_args,       [PART_STANDBY] = build_standby_args,
     };
-    struct words w = {0};
+    static struct words w; /* lasts until the process ends or is replaced */
+    if (id != PART_WEB && id != PART_STANDBY)
+        (void)unsetenv(TOKEN_VARIABLE);
     if (id == PART_BROKER && dev_would_use_production_store(up))
         return cli_error(up->cli, MUSTER_EINVAL,
                          "dev does not use the `store` in %s: set MUSTERD_STORE to a database for "

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/up/data_dir.h"
 #include "client/cli/up/dev.h"
 #include "client/cli/up/dev_log.h"
 #include "client/cli/up/part.h"
@@ -19,6 +20,7 @@
 /* A repeated signal within this time is ignored: launchers such as npm forward a Ctrl-C that has
  * already arrived. */
 #define REPEAT_MS 200
+#define CLAIM_MS  50 /* between a standby's tries to lock the data directory */
 
 /* ---- parts ---- */
 
@@ -55,7 +57,7 @@ static void announce_ready(struct up *up)
     if (up->dev)
         dev_print_env_variables(up);
     if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
-        cli_note(up->cli, "other muster commands need MUSTER_BROKER=%s",
+        cli_note(up->cli, "muster commands in other directories need MUSTER_BROKER=%s",
                  up->endpoints[SOCKET_FRONTEND]);
 }
 
@@ -90,6 +92,8 @@ static uint64_t start_due_parts(struct up *up)
         struct part *p = &up->parts[id];
         if (!part_is_wanted(up, id))
             continue;
+        if (id != PART_STANDBY && !up->owns_data)
+            return next_ms;
         if (p->state == PART_DUE && clock_ms() >= p->due_ms)
             part_start(up, id);
         if (p->state == PART_DUE)
@@ -100,6 +104,23 @@ static uint64_t start_due_parts(struct up *up)
     if (!up->announced && up->stop_from == PART_COUNT && can_announce_ready(up))
         announce_ready(up);
     return next_ms;
+}
+
+/* Returns the clock_ms() by which to call it again. */
+static uint64_t await_data_dir(struct up *up)
+{
+    if (up->owns_data || up->quitting)
+        return UINT64_MAX;
+    if (!up->stood_by) {
+        dev_log(up, "info", "standing by until %s is no longer in use", up->data);
+        part_begin_standby(up);
+    }
+    up->status = data_dir_claim(up);
+    if (up->status) {
+        up->quitting = true;
+        up->stop_from = 0;
+    }
+    return clock_ms() + CLAIM_MS;
 }
 
 static bool is_any_part_running(const struct up *up)
@@ -210,6 +231,7 @@ int supervise_parts(struct up *up)
         return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
     while (!up->quitting || is_any_part_running(up)) {
         uint64_t due_ms = up->dev && !up->quitting ? dev_poll_changes(up) : UINT64_MAX;
+        due_ms = min_u64(due_ms, await_data_dir(up));
         due_ms = min_u64(due_ms, stop_next_part_in_reverse(up));
         if (up->announced || !up->config_broken)
             due_ms = min_u64(due_ms, start_due_parts(up));

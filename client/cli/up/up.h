@@ -20,10 +20,12 @@
 struct up_options {
     const char *config, *data, *listen, *app_listen, *slots, *processes, *max_memory;
     struct option_texts queues, queue_slots;
+    bool standby;
 };
 
 /* The parts in the order in which they start. They stop in the opposite order. */
 enum part_id {
+    PART_STANDBY, /* answers at web's address while another `muster up` serves */
     PART_BROKER,
     PART_DEFAULTS, /* sets the defaults, and exits */
     PART_LIMITS,   /* sets the limits, and exits */
@@ -72,6 +74,9 @@ struct up {
     struct config_file config;
     char *data; /* absolute */
     int lock_fd;
+    bool owns_data; /* until then, nothing may be written to the directory */
+    bool stood_by;
+    int listen_fd; /* the socket that web takes over from PART_STANDBY, or -1 */
     /* The addresses from the parts' ready lines; "" until then. A restarted part gets the same
      * ports. */
     char endpoints[SOCKET_COUNT][ADDRESS_BYTES], listen[ADDRESS_BYTES], url[ADDRESS_BYTES];

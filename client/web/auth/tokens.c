@@ -320,3 +320,61 @@ struct token *tokens_find(const struct tokens *tokens, struct slice text)
             found = token;
     return found;
 }
+
+/* ---- the token in the environment ---- */
+
+const char *token_from_environment(void)
+{
+    const char *text = getenv(TOKEN_VARIABLE);
+    return text && *text ? text : NULL;
+}
+
+/* Whether most bytes of a well-formed token differ, unlike those of a typed pattern. */
+static bool looks_random(const char *text)
+{
+    const char *digits = text + strlen(TOKEN_PREFIX);
+    unsigned distinct = 0;
+    for (const char *pair = digits; *pair; pair += 2) {
+        const char *first = digits;
+        while (memcmp(first, pair, 2) != 0)
+            first += 2;
+        distinct += first == pair;
+    }
+    return distinct > SECRET_BYTES / 2;
+}
+
+/* The name begins with $, so no token of the file has it. */
+static int add_admin_token(struct tokens *tokens, struct slice text)
+{
+    struct token *token = malloc(sizeof *token);
+    if (!token)
+        return MUSTER_ENOMEM;
+    *token = (struct token){.name = "$" TOKEN_VARIABLE, .role = WEB_ROLE_OPERATE, .refs = 1};
+    token_hash(text, token->hash);
+    derive_signing_key(token);
+    int error = strmap_put(&tokens->by_name, token_name(token), token);
+    if (error)
+        token_release(token);
+    return error;
+}
+
+int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_size)
+{
+    const char *text = token_from_environment();
+    if (!text)
+        return tokens_read_nonempty(path, ret, why, why_size);
+    if (!is_well_formed_token(slice_str(text)) || !looks_random(text)) {
+        (void)snprintf(why, why_size,
+                       TOKEN_VARIABLE " must be " TOKEN_PREFIX " and 64 random hex digits; "
+                                      "make one with: echo " TOKEN_PREFIX
+                                      "$(openssl rand -hex 32)");
+        return MUSTER_EINVAL;
+    }
+    *ret = path || sodium_init() < 0 ? NULL : calloc(1, sizeof **ret);
+    int error = path ? tokens_read_allow_empty(path, ret, why, why_size) : *ret ? 0 : MUSTER_ENOMEM;
+    if (!error && !tokens_find(*ret, slice_str(text)))
+        error = add_admin_token(*ret, slice_str(text));
+    if (error)
+        tokens_free(ret);
+    return error;
+}

@@ -17,6 +17,7 @@
 #define TOKEN_HASH_BYTES 32
 #define TOKENS_MAX       10000               /* limited, since a token is compared with each */
 #define TOKEN_MANAGES    "+manage-schedules" /* in the file; no pattern begins with + */
+#define TOKEN_VARIABLE   "MUSTER_ADMIN_TOKEN"
 
 enum web_role {
 #define ROLE(symbol, name) WEB_ROLE_##symbol,
@@ -50,6 +51,11 @@ int tokens_read_nonempty(const char *path, struct tokens **ret, char *why,
 /* Like tokens_read_nonempty(), but accepts a file without tokens. */
 int tokens_read_allow_empty(const char *path, struct tokens **ret, char *why,
                             size_t why_size) MUSTER_MUSTCHECK;
+/* Reads the file, and adds the token of TOKEN_VARIABLE. If that is set, the file may be empty, and
+ * `path` may be NULL. */
+int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
+/* Returns the value of TOKEN_VARIABLE, or NULL if it is unset or empty. */
+const char *token_from_environment(void);
 /* Creates the table for servers without tokens, with one nameless token for all requests from this
  * machine. Its secret is kept in `dir`, unless that is NULL. Returns MUSTER_ENOMEM. */
 int tokens_new_anonymous(const char *dir, struct tokens **ret) MUSTER_MUSTCHECK;

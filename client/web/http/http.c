@@ -467,8 +467,8 @@ int http_new(const struct http_options *options, struct http **ret, char *why, s
     h->options = *options;
     list_init(&h->peers);
     list_init(&h->exchanges);
-    struct listen_options where = {options->listen, "--listen", "http", options->may_listen,
-                                   options->web};
+    struct listen_options where = {options->listen,     "--listen",   "http",
+                                   options->may_listen, options->web, options->listen_fd};
     int error = listen_at(&where, &h->listener, h->url, sizeof h->url, why, why_size);
     if (!error) {
         error = start_daemon(h);

@@ -52,6 +52,7 @@ struct request {
 };
 
 struct http_options {
+    int listen_fd;      /* a socket that already listens at `listen`, or 0 */
     const char *listen; /* HOST:PORT; with port *, any free one */
     struct web *web;
     uint64_t max_body, max_connections, idle_ms;

@@ -87,7 +87,7 @@ static long fill_buffer_with_events(struct request *r, char *to, size_t max)
 void stream_begin(struct stream *s, struct list *streams)
 {
     s->begun_ms = s->wrote_ms = clock_ms();
-    (void)buf_printf(&s->rest, "retry: 2000\n\n");
+    (void)buf_printf(&s->rest, STREAM_RETRY);
     list_push_back(streams, &s->link);
     http_answer_stream(s->request, "text/event-stream", fill_buffer_with_events);
     /* These headers keep proxies from delaying events: nginx, and those that compress, such as

@@ -4,6 +4,8 @@
 
 #include "client/web/http/http.h"
 
+#define STREAM_RETRY "retry: 2000\n\n" /* tells browsers when to reconnect */
+
 struct stream {
     struct list link; /* in the list for stream_wake_idle_or_expired() */
     struct request *request;

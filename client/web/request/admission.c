@@ -25,10 +25,11 @@ static uint64_t now_unix(void)
 int admission_load_tokens(struct web *w, char *why, size_t why_size)
 {
     const struct options *o = &w->options;
-    w->rules = (struct access_rules){
-        .open = !o->tokens, .public_url = o->public_url, .base_path = o->base_path};
-    if (o->tokens)
-        return tokens_read_nonempty(o->tokens, &w->rules.tokens, why, why_size);
+    w->rules = (struct access_rules){.open = !o->tokens && !token_from_environment(),
+                                     .public_url = o->public_url,
+                                     .base_path = o->base_path};
+    if (!w->rules.open)
+        return tokens_load(o->tokens, &w->rules.tokens, why, why_size);
     char *dir = options_data_dir(o);
     int error = tokens_new_anonymous(dir, &w->rules.tokens);
     free(dir);
@@ -40,12 +41,12 @@ int admission_load_tokens(struct web *w, char *why, size_t why_size)
 void admission_reload_tokens(struct web *w)
 {
     struct tokens *newer;
-    char why[700];
-    if (w->rules.open) {
+    char why[700] = "out of memory";
+    if (!w->options.tokens) {
         log_line("info", "SIGHUP: there is no file of tokens (--tokens) to reload");
         return;
     }
-    if (tokens_read_nonempty(w->options.tokens, &newer, why, sizeof why)) {
+    if (tokens_load(w->options.tokens, &newer, why, sizeof why)) {
         log_line("error", "the tokens stay unchanged: %s", why);
         return;
     }

@@ -1,3 +1,6 @@
 muster_integration(app bad_reports descriptors dev drain exec exec_kills hosts launchers lease
                    logs long_jobs long_work queue_slots reload reports serve stop_hooks up
                    workers)
+if(MUSTER_WEB AND PQ_FOUND)
+  muster_integration(up_platform)
+endif()

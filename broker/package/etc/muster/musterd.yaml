@@ -22,6 +22,8 @@
 #store: postgresql://muster@db.example.org/muster
 # How many of the newest jobs the views muster.jobs and muster.runs in that database show.
 #sql-views: 0
+# If there is a standby only during deploys: no warnings of its absence or of a takeover.
+#alone: false
 # Disk space reserved for completing jobs; new jobs cannot use it.
 #disk-reserve: 64MiB
 # A commit that takes longer makes the broker unhealthy (muster health).

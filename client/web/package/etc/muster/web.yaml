@@ -35,3 +35,7 @@
 #events-memory: 4MiB
 # Where the history of the queues is kept. Default: the service's own directory.
 #data: /var/lib/muster-web
+
+# Only muster up sets these, for its standby.
+#only-health: false
+#fd: 0
