@@ -2,5 +2,5 @@ muster_integration(app bad_reports descriptors dev drain exec exec_kills hosts l
                    logs long_jobs long_work queue_slots reload reports serve stop_hooks up
                    workers)
 if(MUSTER_WEB AND PQ_FOUND)
-  muster_integration(up_platform)
+  muster_integration(deploys up_platform)
 endif()
