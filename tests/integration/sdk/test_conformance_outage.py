@@ -3,7 +3,8 @@ The cases count requests and move the library's clock, so that a busy machine ch
 import uuid
 
 from conformance import cases, peers
-from conformance.outage import App, OutageCase, Process, in_each_language
+from conformance.outage import TIMEOUT_S, App, OutageCase, Process, in_each_language
+from conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import wait_for
 from lib.up import ANY_PORT, UpCase
@@ -16,7 +17,8 @@ class FailFast(OutageCase):
         app.gateway.switch(reply)
         command = process.begin_submit(args)
         app.gateway.await_tries(args, 2)
-        self.assertIn("thrown", process.run_out_of_time(command))
+        process.ask("skip_time", seconds=TIMEOUT_S)
+        self.assertIn("thrown", process.await_answer(command))
 
     def start_in_outage(self, app: App, **environment: str) -> Process:
         process = app.start(MUSTER_SPOOL="", **environment)

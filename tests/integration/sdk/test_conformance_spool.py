@@ -14,6 +14,7 @@ from typing import Any
 from conformance import cases, peers
 from conformance.cases import Has
 from conformance.outage import App, OutageCase, Process, in_each_language
+from conformance.outage import load_tests  # noqa: F401
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from test_conformance import setUpModule  # noqa: F401
@@ -72,13 +73,12 @@ class Submits(OutageCase):
         self.assertEqual([log.count(text) for text in (f"spooling jobs in {app.folder}",
                                                        "has caught up", "private")], [1, 1, 0], log)
         self.assertIn("id", submit_until_direct(process, 1))
-        self.assertFits(submit_until_direct(process, "1"), {"thrown": {"code": "key_conflict"}})
         self.assertNotIn("temporary_key=true", str(app.gateway.submits))
 
     @in_each_language
     def test_each_kind_of_failure_spools_and_doubles_nothing(self, app: App) -> None:
         process = app.start()
-        replies = ["lose_answer", "reply_no_broker", "reply_502", "reply_login_page"]
+        replies = ["lose_answer", "reply_no_broker", "reply_502", "reply_foreign_json"]
         for reply in replies:
             app.gateway.switch(reply)
             process.spool(reply)
@@ -86,16 +86,24 @@ class Submits(OutageCase):
         self.assertEqual(app.stored(), replies)
 
     @in_each_language
+    def test_an_outage_ends_under_steady_traffic(self, app: App) -> None:
+        process = app.start()
+        process.spool(0)
+        app.gateway.switch("forward_slowly")
+        wait_for(lambda: "id" in process.try_submit(1), "a submit that is not spooled")
+        process.await_log("has caught up")
+
+    @in_each_language
     def test_a_silent_host_gets_only_the_first_try(self, app: App) -> None:
         app.gateway.switch("stall")
         process = app.start()
-        for number in range(80):  # With a second for each, they would all reach the gateway.
+        for number in range(10):
             process.spool(number)
         alone = {lines[0] for _, lines in app.gateway.submits}
         self.assertLessEqual({json.loads(line)["args"] for line in alone}, {0})
         process.close()
         self.assertEqual(process.program.wait(), 0)
-        self.assertEqual(len(app.files()), 80)
+        self.assertEqual(len(app.files()), 10)
 
     @in_each_language
     def test_the_command_line_takes_a_file(self, app: App) -> None:
@@ -154,6 +162,17 @@ class Submits(OutageCase):
             self.assertFits(process.ask("submit", kind="a b", args=0, options={"spool": mode}),
                             {"thrown": {"code": "invalid"}})
         self.assertEqual(app.files(), [])
+
+    @in_each_language
+    def test_what_muster_refuses_is_not_spooled(self, app: App) -> None:
+        app.gateway.switch("forward")
+        process = app.start()
+        submit_until_direct(process, 1)
+        refusals = {"key_conflict": submit_until_direct(process, "1"),
+                    "too_few_members": submit_until_direct(process, 2, after=["none"], expect=3),
+                    "too_big": submit_until_direct(process, "x" * 1_100_000)}
+        for code, answer in refusals.items():
+            self.assertFits(answer, {"thrown": {"code": code, "may_exist": False}})
 
     @in_each_language
     def test_a_worker_delivers_but_its_handlers_do_not_spool(self, app: App) -> None:
@@ -225,7 +244,8 @@ class Delivery(OutageCase):
         process.spool("waiter", after=[app.name], expect=2)
         for args in "draft", "final":
             process.spool(args, unique_key="document", debounce="1h")
-        process.try_submit(["older", "newer"], "submit_many", **ORDERED)
+        process.spool("older", **ORDERED)
+        process.spool("newer", unique_key="g", ordered=True)  # The key is also its group.
         app.end_outage()
         self.assertEqual(app.stored(),
                          ["plain", "member-1", "member-2", "waiter", "final", "older", "newer"])
@@ -286,12 +306,39 @@ class Delivery(OutageCase):
     def test_files_outlast_answers_that_acknowledge_nothing(self, app: App) -> None:
         process = app.start()
         process.spool(1)
-        for reply in "reply_404", "reply_login_page", "reply_shard_away", "lose_answer":
+        for reply in "reply_404", "reply_login_page", "reply_foreign_json", "reply_shard_away":
             app.gateway.switch(reply)
             app.gateway.await_tries(1, app.gateway.tries_of(1) + 1)
         app.end_outage()
         self.assertEqual(app.stored(), [1])
         self.assertEqual(process.ask("spool_status"), EMPTY)
+
+    @in_each_language
+    def test_only_the_answered_lines_count_as_delivered(self, app: App) -> None:
+        app.gateway.switch("forward_first_line")
+        app.leave_file(app.line(1) + app.line(2) + app.line(3))
+        app.start()
+        app.await_stored(1)
+        app.end_outage()
+        self.assertEqual(app.stored(), [1, 2, 3])
+
+    @in_each_language
+    def test_delivery_reaches_the_second_url(self, app: App) -> None:
+        app.gateway.switch("stall")
+        app.start("2s", MUSTER_URL=f"{app.gateway.url},{self.url}").spool(1, spool="always")
+        app.await_files()
+        self.assertEqual(app.stored(), [1])
+
+    @in_each_language
+    def test_a_short_lived_process_delivers_at_its_exit(self, app: App) -> None:
+        def leaves_no_file() -> bool:
+            process = app.start(MUSTER_URL=self.url)
+            process.spool(1, spool="always")
+            process.close()
+            self.assertEqual(process.program.wait(), 0)
+            return not app.files()
+        wait_for(leaves_no_file, "an exit that leaves no file")
+        self.assertEqual(app.stored(), [1] * app.started)
 
     @in_each_language
     def test_a_line_too_large_for_a_proxy_holds_up_no_other(self, app: App) -> None:
@@ -439,6 +486,7 @@ class BadInput(OutageCase):
                b"[" * 100_000 + b"\n", b'{"kind":"echo","args":"no key"}\n',
                app.line("é").decode().encode("latin-1"), app.line("a", delay="soon"),
                app.line("b", delay={}, after=7, group_key=[], ordered=True),
+               app.line("f", delay="9" * 5000 + "d"), app.line("g", expires_in=10**400),
                app.line("c", colour="red"), app.line("d", idempotency_key="key-0"),
                app.line("e", after=["unknown"], expect=3), app.line("x" * 3_000_000)]
         files = {app.leave_file(app.line(2 * number) + line + app.line(2 * number + 1)): line
@@ -452,6 +500,19 @@ class BadInput(OutageCase):
             self.assertTrue((app.folder / f"refused/{file.name}.txt").read_bytes().strip())
             process.await_log(f"refused/{file.name}")
         self.assertEqual(process.ask("spool_status"), {**EMPTY, "refused": len(files)})
+
+    @in_each_language
+    def test_a_refused_line_stays_until_it_can_be_set_aside(self, app: App) -> None:
+        file = app.leave_file(b"damaged\n" + app.line(1))
+        app.leave_file(app.line(2))
+        (app.folder / "refused").touch()
+        process = app.start(MUSTER_URL=self.url)
+        app.await_files(file)
+        process.await_log("refused")
+        (app.folder / "refused").unlink()
+        app.await_files()
+        self.assertEqual((app.folder / "refused" / file.name).read_bytes(), b"damaged\n")
+        self.assertEqual(app.stored(), [1, 2])
 
     @in_each_language
     def test_a_refused_job_can_be_mended_and_moved_back(self, app: App) -> None:

@@ -21,7 +21,7 @@ class Submitter(threading.Thread):
 
     def __init__(self, app: App, mode: object) -> None:
         super().__init__(daemon=True)
-        self.process, self.mode = app.start(), mode
+        self.app, self.process, self.mode = app, app.start(), mode
         self.number = app.started
         self.answers: dict[tuple[int, bool, int], Json] = {}
         self.start()
@@ -36,17 +36,18 @@ class Submitter(threading.Thread):
                            if size > 1 else
                            [self.process.try_submit(sent[0], spool=self.mode, **options)])
                 self.answers.update(zip(sent, answers))
-                let_time_pass(0.02, "delivery must be able to catch up")
+                let_time_pass(0.04, "delivery must be able to catch up")
 
     def await_progress(self) -> None:
         before = len(self.answers)
         wait_for(lambda: len(self.answers) > before,
                  lambda: f"a submit returns\n{self.process.program.tail()}")
 
-    def kill(self) -> None:
+    def kill(self) -> "Submitter":
         status = self.process.program.kill()
         assert status == -signal.SIGKILL, f"it ended by itself\n{self.process.program.tail()}"
         self.join()
+        return self
 
 
 class SpoolKills(Kills, OutageCase):
@@ -55,30 +56,32 @@ class SpoolKills(Kills, OutageCase):
         self.flags = (f"--listen=127.0.0.1:{free_ports(1)[0]}",)
         super().setUp()
 
-    def submit_through_kills(self, app: App) -> list[Submitter]:
-        running, killed = [Submitter(app, mode) for mode in MODES], []
+    def kill_and_restart_muster(self, victim: str, witnesses: list[Submitter]) -> None:
+        (self.web if victim == "web" else self.cluster.broker).kill()
+        for submitter in witnesses:
+            submitter.await_progress()
+        if victim == "web":
+            self.start_web(*self.flags)
+        else:
+            self.cluster.start_broker()
+
+    def submit_through_kills(self, apps: list[App]) -> list[Submitter]:
+        """Each kill of a process takes one in every language."""
+        rows, killed = [[Submitter(app, mode) for app in apps] for mode in MODES], []
         victims = (["process", "web", "process", "broker"] * KILLS)[:KILLS]
         self.chance.shuffle(victims)
         for victim in victims:
-            chosen = self.chance.choice(running)
-            chosen.await_progress()
-            let_time_pass(self.chance.choice((0.1, 0.1, 1.5)) * self.chance.random(),
+            row = self.chance.choice(rows)
+            for submitter in row:
+                submitter.await_progress()
+            let_time_pass(self.chance.choice((0.1, 2)) * self.chance.random(),
                           "kills hit an outage, a delivery, and an empty spool")
             if victim == "process":
-                chosen.kill()
-                killed.append(chosen)
-                running[running.index(chosen)] = Submitter(app, chosen.mode)
-            elif victim == "web":
-                self.web.kill()
-                chosen.await_progress()
-                self.start_web(*self.flags)
+                killed += map(Submitter.kill, row)
+                row[:] = [Submitter(old.app, old.mode) for old in row]
             else:
-                self.cluster.broker.kill()
-                chosen.await_progress()
-                self.cluster.start_broker()
-        for submitter in running:
-            submitter.kill()
-        return killed + running
+                self.kill_and_restart_muster(victim, row)
+        return killed + [submitter.kill() for row in rows for submitter in row]
 
     def check_jobs(self, app: App, submitters: list[Submitter]) -> None:
         answers = {args: answer for one in submitters for args, answer in one.answers.items()}
@@ -95,15 +98,18 @@ class SpoolKills(Kills, OutageCase):
         print(f"{app.name}: {KILLS} kills, {len(answers)} jobs, {spooled} spooled", flush=True)
 
     def test_kills(self) -> None:
-        for language in SUBJECTS:
-            with self.subTest(language):
-                app = App(self, language)
-                app.environment["MUSTER_URL"] = self.url
-                submitters = self.submit_through_kills(app)
-                app.start()
-                app.await_files()
-                self.await_all_shards()
-                self.check_jobs(app, submitters)
+        apps = [App(self, language) for language in SUBJECTS]
+        for app in apps:
+            app.environment["MUSTER_URL"] = self.url
+        submitters = self.submit_through_kills(apps)
+        for app in apps:
+            app.start()
+        self.await_all_shards()
+        for app in apps:
+            with self.subTest(app.name):
+                while files := app.files():
+                    wait_for(lambda: not files[0].exists(), f"{files[0]} is delivered")
+                self.check_jobs(app, [one for one in submitters if one.app is app])
 
 
 if __name__ == "__main__":

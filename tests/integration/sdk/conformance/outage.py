@@ -4,18 +4,20 @@ import collections
 import contextlib
 import functools
 import http.client
+import itertools
 import json
 import pathlib
 import threading
 import time
+import unittest
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from conformance import peers, proxy
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 from lib.web import WebCase
-from test_conformance import SUBJECTS, Checks
+from test_conformance import SUBJECTS, Checks, setUpModule
 
 Json = dict[str, Any]
 TIMEOUT_S = 70  # The driver gives up sooner, so a submit that waits this long fails its test.
@@ -64,6 +66,14 @@ class GatewayRequest(peers.Request):
     def forward(self) -> None:
         self.write_response(*proxy.pass_on(self, self.body, self.server.target))
 
+    def forward_slowly(self) -> None:
+        let_time_pass(0.3, "new jobs are submitted while this request is under way")
+        self.forward()
+
+    def forward_first_line(self) -> None:
+        self.body = self.body.partition(b"\n")[0]
+        self.forward()
+
     def forward_if_small(self) -> None:
         if len(self.body) > 10_000:
             self.write_response(413, b"<html><h1>Request Entity Too Large</h1></html>")
@@ -94,6 +104,9 @@ class GatewayRequest(peers.Request):
 
     def reply_404(self) -> None:
         self.write_response(404, b"<html><h1>Not Found</h1></html>")
+
+    def reply_foreign_json(self) -> None:
+        self.write_response(200, b'{"id":7}')
 
     def reply_login_page(self) -> None:
         self.write_response(200, b"<html><h1>Please sign in</h1></html>")
@@ -222,3 +235,24 @@ def in_each_language(check: Callable[[Any, App], None]) -> Callable[[OutageCase]
             with case.subTest(language):
                 run.result()
     return test
+
+
+class SideBySide(unittest.TestSuite):
+    """Runs a module's tests three at a time. Each has its own cluster, and mostly waits."""
+
+    def run(self, result: Any, debug: bool = False) -> Any:
+        result.showAll = False  # Otherwise a verdict could follow the name of another test.
+        try:
+            setUpModule()
+            with ThreadPoolExecutor(3) as pool:
+                list(pool.map(lambda test: test(result), itertools.chain(*self)))
+        except unittest.SkipTest as reason:
+            result.addSkip(self, str(reason))
+        finally:
+            unittest.case.doModuleCleanups()
+        return result
+
+
+def load_tests(_loader: object, tests: unittest.TestSuite, _pattern: object) -> SideBySide:
+    """unittest calls this for a module that imports it, unless single tests are named."""
+    return SideBySide(tests)
