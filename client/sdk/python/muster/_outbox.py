@@ -85,7 +85,7 @@ def split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
 
 
 def _parse_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
-    answers = [line if "id" in line
+    answers = [line if isinstance(line.get("id"), str) and "watch_token" in line
                else failure_from_error(line["error"]["code"], line["error"]["message"])
                for line in json.loads(b"[%b]" % b",".join(body.splitlines()))]
     last = answers[-1]

@@ -37,11 +37,11 @@ class _File:
     refused: bytearray = field(default_factory=bytearray)
     reasons: list[str] = field(default_factory=list)
 
-    def refuse(self, number: int, text: bytes, error: MusterError) -> None:
+    def refuse(self, number: int, text: bytes, error: Exception) -> None:
         self.is_changed = True
         self.refused += text
         if len(self.reasons) < LINES_MAX:
-            self.reasons.append(f"line {number}: {error.code}: {error}")
+            self.reasons.append(f"line {number}: {getattr(error, 'code', 'invalid')}: {error}")
 
 
 class _Line:
@@ -53,7 +53,7 @@ class _Line:
 
 
 def _parse_job(text: bytes) -> dict[str, Any]:
-    with suppress(ValueError, RecursionError):
+    with suppress(ValueError):
         job = json.loads(text.decode())
         if isinstance(job, dict) and job.get("kind") and job.get("idempotency_key"):
             return job
@@ -64,21 +64,25 @@ def _tags(prefix: str, keys: object) -> set[str]:
     return {f"{prefix}:{key}" for key in (keys if isinstance(keys, list) else [keys]) if key}
 
 
+def _ordered_group(job: dict[str, Any]) -> object:
+    return job.get("ordered") and (job.get("group_key") or job.get("unique_key"))
+
+
 def _needed_tags(job: dict[str, Any]) -> set[str]:
     """A job must follow the earlier jobs that provide one of these."""
-    return (_tags("group", job.get("ordered") and job.get("group_key"))
+    return (_tags("group", _ordered_group(job))
             | _tags("unique", job.get("debounce") and job.get("unique_key"))
             | _tags("batch", job.get("after")))
 
 
 def _provided_tags(job: dict[str, Any]) -> set[str]:
-    return (_tags("group", job.get("ordered") and job.get("group_key"))
+    return (_tags("group", _ordered_group(job))
             | _tags("unique", job.get("unique_key")) | _tags("batch", job.get("batch")))
 
 
 def _shorten_times(line: bytes, job: dict[str, Any], age_ms: int) -> bytes:
     for name in job.keys() & {"delay", "expires_in"}:
-        with suppress(InvalidError):  # muster judges other spellings
+        with suppress(ValueError):  # muster judges other spellings
             given = to_milliseconds(job[name], name)
             if name == "expires_in" and given <= age_ms:
                 raise MusterError("the job has expired in the spool", "expired")
@@ -129,25 +133,29 @@ class Pass:
         """Raises the first failure that concerns more than its line."""
         for name in filter(self._folder.has, names):
             file = _File(name)
-            try:
-                data = b"" if name in self._undeletable else self._folder.read(name)
-            except (ValueError, PermissionError) as error:
-                file.reasons.append(str(error))
-                data = b""
-            except FileNotFoundError:
-                continue
-            for number, text in enumerate(io.BytesIO(data), 1):
+            for number, text in enumerate(io.BytesIO(self._read(file)), 1):
                 if not text.isspace():
                     self._add_line(file, number, text.removesuffix(b"\n") + b"\n")
             self._read_files.append(file)
+            if len(self._read_files) >= LINES_MAX:
+                self._flush()
         self._flush()
+
+    def _read(self, file: _File) -> bytes:
+        try:
+            return b"" if file.name in self._undeletable else self._folder.read(file.name)
+        except FileNotFoundError:
+            return b""
+        except (ValueError, PermissionError) as error:
+            file.reasons.append(str(error))
+            return b""
 
     def _add_line(self, file: _File, number: int, text: bytes) -> None:
         if len(self._lines) >= self._lines_max or self._bytes + len(text) > BYTES_MAX:
             self._flush()
         try:
             line = _Line(file, number, text)
-        except MusterError as error:
+        except Exception as error:  # no damaged line may end the pass
             file.refuse(number, text, error)
         else:
             if line.needs & self._tags:

@@ -150,9 +150,9 @@ class Folder:
     def delete(self, name: str) -> None:
         with suppress(FileNotFoundError):
             os.unlink(f"{self.path}/{name}")
-        if usage := self.usage:
-            usage.files -= 1
-            usage.bytes -= _size_of(name)
+            if usage := self.usage:
+                usage.files -= 1
+                usage.bytes -= _size_of(name)
 
     def refuse(self, name: str, reasons: list[str], lines: bytes | None = None) -> None:
         """Keeps these lines in refused/, or else the whole file."""
