@@ -1,0 +1,77 @@
+"""What is Python's own about the spool: fork, exit, asyncio, gevent and Django."""
+import pathlib
+import re
+import sys
+import unittest
+import urllib.request
+
+from lib.main import main
+from lib.pages import TOP
+from lib.programs import wait_for
+from lib.web import WebCase
+
+HERE = pathlib.Path(__file__).resolve().parent
+WITH_FRAMEWORKS = TOP / "build/frameworks/python/bin/python"
+needs_frameworks = unittest.skipUnless(WITH_FRAMEWORKS.exists(), "frameworks.sh has not been run")
+
+
+class Spool(WebCase):
+    def start_python(self, *words, python=sys.executable):
+        return self.cluster.start("python", [python, "-B", *words], {
+            "PYTHONPATH": f"{TOP}/client/sdk/python:{HERE}/python:{HERE.parent}",
+            "MUSTER_URL": self.url, "MUSTER_SPOOL": str(self.cluster.folder / "spool")})
+
+    def run_application(self, name, **more):
+        program = self.start_python("-m", "spooling", name, **more)
+        self.assertEqual(program.wait(), 0, program.log())
+
+    def stored(self):
+        jobs = self.ask("GET", "/v1/jobs?kind=note").json()["jobs"]
+        return [job["args"]["text"] for job in reversed(jobs)]
+
+    def test_children_of_multiprocessing(self):
+        self.run_application("children")
+        self.assertEqual(self.stored(), ["parent", "child", "child"])
+
+    def test_a_child_does_not_keep_its_parents_lock(self):
+        program = self.start_python("-m", "spooling", "killed_with_the_lock")
+        wait_for(lambda: self.stored() == ["left"], program.log)
+        program.wait()
+
+    def test_a_child_does_not_fail_fast(self):
+        self.run_application("fail_fast_ends_at_a_fork")
+
+    def test_a_submit_at_exit_is_delivered(self):
+        program = self.start_python("-c", "import atexit, spooling\n"
+                                    "spooling.muster._spool_background._EXIT_WAIT = 60\n"
+                                    "atexit.register(spooling.always.submit, 'last')")
+        self.assertEqual((program.wait(), self.stored()), (0, ["last"]), program.log())
+
+    def test_the_event_loop_neither_syncs_nor_connects(self):
+        self.run_application("event_loop")
+        self.assertCountEqual(self.stored(), "abcdefghi")
+
+    def test_the_handle_and_a_system_without_locks(self):
+        self.run_application("handle")
+        self.assertEqual(self.stored(), ["a"])
+
+    @needs_frameworks
+    def test_gunicorn_with_gevent(self):
+        for options in [], ["--preload"]:  # the delivery is a greenlet, or a real thread
+            server = self.start_python("-m", "gunicorn", "--worker-class=gevent", *options,
+                                       "--bind=127.0.0.1:0", "--no-control-socket",
+                                       "spooling:wsgi_app", python=WITH_FRAMEWORKS)
+            url = wait_for(lambda: re.search(r"Listening at: (\S+)", server.log()), server.log)[1]
+            for _ in range(2):
+                urllib.request.urlopen(url, timeout=60).close()
+            server.stop()
+            self.assertNotRegex(server.log(), "muster: |Traceback")
+        self.assertEqual(self.stored(), ["spooled", "direct"] * 4)
+
+    @needs_frameworks
+    def test_django(self):
+        self.run_application("django_tasks", python=WITH_FRAMEWORKS)
+
+
+if __name__ == "__main__":
+    main()
