@@ -1,11 +1,11 @@
 """docs/examples/nextjs, as its README says: installed with the tarballs, tested, built and used."""
 import contextlib
 import datetime
+import functools
 import json
 import os
 import pathlib
 import re
-import shutil
 import signal
 import socketserver
 import sqlite3
@@ -16,7 +16,7 @@ import threading
 import unittest
 import urllib.request
 
-from lib import page, sdk
+from lib import page, sdk, web_servers
 from lib.cluster import Cluster
 from lib.main import main
 from lib.programs import free_ports, marked, wait_for
@@ -25,7 +25,6 @@ from lib.programs import free_ports, marked, wait_for
 INSTALLED = "MUSTER_TEST_SHOP"
 READY = b"220 ready\r\n"
 PASSWORD = "made-up-4711"
-LOCAL = (".env*", ".muster", ".next", "data", "node_modules")
 COUNT_UPDATES = """
     CREATE TABLE updates (id INT);
     CREATE TRIGGER counted AFTER UPDATE OF tier ON customers
@@ -56,6 +55,10 @@ class Shop(unittest.TestCase):
         built = "".join(path.read_text() for path in self.shop.glob(".next/server/**/*.js*"))
         found = [name for name in ("libsql", "nodemailer", "csv-stringify") if name in built]
         self.assertEqual(found, ["libsql"])
+
+    def test_outages_go_unnoticed_with_a_spool(self):
+        server = functools.partial(web_servers.next_start, self.shop)
+        web_servers.check_outages_go_unnoticed(self, server)
 
     def test_in_the_browser(self):
         self.start_shop_and_muster()
@@ -192,17 +195,6 @@ class Shop(unittest.TestCase):
         wait_for(lambda: self.newest_job("report.daily").get("state") == "completed", "the report")
 
 
-def install_example(shop):
-    page.skip_without_browser()
-    tarballs = sdk.pack_tarballs()
-    shutil.copytree(sdk.TOP / "docs/examples/nextjs", shop, ignore=shutil.ignore_patterns(*LOCAL))
-    sdk.run_for_stdout("npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit",
-                       "--no-fund",
-                       # By default, a stalled request takes 5 minutes.
-                       "--fetch-timeout=45000", "--fetch-retries=4",
-                       "--fetch-retry-maxtimeout=10000", *tarballs, cwd=shop)
-
-
 def install_and_test():
     """Installs the example first, and then runs the tests in a child process. Their private network
     cannot reach npm's registry."""
@@ -211,7 +203,8 @@ def install_and_test():
     with tempfile.TemporaryDirectory(prefix="muster-test-") as folder:
         os.environ[INSTALLED] = f"{folder}/shop"
         try:
-            install_example(f"{folder}/shop")
+            page.skip_without_browser()
+            web_servers.install_nextjs_example(f"{folder}/shop")
         except unittest.SkipTest as why:
             print(f"skipped: {why}")
             return 77
