@@ -40,6 +40,8 @@ module Muster
 
     # Splits entries into those of one request each.
     def self.requests(entries)
+      return [entries] if entries.one?
+
       rest = entries.dup
       parts = []
       parts << rest.shift(entries_for_one_request(rest).size) while rest.any?

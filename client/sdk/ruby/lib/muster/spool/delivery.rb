@@ -29,17 +29,13 @@ module Muster
         retrying = @held_files.empty? || @retry.over?
         [@held_files, @held_tags].each(&:clear) if retrying
         begin_request
-        due_names(newest).each { add_file(_1) }
+        @folder.each_in_order { add_file(_1) if _1 <= newest && !@held_files.include?(_1) }
         send_request
       ensure
         @retry = HTTP::Deadline.new((10 * (HTTP::Deadline.now - start)).clamp(1, 30)) if retrying
       end
 
       private
-
-      def due_names(newest)
-        @folder.names.select { _1 <= newest && !@held_files.include?(_1) }.sort!
-      end
 
       def begin_request = @request = Request.new([], 0, Set.new, {})
 

@@ -45,6 +45,16 @@ module Muster
         @log.stuck(e) unless e.is_a?(Errno::ENOENT)
       end
 
+      # Merges sorted runs of one string each. A million separate strings would take 350 MB.
+      def each_in_order
+        runs = names.each_slice(50_000).map { _1.sort!.join(" ") }
+        while (run = runs.reject(&:empty?).min)
+          name, _, rest = run.partition(" ")
+          run.replace(rest)
+          yield name
+        end
+      end
+
       def survey
         found = Survey.new(0, 0)
         each_name do |name|
