@@ -141,12 +141,16 @@ module Muster
         unsettled = @waiting.keys.reject(&:outcome)
         Outbox.entries_for_one_request(unsettled, limit).each { _1.doubts += 1 }
       end
-      answers = post(entries.map(&:line), deadline, temporary: entries.first.temporary)
+      answers = post_entries(entries, deadline)
       entries.each_with_index { |entry, i| apply_answer(entry, answers[i] || answers.last) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
       movable = entries.select(&:may_change_shard?)
       movable.each { _1.renew_key(@next_key.call) }
       @failure if movable.empty? # new keys need no pause
+    end
+
+    def post_entries(entries, deadline)
+      post(entries.map(&:line), deadline, temporary: entries.first.temporary)
     end
 
     # muster ends its answer early only with an error that holds for the rest.

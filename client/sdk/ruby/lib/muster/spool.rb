@@ -38,12 +38,12 @@ module Muster
     private
 
     def try_then_write(entries, start)
-      behind = @folder.include?(@last_of_outage)
+      behind = @background.behind? && @folder.include?(@last_of_outage)
       failure = @client.try_once(without_overtakers(entries)) unless behind
       unsent = entries.select { !_1.outcome || _1.foreign_answer? }
       name = write(unsent, start, sync: true) or return
       @last_of_outage = name if behind || failure
-      @log.outage(failure) if failure
+      @background.fall_behind(failure) if failure
     end
 
     def without_overtakers(entries)

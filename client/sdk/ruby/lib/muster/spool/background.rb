@@ -36,6 +36,14 @@ module Muster
         wake unless @failed
       end
 
+      def fall_behind(cause)
+        return if @behind
+
+        @behind = true
+        @log.outage(cause)
+      end
+
+      def behind? = @behind
       def syncs_overdue? = @unsynced.dig(0, 1)&.over?
 
       # Gives the delivery up to a second to make the block true. Returns whether it has.
@@ -85,16 +93,20 @@ module Muster
         sleep (@folder.usage.files * REST_PER_FILE).clamp(0, 10)
       end
 
+      # The outage is over when the files from before the pass are gone. Under steady traffic, there
+      # are always newer ones.
       def deliver
+        was_behind = @behind
         written = @last_written
         newest = @folder.survey.newest
-        return if newest && !@folder.with_lock { @delivery.pass(newest) }
+        @failed = false if !newest || @folder.with_lock { @delivery.pass(newest) }
+        return if !was_behind || @failed || @folder.include?(written)
 
-        @failed = false
-        @log.caught_up if written == @last_written && !@folder.include?(written)
+        @behind = false
+        @log.caught_up
       rescue HTTP::Failure => e
         @failed = true
-        @log.outage(e)
+        fall_behind(e)
       end
 
       def sync_later(name)

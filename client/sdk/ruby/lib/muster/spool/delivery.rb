@@ -6,7 +6,7 @@ module Muster
   class Spool
     # Sends the spool's files to muster, oldest first and in bulk.
     class Delivery
-      HELD = %w[queue_full too_many_lanes shard_away denied].freeze
+      HELD = %w[queue_full too_many_lanes shard_away denied parked_full unknown_field].freeze
       BOM = "\uFEFF".b
       MAX_LINES = 100_000 # of a file, which is read into memory
 

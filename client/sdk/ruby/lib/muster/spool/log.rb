@@ -11,17 +11,8 @@ module Muster
         @muted = {}
       end
 
-      def outage(cause)
-        return if @outage
-
-        @outage = true
-        write(:warn, "spooling jobs in #{@path}: #{cause.message}")
-      end
-
-      def caught_up
-        write(:warn, "the spool #{@path} has caught up") if @outage
-        @outage = false
-      end
+      def outage(cause) = write(:warn, "spooling jobs in #{@path}: #{cause.message}")
+      def caught_up = write(:warn, "the spool #{@path} has caught up")
 
       # Reports a condition that may last, at most once in REPEAT for each topic.
       def lasting(topic, text, level: :error)
