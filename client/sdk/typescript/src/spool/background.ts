@@ -89,7 +89,7 @@ export class Background {
   async #deliver(): Promise<void> {
     const folder = this.#folder;
     const began = performance.now();
-    // The pass stops at the survey's newest file: one listing may see a file but miss an earlier one.
+    // The pass stops at this newest file, since a listing may see a file but miss an earlier one.
     const { newest } = await folder.survey();
     const restMs = Math.min(10 * (performance.now() - began), REST_MAX_MS);
     const goal = this.#newestOfOutage ?? (newest || undefined);

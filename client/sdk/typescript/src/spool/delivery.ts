@@ -1,11 +1,11 @@
-// Delivers the spool's files, in bulk and in order. Each line is stored, refused, or held for later.
+// Delivers the spool's files, in bulk and in order. Each line is stored, refused or held.
 import fs from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { Call, type Failure, REFUSAL_CODES, TOO_OLD_CODES } from "../http.js";
 import { reachedNoBroker } from "../outage.js";
 import { CHARACTERS_MAX, LINES_MAX, postLines, type Stored } from "../submit.js";
-import { ageMsOf, FILE_MAX_BYTES, type Folder } from "./folder.js";
-import { joinLines, type Line, parseLines } from "./line.js";
+import { ageMsOf, FILE_MAX_BYTES, type Folder, inGroups } from "./folder.js";
+import { joinLines, type Line, parseLine, splitLines } from "./line.js";
 import { log } from "./log.js";
 
 const HELD_CODES = ["queue_full", "parked_full", "too_many_lanes", "shard_away", "denied"];
@@ -40,6 +40,7 @@ class Bulk {
   readonly lines: Line[] = [];
   readonly tags = new Set<string>();
   readonly files = new Map<string, Line[]>();
+  linesInFiles = 0;
   #size = 0;
 
   accepts({ json, needs }: Line): boolean {
@@ -91,23 +92,33 @@ export class Delivery {
     this.#yieldAt = performance.now() + TIME_SLICE_MS;
   }
 
-  async #read(name: string): Promise<Line[] | undefined> {
+  async #read(name: string): Promise<string[] | undefined> {
     const size = this.#folder.sizeIfOwn(name);
     if (size === undefined) return undefined;
     if (size > 0 && size <= FILE_MAX_BYTES) {
-      const data = this.#remains.get(name) ?? fs.readFileSync(this.#folder.pathOf(name));
-      return parseLines(data, ageMsOf(name));
+      const lines = splitLines(
+        this.#remains.get(name) ?? fs.readFileSync(this.#folder.pathOf(name)),
+      );
+      if (lines) return lines;
     }
-    await this.#folder.refuse(name, [size ? "the file has more than 64 MiB" : "the file is empty"]);
+    const problem = size ? "exceeds 64 MiB or 100,000 lines; split it" : "is empty";
+    await this.#folder.refuse(name, [`the file ${problem}`]);
     return undefined;
   }
 
   async #addFile(name: string): Promise<void> {
-    const lines = await this.#read(name).catch((error) => this.#holdFile(name, error));
-    if (!lines) return;
-    for (const line of lines) if (!line.refusal) await this.#addLine(line);
+    const rawLines = await this.#read(name).catch((error) => this.#holdFile(name, error));
+    if (!rawLines) return;
+    const lines: Line[] = [];
+    for (const raw of rawLines) {
+      const line = parseLine(raw, ageMsOf(name));
+      lines.push(line);
+      if (!line.refusal) await this.#addLine(line);
+      await this.#shareEventLoop();
+    }
     this.#bulk.files.set(name, lines);
-    if (this.#bulk.files.size >= LINES_MAX) await this.#flush();
+    this.#bulk.linesInFiles += lines.length;
+    if (this.#bulk.linesInFiles >= LINES_MAX) await this.#flush();
   }
 
   async #addLine(line: Line): Promise<void> {
@@ -132,10 +143,9 @@ export class Delivery {
     this.#bulk = new Bulk();
     const answers = lines.length ? await post(lines.map(({ json }) => json)) : [];
     for (const [i, answer] of answers.entries()) this.#record(lines[i] as Line, answer);
-    for (const [name, all] of files) {
-      await this.#finishFile(name, all).catch((error) => this.#holdFile(name, error));
-      await this.#shareEventLoop();
-    }
+    await inGroups([...files], ([name, all]) =>
+      this.#finishFile(name, all).catch((error) => this.#holdFile(name, error)),
+    );
     const failure = answers.find(endsPass);
     if (failure) throw failure.error;
     if (lines.length) this.failed = false;
@@ -166,7 +176,7 @@ export class Delivery {
     const rest = joinLines(held);
     this.#remains.set(name, rest);
     if (held.length) await this.#folder.replace(name, rest);
-    else this.#folder.remove(name);
+    else await this.#folder.remove(name);
     this.#remains.delete(name);
   }
 }

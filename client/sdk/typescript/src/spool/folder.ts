@@ -1,5 +1,5 @@
-// The spool's folder, with files named TIME-WRITER-BYTES.jsonl. Calls on one file are synchronous,
-// since they cost less than a trip to the thread pool. Listings and syncs leave the event loop.
+// The spool's folder, with files named TIME-WRITER-BYTES.jsonl. Reads and writes are synchronous,
+// which is cheaper than the thread pool. Listings, syncs and deletions can be slow, so they use it.
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { state } from "../state.js";
@@ -9,10 +9,11 @@ export const FILE_MAX_BYTES = 64 << 20;
 const NAME = /^\d{16}-[0-9a-f]{8}-\d+\.jsonl$/;
 const ABANDONED_MS = 3_600_000;
 const RUN_LENGTH = 20_000;
-const SYNCS_AT_ONCE = 16;
+const GROUP_SIZE = 16;
 
 export const timeOf = (name: string) => Number(name.slice(0, 16));
 export const ageMsOf = (name: string) => Math.max(0, Date.now() - Math.floor(timeOf(name) / 1000));
+const randomWriter = () => crypto.randomUUID().slice(0, 8);
 const bytesOf = (name: string) => Number.parseInt(name.slice(26), 10);
 
 /** Another process may deliver a file at any time. */
@@ -33,12 +34,25 @@ async function syncPath(path: string): Promise<void> {
   await handle?.sync().finally(() => handle.close());
 }
 
-/** Merges sorted lists of names, each of which is one string with a name on each line. */
-function* merge(runs: string[]): Generator<string> {
-  for (let run = runs.sort().shift(); run !== undefined; run = runs.sort().shift()) {
+/** Gives the thread pool a few items at a time, so that the application's calls get their turn. */
+export async function inGroups<Item>(
+  items: readonly Item[],
+  action: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  for (let at = 0; at < items.length; at += GROUP_SIZE)
+    await Promise.all(items.slice(at, at + GROUP_SIZE).map(action));
+}
+
+const packRun = (names: string[]) => Buffer.from(`${names.sort().join("\n")}\n`);
+
+/** Merges sorted runs, each with a name on each line. Runs compare as their first names do. */
+function* merge(runs: Buffer[]): Generator<string> {
+  while (runs.length) {
+    const run = runs.sort(Buffer.compare).shift() as Buffer;
     const end = run.indexOf("\n");
-    if (end > 0) runs.push(run.slice(end + 1));
-    if (run) yield end > 0 ? run.slice(0, end) : run;
+    if (end <= 0) continue;
+    runs.push(run.subarray(end + 1));
+    yield run.toString("latin1", 0, end);
   }
 }
 
@@ -61,7 +75,7 @@ export class Folder {
   readonly unsynced = new Map<string, number>();
   /** The last survey, with this process's writes and deletions since. */
   usage: Usage | undefined;
-  readonly #writer = crypto.randomUUID().slice(0, 8);
+  readonly #writer = randomWriter();
   #survey: Promise<Usage> | undefined;
   readonly #writtenInSurvey = new Set<string>();
 
@@ -118,13 +132,13 @@ export class Folder {
 
   /** Sorts in runs, which neither block the event loop nor need an object for each name. */
   async sortedNames(newest: string): Promise<Iterable<string>> {
-    const runs: string[] = [];
+    const runs: Buffer[] = [];
     const run: string[] = [];
     for await (const name of namesIn(this.path)) {
       if (NAME.test(name) && name <= newest) run.push(name);
-      if (run.length === RUN_LENGTH) runs.push(run.splice(0).sort().join("\n"));
+      if (run.length === RUN_LENGTH) runs.push(packRun(run.splice(0)));
     }
-    return merge([...runs, run.sort().join("\n")]);
+    return merge([...runs, packRun(run)]);
   }
 
   #checkRoom(size: number): void {
@@ -167,10 +181,7 @@ export class Folder {
   }
 
   async sync(names: readonly string[]): Promise<void> {
-    for (let at = 0; at < names.length; at += SYNCS_AT_ONCE) {
-      const some = names.slice(at, at + SYNCS_AT_ONCE);
-      await Promise.all(some.map((name) => syncPath(this.pathOf(name))));
-    }
+    await inGroups(names, (name) => syncPath(this.pathOf(name)));
     if (names.length) await syncPath(this.path);
     for (const name of names) this.unsynced.delete(name);
   }
@@ -185,8 +196,8 @@ export class Folder {
     }
   }
 
-  remove(name: string): void {
-    fs.unlinkSync(this.pathOf(name));
+  async remove(name: string): Promise<void> {
+    await fs.promises.unlink(this.pathOf(name));
     this.unsynced.delete(name);
     if (!this.usage) return;
     this.usage.files--;
@@ -194,7 +205,7 @@ export class Folder {
   }
 
   async replace(name: string, data: Buffer): Promise<void> {
-    const hidden = this.pathOf(`.${Date.now() * 1000}-${this.#writer}-${data.length}.jsonl`);
+    const hidden = this.pathOf(`.${Date.now() * 1000}-${randomWriter()}-${data.length}.jsonl`);
     try {
       this.#create(hidden, data);
       await syncPath(hidden);

@@ -17,6 +17,8 @@ export interface Line {
 
 type Fields = Record<string, unknown>;
 
+const FILE_MAX_LINES = 100_000;
+const BLANK = /^(\xef\xbb\xbf)?\s*$/;
 const TOKEN = /"(delay|expires_in)"\s*:\s*"(\w+)"|"[^"\\]*(?:\\.[^"\\]*)*"|[{}]/g;
 
 /** Edits the text, because parsing and encoding would change numbers and the order of keys. */
@@ -42,7 +44,7 @@ function tagsOf(job: Fields): Pick<Line, "provides" | "needs"> {
   };
 }
 
-function parseLine(raw: string, ageMs: number): Line {
+export function parseLine(raw: string, ageMs: number): Line {
   const bytes = Buffer.from(raw, "latin1");
   const text = bytes.toString().trim(); // also of a BOM
   const job = decodeWithReaderOrFalse<Fields>((fields) => fields, text) || {};
@@ -56,11 +58,10 @@ function parseLine(raw: string, ageMs: number): Line {
   }
 }
 
-export function parseLines(data: Buffer, ageMs: number): Line[] {
-  const lines = data.toString("latin1").match(/[^\n]+/g) ?? [];
-  return lines
-    .filter((raw) => !/^(\xef\xbb\xbf)?\s*$/.test(raw))
-    .map((raw) => parseLine(raw, ageMs));
+/** Returns the lines that are not blank, or undefined if there are too many. */
+export function splitLines(data: Buffer): string[] | undefined {
+  const lines = data.toString("latin1").split("\n", FILE_MAX_LINES + 1);
+  return lines.length > FILE_MAX_LINES ? undefined : lines.filter((raw) => !BLANK.test(raw));
 }
 
 export function joinLines(lines: readonly Line[]): Buffer {

@@ -14,7 +14,7 @@ async function isHeld(path: string): Promise<boolean> {
   return !outcome.code || outcome.code === "EAGAIN";
 }
 
-/** Returns false if another process has the lock. Without sockets, all deliver, which is harmless. */
+/** Returns false if another process has the lock. Where sockets fail, all may deliver. */
 async function acquire(server: net.Server, path: string): Promise<boolean> {
   if (await isHeld(path)) return false;
   // Without `exclusive`, the workers of a cluster would share one socket.

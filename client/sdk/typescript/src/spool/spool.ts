@@ -118,7 +118,8 @@ class Spool implements SpoolBackend {
     for (const [i, entry] of entries.entries()) {
       try {
         checkSettings();
-        checkOptionRules(definition.kind, { ...options, ...keys?.[i], idempotencyKey: entry.key });
+        const ownKey = entry.hasOwnKey && { idempotencyKey: entry.key };
+        checkOptionRules(definition.kind, { ...options, ...keys?.[i], ...ownKey });
         checkPayloadSize(definition.kind, args[i] as string, this.#background.maxPayload);
       } catch (error) {
         failUnsettled([entry], error as MusterError);

@@ -132,6 +132,18 @@ describe("the spool", () => {
     assert.deepEqual(printed, [copy, "spooled", "spooled", "spooled"]);
   });
 
+  test("a file with too many lines is refused whole", async (t) => {
+    const { printed } = await run(
+      t,
+      `const name = "1000000000000000-00000000-1.jsonl";
+      fs.writeFileSync("spool/" + name, "x\\n".repeat(100_001));
+      await echo.submit(1, always);
+      while ((await muster.spoolStatus()).files);
+      print(fs.readFileSync("spool/refused/" + name + ".txt", "utf8").slice(0, 100));`,
+    );
+    assert.match(printed, /100,000 lines/);
+  });
+
   test("the entry point for edge runtimes imports nothing of Node's", () => {
     buildSync({ entryPoints: ["src/index.ts"], bundle: true, platform: "browser", write: false });
   });
