@@ -46,6 +46,8 @@ def options():
                        help="compare muster import with Miller; --jobs counts rows")
     group.add_argument("--steps", action="store_const", const="steps",
                        help="measure durable steps; --jobs counts those of one job")
+    group.add_argument("--spool", action="store_const", const="spool",
+                       help="measure the delivery of a spool; --jobs counts its files")
     parser.add_argument("--older", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
                         help="build/bin of another checkout, to compare with: plain jobs for "
                         "--flow, and its programs with its library for --language")
@@ -54,7 +56,8 @@ def options():
                         help="where to put the data: not tmpfs (build)")
     parser.add_argument("--build", default="build", metavar="DIR", help=argparse.SUPPRESS)
     args = parser.parse_args()
-    args.group = args.store or args.language or args.flow or args.imports or args.steps
+    args.group = (args.store or args.language or args.flow or args.imports or args.steps
+                  or args.spool)
     try:
         args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group)
     except ValueError as why:
@@ -137,9 +140,10 @@ def main():
     whole = {"machine": machine, "versions": versions(bench, args.runs, skipped),
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
              "references": report.add_ratios(results, args.runs), "results": results}
-    table = report.flow_table if args.flow or args.imports or args.steps else report.table
+    table = report.flow_table if args.group and not args.store else report.table
     if args.language:
         report.add_processor_time(results, bench.processor_us)
+        report.add_details(results, bench.details)
         table = functools.partial(report.library_table, language=args.language)
     print(report.as_json(whole) if args.json else table(whole))
     return 1 if failed else 0

@@ -1,5 +1,5 @@
 // Both sides of `./run bench --language node`, for muster's library and for BullMQ:
-// node node_jobs.mjs submit|work SETTINGS, the JSON that on_library.py writes.
+// node node_jobs.mjs submit|work|deliver SETTINGS, the JSON that on_library.py writes.
 import { once } from "node:events";
 import { readSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
@@ -9,18 +9,22 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const role = process.argv[2];
 const settings = JSON.parse(process.argv[3]);
-const { jobs, warmUp, callers, batch, slots, sleepMs, groups } = settings;
+const { jobs, warmUp, callers, batch, slots, sleepMs, groups, pauseMs, spool } = settings;
 const data = settings.order ?? "x".repeat(settings.payload - '{"n":100000,"data":""}'.length);
 
 async function makeMusterDriver() {
-    const { job } = await import(`${settings.library}/node.js`);
-    const empty = job("empty", groups ? { groupKey: ({ n }) => `tenant-${n % groups}` } : {});
+    const { configure, job } = await import(`${settings.library}/node.js`);
+    const empty = job("empty", {
+        ...(groups && { groupKey: ({ n }) => `tenant-${n % groups}` }),
+        ...(spool && { spool: "always" }),
+    });
     return {
+        configure,
         submit: (args) => empty.submit(args),
         submitMany: (all) => empty.submitMany(all),
         async isDone(count) {
             const [response] = await once(get(`${process.env.MUSTER_URL}/v1/queues`), "response");
-            return (await json(response))[0].completed >= count;
+            return (await json(response)).some((queue) => queue.completed >= count);
         },
         async work(handler) {
             const { work } = await import(`${settings.library}/worker.js`);
@@ -32,7 +36,8 @@ async function makeMusterDriver() {
 // Unlike muster, it keeps nothing of finished jobs and nearly no events, which makes it faster.
 async function makeBullmqDriver() {
     const { Queue, Worker } = createRequire(`${settings.modules}/`)("bullmq");
-    const connection = { host: "127.0.0.1", port: settings.redis, enableAutoPipelining: true };
+    // Pipelining would only delay a caller that pauses.
+    const connection = { host: "127.0.0.1", port: settings.redis, enableAutoPipelining: !pauseMs };
     const options = {
         defaultJobOptions: { removeOnComplete: true },
         streams: { events: { maxLen: 10 } },
@@ -61,7 +66,11 @@ async function submitAndWait(system, from, to) {
         }
     }
     await Promise.all(Array.from({ length: callers }, submitRemaining));
-    while (!(await system.isDone(to))) await sleep(10);
+    await waitUntilDone(system, to);
+}
+
+async function waitUntilDone(system, count) {
+    while (!(await system.isDone(count))) await sleep(10);
 }
 
 /** Waits until on_library.py has read the processor times. */
@@ -71,12 +80,34 @@ function printAndAwaitReply(line) {
 }
 
 async function timeJobsToCompletion(system) {
-    await submitAndWait(system, 0, warmUp);
-    printAndAwaitReply("warm");
     const began = performance.now();
     await submitAndWait(system, warmUp, warmUp + jobs);
-    printAndAwaitReply(JSON.stringify({ jobs, seconds: (performance.now() - began) / 1000 }));
+    return { jobs, seconds: (performance.now() - began) / 1000 };
+}
+
+async function timeSubmitsAfterPauses(system) {
+    const blocked = [];
+    for (let n = warmUp; n < warmUp + jobs; n++) {
+        await sleep(-Math.log(1 - Math.random()) * pauseMs);
+        const began = performance.now();
+        await system.submit({ n, data });
+        blocked.push(Math.round((performance.now() - began) * 1000));
+    }
+    return { blocked_us: blocked };
+}
+
+async function warmUpAndMeasure(system) {
+    await submitAndWait(system, 0, warmUp);
+    printAndAwaitReply("warm");
+    const measure = pauseMs ? timeSubmitsAfterPauses : timeJobsToCompletion;
+    printAndAwaitReply(JSON.stringify(await measure(system)));
+    await waitUntilDone(system, warmUp + jobs);
     process.exit();
+}
+
+function deliverSpool(system) {
+    system.configure({ spoolMaxFiles: jobs });
+    setInterval(() => {}, 60_000); // the delivery alone keeps no process alive
 }
 
 async function workAndSaveTally(system) {
@@ -97,4 +128,5 @@ async function workAndSaveTally(system) {
 }
 
 const makeDriver = { muster: makeMusterDriver, bullmq: makeBullmqDriver }[settings.system];
-await { submit: timeJobsToCompletion, work: workAndSaveTally }[role](await makeDriver());
+const roles = { submit: warmUpAndMeasure, work: workAndSaveTally, deliver: deliverSpool };
+await roles[role](await makeDriver());

@@ -3,6 +3,9 @@
 The time runs from the first submit until the server has stored the end of the last job. A tenth as
 many jobs go first and do not count, so that code is loaded and compiled. The caller prints a line
 before and after that time, and waits for a byte, so that each process's processor time can be read.
+
+A caller that pauses between its jobs times each submit instead. It warms up with twice as many
+jobs, and prints its second line before it asks whether all have run, since questions cause commits.
 """
 import contextlib
 import dataclasses
@@ -14,10 +17,12 @@ import random
 import re
 import shlex
 import shutil
+import statistics
 import string
 import subprocess
 import sys
 import threading
+import urllib.request
 from collections.abc import Callable
 from typing import Any
 
@@ -49,6 +54,19 @@ class Load:
     order_bytes: int = 0  # the args have an order of about this size, instead of one string
     groups: int = 0
     postgres: bool = False
+    appendfsync: str = ""  # of the peer's Redis; empty for its defaults
+    pause_ms: int = 0  # the mean of the caller's random pauses before its submits
+    spool: bool = False  # each job has `spool: "always"`
+
+    def settings(self, jobs: int, payload: int) -> dict[str, Any]:
+        """What the language's script is told."""
+        return {"system": self.system, "jobs": jobs, "payload": payload,
+                "warmUp": 2 * jobs if self.pause_ms else max(1, jobs // 10),
+                "callers": self.callers, "batch": self.batch, "slots": self.slots,
+                "sleepMs": self.sleep_ms, "rails": self.rails,
+                "order": make_shop_order(self.order_bytes) if self.order_bytes else None,
+                "groups": self.groups, "postgres": self.postgres, "appendfsync": self.appendfsync,
+                "pauseMs": self.pause_ms, "spool": self.spool}
 
 
 def make_shop_order(size: int) -> dict[str, Any]:
@@ -94,6 +112,11 @@ def read_schedstat_cpu_ns(schedstat: pathlib.Path) -> int:
     return 0
 
 
+def read_peak_mb(pid: int) -> float:
+    status = pathlib.Path(f"/proc/{pid}/status").read_text()
+    return sum(map(int, re.findall(r"^VmHWM:\s*(\d+)", status, re.M))) * 1024 / 1e6
+
+
 class Stage(contextlib.ExitStack):
     """The processes of one run, which end in reverse order."""
 
@@ -125,9 +148,15 @@ class Stage(contextlib.ExitStack):
     def worker_peak_mb(self) -> float:
         """Returns the sum of the peak memory of the worker's processes. Memory that they share
         counts once for each."""
-        status = "".join(pathlib.Path(f"/proc/{pid}/status").read_text()
-                         for pid, _ in marked(f"WORKS_IN={self.folder}"))
-        return sum(map(int, re.findall(r"^VmHWM:\s*(\d+)", status, re.M))) * 1024 / 1e6
+        return sum(read_peak_mb(pid) for pid, _ in marked(f"WORKS_IN={self.folder}"))
+
+    def ask_muster(self, path: str) -> Any:
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(self.environment["MUSTER_URL"] + path, timeout=RUN_S) as answer:
+            return json.load(answer)
+
+    def count_commits(self) -> int:
+        return self.ask_muster("/v1/stats")["commits"] if "broker" in self.pids else 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -224,12 +253,14 @@ def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
 
 def start_redis_and_worker(stage: Stage, language: Language) -> None:
     stage.settings["redis"] = stage.enter_context(
-        servers.serving(stage.bench.packages, "redis-server", stage.folder, "always"))
+        servers.serving(stage.bench.packages, "redis-server", stage.folder,
+                        stage.settings["appendfsync"]))
     stage.start_worker(*language.command("work", stage))
 
 
 def run_submitter_and_measure_cpu(stage: Stage, language: Language) -> tuple[str, dict[str, int]]:
-    """Returns the caller's result, and the processor time of each process after the warm-up."""
+    """Returns the caller's result, and what was spent after the warm-up: the processor time of each
+    process, and the broker's `commits`."""
     log = stage.folder / "caller.log"
     caller = stage.enter_context(subprocess.Popen(
         language.command("submit", stage), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -244,32 +275,31 @@ def run_submitter_and_measure_cpu(stage: Stage, language: Language) -> tuple[str
     def read_line_and_cpu_times() -> tuple[str, dict[str, int]]:
         if not (line := caller.stdout.readline().decode()):
             raise servers.Failed(f"the caller ended with {caller.wait()}: {log.read_text()[-500:]}")
-        spent = stage.processor_ns()
+        spent = {**stage.processor_ns(), "commits": stage.count_commits()}
         os.write(caller.stdin.fileno(), b"\n")
         return line, spent
 
     (_, before), (result, after) = read_line_and_cpu_times(), read_line_and_cpu_times()
-    return result, {name: after[name] - before[name] for name in PROCESSES if name in after}
+    if caller.wait():
+        raise servers.Failed(f"the caller ended with {caller.wait()}: {log.read_text()[-500:]}")
+    return result, {name: after[name] - before[name] for name in after}
 
 
-def measure_rate_or_memory(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
-                           payload: int) -> float:
-    """Jobs a second, or megabytes if that is the run's unit."""
+def measure_figure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib.Path,
+                   payload: int) -> float:
+    """By the run's unit: jobs a second, megabytes, or the median time that a submit blocks."""
     load, jobs = run.on_library, bench.jobs(run)
     language = LANGUAGES[load.language]
-    settings = {"system": load.system, "jobs": jobs, "warmUp": max(1, jobs // 10),
-                "payload": payload, "callers": load.callers, "batch": load.batch,
-                "slots": load.slots, "sleepMs": load.sleep_ms, "rails": load.rails,
-                "order": make_shop_order(load.order_bytes) if load.order_bytes else None,
-                "groups": load.groups, "postgres": load.postgres}
     if not shutil.which(language.script[0]):
         raise packages.Unavailable(f"{language.script[0]} is not installed")
     sdk = find_sdk_folder(programs) if programs == bench.older else SDK
     try:
-        with Stage(bench, folder, settings, programs, sdk) as stage:
+        with Stage(bench, folder, load.settings(jobs, payload), programs, sdk) as stage:
             language.prepare(stage)
             (start_broker_web_and_worker if load.system == "muster"
              else start_redis_and_worker)(stage, language)
+            if load.spool:  # only for the caller: workers usually run on other hosts
+                stage.environment["MUSTER_SPOOL"] = str(folder / "spool")
             printed, spent = run_submitter_and_measure_cpu(stage, language)
             megabytes = stage.worker_peak_mb()
         tally = json.loads((folder / "tally.json").read_text())
@@ -280,5 +310,12 @@ def measure_rate_or_memory(bench: Any, programs: pathlib.Path, run: Any, folder:
     if run.unit == "MB" and tally["at_once"] < min(load.slots, jobs):
         raise servers.Failed(f"only {tally['at_once']} jobs ran at once")
     if load.system == "muster" and run.unit != "MB":
-        bench.processor_us[run.name].append({name: ns / 1000 / jobs for name, ns in spent.items()})
+        bench.processor_us[run.name].append(
+            {name: spent[name] / 1000 / jobs for name in PROCESSES if name in spent})
+    if load.pause_ms:
+        blocked = sorted(json.loads(printed)["blocked_us"])
+        bench.details[run.name]["p90_us"].append(blocked[len(blocked) * 9 // 10])
+        if load.system == "muster":
+            bench.details[run.name]["commits_per_job"].append(spent["commits"] / jobs)
+        return float(statistics.median(blocked))
     return megabytes if run.unit == "MB" else float(bench.rate(run, printed))

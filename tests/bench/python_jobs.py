@@ -1,9 +1,11 @@
 """Both sides of `./run bench --language python`, for muster's library and for Celery:
-python_jobs.py submit|work SETTINGS, the JSON that on_library.py writes."""
+python_jobs.py submit|work|deliver SETTINGS, the JSON that on_library.py writes."""
 import json
 import mmap
 import os
 import pathlib
+import random
+import signal
 import sys
 import time
 import urllib.request
@@ -23,7 +25,9 @@ class Muster:
     def __init__(self) -> None:
         import muster
         groups = SETTINGS["groups"]
-        options = {"group_key": lambda args: f"tenant-{args['n'] % groups}"} if groups else {}
+        options: dict[str, Any] = {"spool": "always"} if SETTINGS["spool"] else {}
+        if groups:
+            options["group_key"] = lambda args: f"tenant-{args['n'] % groups}"
         self.muster, self.job = muster, muster.job("empty", **options)(count_run)
 
     def submit(self, numbers: range) -> None:
@@ -34,7 +38,7 @@ class Muster:
 
     def is_done(self, count: int) -> bool:
         with urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/queues") as answer:
-            return bool(json.load(answer)[0]["completed"] >= count)
+            return any(queue["completed"] >= count for queue in json.load(answer))
 
     def work(self) -> None:
         print("working", flush=True)
@@ -55,6 +59,9 @@ class Celery:
 
     def submit(self, numbers: range) -> None:
         """Celery has no call for many jobs: a group, too, sends them one by one."""
+        if BATCH == 1:
+            self.task.delay(numbers[0], DATA)
+            return
         with self.app.producer_or_acquire() as producer:
             for n in numbers:
                 self.task.apply_async((n, DATA), producer=producer)
@@ -73,7 +80,11 @@ def submit_and_wait(system: Any, numbers: range) -> None:
     """Submits these jobs, and returns when the server has stored all their ends."""
     for first in range(0, len(numbers), BATCH):
         system.submit(numbers[first:first + BATCH])
-    while not system.is_done(numbers.stop):
+    wait_until_done(system, numbers.stop)
+
+
+def wait_until_done(system: Any, count: int) -> None:
+    while not system.is_done(count):
         time.sleep(0.01)
 
 
@@ -83,12 +94,33 @@ def print_and_await_reply(line: str) -> None:
     sys.stdin.readline()
 
 
-def time_jobs_to_completion(system: Any) -> None:
+def time_jobs_to_completion(system: Any, numbers: range) -> dict[str, Any]:
+    began = time.perf_counter()
+    submit_and_wait(system, numbers)
+    return {"jobs": JOBS, "seconds": time.perf_counter() - began}
+
+
+def time_submits_after_pauses(system: Any, numbers: range) -> dict[str, Any]:
+    blocked_us = []
+    for n in numbers:
+        time.sleep(random.expovariate(1000 / SETTINGS["pauseMs"]))
+        began = time.perf_counter()
+        system.submit(range(n, n + 1))
+        blocked_us.append((time.perf_counter() - began) * 1e6)
+    return {"blocked_us": blocked_us}
+
+
+def warm_up_and_measure(system: Any) -> None:
     submit_and_wait(system, range(WARM_UP))
     print_and_await_reply("warm")
-    began = time.perf_counter()
-    submit_and_wait(system, range(WARM_UP, WARM_UP + JOBS))
-    print_and_await_reply(json.dumps({"jobs": JOBS, "seconds": time.perf_counter() - began}))
+    measure = time_submits_after_pauses if SETTINGS["pauseMs"] else time_jobs_to_completion
+    print_and_await_reply(json.dumps(measure(system, range(WARM_UP, WARM_UP + JOBS))))
+    wait_until_done(system, WARM_UP + JOBS)
+
+
+def deliver_spool(system: Any) -> None:
+    system.muster.configure(spool_max_files=JOBS)
+    signal.pause()
 
 
 def work_and_save_tally(system: Any) -> None:
@@ -100,5 +132,6 @@ def work_and_save_tally(system: Any) -> None:
 
 
 if __name__ == "__main__":
-    role = {"submit": time_jobs_to_completion, "work": work_and_save_tally}[sys.argv[1]]
+    role = {"submit": warm_up_and_measure, "work": work_and_save_tally,
+            "deliver": deliver_spool}[sys.argv[1]]
     role({"muster": Muster, "celery": Celery}[SETTINGS["system"]]())

@@ -96,6 +96,8 @@ def add_beside(results, chosen):
         if run.beside in rounds:
             result["beside"] = run.beside
             result["to_beside"] = median_ratio(rounds[run.name], rounds[run.beside])
+        if (default := run.beside + runs.DEFAULT) in rounds:
+            result["to_default"] = median_ratio(rounds[run.name], rounds[default])
         if run.on_library and older in rounds:
             result["to_older"] = median_ratio(rounds[run.name], rounds[older])
 
@@ -116,6 +118,12 @@ def add_processor_time(results, processor_us):
             result["processor_to_older"] = {
                 process: median_ratio(ours[process], rounds)
                 for process, rounds in by_process(name + runs.OLDER).items()}
+
+
+def add_details(results, details):
+    for result in results:
+        for key, rounds in details[result["name"]].items():
+            result[key] = round(statistics.median(rounds), 2)
 
 
 def times(value):
@@ -167,15 +175,19 @@ def library_run(result, language):
     """The run, and the first cells of its rows."""
     [run] = [run for run in runs.LIBRARY_RUNS[language] if run.name == result["name"]]
     system = "older muster" if run.name.endswith(runs.OLDER) else run.on_library.system
+    if run.server:
+        system += ", " + (run.on_library.appendfsync or "default")
+    elif run.on_library.spool:
+        system += ", spool"
     return run, [run.on_library.what, system]
 
 
 def library_row(result, language):
     run, cells = library_run(result, language)
     if not (figure := result.get(KEYS[run.unit])):
-        return cells + ["failed" if "failed" in result else "left out", "", "", "", ""]
+        return cells + ["failed" if "failed" in result else "left out", "", "", "", "", ""]
     return cells + [f"{figure['median']:,} {run.unit}", f"{figure['min']:,} to {figure['max']:,}",
-                    times(result.get("to_beside")), times(result.get("to_older")),
+                    *(times(result.get(key)) for key in ("to_default", "to_beside", "to_older")),
                     percent(result.get("to_ideal"))]
 
 
@@ -191,18 +203,28 @@ def processor_table(results, language):
     return ["Microseconds of processor time for a job:", "", *markdown(rows), ""]
 
 
+def pauses_table(results, language):
+    head = ["work", "system", "median", "90th percentile", "commits a job"]
+    rows = [[*library_run(one, language)[1], f"{one['microseconds']['median']:,}",
+             f"{one['p90_us']:,.0f}", times(one.get("commits_per_job"))]
+            for one in results if "microseconds" in one]
+    return ["Microseconds that a submit blocks:", "", *markdown([head, *rows]), ""] if rows else []
+
+
 def library_table(report, language):
-    peer = on_library.LANGUAGES[language].peer
-    rows = [["work", "system", "median", "min to max", f"x {peer}", "x older", "of the ideal"],
+    rows = [["work", "system", "median", "min to max", "x default", "x always", "x older",
+             "of the ideal"],
             *(library_row(result, language) for result in report["results"])]
     return "\n".join([*heading(report, f"Jobs other than orders have {runs.PAYLOAD} bytes"),
-                      *markdown(rows), "", *processor_table(report["results"], language),
-                      "Redis has appendfsync always. A ratio is the median of the rounds' ratios.",
+                      *markdown(rows), "", *pauses_table(report["results"], language),
+                      *processor_table(report["results"], language),
+                      "The peer's Redis has its default settings, or appendfsync always.",
+                      "A ratio is the median of the rounds' ratios.",
                       *(line for result in report["results"] for line in troubles(result))])
 
 
 def flow_row(result):
-    [run] = [run for run in runs.FLOW_RUNS + runs.IMPORT_RUNS + runs.STEP_RUNS
+    [run] = [run for run in runs.FLOW_RUNS + runs.IMPORT_RUNS + runs.STEP_RUNS + runs.SPOOL_RUNS
              if run.name == result["name"]]
     cells, figure = [run.name, run.batching, f"{result['jobs']:,}"], result.get(KEYS[run.unit])
     if not figure:

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 # Both sides of `./run bench --language ruby`, for muster's library and for Sidekiq:
-# ruby ruby_jobs.rb submit|work SETTINGS, the JSON that on_library.py writes.
+# ruby ruby_jobs.rb submit|work|deliver SETTINGS, the JSON that on_library.py writes.
 require "json"
 require "logger"
 
@@ -12,7 +12,7 @@ $stdout.sync = true
 
 # Counts in the worker how often each job has run, and how many at once.
 module Tally
-  @runs = Array.new(SETTINGS[:warmUp] + SETTINGS[:jobs], 0)
+  @runs = Array.new(SETTINGS[:warmUp] + SETTINGS[:jobs], 0) if ROLE == "work"
   @running = @at_once = 0
 
   def self.simulate_and_count_run(number)
@@ -34,7 +34,7 @@ module OnMuster
 
   def self.done?(count)
     queues = Net::HTTP.get(URI("#{Muster.config.url}/v1/queues"))
-    JSON.parse(queues).first["completed"] >= count
+    JSON.parse(queues).any? { _1["completed"] >= count }
   end
 
   def self.work
@@ -94,6 +94,7 @@ else
 
     GROUPS = SETTINGS[:groups]
     muster_options group_key: ->(number, _data) { "tenant-#{number % GROUPS}" } if GROUPS.positive?
+    muster_options spool: "always" if SETTINGS[:spool]
 
     def perform(number, _data) = Tally.simulate_and_count_run(number)
   end
@@ -105,7 +106,11 @@ def submit_and_wait(numbers)
     lists = slice.map { [_1, DATA] }
     SETTINGS[:batch] == 1 ? EmptyJob.perform_async(*lists.first) : EmptyJob.perform_bulk(lists)
   end
-  sleep 0.01 until SYSTEM.done?(numbers.end)
+  wait_until_done(numbers.end)
+end
+
+def wait_until_done(count)
+  sleep 0.01 until SYSTEM.done?(count)
 end
 
 def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
@@ -116,7 +121,27 @@ def print_and_await_reply(line)
   $stdin.gets
 end
 
-if ROLE == "work"
+def time_jobs_to_completion(numbers)
+  began = now
+  submit_and_wait(numbers)
+  { jobs: numbers.size, seconds: now - began }
+end
+
+def time_submits_after_pauses(numbers)
+  blocked_us = numbers.map do |number|
+    sleep(-Math.log(1 - rand) * SETTINGS[:pauseMs] / 1000)
+    began = now
+    EmptyJob.perform_async(number, DATA)
+    (now - began) * 1e6
+  end
+  { blocked_us: }
+end
+
+case ROLE
+when "deliver"
+  Muster.configure { _1.spool_max_files = SETTINGS[:jobs] }
+  sleep
+when "work"
   at_exit { Tally.save }
   puts "working"
   SYSTEM.work
@@ -124,7 +149,9 @@ else
   jobs, warm_up = SETTINGS.values_at(:jobs, :warmUp)
   submit_and_wait(0...warm_up)
   print_and_await_reply "warm"
-  began = now
-  submit_and_wait(warm_up...(warm_up + jobs))
-  print_and_await_reply JSON.generate(jobs:, seconds: now - began)
+  numbers = warm_up...(warm_up + jobs)
+  pauses = SETTINGS[:pauseMs].positive?
+  result = pauses ? time_submits_after_pauses(numbers) : time_jobs_to_completion(numbers)
+  print_and_await_reply JSON.generate(result)
+  wait_until_done(numbers.end)
 end

@@ -11,6 +11,7 @@ import on_library
 import on_postgres
 import packages
 import servers
+import spool
 import steps
 
 PAYLOAD = 100
@@ -20,6 +21,7 @@ ENCRYPTED = "muster-curve"
 LIMIT = "limit-500"  # the bare limit with frames as muster's: about 500 jobs
 REDIS_ALWAYS = "redis-always"
 OLDER = "-older"  # the end of the names of runs with the programs of --older
+DEFAULT = "-default"  # the end of the names of runs on Redis at its defaults
 PROCESSES = ("exec-", "xargs-")
 
 
@@ -41,6 +43,7 @@ class Run:
     on_library: object = None  # an on_library.Load
     flow: object = None  # a workload of flow.py
     steps: object = None  # a steps.Figure
+    spool: str = ""  # the language that delivers a spool
     unit: str = "jobs/s"  # a key of report.KEYS
 
 
@@ -107,15 +110,25 @@ POSTGRES_RUNS = (
 def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit="jobs/s",
          **details):
     """muster, an older muster and the language's peer with the same load. `jobs` has a number for
-    muster, and one for the peer if that can do this work."""
-    def run(system, count, suffix="", **more):
-        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms, **details)
-        return Run(f"{name}-{system}{suffix}", count, "synced",
+    muster, and one for the peer if that can do this work. The peer runs on both Redis settings."""
+    def run(system, count, suffix="", durable="synced", beside="", **own):
+        load = on_library.Load(language, system, what, callers, batch, slots, sleep_ms, **details,
+                               **own)
+        return Run(f"{name}-{system}{suffix}", count, durable,
                    f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
-                   on_library=load, **more)
+                   on_library=load, beside=beside, server="redis-server" if system == peer else "")
     peer = on_library.LANGUAGES[language].peer
-    return (run("muster", jobs[0], beside=f"{name}-{peer}"), run("muster", jobs[0], OLDER),
-            *(run(peer, count, server="redis-server") for count in jobs[1:]))
+    found = [run("muster", jobs[0], beside=f"{name}-{peer}"), run("muster", jobs[0], OLDER)]
+    if "pause_ms" in details:
+        found.append(run("muster", jobs[0], "-spool", "each second", f"{name}-{peer}", spool=True))
+    for count in jobs[1:]:
+        found += [run(peer, count, DEFAULT, "snapshots"), run(peer, count, appendfsync="always")]
+    return found
+
+
+def pauses(language):
+    return pair(language, "pauses", "a submit after a pause", (300, 300), 1, 1, 10, unit="µs",
+                pause_ms=10)
 
 
 def orders(language, small_jobs, large_jobs, callers, slots):
@@ -135,6 +148,7 @@ LIBRARY_RUNS = {
         *orders("node", (40_000, 8_000), (6_000, 3_000), 2, 200),
         *pair("node", "callers", "empty jobs, 50 callers", (50_000, 12_000), 50, 1),
         *pair("node", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1),
+        *pauses("node"),
         *pair("node", "sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
         *pair("node", "memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500,
               500, "MB"),
@@ -143,6 +157,7 @@ LIBRARY_RUNS = {
         *pair("ruby", "bulk", "empty jobs, 1,000 in a call", (60_000, 20_000), 1, 1000, 10),
         *orders("ruby", (25_000, 10_000), (4_000, 3_000), 1, 10),
         *pair("ruby", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
+        *pauses("ruby"),
         *pair("ruby", "one-slot", "a Rails worker with one slot", (200, 200), 1, 1000, 1, 20, "MB",
               rails=True),
         *pair("ruby", "ten-slots", "a Rails worker with ten slots", (200, 200), 1, 1000, 10, 200,
@@ -152,6 +167,7 @@ LIBRARY_RUNS = {
         *pair("python", "bulk", "empty jobs, 1,000 in a call", (60_000, 3_000), 1, 1000, 10),
         *orders("python", (25_000, 2_000), (4_000, 1_000), 1, 10),
         *pair("python", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
+        *pauses("python"),
     ),
 }
 
@@ -234,9 +250,11 @@ def waiting_runs(how, beside=""):
 
 STEP_RUNS = (*(run for language in steps.SCRIPTS for run in library_step_runs(language)),
              *waiting_runs("delayed"), *waiting_runs("sleeping", "delayed-speed"))
-# by --store, --language, --flow, --import or --steps
+SPOOL_RUNS = tuple(Run(language, 100_000, "synced", "delivering a file for each job",
+                       spool=language) for language in LIBRARY_RUNS)
+# by --store, --language, --flow, --import, --steps or --spool
 GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, **LIBRARY_RUNS, "flow": FLOW_RUNS,
-          "import": IMPORT_RUNS, "steps": STEP_RUNS}
+          "import": IMPORT_RUNS, "steps": STEP_RUNS, "spool": SPOOL_RUNS}
 
 
 def chosen(words, group=None):
@@ -263,6 +281,8 @@ class Bench:
         self.older = older  # the programs of another build
         self.remarks = {}  # by the name of a run, from its last round
         self.processor_us = collections.defaultdict(list)  # by run, round and process; for a job
+        # further figures, by run, key and round
+        self.details = collections.defaultdict(lambda: collections.defaultdict(list))
         self.unused_figures = collections.defaultdict(dict)  # of steps.py, by subject and name
 
     def jobs(self, run):
@@ -272,8 +292,9 @@ class Bench:
         """The figure, in the run's unit. Raises servers.Failed or packages.Unavailable."""
         with servers.data_folder(self.data) as folder:
             if run.on_library:
-                return on_library.measure_rate_or_memory(self, self.programs_of(run), run, folder,
-                                                         PAYLOAD)
+                return on_library.measure_figure(self, self.programs_of(run), run, folder, PAYLOAD)
+            if run.spool:
+                return spool.measure_delivery(self, run, folder, PAYLOAD)
             if run.steps:
                 return steps.get_or_measure_figure(self, run, folder, PAYLOAD)
             if run.flow:

@@ -74,8 +74,11 @@ def beanstalkd(folder, port, *options):
 
 
 def redis(folder, port, appendfsync):
-    return ["--bind", "127.0.0.1", "--port", str(port), "--dir", str(folder), "--save", "",
-            "--appendonly", "yes", "--appendfsync", appendfsync,
+    """Without `appendfsync`, Redis keeps its defaults: snapshots, and no log."""
+    where = ["--bind", "127.0.0.1", "--port", str(port), "--dir", str(folder)]
+    if not appendfsync:
+        return where
+    return [*where, "--save", "", "--appendonly", "yes", "--appendfsync", appendfsync,
             "--auto-aof-rewrite-percentage", "0"]
 
 

@@ -82,6 +82,22 @@ class Smoke(unittest.TestCase):
         self.assertRegex(done.stdout, r"at once +\| muster +\| +\d\d+ MB")
         self.assertEqual(list(self.data.iterdir()), [])
 
+    def test_submits_after_pauses(self):
+        done = subprocess.run(
+            bench("--language", "python", "--only", "pauses-muster", "--jobs", "4000", "--rounds",
+                  "1", data=self.data), capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        for system in ("muster", "muster, spool"):  # the median, the percentile and the commits
+            self.assertRegex(done.stdout, rf"\| {system} +\|( +[\d,]+ \|){{2}} +[\d.]+ \|\n")
+
+    def test_the_delivery_of_a_spool(self):
+        done = subprocess.run(
+            bench("--spool", "--only", "python", "--jobs", "50", "--rounds", "1", data=self.data),
+            capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"python: 50 files in [\d.]+ s, with at most \d\d+ MB")
+        self.assertEqual(list(self.data.iterdir()), [])
+
     def test_orders_beside_an_older_library(self):
         self.data.chmod(0o711)  # for the server's user, if we are root
         checkout = self.data / "older"
@@ -286,6 +302,17 @@ class Report(unittest.TestCase):
         self.assertEqual(rows[0]["to_beside"], 0.9)
         self.assertNotIn("to_beside", rows[2])
         self.assertNotIn("to_limit", rows[0])
+
+    def test_a_library_is_compared_with_both_settings_of_redis(self):
+        chosen = runs.chosen(["bulk"], "ruby")
+        rows = [report.summarize(run, 10, [rate], None, None)
+                for run, rate in zip(chosen, (60, 60, 30, 20), strict=True)]
+        report.add_ratios(rows, chosen)
+        cells = [report.library_row(row, "ruby") for row in rows]
+        self.assertEqual(cells[0][4:6], ["2.00", "3.00"])
+        self.assertEqual([row[1] for row in cells[2:]], ["sidekiq, default", "sidekiq, always"])
+        self.assertEqual(servers.redis("x", 1, chosen[2].on_library.appendfsync)[::2],
+                         ["--bind", "--port", "--dir"])
 
     def test_processor_time_is_compared_round_by_round(self):
         rows = [{"name": "bulk", "to_older": 2}, {"name": "bulk-older"}]
