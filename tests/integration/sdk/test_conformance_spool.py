@@ -294,6 +294,19 @@ class Delivery(OutageCase):
         self.assertIn("expire", (app.folder / f"refused/{file.name}.txt").read_text())
 
     @in_each_language
+    def test_the_librarys_own_lines_age_too(self, app: App) -> None:
+        process = app.start()
+        process.spool({"delay": "2h"}, delay="2h", expires_in="3h", meta='"args":"delay":"2h"')
+        process.program.kill()
+        file = app.files()[0].rename(app.new_path(age_s=3600))
+        app.start()
+        app.end_outage()
+        [job] = app.jobs()
+        self.assertFits(job, {"args": {"delay": "2h"}, "meta": '"args":"delay":"2h"'})
+        for key, seconds in ("run_at", 7200), ("expires_at", 10800):
+            self.assertAlmostEqual(unix_time(job[key]), submit_time(file) + seconds, delta=60)
+
+    @in_each_language
     def test_args_keep_their_bytes(self, app: App) -> None:
         args = '{"delay":"1h","2":18446744073709551615,"1":[1.0,1e2,"é\u2028\\u00e9"]}'.encode()
         app.leave_file(app.line("ARGS", delay="1h").replace(b'"ARGS"', args), age_s=60)
@@ -387,8 +400,7 @@ class Tokens(OutageCase):
 class BadInput(OutageCase):
     def assert_bypasses_the_spool(self, app: App, process: Process, args: object) -> None:
         """Checks that the job raises in an outage, and goes straight to muster afterwards."""
-        self.assertFits(process.run_out_of_time(process.begin_submit(args)),
-                        {"thrown": {"may_exist": False, "message": Has("spool")}})
+        self.assertFits(process.run_out_of_time(process.begin_submit(args)), cases.NOT_STORED)
         process.await_log(str(app.folder))
         self.assertEqual(list(app.folder.glob(".*.jsonl")), [])
         process.configure(fail_fast=False)
@@ -416,9 +428,10 @@ class BadInput(OutageCase):
         app.folder.chmod(0o500)
         self.addCleanup(app.folder.chmod, 0o700)
         self.assert_bypasses_the_spool(app, app.start(wrapper=OBEYING_MODES), 1)
-        app.await_stored("left")
-        let_time_pass(2.2, "two more passes could send the file again")
+        let_time_pass(3.3, "three passes could send the file that they cannot delete")
         self.assertLessEqual(app.gateway.tries_of("left"), 2)
+        app.folder.chmod(0o700)
+        app.await_files()
         self.assertCountEqual(app.stored(), ["left", 1])
 
     @in_each_language
@@ -439,11 +452,12 @@ class BadInput(OutageCase):
         process = app.start("200ms")
         process.configure(spool_max_files=2)
         process.spool(1)
-        full = {"thrown": {"may_exist": False, "message": Has("spool")}}
-        self.assertFits(process.try_submit("over"), full)
+        self.assertFits(process.try_submit("over"), cases.NOT_STORED)
+        wait_for(lambda: re.search("spool_max_files|spoolMaxFiles", process.program.log()),
+                 "the log names the limit")
         self.assertFits(process.try_submit("overtaker", **ORDERED), BEHIND)
         process.configure(spool_max_files=100, spool_max_bytes=process.ask("spool_status")["bytes"])
-        self.assertFits(process.try_submit("over", spool="always"), full)
+        self.assertFits(process.try_submit("over", spool="always"), cases.NOT_STORED)
         process.configure(timeout="1m")
         app.end_outage()
         self.assertEqual(app.stored(), [0, 1])
@@ -507,8 +521,8 @@ class BadInput(OutageCase):
         app.leave_file(app.line(2))
         (app.folder / "refused").touch()
         process = app.start(MUSTER_URL=self.url)
-        app.await_files(file)
         process.await_log("refused")
+        self.assertIn(b"damaged", file.read_bytes())
         (app.folder / "refused").unlink()
         app.await_files()
         self.assertEqual((app.folder / "refused" / file.name).read_bytes(), b"damaged\n")

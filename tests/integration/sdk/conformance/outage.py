@@ -170,9 +170,10 @@ class App:
         return sorted(self.folder.glob("[0-9]*.jsonl"))
 
     def line(self, args: object, **options: object) -> bytes:
-        job = {"kind": "echo", "args": args, "queue": self.name,
-               "idempotency_key": f"key-{args}"[:50], **options}
-        return json.dumps(job, ensure_ascii=False).encode() + b"\n"
+        """Returns a job's line in a spool file, where the args come last."""
+        job = {"kind": "echo", "queue": self.name, "idempotency_key": f"key-{args}"[:50],
+               **options, "args": args}
+        return json.dumps(job, ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
 
     def new_path(self, size: int = 0, age_s: float = 0) -> pathlib.Path:
         self.folder.mkdir(0o700, parents=True, exist_ok=True)
