@@ -21,10 +21,10 @@ SLOWEST_JOBS_PER_S = 200
 def write_spool(folder: pathlib.Path, jobs: int, payload: int) -> pathlib.Path:
     """Writes a file for each job, as the libraries do, and returns the newest."""
     folder.mkdir(0o700)
-    first_us = time.time_ns() // 1000 - jobs
+    first_us, writer = time.time_ns() // 1000 - jobs, uuid.uuid4().hex
     for n in range(jobs):
-        line = json.dumps({"kind": "empty", "queue": QUEUE, "args": "x" * payload,
-                           "idempotency_key": uuid.uuid4().hex}) + "\n"
+        line = json.dumps({"kind": "empty", "queue": QUEUE, "idempotency_key": f"{writer}{n:09}",
+                           "args": "x" * payload}) + "\n"
         path = folder / f"{first_us + n:016}-0123abcd-{len(line)}.jsonl"
         path.write_bytes(line.encode())
     os.sync()
