@@ -56,7 +56,11 @@ export const REFUSAL_CODES = [
   "batch_conflict",
   "too_few_members",
 ];
-const PERMANENT_CODES = [...REFUSAL_CODES, "denied", "too_many_lanes", "queue_full"];
+const BLOCKED_CODES = ["denied", "too_many_lanes", "queue_full"];
+const PERMANENT_CODES = [...REFUSAL_CODES, ...BLOCKED_CODES];
+/** With these, a spooled job waits while others pass it. */
+export const HELD_CODES = [...BLOCKED_CODES, "parked_full", "shard_away", "unknown_field"];
+export const UNREACHED_CODES = ["unreachable", "no_broker", "timeout", "handshake"];
 /** The codes of a broker that is too old for what `muster web` has asked of it. */
 export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */

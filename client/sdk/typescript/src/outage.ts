@@ -1,10 +1,9 @@
 // Failing fast: once a submit has reached no broker for a whole timeout, later ones do not wait.
 import { invalidError } from "./errors.js";
-import type { Call, Failure } from "./http.js";
+import { type Call, type Failure, UNREACHED_CODES } from "./http.js";
 import { readEnv, state, timeoutMs } from "./state.js";
 
 const QUIET_MS = 5 * 60_000;
-const UNREACHED_CODES = ["unreachable", "no_broker", "timeout", "handshake"];
 /** These errors do not show whether a broker is up: `muster web` or a proxy may give them alone. */
 const UNCLEAR_CODES = ["invalid", "too_big", "denied", "busy", "shutting_down", "bad_answer"];
 

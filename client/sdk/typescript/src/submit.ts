@@ -47,8 +47,6 @@ export interface Entry {
   /** A grouped job always goes to the lowest shard, whatever its key is. */
   grouped: boolean;
   settled: false | "stored" | "failed";
-  /** Why the spool has not taken the job. */
-  spoolError?: string;
   settle(outcome: Outcome): void;
 }
 
@@ -213,11 +211,8 @@ async function sendUntilSettled(
 }
 
 export function failUnsettled(entries: readonly Entry[], error: MusterError): void {
-  for (const entry of unsettled(entries)) {
-    const message = `${error.message}; ${entry.spoolError}`;
-    const reason = entry.spoolError ? new MusterError(error.code, message, error) : error;
-    entry.settle(new SubmitError(reason, entry.mayExist, entry.key));
-  }
+  for (const entry of unsettled(entries))
+    entry.settle(new SubmitError(error, entry.mayExist, entry.key));
 }
 
 /** Returns the entries from `begin` on that fit into one request. */
@@ -308,10 +303,9 @@ export class Outbox<Item> {
 const outboxes: Record<string, Outbox<Entry>> = {};
 
 /** Sends the entries of one submit without the spool. */
-export function sendDirectly(entries: readonly Entry[], patient = false): void {
-  const temporary = !entries[0]?.hasOwnKey && !entries[0]?.spoolError;
-  const key = `${temporary} ${patient}`;
-  outboxes[key] ??= new Outbox((all) => sendAllInOrder(all, { temporary, patient }));
+export function sendDirectly(entries: readonly Entry[], mode: Mode): void {
+  const key = `${mode.temporary} ${mode.patient}`;
+  outboxes[key] ??= new Outbox((all) => sendAllInOrder(all, mode));
   for (const entry of entries) outboxes[key].add(entry);
 }
 
@@ -360,6 +354,6 @@ export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
       };
     });
     if (spool) spool.submit(jobs, entries);
-    else sendDirectly(entries, isInHandler);
+    else sendDirectly(entries, { temporary: !options.idempotencyKey, patient: isInHandler });
   });
 }

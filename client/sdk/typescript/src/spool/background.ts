@@ -1,141 +1,121 @@
 // When the spool delivers and syncs. Only the last delivery at exit keeps the process alive.
 import { AsyncResource } from "node:async_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
+import { MusterError } from "../errors.js";
 import { fetchMaxPayload } from "../payload.js";
-import { Delivery } from "./delivery.js";
+import { Pass } from "./delivery.js";
 import type { Folder } from "./folder.js";
 import { ifUnlocked } from "./lock.js";
 import { log } from "./log.js";
 
 const LOOK_MS = 1000;
 const COLLECT_MS = 20;
-const REST_MAX_MS = 10_000;
+const PAUSE_MAX_MS = 10_000;
 const REFRESH_MS = 10_000;
 const SYNC_MS = 500;
 const EXIT_MS = 1000;
 
-// Bound here, so that delivery does not inherit the trace or the stores of a web request.
-const later = AsyncResource.bind((action: () => unknown, ms: number) =>
-  setTimeout(action, ms).unref(),
-);
+const pause = (ms: number) => sleep(ms, undefined, { ref: false });
+
+// Bound here, so that the loops do not inherit the trace or the stores of a web request.
+const repeat = AsyncResource.bind(async (step: () => Promise<unknown>) => {
+  while (true) await step();
+});
+
+/** Waits for a condition, and returns whether it came true in time. */
+export async function poll(isMet: () => boolean | Promise<boolean>, end: number): Promise<boolean> {
+  while (!(await isMet())) {
+    if (performance.now() >= end) return false;
+    await sleep(COLLECT_MS);
+  }
+  return true;
+}
 
 export class Background {
   maxPayload = Infinity;
-  readonly #folder: Folder;
-  readonly #delivery: Delivery;
-  readonly #isActive: () => boolean;
-  /** This process's newest file, and the newest that it wrote because of an outage. */
-  #newest: string | undefined;
-  #newestOfOutage: string | undefined;
-  #isOutageLogged = false;
-  #hasNewFiles = false;
-  #restUntil = 0;
+  /** During an outage: the file whose delivery ends it. */
+  outageFile: string | undefined;
+  #newestOwn: string | undefined;
   #refreshAt = 0;
-  /** Undefined during a look. */
-  #lookTimer: NodeJS.Timeout | undefined;
-  #syncTimer: NodeJS.Timeout | undefined;
-  #exitTimer: NodeJS.Timeout | undefined;
+  #wake = () => {};
+  #woken = this.#nextWake();
 
-  constructor(folder: Folder, isActive: () => boolean) {
-    this.#folder = folder;
-    this.#delivery = new Delivery(folder);
-    this.#isActive = isActive;
-    this.#scheduleLook();
+  constructor(
+    private readonly folder: Folder,
+    private readonly isActive: () => boolean,
+  ) {
+    void repeat(() => this.#waitAndLook());
+    void repeat(() =>
+      pause(SYNC_MS).then(() => folder.sync([...folder.unsynced]).catch(this.#report)),
+    );
     process.on("beforeExit", () => this.#deliverBeforeExit()).on("exit", () => folder.syncAtExit());
   }
 
-  get isInOutage(): boolean {
-    return this.#folder.has(this.#newestOfOutage);
+  noteFile(name: string): void {
+    this.#newestOwn = name;
+    this.#wake();
   }
 
-  get isSyncBehind(): boolean {
-    const [writtenAt = Infinity] = this.#folder.unsynced.values();
-    return performance.now() - writtenAt > 2 * SYNC_MS;
+  noteOutage(cause: Error | undefined): void {
+    if (!this.outageFile) log("warn", `spooling jobs in ${this.folder.path}: ${cause?.message}`);
+    this.outageFile = this.#newestOwn;
   }
 
-  noteFile(name: string, isOfOutage: boolean): void {
-    this.#newest = name;
-    if (isOfOutage) this.#newestOfOutage = name;
-    this.#syncTimer ??= later(() => this.#sync(), SYNC_MS);
-    this.hurry();
+  #nextWake(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
   }
 
-  noteFailure({ message }: Error): void {
-    this.#delivery.failed = true;
-    if (!this.#isOutageLogged) log("warn", `spooling jobs in ${this.#folder.path}: ${message}`);
-    this.#isOutageLogged = true;
-  }
-
-  hurry(): void {
-    if (this.#hasNewFiles) return;
-    this.#hasNewFiles = true;
-    if (this.#lookTimer && !this.#delivery.failed) this.#scheduleLook();
-  }
-
-  #scheduleLook(): void {
-    const isUrgent = (this.#hasNewFiles || this.#exitTimer) && !this.#delivery.failed;
-    const restMs = this.#exitTimer ? 0 : this.#restUntil - performance.now();
-    clearTimeout(this.#lookTimer);
-    this.#lookTimer = later(() => this.#look(), Math.max(isUrgent ? COLLECT_MS : LOOK_MS, restMs));
-  }
-
-  async #look(): Promise<void> {
-    this.#lookTimer = undefined;
-    this.#hasNewFiles = false;
-    if (this.#isActive()) await this.#deliver().catch((error) => this.noteFailure(error));
-    if (this.#exitTimer && !this.#hasDeliverableFiles) this.#allowExit();
-    this.#scheduleLook();
-  }
-
-  async #deliver(): Promise<void> {
-    const folder = this.#folder;
+  async #waitAndLook(): Promise<void> {
+    await Promise.race([this.#woken, pause(LOOK_MS)]);
+    await pause(COLLECT_MS);
+    this.#woken = this.#nextWake();
+    if (!this.isActive()) return;
     const began = performance.now();
-    // The pass stops at this newest file, since a listing may see a file but miss an earlier one.
-    const { newest } = await folder.survey();
-    const restMs = Math.min(10 * (performance.now() - began), REST_MAX_MS);
-    const goal = this.#newestOfOutage ?? (newest || undefined);
-    try {
-      const pass = async () => this.#delivery.pass(await folder.sortedNames(newest));
-      if (newest) await ifUnlocked(folder.path, pass);
-    } finally {
-      this.#restUntil = performance.now() + restMs;
-    }
-    // Files that were written during the pass do not count, or a busy process would never catch up.
-    if (!folder.has(goal)) this.#endOutage();
-    void this.#refreshMaxPayload();
+    const pass = new Pass(this.folder);
+    const hasFailed = await this.#look(pass).catch(this.#report);
+    const isStuck = hasFailed || pass.hasHeldLines;
+    if (!isStuck && pass.networkMs) return;
+    // Files that cannot be delivered, or that another process delivers, must not take much CPU.
+    const busyMs = performance.now() - began - pass.networkMs;
+    await pause(Math.min(Math.max(isStuck ? LOOK_MS : 0, 5 * busyMs), PAUSE_MAX_MS));
+    if (isStuck || this.folder.has(this.#newestOwn)) this.#wake();
   }
+
+  async #look(pass: Pass): Promise<void> {
+    // Files that are written during the look do not count, or a busy process would never catch up.
+    const goal = this.outageFile;
+    // The pass stops at this newest file, since a listing may see a file but miss an earlier one.
+    const { newest } = await this.folder.survey();
+    if (newest) await ifUnlocked(this.folder.path, () => pass.run(newest));
+    if (goal && !this.folder.has(goal)) {
+      this.outageFile = undefined;
+      log("warn", `the spool in ${this.folder.path} has caught up`);
+    }
+    if (performance.now() >= this.#refreshAt) void this.#refreshMaxPayload();
+  }
+
+  readonly #report = (error: Error): true => {
+    if (error instanceof MusterError && this.folder.has(this.#newestOwn)) this.noteOutage(error);
+    else
+      log(
+        "error",
+        `jobs wait in ${this.folder.path}: ${error.message}`,
+        Object(error).code ?? "other",
+      );
+    return true;
+  };
 
   async #refreshMaxPayload(): Promise<void> {
-    if (performance.now() < this.#refreshAt) return;
     this.#refreshAt = performance.now() + REFRESH_MS;
     const limit = await fetchMaxPayload({ background: true });
     if (limit < Infinity) this.maxPayload = limit;
   }
 
-  #endOutage(): void {
-    if (this.#isOutageLogged) log("warn", `the spool in ${this.#folder.path} has caught up`);
-    this.#isOutageLogged = this.#delivery.failed = false;
-    this.#newestOfOutage = undefined;
-  }
-
-  async #sync(): Promise<void> {
-    const { unsynced, path } = this.#folder;
-    const report = (error: Error) => log("error", `cannot sync ${path}: ${error.message}`, "sync");
-    await this.#folder.sync([...unsynced.keys()]).catch(report);
-    this.#syncTimer = unsynced.size ? later(() => this.#sync(), SYNC_MS) : undefined;
-  }
-
-  get #hasDeliverableFiles(): boolean {
-    return !this.#delivery.failed && this.#folder.has(this.#newest);
-  }
-
-  #allowExit(): void {
-    clearTimeout(this.#exitTimer);
-    this.#exitTimer = this.#newest = undefined;
-  }
-
-  #deliverBeforeExit(): void {
-    if (this.#exitTimer || !this.#hasDeliverableFiles) return;
-    this.#exitTimer = setTimeout(() => this.#allowExit(), EXIT_MS);
-    if (this.#lookTimer) this.#scheduleLook();
+  async #deliverBeforeExit(): Promise<void> {
+    const isOver = () => Boolean(this.outageFile) || !this.folder.has(this.#newestOwn);
+    await poll(isOver, performance.now() + EXIT_MS);
+    this.#newestOwn = undefined; // the event comes again after this wait
   }
 }

@@ -1,182 +1,106 @@
-// Delivers the spool's files, in bulk and in order. Each line is stored, refused or held.
-import fs from "node:fs";
+// One pass over the spool's files, in bulk and in order. Each line is stored, refused or held.
 import { setImmediate } from "node:timers/promises";
-import { Call, type Failure, REFUSAL_CODES, TOO_OLD_CODES } from "../http.js";
+import { Call, type Failure, HELD_CODES, REFUSAL_CODES } from "../http.js";
 import { reachedNoBroker } from "../outage.js";
 import { CHARACTERS_MAX, LINES_MAX, postLines, type Stored } from "../submit.js";
-import { ageMsOf, FILE_MAX_BYTES, type Folder, inGroups } from "./folder.js";
-import { joinLines, type Line, parseLine, splitLines } from "./line.js";
+import { ageMsOf, type Folder, ignoreMissing, inGroups } from "./folder.js";
+import { joinLines, type Line, parseLine } from "./line.js";
 import { log } from "./log.js";
 
-const HELD_CODES = ["queue_full", "parked_full", "too_many_lanes", "shard_away", "denied"];
-const TIME_SLICE_MS = 4;
+type Answer = Stored | Failure;
+
+const LINES_PER_TURN = 100;
 
 /** Whether the answer is an error that other jobs would get too. */
-function endsPass(answer: Stored | Failure): answer is Failure {
+function endsPass(answer: Answer): answer is Failure {
   if ("id" in answer || answer.status === 403 || answer.status === 413) return false;
-  const codesOfOneLine = [...REFUSAL_CODES, ...HELD_CODES, ...TOO_OLD_CODES];
-  return answer.status === 401 || !codesOfOneLine.includes(answer.error.code);
+  return answer.status === 401 || ![...REFUSAL_CODES, ...HELD_CODES].includes(answer.error.code);
 }
 
-/** Whether the request was refused as a whole, perhaps because of one line. */
-function isBadRequest(answer: Stored | Failure): boolean {
-  if ("id" in answer) return false;
-  const isForeign = answer.error.code === "bad_answer"; // such as a firewall's 403
-  return answer.status === 413 || answer.status === (isForeign ? 403 : 400);
-}
-
-async function post(lines: readonly string[]): Promise<(Stored | Failure)[]> {
+async function post(lines: readonly string[]): Promise<Answer[]> {
   const call = new Call({ singleTry: true, background: true });
-  let answers: (Stored | Failure)[];
+  let answers: Answer[];
   do answers = await postLines(call, lines, false);
   while (answers.some(endsPass) && call.failOver());
-  if (lines.length === 1 || !answers.every(isBadRequest)) return answers;
-  const half = lines.length >> 1;
-  return [...(await post(lines.slice(0, half))), ...(await post(lines.slice(half)))];
+  const { status } = answers[0] as Partial<Failure>;
+  // One line may be the reason why the whole request was refused.
+  if (lines.length > 1 && (status === 400 || status === 413))
+    for (const [i, line] of lines.entries()) answers.splice(i, 1, ...(await post([line])));
+  return answers;
 }
 
-/** A request that is being filled, and the files that wait for its answer. */
-class Bulk {
-  readonly lines: Line[] = [];
-  readonly tags = new Set<string>();
-  readonly files = new Map<string, Line[]>();
-  linesInFiles = 0;
-  #size = 0;
+const waitsFor = (line: Line, tags: Set<string>) =>
+  line.follows && line.tags.some((tag) => tags.has(tag));
 
-  accepts({ json, needs }: Line): boolean {
-    const fits = this.lines.length < LINES_MAX && this.#size + json.length < CHARACTERS_MAX;
-    return fits && !needs.some((tag) => this.tags.has(tag));
-  }
-
-  add(line: Line): void {
-    this.lines.push(line);
-    this.#size += line.json.length + 1;
-    for (const tag of line.provides) this.tags.add(tag);
-  }
-}
-
-export class Delivery {
-  /** The last request has failed, so the next is a probe with one line. */
-  failed = false;
-  readonly #folder: Folder;
-  #bulk = new Bulk();
-  /** Held files are skipped until `#retryAt`, and so is whatever needs their tags. */
-  readonly #heldFiles = new Set<string>();
+export class Pass {
+  networkMs = 0;
+  hasHeldLines = false;
   readonly #heldTags = new Set<string>();
-  #retryAt = 0;
-  /** The lines that are left of files that could not be deleted or replaced. */
-  readonly #remains = new Map<string, Buffer>();
-  #yieldAt = 0;
+  /** The request that is being filled, and the files that wait for its answer. */
+  readonly #lines: Line[] = [];
+  readonly #tags = new Set<string>();
+  readonly #files: [string, Line[]][] = [];
+  /** What has been read since the last request, including lines that are not sent. */
+  #read = { lines: 0, characters: 0 };
 
-  constructor(folder: Folder) {
-    this.#folder = folder;
-  }
+  constructor(private readonly folder: Folder) {}
 
-  /** Delivers these files. Throws if muster takes no jobs at all. */
-  async pass(names: Iterable<string>): Promise<void> {
-    const began = performance.now();
-    const isRetry = began >= this.#retryAt || !this.#heldFiles.size || this.failed;
-    if (isRetry) for (const held of [this.#heldFiles, this.#heldTags]) held.clear();
-    for (const name of names) {
-      if (!this.#heldFiles.has(name)) await this.#addFile(name);
-      await this.#shareEventLoop();
+  /** Delivers the files up to `newest`. Throws if muster takes no jobs, or on a file error. */
+  async run(newest: string): Promise<void> {
+    this.folder.checkWritable(); // or each pass would send the same files again
+    for (const name of await this.folder.sortedNames(newest)) {
+      const rawLines = await this.folder.readOrRefuse(name).catch(ignoreMissing);
+      if (!rawLines) continue;
+      const lines: Line[] = [];
+      for (const raw of rawLines) lines.push(await this.#add(parseLine(raw, ageMsOf(name))));
+      this.#files.push([name, lines]);
     }
     await this.#flush();
-    const now = performance.now();
-    if (isRetry) this.#retryAt = now + Math.min(Math.max(1000, 10 * (now - began)), 30_000);
   }
 
-  async #shareEventLoop(): Promise<void> {
-    if (performance.now() < this.#yieldAt) return;
-    await setImmediate();
-    this.#yieldAt = performance.now() + TIME_SLICE_MS;
-  }
-
-  async #read(name: string): Promise<string[] | undefined> {
-    const size = this.#folder.sizeIfOwn(name);
-    if (size === undefined) return undefined;
-    if (size > 0 && size <= FILE_MAX_BYTES) {
-      const lines = splitLines(
-        this.#remains.get(name) ?? fs.readFileSync(this.#folder.pathOf(name)),
-      );
-      if (lines) return lines;
-    }
-    const problem = size ? "exceeds 64 MiB or 100,000 lines; split it" : "is empty";
-    await this.#folder.refuse(name, [`the file ${problem}`]);
-    return undefined;
-  }
-
-  async #addFile(name: string): Promise<void> {
-    const rawLines = await this.#read(name).catch((error) => this.#holdFile(name, error));
-    if (!rawLines) return;
-    const lines: Line[] = [];
-    for (const raw of rawLines) {
-      const line = parseLine(raw, ageMsOf(name));
-      lines.push(line);
-      if (!line.refusal) await this.#addLine(line);
-      await this.#shareEventLoop();
-    }
-    this.#bulk.files.set(name, lines);
-    this.#bulk.linesInFiles += lines.length;
-    if (this.#bulk.linesInFiles >= LINES_MAX) await this.#flush();
-  }
-
-  async #addLine(line: Line): Promise<void> {
-    if (this.failed || !this.#bulk.accepts(line)) await this.#flush();
-    if (line.needs.some((tag) => this.#heldTags.has(tag))) this.#holdLine(line);
-    else this.#bulk.add(line);
-  }
-
-  #holdLine({ provides }: Line): void {
-    for (const tag of provides) this.#heldTags.add(tag);
-  }
-
-  #holdFile(name: string, error: NodeJS.ErrnoException): undefined {
-    if (error.code === "EMFILE") throw error; // it will pass, and later files must not overtake
-    if (!this.#folder.has(name)) return; // another process has delivered it
-    this.#heldFiles.add(name);
-    log("error", `${this.#folder.pathOf(name)} stays in the spool: ${error}`, "file");
+  async #add(line: Line): Promise<Line> {
+    const { lines, characters } = this.#read;
+    const isFull = lines === LINES_MAX || characters + line.raw.length > CHARACTERS_MAX;
+    if (isFull || waitsFor(line, this.#tags)) await this.#flush();
+    this.#read.characters += line.raw.length;
+    if (++this.#read.lines % LINES_PER_TURN === 0) await setImmediate();
+    const isHeld = waitsFor(line, this.#heldTags);
+    for (const tag of line.tags) (isHeld ? this.#heldTags : this.#tags).add(tag);
+    if (!isHeld && !line.refusal) this.#lines.push(line);
+    return line;
   }
 
   async #flush(): Promise<void> {
-    const { lines, files } = this.#bulk;
-    this.#bulk = new Bulk();
+    const lines = this.#lines.splice(0);
+    this.#tags.clear();
+    this.#read = { lines: 0, characters: 0 };
+    const began = performance.now();
     const answers = lines.length ? await post(lines.map(({ json }) => json)) : [];
+    this.networkMs += performance.now() - began;
     for (const [i, answer] of answers.entries()) this.#record(lines[i] as Line, answer);
-    await inGroups([...files], ([name, all]) =>
-      this.#finishFile(name, all).catch((error) => this.#holdFile(name, error)),
-    );
+    await inGroups(this.#files.splice(0), (file) => this.#finish(...file).catch(ignoreMissing));
     const failure = answers.find(endsPass);
     if (failure) throw failure.error;
-    if (lines.length) this.failed = false;
   }
 
-  #record(line: Line, answer: Stored | Failure): void {
-    if ("id" in answer) {
-      line.stored = true;
-      return;
-    }
+  #record(line: Line, answer: Answer): void {
+    line.stored = "id" in answer;
+    if ("id" in answer) return;
     const { code, message } = answer.error;
     if (REFUSAL_CODES.includes(code)) line.refusal = `${code}: ${message}`;
-    else this.#holdLine(line);
-    if (!line.refusal && (code === "bad_answer" || !reachedNoBroker(answer)))
-      log("error", `jobs wait in ${this.#folder.path}: ${code}: ${message}`, code);
+    if (line.refusal) return;
+    this.hasHeldLines = true;
+    for (const tag of line.tags) this.#heldTags.add(tag);
+    if (code === "bad_answer" || !reachedNoBroker(answer))
+      log("error", `jobs wait in ${this.folder.path}: ${code}: ${message}`, code);
   }
 
-  async #finishFile(name: string, lines: Line[]): Promise<void> {
+  async #finish(name: string, lines: Line[]): Promise<void> {
     const refused = lines.filter(({ refusal }) => refusal);
+    const reasons = refused.map(({ refusal }) => String(refusal));
+    if (refused.length) await this.folder.refuse(name, reasons, joinLines(refused));
     const held = lines.filter(({ stored, refusal }) => !stored && !refusal);
-    if (held.length) this.#heldFiles.add(name);
-    if (held.length && held.length === lines.length) return;
-    if (refused.length) {
-      this.#remains.set(name, joinLines(lines.filter(({ stored }) => !stored)));
-      const reasons = refused.map(({ refusal }) => String(refusal));
-      await this.#folder.refuse(name, reasons, joinLines(refused));
-    }
-    const rest = joinLines(held);
-    this.#remains.set(name, rest);
-    if (held.length) await this.#folder.replace(name, rest);
-    else await this.#folder.remove(name);
-    this.#remains.delete(name);
+    if (!held.length) await this.folder.remove(name);
+    else if (held.length < lines.length) await this.folder.replace(name, joinLines(held));
   }
 }

@@ -5,7 +5,9 @@ import { dirname } from "node:path";
 import { state } from "../state.js";
 import { log } from "./log.js";
 
-export const FILE_MAX_BYTES = 64 << 20;
+const FILE_MAX_BYTES = 64 << 20;
+const FILE_MAX_LINES = 100_000;
+const BLANK = /^(\xef\xbb\xbf)?\s*$/;
 const NAME = /^\d{16}-[0-9a-f]{8}-\d+\.jsonl$/;
 const ABANDONED_MS = 3_600_000;
 const RUN_LENGTH = 20_000;
@@ -71,8 +73,8 @@ class Usage {
 }
 
 export class Folder {
-  /** This process's files that are not synced yet, each with the time of its write. */
-  readonly unsynced = new Map<string, number>();
+  /** This process's files that are not synced yet. */
+  readonly unsynced = new Set<string>();
   /** The last survey, with this process's writes and deletions since. */
   usage: Usage | undefined;
   readonly #writer = randomWriter();
@@ -89,18 +91,33 @@ export class Folder {
     return name !== undefined && fs.existsSync(this.pathOf(name));
   }
 
-  /** Returns the size of a regular file of this user, and otherwise undefined. */
-  sizeIfOwn(name: string): number | undefined {
+  #statIfOwn(name: string): fs.Stats | undefined {
     const stats = fs.lstatSync(this.pathOf(name), { throwIfNoEntry: false });
-    if (!stats || (stats.isFile() && stats.uid === (process.geteuid?.() ?? 0))) return stats?.size;
+    if (!stats || (stats.isFile() && stats.uid === (process.geteuid?.() ?? 0))) return stats;
     const problem = "it belongs to another user, or is not a regular file";
     log("warn", `${this.pathOf(name)} is not delivered: ${problem}`, "foreign");
     return undefined;
   }
 
+  checkWritable(): void {
+    fs.accessSync(this.path, fs.constants.W_OK);
+  }
+
+  /** Returns the lines of a file of this user, as Latin-1. An unreadable one is refused whole. */
+  async readOrRefuse(name: string): Promise<string[] | undefined> {
+    const stats = this.#statIfOwn(name);
+    if (!stats) return undefined;
+    const isReadable = stats.mode & 0o400 && stats.size <= FILE_MAX_BYTES;
+    const text = isReadable ? fs.readFileSync(this.pathOf(name), "latin1") : "";
+    const lines = text.split("\n", FILE_MAX_LINES + 1);
+    if (text && lines.length <= FILE_MAX_LINES) return lines.filter((raw) => !BLANK.test(raw));
+    await this.refuse(name, ["the file is empty, unreadable, or over 64 MiB or 100,000 lines"]);
+    return undefined;
+  }
+
   async hasFileBefore(time: number): Promise<boolean> {
     for await (const name of namesIn(this.path))
-      if (NAME.test(name) && timeOf(name) < time && this.sizeIfOwn(name)) return true;
+      if (NAME.test(name) && timeOf(name) < time && this.#statIfOwn(name)) return true;
     return false;
   }
 
@@ -165,7 +182,7 @@ export class Folder {
     }
     this.usage?.add(name);
     if (this.#survey) this.#writtenInSurvey.add(name);
-    this.unsynced.set(name, performance.now());
+    this.unsynced.add(name);
     return name;
   }
 
@@ -187,7 +204,7 @@ export class Folder {
   }
 
   syncAtExit(): void {
-    for (const name of this.unsynced.size ? [...this.unsynced.keys(), "."] : []) {
+    for (const name of this.unsynced.size ? [...this.unsynced, "."] : []) {
       try {
         const fd = fs.openSync(this.pathOf(name), "r");
         fs.fsyncSync(fd);

@@ -8,40 +8,44 @@ export interface Line {
   raw: string;
   /** The JSON to send. */
   json: string;
-  /** A line is sent only after the earlier ones that provide a tag that it needs. */
-  provides: string[];
-  needs: string[];
+  /** A line that follows others is sent only after the earlier ones that share a tag. */
+  follows: boolean;
+  tags: string[];
   stored?: boolean;
   refusal?: string;
 }
 
 type Fields = Record<string, unknown>;
 
-const FILE_MAX_LINES = 100_000;
-const BLANK = /^(\xef\xbb\xbf)?\s*$/;
-const TOKEN = /"(delay|expires_in)"\s*:\s*"(\w+)"|"[^"\\]*(?:\\.[^"\\]*)*"|[{}]/g;
+const DURATION = /"(delay|expires_in)"\s*:\s*"(\d\w*)"/g;
 
 /** Edits the text, because parsing and encoding would change numbers and the order of keys. */
 function shortenDurations(json: string, ageMs: number): string {
-  let depth = 0;
-  return json.replace(TOKEN, (token, name?: string, duration?: string) => {
-    if (token === "{") depth++;
-    if (token === "}") depth--;
-    const ms = name && depth === 1 && duration !== "none" && parseDuration(duration, name);
+  const [options = ""] = json.split('"args":', 1);
+  const shortened = options.replace(DURATION, (token, name: string, duration: string) => {
+    const ms = parseDuration(duration, name);
     if (!ms) return token;
     if (name === "expires_in" && ms <= ageMs) throw new Error("the job has expired in the spool");
     return `"${name}":"${Math.max(1, ms - ageMs)}ms"`; // 0 would bring back the default delay
   });
+  return shortened + json.slice(options.length);
 }
 
-function tagsOf(job: Fields): Pick<Line, "provides" | "needs"> {
-  const tags = (type: string, keys: unknown) => [keys ?? []].flat().map((key) => `${type}:${key}`);
-  const group = job.ordered ? tags("group", job.group_key ?? job.unique_key) : [];
-  const unique = tags("unique", job.unique_key);
-  return {
-    provides: [...group, ...unique, ...tags("batch", job.batch)],
-    needs: [...group, ...(job.debounce ? unique : []), ...tags("batch", job.after)],
-  };
+function tagsOf({ group_key, unique_key, batch, after }: Fields): string[] {
+  const tags = (type: string, ...names: unknown[]) =>
+    names.flatMap((name) => name ?? []).map((name) => `${type}:${name}`);
+  return [...tags("key", group_key, unique_key), ...tags("batch", batch, after)];
+}
+
+/** A unique job without a group is ordered by its key. */
+export function followsOthers({
+  ordered,
+  debounce,
+  after,
+  unique_key,
+  group_key,
+}: Fields): boolean {
+  return Boolean(ordered || debounce || String(after ?? "") || (unique_key && !group_key));
 }
 
 export function parseLine(raw: string, ageMs: number): Line {
@@ -51,17 +55,15 @@ export function parseLine(raw: string, ageMs: number): Line {
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
       throw new Error("the line is not a JSON object with kind and idempotency_key");
-    const json = job.delay || job.expires_in ? shortenDurations(text, ageMs) : text;
-    return { raw, json, ...tagsOf(job) };
+    return {
+      raw,
+      json: shortenDurations(text, ageMs),
+      follows: followsOthers(job),
+      tags: tagsOf(job),
+    };
   } catch (error) {
-    return { raw, json: "", provides: [], needs: [], refusal: (error as Error).message };
+    return { raw, json: "", follows: false, tags: [], refusal: (error as Error).message };
   }
-}
-
-/** Returns the lines that are not blank, or undefined if there are too many. */
-export function splitLines(data: Buffer): string[] | undefined {
-  const lines = data.toString("latin1").split("\n", FILE_MAX_LINES + 1);
-  return lines.length > FILE_MAX_LINES ? undefined : lines.filter((raw) => !BLANK.test(raw));
 }
 
 export function joinLines(lines: readonly Line[]): Buffer {

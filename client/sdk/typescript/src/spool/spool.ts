@@ -1,8 +1,8 @@
 // The spool: a submit that muster cannot take becomes a file, which is delivered later.
 import { resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { MusterError } from "../errors.js";
 import { checkSettings } from "../http.js";
+import { snakeCaseKeys } from "../options.js";
 import { checkPayloadSize } from "../payload.js";
 import type { SpoolBackend, SpoolStatus } from "../spooled.js";
 import { readEnv, state } from "../state.js";
@@ -16,8 +16,9 @@ import {
   tryEachUrl,
   unsettled,
 } from "../submit.js";
-import { Background } from "./background.js";
+import { Background, poll } from "./background.js";
 import { ageMsOf, Folder } from "./folder.js";
+import { followsOthers } from "./line.js";
 import { log } from "./log.js";
 import { checkOptionRules } from "./option-rules.js";
 
@@ -30,8 +31,10 @@ interface Submit {
   began: number;
 }
 
+type Reason = { always?: boolean; cause?: Error | undefined };
+
 const TRY_MS = 1000;
-const POLL_MS = 20;
+const UNSYNCED_MAX = 1000;
 
 let nextTime = 0;
 
@@ -44,9 +47,8 @@ function reserveTime(count: number): number {
   return time;
 }
 
-function followsOthers({ jobs: { options } }: Submit): boolean {
-  return Boolean(options.ordered || options.debounce || options.after?.length);
-}
+const follows = ({ jobs }: Submit) =>
+  followsOthers(snakeCaseKeys({ ...jobs.options, ...jobs.keys?.[0] }));
 
 class Spool implements SpoolBackend {
   readonly #folder: Folder;
@@ -64,8 +66,8 @@ class Spool implements SpoolBackend {
   submit(jobs: NewJobs, entries: Entry[]): void {
     const submit = { jobs, entries, time: reserveTime(entries.length), began: performance.now() };
     const mode = jobs.spool ?? state.config.spool;
-    if (mode === false) void this.#bypass(submit, entries);
-    else if (mode === "always") void this.#spool([submit], "always");
+    if (mode === false) void this.#bypass(submit, entries, !entries[0]?.hasOwnKey);
+    else if (mode === "always") void this.#spool([submit], { always: true });
     else (entries[0]?.grouped ? this.#grouped : this.#plain).add(submit);
   }
 
@@ -80,13 +82,12 @@ class Spool implements SpoolBackend {
   }
 
   async #tryOrSpool(submits: Submit[]): Promise<void> {
-    if (this.#background.isInOutage) return this.#spool(submits, "outage");
-    const isBehind = submits.some(followsOthers) && (await this.#hasFileBefore(Infinity));
-    const free = isBehind ? submits.filter((submit) => !followsOthers(submit)) : submits;
-    const error = await this.#try(free).catch((error: Error) => error);
+    if (this.#folder.has(this.#background.outageFile)) return this.#spool(submits, {});
+    const isBehind = submits.some(follows) && (await this.#hasFileBefore(Infinity));
+    const free = submits.filter((submit) => !(isBehind && follows(submit)));
+    const cause = await this.#try(free).catch((error: Error) => error);
     const left = submits.filter(({ entries }) => unsettled(entries).length);
-    if (left.length) await this.#spool(left, error ? "outage" : "order");
-    if (error && this.#background.isInOutage) this.#background.noteFailure(error);
+    if (left.length) await this.#spool(left, { cause });
   }
 
   async #try(submits: Submit[]): Promise<Error | undefined> {
@@ -99,12 +100,13 @@ class Spool implements SpoolBackend {
     return undefined;
   }
 
-  async #spool(submits: Submit[], reason: "always" | "outage" | "order"): Promise<void> {
+  async #spool(submits: Submit[], { always, cause }: Reason): Promise<void> {
     if (!this.#folder.usage) await this.#folder.survey().catch(() => {}); // the write will say why
     const files = submits.flatMap((submit) => this.#write(submit));
-    for (const { name } of files) this.#background.noteFile(name, reason === "outage");
+    for (const { name } of files) this.#background.noteFile(name);
+    if (files.length && (cause || this.#background.outageFile)) this.#background.noteOutage(cause);
     try {
-      if (reason !== "always" || this.#background.isSyncBehind)
+      if (!always || this.#folder.unsynced.size > UNSYNCED_MAX)
         await this.#folder.sync(files.map(({ name }) => name));
       for (const { part } of files)
         for (const entry of part) entry.settle({ idempotencyKey: entry.key });
@@ -147,30 +149,21 @@ class Spool implements SpoolBackend {
   }
 
   #fallBack(submit: Submit, entries: Entry[], { message }: Error): void {
-    const note = `the spool in ${this.#folder.path} cannot take the job: ${message}`;
-    log("error", note, "write");
-    for (const entry of entries) entry.spoolError = note;
-    void this.#bypass(submit, entries);
+    log("error", `the spool in ${this.#folder.path} cannot take a job: ${message}`, "write");
+    void this.#bypass(submit, entries, false);
   }
 
   /** Sends jobs as without a spool, unless they would overtake spooled ones. */
-  async #bypass(submit: Submit, entries: Entry[]): Promise<void> {
-    if (!followsOthers(submit)) return sendDirectly(entries);
+  async #bypass(submit: Submit, entries: Entry[], temporary: boolean): Promise<void> {
+    const send = () => sendDirectly(entries, { temporary, patient: false });
+    if (!follows(submit)) return send();
+    const isNext = async () => !(await this.#hasFileBefore(submit.time));
     const end = performance.now() + TRY_MS;
     // Listings end in any order, so each waits for the one before.
-    this.#lastWait = this.#lastWait.then(() => this.#awaitFilesBefore(submit.time, end));
-    if (await this.#lastWait) return sendDirectly(entries);
+    this.#lastWait = this.#lastWait.then(() => poll(isNext, end));
+    if (await this.#lastWait) return send();
     const message = `it must follow jobs that still wait in the spool in ${this.#folder.path}`;
     failUnsettled(entries, new MusterError("spool_behind", message));
-  }
-
-  async #awaitFilesBefore(time: number, end: number): Promise<boolean> {
-    while (await this.#hasFileBefore(time)) {
-      if (performance.now() >= end) return false;
-      this.#background.hurry();
-      await sleep(POLL_MS);
-    }
-    return true;
   }
 }
 

@@ -50,11 +50,10 @@ describe("the spool", () => {
   }
 
   test("a script delivers its jobs before it ends", async (t) => {
-    // On a busy machine, the second at exit could be too short.
+    // On a busy machine, the second at exit could be too short, so its clock stands still.
     const { stored, files } = await run(
       t,
-      `const { setTimeout: real } = globalThis;
-      globalThis.setTimeout = (action, ms) => real(action, ms === 1000 ? 300_000 : ms);
+      `performance.now = () => 0;
       await echo.submit(1, always);`,
     );
     assert.deepEqual([stored, files], [[1], []]);
