@@ -7,9 +7,12 @@ module Muster
   class HTTP
     # A request has failed. If `in_doubt`, it may have had its effect all the same.
     class Failure < Error
-      BAD_JOB = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict
+      # muster will never take the job; it may take it later; no broker was reached.
+      REFUSED = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict
                    too_few_members].freeze
-      PERMANENT = (BAD_JOB + %w[denied too_many_lanes queue_full]).freeze
+      HELD = %w[queue_full too_many_lanes shard_away denied parked_full unknown_field].freeze
+      NO_BROKER = %w[unreachable no_broker timeout].freeze
+      PERMANENT = (REFUSED + %w[denied too_many_lanes queue_full]).freeze
       # The part of muster's message that says whether one request stored the job. It is removed,
       # because a SubmitError says that about all tries together.
       STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
@@ -30,9 +33,12 @@ module Muster
 
       def shard_away? = code == "shard_away"
       def unsent? = code == "unreachable" && !in_doubt
-      def foreign? = code == "bad_answer"
-      def outage? = foreign? ? status >= 500 : %w[unreachable no_broker timeout].include?(code)
-      def broker_alive? = %w[key_conflict too_many_lanes queue_full shard_away].include?(code)
+      def refused? = REFUSED.include?(code)
+      def held? = status == 413 || (HELD.include?(code) && status != 401)
+      def outage? = code == "bad_answer" ? status >= 500 : NO_BROKER.include?(code)
+
+      # muster web gives these three answers without asking a broker.
+      def broker_alive? = (REFUSED + HELD - %w[invalid too_big denied]).include?(code)
     end
 
     # The time that is left for the requests of one call, in seconds.

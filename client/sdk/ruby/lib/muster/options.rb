@@ -17,6 +17,7 @@ module Muster
       time: %i[at]
     }.flat_map { |type, names| names.product([type]) }.to_h.freeze
 
+    GROUPING = %i[group_key unique_key batch after].freeze
     NAME = %r{\A[A-Za-z0-9][\w.:/-]{0,127}\z}
     DURATION = /\A(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?\z/
     UNITS = [86_400, 3600, 60, 1, 1/1000r].freeze
@@ -36,6 +37,12 @@ module Muster
       end
 
       def key_option?(option) = TYPES[option] == :key
+      def any?(options, names) = names.any? { options[_1] && options[_1] != [] }
+
+      # Whether the job must not overtake earlier ones. A unique key alone is an ordered group.
+      def follows?(job)
+        any?(job, %i[ordered debounce after]) || (job[:unique_key] && !job[:group_key])
+      end
 
       def to_name(value, what)
         return value.to_s if value.to_s.b.match?(NAME)

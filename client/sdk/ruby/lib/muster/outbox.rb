@@ -10,8 +10,8 @@ module Muster
     # A `grouped` job belongs to the lowest of several shards, whatever its key. `doubts` counts the
     # requests that may have stored the job. `away`: none has, and its broker does not answer.
     Entry = Struct.new(:submission, :key, :line, :temporary, :doubts, :away, :outcome) do
-      def grouped = submission.any_option?(%i[group_key unique_key batch after])
-      def follows? = submission.any_option?(%i[ordered debounce after])
+      def grouped = Options.any?(submission.options, Options::GROUPING)
+      def follows? = Options.follows?(submission.options)
       def foreign_answer? = outcome.is_a?(SubmitError) && outcome.code == "bad_answer"
 
       def fail_unless_settled(reason)
@@ -173,7 +173,7 @@ module Muster
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
         # Without such a key, the original can only be our own earlier try.
-        answer.duplicate &&= entry.submission.any_option?(%i[idempotency_key unique_key])
+        answer.duplicate &&= Options.any?(entry.submission.options, %i[idempotency_key unique_key])
         entry.outcome = answer
       else
         entry.doubts -= 1 unless answer.in_doubt

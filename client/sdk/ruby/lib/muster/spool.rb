@@ -38,41 +38,25 @@ module Muster
     private
 
     def try_then_write(entries, start)
-      behind = @background.behind? && @folder.include?(@last_of_outage)
-      failure = @client.try_once(without_overtakers(entries)) unless behind
+      behind = @background.outage? || (entries.any?(&:follows?) && @folder.files?)
+      failure = @client.try_once(entries) unless behind
       unsent = entries.select { !_1.outcome || _1.foreign_answer? }
-      name = write(unsent, start, sync: true) or return
-      @last_of_outage = name if behind || failure
-      @background.fall_behind(failure) if failure
+      write(unsent, start, sync: true) if unsent.any?
+      @background.begin_outage(failure) if failure && unsent.map(&:outcome).any?(Spooled)
     end
 
-    def without_overtakers(entries)
-      entries.any?(&:follows?) && @folder.files? ? entries.reject(&:follows?) : entries
-    end
-
-    # Gives each entry its outcome. Returns the name of the last file, if all were written.
     def write(entries, start, sync:)
       entries.each { _1.outcome = @client.find_refusal(_1.submission) }
-      Outbox.requests(entries.reject(&:outcome)).map { write_file(_1, start, sync) }.last
+      Outbox.requests(entries.reject(&:outcome)).each { write_file(_1, start, sync) }
     rescue SystemCallError, Folder::Full => e
-      reason = "the spool #{@folder.path} cannot take jobs: #{e.message}"
-      @log.lasting(:write, reason)
-      send_instead(entries.reject(&:outcome), reason)
-      nil
+      @log.lasting(:write, "the spool #{@folder.path} cannot take jobs: #{e.message}")
+      send_without_spool(entries.reject(&:outcome))
     end
 
     def write_file(entries, start, sync)
       name = @folder.add(entries.map { "#{_1.line}\n" }.join, start, sync:)
       entries.each { _1.outcome = Spooled.new(idempotency_key: _1.key) }
       @background.track(name, synced: sync)
-      name
-    end
-
-    def send_instead(entries, reason)
-      send_without_spool(entries)
-      entries.select { _1.outcome.is_a?(SubmitError) }.each do |entry|
-        entry.outcome = entry.outcome.exception("#{entry.outcome.message}; #{reason}")
-      end
     end
 
     def send_without_spool(entries)

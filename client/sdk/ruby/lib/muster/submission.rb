@@ -41,7 +41,6 @@ module Muster
       @may_wait = may_wait
     end
 
-    def any_option?(names) = names.any? { options[_1] && options[_1] != [] }
     def may_wait? = !sql || @may_wait
     def after_commit? = @after_commit && may_wait?
 

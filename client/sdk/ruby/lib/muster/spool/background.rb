@@ -5,7 +5,8 @@ module Muster
     # The spool's two threads. One delivers; the other syncs, and so goes on while a request hangs.
     class Background
       GATHER = 0.02 # seconds in which more files can join a request
-      REST_PER_FILE = 0.00005 # seconds; about ten times what it takes to list a file
+      REST_PER_FILE = 0.0005 # seconds; about five times what a pass spends on a file that stays
+      MAX_UNSYNCED = 1000
 
       # A child has none of its parent's threads. Process.daemon forks without calling `_fork`.
       module RestartAfterFork
@@ -21,36 +22,36 @@ module Muster
         @client = client
         @folder = folder
         @log = log
-        @delivery = Delivery.new(client, folder, log)
-        @unsynced = [] # pairs of a name and the deadline for its sync
+        @unsynced = []
         @lock = Mutex.new
         @wakeup = ConditionVariable.new
         repeat_in_thread("muster spool") { wait_and_deliver }
+        repeat_in_thread("muster spool sync") { wait_and_sync }
       end
 
       # Takes care of a file that this process has written.
       def track(name, synced:)
         @last_written = name
         @exit_hook ||= at_exit { finish if @client.pid == Process.pid }
-        sync_later(name) unless synced
-        wake unless @failed
+        @unsynced << name unless synced
+        wake unless @woken
       end
 
-      def fall_behind(cause)
-        return if @behind
+      def begin_outage(cause)
+        return if @outage
 
-        @behind = true
-        @log.outage(cause)
+        @outage = true
+        @log.write(:warn, "spooling jobs in #{@folder.path}: #{cause.message}")
       end
 
-      def behind? = @behind
-      def syncs_overdue? = @unsynced.dig(0, 1)&.over?
+      def outage? = @outage
+      def syncs_overdue? = @unsynced.size > MAX_UNSYNCED
 
       # Gives the delivery up to a second to make the block true. Returns whether it has.
       def hurry_until
         deadline = HTTP::Deadline.new(1)
         until (done = yield) || deadline.over?
-          wake unless @failed
+          wake
           sleep GATHER
         end
         done
@@ -58,24 +59,19 @@ module Muster
 
       private
 
-      def repeat_in_thread(name)
-        thread = Thread.new do
-          while Muster.config.spool_dir == @folder.path
-            begin
-              yield
-            rescue Exception => e # rubocop:disable Lint/RescueException
-              @log.stuck(e)
-            end
-          end
-        end
+      def repeat_in_thread(name, &step)
+        thread = Thread.new { log_errors(&step) while Muster.config.spool_dir == @folder.path }
         thread.name = name
         thread.thread_variable_set(:fork_safe, true) # or Puma warns of it when it preloads
-        thread
+      end
+
+      def log_errors
+        yield
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        @log.stuck(e)
       end
 
       def wake
-        return if @woken
-
         @lock.synchronize do
           @woken = true
           @wakeup.signal
@@ -83,57 +79,48 @@ module Muster
       end
 
       def wait_and_deliver
-        @lock.synchronize { @wakeup.wait(@lock, 1) unless @woken }
-        sleep GATHER
+        @lock.synchronize { @wakeup.wait(@lock, 1) unless @woken || @stuck }
+        sleep @stuck ? (@folder.usage.files * REST_PER_FILE).clamp(1, 10) : GATHER
         @woken = false
-        return unless Muster.backend.is_a?(Client)
-
-        deliver
-        @client.max_payload unless @failed
-        sleep (@folder.usage.files * REST_PER_FILE).clamp(0, 10)
+        deliver if Muster.backend.is_a?(Client)
       end
 
-      # The outage is over when the files from before the pass are gone. Under steady traffic, there
-      # are always newer ones.
+      # An outage is over when the files from before the pass are gone, or muster has answered for
+      # them. Under steady traffic, there are always newer ones.
       def deliver
-        was_behind = @behind
-        written = @last_written
+        in_outage = @outage
         newest = @folder.survey.newest
-        @failed = false if !newest || @folder.with_lock { @delivery.pass(newest) }
-        return if !was_behind || @failed || @folder.include?(written)
-
-        @behind = false
-        @log.caught_up
-      rescue HTTP::Failure => e
-        @failed = true
-        fall_behind(e)
+        @stuck = newest && @folder.with_lock { !Delivery.new(@client, @folder, @log).call(newest) }
+        end_outage if in_outage && (@stuck || !newest || !@folder.files?(before: newest.to_i))
+        @client.max_payload
+      rescue StandardError => e
+        @stuck = true
+        e.is_a?(HTTP::Failure) ? begin_outage(e) : raise
       end
 
-      def sync_later(name)
-        @unsynced << [name, HTTP::Deadline.new(1)]
-        @lock.synchronize { @syncer ||= repeat_in_thread("muster sync") { wait_and_sync } }
+      def end_outage
+        @outage = false
+        @log.write(:warn, "the spool #{@folder.path} has caught up")
       end
 
-      # Most files are delivered within half a second, and never need their sync.
+      # Most files are delivered before their sync. The others stay listed until it is done, since
+      # the process may exit meanwhile.
       def wait_and_sync
-        sleep 0.2
-        due = @unsynced.take_while { |_name, deadline| deadline.seconds_left < 0.5 }
-        sync(due)
-        @unsynced.shift(due.size)
+        sleep 0.5
+        names = @unsynced.dup
+        log_errors { sync(names) }
+        @unsynced.shift(names.size)
       end
 
-      def sync(files)
-        left = files.map(&:first).select { @folder.include?(_1) }
-        left.each { @folder.sync(_1) }
-        @folder.sync(".") if left.any?
-      rescue SystemCallError => e
-        @log.stuck(e)
+      def sync(names)
+        left = names.select { @folder.include?(_1) }
+        @folder.sync(*left, ".") if left.any?
       end
 
       def finish
         @exit_hook = nil # a later hook of the application may submit more
-        hurry_until { @failed || !@folder.include?(@last_written) }
-        sync(@unsynced.dup)
+        hurry_until { @stuck || !@folder.include?(@last_written) }
+        log_errors { sync(@unsynced.dup) }
       end
     end
   end

@@ -11,6 +11,7 @@ module Muster
 
       NAME = /\A\d{16}-\h{8}-\d+\.jsonl\z/
       MAX_FILE = 64 << 20 # bytes
+      BOM = "\uFEFF".b
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
       Survey = Struct.new(:files, :bytes, :oldest, :newest)
 
@@ -80,6 +81,19 @@ module Muster
         name
       end
 
+      # Returns the lines of a file, or nil if it is gone, is not ours, or is refused as a whole.
+      def read_lines(name)
+        return leave_alone(name) unless own?(name)
+
+        text = File.size(join(name)) > MAX_FILE ? "" : File.binread(join(name)).delete_prefix(BOM)
+        return text.lines(chomp: true).grep(/\S/) if text.match?(/\S/)
+
+        raise Error, "the file is empty, or has more than #{MAX_FILE} bytes"
+      rescue Error, Errno::ENOENT, Errno::EACCES, Errno::EIO => e
+        refuse(name, [e.message]) if include?(name)
+        nil
+      end
+
       def replace(name, text) = write_atomically(name, text, via: new_name(text, Folder.now))
       def delete(name) = if_present { File.delete(join(name)) && count(usage, name, -1) }
 
@@ -100,9 +114,9 @@ module Muster
         end
       end
 
-      # Yields unless another process is delivering. Returns whether it has.
+      # Yields unless another process is delivering. Returns false, or the block's value.
       def with_lock
-        flock(File::LOCK_EX | File::LOCK_NB).tap { yield if _1 }
+        flock(File::LOCK_EX | File::LOCK_NB) && yield
       ensure
         flock(File::LOCK_UN) # closing is not enough while a new child has the descriptor too
         close_lock
@@ -116,6 +130,12 @@ module Muster
         (@lock ||= File.open(path)).flock(operation)
       rescue SystemCallError
         true # without locks, the keys make a second delivery harmless
+      end
+
+      def leave_alone(name)
+        text = "#{join(name)} is left alone: another user owns it, or it is not a file"
+        @log.lasting(:owner, text, level: :warn) if include?(name)
+        nil
       end
 
       def new_name(text, time)

@@ -11,9 +11,6 @@ module Muster
         @muted = {}
       end
 
-      def outage(cause) = write(:warn, "spooling jobs in #{@path}: #{cause.message}")
-      def caught_up = write(:warn, "the spool #{@path} has caught up")
-
       # Reports a condition that may last, at most once in REPEAT for each topic.
       def lasting(topic, text, level: :error)
         return if @muted[topic] && !@muted[topic].over?
