@@ -11,6 +11,7 @@
 
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/dev_log.h"
+#include "proto/base/text/words.h"
 #include "proto/settings/setting_table.h"
 
 #define DEV_DATA  ".muster"
@@ -207,7 +208,7 @@ static int prepare_token_if_needed(struct up *up)
         !config_file_env_or_value(&up->config, SECTION_WEB, "tokens", "MUSTER_WEB_TOKENS");
     if (!given)
         return up->own_tokens || up->options->app_listen ? load_or_create_token(up) : 0;
-    (void)snprintf(up->token, sizeof up->token, "%s", given);
+    (void)snprintf(up->token, sizeof up->token, "%.*s", SLICE_FMT(blanks_trim(slice_str(given))));
     bool lacks_file = up->own_tokens && access(data_dir_tokens_path(up, path), F_OK);
     return lacks_file ? write_one_line_file(up, "tokens", "", 0600) : 0;
 }

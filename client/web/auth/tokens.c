@@ -241,23 +241,36 @@ static void load_or_save_secret(const char *dir, uint8_t secret[TOKEN_HASH_BYTES
     (void)close(fd);
 }
 
-int tokens_new_anonymous(const char *dir, struct tokens **ret)
+/* Adds a token with the role operate that is in no file. Creates the table if *tokens is NULL, and
+ * frees it after an error. */
+static int add_operator(struct tokens **tokens, const char *name,
+                        const uint8_t hash[TOKEN_HASH_BYTES])
 {
-    struct tokens *tokens = calloc(1, sizeof *tokens);
-    struct token *token = calloc(1, sizeof *token);
-    *ret = tokens;
-    if (tokens && token && sodium_init() >= 0) {
+    struct token *token = malloc(sizeof *token);
+    *tokens = *tokens ? *tokens : calloc(1, sizeof **tokens);
+    if (*tokens && token && sodium_init() >= 0) {
         *token = (struct token){.role = WEB_ROLE_OPERATE, .refs = 1};
-        randombytes_buf(token->hash, sizeof token->hash);
-        if (dir)
-            load_or_save_secret(dir, token->hash);
+        (void)snprintf(token->name, sizeof token->name, "%s", name);
+        memcpy(token->hash, hash, sizeof token->hash);
         derive_signing_key(token);
-        if (strmap_put(&tokens->by_name, token_name(token), token) == 0)
+        if (strmap_put(&(*tokens)->by_name, token_name(token), token) == 0)
             return 0;
     }
     free(token);
-    tokens_free(ret);
+    tokens_free(tokens);
     return MUSTER_ENOMEM;
+}
+
+int tokens_new_anonymous(const char *dir, struct tokens **ret)
+{
+    uint8_t secret[TOKEN_HASH_BYTES];
+    *ret = NULL;
+    if (sodium_init() < 0)
+        return MUSTER_ENOMEM;
+    randombytes_buf(secret, sizeof secret);
+    if (dir)
+        load_or_save_secret(dir, secret);
+    return add_operator(ret, "", secret);
 }
 
 /* ---- the table ---- */
@@ -329,52 +342,21 @@ const char *token_from_environment(void)
     return text && *text ? text : NULL;
 }
 
-/* Whether most bytes of a well-formed token differ, unlike those of a typed pattern. */
-static bool looks_random(const char *text)
-{
-    const char *digits = text + strlen(TOKEN_PREFIX);
-    unsigned distinct = 0;
-    for (const char *pair = digits; *pair; pair += 2) {
-        const char *first = digits;
-        while (memcmp(first, pair, 2) != 0)
-            first += 2;
-        distinct += first == pair;
-    }
-    return distinct > SECRET_BYTES / 2;
-}
-
-/* The name begins with $, so no token of the file has it. */
-static int add_admin_token(struct tokens *tokens, struct slice text)
-{
-    struct token *token = malloc(sizeof *token);
-    if (!token)
-        return MUSTER_ENOMEM;
-    *token = (struct token){.name = "$" TOKEN_VARIABLE, .role = WEB_ROLE_OPERATE, .refs = 1};
-    token_hash(text, token->hash);
-    derive_signing_key(token);
-    int error = strmap_put(&tokens->by_name, token_name(token), token);
-    if (error)
-        token_release(token);
-    return error;
-}
-
 int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_size)
 {
-    const char *text = token_from_environment();
-    if (!text)
+    uint8_t hash[TOKEN_HASH_BYTES];
+    if (!token_from_environment())
         return tokens_read_nonempty(path, ret, why, why_size);
-    if (!is_well_formed_token(slice_str(text)) || !looks_random(text)) {
-        (void)snprintf(why, why_size,
-                       TOKEN_VARIABLE " must be " TOKEN_PREFIX " and 64 random hex digits; "
-                                      "make one with: echo " TOKEN_PREFIX
-                                      "$(openssl rand -hex 32)");
+    struct slice text = blanks_trim(slice_str(token_from_environment()));
+    if (!is_well_formed_token(text)) {
+        (void)snprintf(why, why_size, "%s must be the output of: echo %s$(openssl rand -hex 32)",
+                       TOKEN_VARIABLE, TOKEN_PREFIX);
         return MUSTER_EINVAL;
     }
-    *ret = path || sodium_init() < 0 ? NULL : calloc(1, sizeof **ret);
-    int error = path ? tokens_read_allow_empty(path, ret, why, why_size) : *ret ? 0 : MUSTER_ENOMEM;
-    if (!error && !tokens_find(*ret, slice_str(text)))
-        error = add_admin_token(*ret, slice_str(text));
-    if (error)
-        tokens_free(ret);
-    return error;
+    *ret = NULL;
+    int error = path ? tokens_read_allow_empty(path, ret, why, why_size) : 0;
+    if (error || (path && tokens_find(*ret, text)))
+        return error;
+    token_hash(text, hash);
+    return add_operator(ret, "$" TOKEN_VARIABLE, hash); /* No name in the file begins with $. */
 }

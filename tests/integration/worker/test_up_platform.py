@@ -74,14 +74,21 @@ class Standby(DeployCase):
 
 
 class Token(DeployCase):
-    def test_a_weak_one_fails_the_deploy(self):
+    def test_a_malformed_one_fails_the_deploy(self):
         self.wait_ready(self.launch())
-        for token in "hunter2", "muster_" + "0123456789abcdef" * 4, new_token() + "0":
+        for token in "hunter2", "\n", new_token() + "0":
             self.token = token
             new = self.launch()
             self.assertEqual(new.wait(), 2)
             self.assertIn("MUSTER_ADMIN_TOKEN must be", new.log())
-            self.assertNotIn(token, new.log())
+            self.assertNotRegex(new.log(), "hunter2|[0-9a-f]{64}")
+
+    def test_whitespace_around_it_is_ignored(self):
+        token, self.token = self.token, f" {self.token}\r\n"
+        self.save_file("muster.yaml", "worker: {exec: {work: printenv MUSTER_API_TOKEN > seen}}\n")
+        self.save_file("seen", "")
+        self.assertEqual(ask(self.wait_ready(self.launch()), "/v1/jobs", JOB, token).status, 201)
+        self.assertEqual(wait_for((self.folder / "seen").read_text, "the job"), token + "\n")
 
     def test_it_survives_a_reload_and_ends_with_the_variable(self):
         up, first = self.wait_ready(self.launch()), self.token
