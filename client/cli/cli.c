@@ -149,7 +149,6 @@ static void put_start(const char *endpoint, const char *why, char *ret, size_t r
     bool local = false, usual = strcmp(endpoint, MUSTER_DEFAULT_BROKER) == 0;
     for (size_t i = 0; i < sizeof here / sizeof here[0]; i++)
         local = local || strncmp(endpoint, here[i], strlen(here[i])) == 0;
-    ret[0] = '\0';
     if (local && !strchr(endpoint, ',') && strcmp(why, "connection refused") == 0)
         (void)snprintf(ret, ret_size,
                        "; if it is on another host, use --broker; "
@@ -170,9 +169,15 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
     if (!absent)
         (void)client_trouble(cli->client, why, sizeof why);
     if (error == MUSTER_ENOBROKER) {
-        char absence[CLI_ABSENCE_BYTES], start[CLI_ABSENCE_BYTES];
+        char absence[CLI_ABSENCE_BYTES], start[CLI_ABSENCE_BYTES] = "";
         cli_put_absence(cli, absent ? absent : cli->broker, absence);
-        put_start(cli->broker, why, start, sizeof start);
+        if (!cli->broker_of_up)
+            put_start(cli->broker, why, start, sizeof start);
+        else if (strcmp(cli->broker_of_up, cli->broker) != 0)
+            (void)snprintf(start, sizeof start, "; the muster up here %s%s",
+                           *cli->broker_of_up ? "needs --broker "
+                                              : "is a standby: ask the one that serves",
+                           cli->broker_of_up);
         return cli_error(cli, error, "%s%s%s%s%s", absence, *why ? ": " : "", why,
                          absent ? "; the others answer" : "", start);
     }

@@ -30,6 +30,7 @@ enum cli_exit {
 struct cli {
     const char *broker, *key, *server_key;
     const char *broker_unasked; /* what `broker` points to unless --broker was typed */
+    const char *broker_of_up;   /* of the only `muster up` here; "": it stands by; NULL: none */
     bool secured;               /* keys are used; known after cli_open() or cli_curve() */
     bool json, no_color, version, help;
     struct option_number timeout;
@@ -46,6 +47,7 @@ struct cli_command {
     size_t values_size;            /* of the struct that the rows fill in */
     int min_args, max_args;        /* words besides options; max -1: any number */
     bool of_all;                   /* reads or changes something at all brokers */
+    bool finds_up;                 /* changes no jobs and ends soon, so it may use broker_of_up */
     bool raw;                      /* the following words are for another program */
     const char *surplus;           /* what to do if there are more words, or NULL */
     const char *details;           /* more text for --help, or NULL */

@@ -12,6 +12,8 @@
 #include "proto/base/text/nearest.h"
 #include "proto/settings/flags.h"
 
+static const char default_broker[] = MUSTER_DEFAULT_BROKER;
+
 /* The command line, split into options and other words. */
 struct line {
     char **words; /* without options and the command's name */
@@ -27,7 +29,7 @@ static void parse_environment(struct cli *cli, int argc, char **argv)
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
         cli->json = cli->json || strcmp(argv[i], "--json") == 0;
     const char *broker = getenv("MUSTER_BROKER");
-    cli->broker = cli->broker_unasked = broker && *broker ? broker : address_find_default_broker();
+    cli->broker = cli->broker_unasked = broker && *broker ? broker : default_broker;
     cli->terminal = isatty(STDOUT_FILENO);
     cli->typed = argv;
     cli->typed_count = argc;
@@ -133,6 +135,8 @@ static int run_command(struct cli *cli, const struct line *l)
     const struct cli_command *body = l->command->body;
     const char *no_color = getenv("NO_COLOR");
     cli->colour = cli->terminal && !cli->json && !cli->no_color && !(no_color && *no_color);
+    if (cli->broker == default_broker)
+        address_find_broker_of_up(cli, body->finds_up);
     int status = body->run(cli, l->values, l->words, l->count);
     if (status == EXIT_DONE) /* otherwise the error stays the last line */
         cli_warn_of_list(cli, 0);

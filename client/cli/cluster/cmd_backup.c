@@ -140,6 +140,7 @@ static int run_backup(struct cli *cli, const void *values, char **args, int coun
 const struct cli_command cmd_backup = {
     .min_args = 1,
     .max_args = 1,
+    .finds_up = true,
     .run = run_backup,
     .details = "DIR is a directory on the broker's host, empty or new. The broker keeps serving\n"
                "meanwhile. The backup contains everything acknowledged before it began. If disk\n"

@@ -172,6 +172,7 @@ static int run_health(struct cli *cli, const void *values, char **args, int coun
 }
 
 const struct cli_command cmd_health = {
+    .finds_up = true,
     .run = run_health,
     .details =
         "Prints \"healthy\", or a line for each problem: dispatch_stalled, store_stalled,\n"

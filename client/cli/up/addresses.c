@@ -64,6 +64,7 @@ const char *address_choose_for_broker_socket(const struct up *up, enum broker_so
     return room;
 }
 
+/* The probe has SO_REUSEADDR and never listens, so a broker can take the port meanwhile. */
 static bool is_port_in_use(unsigned port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
@@ -125,9 +126,9 @@ static void format_label(bool container, char ret[LABEL_BYTES])
                    (uintmax_t)info.st_ino);
 }
 
-/* Publishes the frontend in the name of an abstract socket, which stays open. Unlike a file, that
+/* The frontend goes into the name of an abstract socket, which stays open. Unlike a file, that
  * needs no writable directory, and ends with the process. */
-static void publish_frontend(const char *frontend)
+void address_publish_frontend(const char *frontend)
 {
     static int fd = -1;
     char label[LABEL_BYTES];
@@ -142,21 +143,24 @@ static void publish_frontend(const char *frontend)
         (void)!bind(fd, (struct sockaddr *)&name, (socklen_t)(sizeof name.sun_family + len));
 }
 
-const char *address_find_default_broker(void)
+void address_find_broker_of_up(struct cli *cli, bool use)
 {
     static char found[ADDRESS_BYTES];
     char line[ADDRESS_BYTES], folder[LABEL_BYTES], container[LABEL_BYTES];
-    unsigned count = 0;
-    FILE *sockets = is_port_in_use(BROKER_PORTS) ? NULL : fopen("/proc/net/unix", "re");
+    unsigned serving = 0;
+    FILE *sockets = fopen("/proc/net/unix", "re");
     if (!sockets)
-        return MUSTER_DEFAULT_BROKER;
+        return;
     format_label(false, folder);
     format_label(true, container);
     while (fgets(line, sizeof line, sockets))
-        if (strstr(line, folder) || strstr(line, container))
-            count += sscanf(line, "%*[^=]=%200[^\n]", found) == 1;
+        if (strstr(line, folder) || strstr(line, container)) {
+            serving += sscanf(line, "%*[^=]=%200[^\n]", found) == 1;
+            cli->broker_of_up = serving > 1 ? NULL : found;
+        }
     (void)fclose(sockets);
-    return count == 1 ? found : MUSTER_DEFAULT_BROKER;
+    if (use && serving == 1 && !is_port_in_use(BROKER_PORTS))
+        cli->broker = found;
 }
 
 /* Copies the text that follows " KEY=" in the line, up to the next occurrence of `end`. */
@@ -177,7 +181,8 @@ void addresses_parse_broker_line(struct up *up, const char *line)
     static const char *const ends[SOCKET_COUNT] = {" backend=", " feed=", "\n"};
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)
         extract_key_value_from_line(line, socket_names[i], ends[i], up->endpoints[i]);
-    publish_frontend(up->endpoints[SOCKET_FRONTEND]);
+    if (!up->dev)
+        address_publish_frontend(up->endpoints[SOCKET_FRONTEND]);
 }
 
 void addresses_parse_web_line(struct up *up, const char *line)

@@ -20,9 +20,10 @@ int addresses_check_ports_free(const struct up *up);
 const char *address_expand_port(const char *address, char room[ADDRESS_BYTES]);
 /* Opens up->listen_fd at web's address, or logs why it cannot. */
 void address_listen_for_standby(struct up *up);
-/* Returns the broker for a command that names none: the usual one if it runs, otherwise that of the
- * only `muster up` in this directory or container. */
-const char *address_find_default_broker(void);
+/* Lets commands in this directory or container find the frontend, which is "" for a standby. */
+void address_publish_frontend(const char *frontend);
+/* Sets cli->broker_of_up. With `use`, that becomes cli->broker, unless the usual broker runs. */
+void address_find_broker_of_up(struct cli *cli, bool use);
 
 /* These parse the addresses in a part's ready line, and store them in `up`. */
 void addresses_parse_broker_line(struct up *up, const char *line);

@@ -78,8 +78,10 @@ static int open_relay(struct relay *r)
 
 void part_begin_standby(struct up *up)
 {
-    if (!up->stood_by && !up->dev && !up->parts[PART_WEB].started_ms)
+    if (!up->stood_by && !up->dev && !up->parts[PART_WEB].started_ms) {
+        address_publish_frontend("");
         address_listen_for_standby(up);
+    }
     up->stood_by = true;
     notify_state("READY=1"); /* Otherwise systemd would time out while the standby waits. */
 }

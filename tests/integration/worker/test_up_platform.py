@@ -119,6 +119,36 @@ class Commands(UpCase):
     def status_of(self, *words, **more):
         return self.start_without_waiting(*words, before=self.enter, **more).wait()
 
+    def error_of(self, *words, **more):
+        command = self.start_without_waiting(*words, "--timeout=200ms", before=self.enter, **more)
+        self.assertEqual(command.wait(), 4)
+        return command.log()
+
+    def test_other_commands_only_name_it(self):
+        self.start("up", "--data=one", *ANY_PORT, before=self.enter)
+        self.assertEqual(self.status_of("list", *self.error_of("list").split()[-2:]), 0)
+        self.error_of("submit", "work")
+        self.assertNotIn("muster up", self.error_of("health", "--broker=tcp://127.0.0.1:7670"))
+        scheduler = self.start_without_waiting("scheduler", before=self.enter)
+        self.addCleanup(scheduler.kill)
+        self.wait_printed(scheduler, ":7670")
+
+    def test_they_ignore_muster_dev(self):
+        self.start("dev", *ANY_PORT, before=self.enter)
+        self.error_of("backup", "backup")
+
+    def test_they_recognize_a_standby(self):
+        words = "up", f"--data={self.folder}/one", "--standby", *ANY_PORT
+        old = self.start(*words, before=self.enter, cwd="/")
+        new = self.start_without_waiting(*words, before=self.enter)
+        self.wait_printed(new, "muster web: standby")
+        for command in ["health"], ["backup", "backup"]:
+            self.assertRegex(self.error_of(*command), "refused; the muster up here is a standby")
+        old.stop()
+        self.wait_ready(new)
+        self.wait_printed(self.start_without_waiting(*words, before=self.enter), "web: standby")
+        self.assertEqual(self.status_of("health"), 0)
+
     def test_they_find_the_only_one_in_their_directory(self):
         self.start("up", "--data=one", *ANY_PORT, before=self.enter)
         self.assertEqual(self.status_of("health"), 0)
@@ -135,11 +165,10 @@ class Commands(UpCase):
 
     def test_the_usual_broker_comes_first(self):
         self.start("up", "--data=one", *ANY_PORT, before=self.enter)
-        self.cluster.start("usual", [*self.enter, bin_folder() / "musterd", "--data=usual"]
-                           ).wait_ready("ready")
-        brokers = self.start_without_waiting("brokers", before=self.enter)
-        self.assertEqual(brokers.wait(), 0)
-        self.assertIn(":7670", brokers.out())
+        usual = self.cluster.start("usual", [*self.enter, bin_folder() / "musterd", "--data=usual"])
+        usual.wait_ready("ready")
+        self.assertEqual(self.status_of("submit", "work"), 0)
+        self.wait_printed(self.start_without_waiting("backup", "b", before=self.enter), "1 ready")
 
     def test_port_counts_only_if_it_is_named_and_set(self):
         for port, words in ("3000", []), ("", ["--listen=127.0.0.1:$PORT"]):
