@@ -110,4 +110,6 @@ void options_read(int argc, char **argv, struct config *ret)
     check_queues(ret);
     if (!ret->exec_count && !ret->app && !ret->app_listen)
         complain_of_no_command(file);
+    if (ret->only_check)
+        exit(EXIT_SUCCESS);
 }

@@ -89,7 +89,8 @@ int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t
     }
     error = o->check ? o->check(o->user, found->ai_addr, why, why_size) : 0;
     *ret_fd = error ? -1 : o->inherited_fd ? o->inherited_fd : bind_and_listen(found);
-    if (!error && *ret_fd < 0 && errno == EADDRINUSE)
+    bool in_use = !error && *ret_fd < 0 && errno == EADDRINUSE;
+    if (in_use)
         (void)snprintf(
             why, why_size,
             "cannot listen at %.200s: %s; choose another port with %s, such as 127.0.0.1:*",
@@ -101,5 +102,5 @@ int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t
     freeaddrinfo(found);
     if (error)
         return error;
-    return *ret_fd >= 0 ? 0 : MUSTER_EIO;
+    return *ret_fd >= 0 ? 0 : in_use ? MUSTER_EINUSE : MUSTER_EIO;
 }

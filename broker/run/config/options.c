@@ -18,6 +18,7 @@
 enum {
     CODE_CONFIG,
     CODE_CHECK,
+    CODE_ONLY_CHECK,
     CODE_VERIFY,
     CODE_COMPACT,
     CODE_SALVAGE,
@@ -30,6 +31,7 @@ enum {
 static const struct flag own_flags[FIRST_SETTING] = {
     [CODE_CONFIG] = {"config", 0, "FILE", .about = "read settings from this YAML file"},
     [CODE_CHECK] = {"check-config", 0, "FILE", .about = "check the file and exit"},
+    [CODE_ONLY_CHECK] = {"only-check", .about = "check the file, variables and options, and exit"},
     [CODE_VERIFY] = {"verify",
                      .about = "check every record of the data directory or a backup, and exit"},
     [CODE_COMPACT] = {"compact", .about = "shrink the data file to what it contains, and exit"},
@@ -199,6 +201,8 @@ enum options_verdict options_read(struct config *c, int argc, char **argv)
     }
     if (gather(c, &flags, given[CODE_CHECK] ? given[CODE_CHECK] : given[CODE_CONFIG]))
         return OPTIONS_WRONG;
+    if (given[CODE_ONLY_CHECK])
+        return check_keys(c) ? OPTIONS_WRONG : OPTIONS_DONE;
     if (given[CODE_CHECK]) {
         if (check_keys(c))
             return OPTIONS_WRONG;

@@ -77,7 +77,7 @@ int scope_file_read_and_send(struct cli *cli, const char *name, const struct sco
     if (!status && !f.count && !replace)
         status = cli_error(cli, MUSTER_EINVAL, "%s: there are no %s in it", path,
                            section_names[form->section]);
-    status = status ? status : send(cli, f.messages, f.count, replace);
+    status = status || !send ? status : send(cli, f.messages, f.count, replace);
     yaml_tree_fini(&f.tree);
     yaml_faults_fini(&f.faults);
     free(f.messages);

@@ -31,7 +31,7 @@ extern const struct scope_form defaults_form, limits_form;
 /* Sends the messages; with `replace`, all other settings are removed. Returns the exit status. */
 typedef int scope_send_fn(struct cli *cli, const struct msg *sets, size_t count, bool replace);
 /* Reads the file ("-": standard input) and sends it, or reports all its mistakes. Returns the exit
- * status. */
+ * status. Without `send`, it only checks the file. */
 int scope_file_read_and_send(struct cli *cli, const char *name, const struct scope_form *form,
                              bool replace, scope_send_fn *send);
 /* Adds the message for the settings in `map`. Called by a form's parse_scope(). */

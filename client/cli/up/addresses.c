@@ -107,14 +107,19 @@ const char *address_expand_port(const char *address, char room[ADDRESS_BYTES])
     return room;
 }
 
-/* A port in use is no error, since the `muster up` that serves may have the same address. */
-void address_listen_for_standby(struct up *up)
+/* A port in use is no error, since the `muster up` that serves may have the same address. Without
+ * --standby, the address may also be one that moves to this host at a failover. */
+int address_listen_for_standby(struct up *up)
 {
     char url[ADDRESS_BYTES], why[512];
     struct listen_options where = {
         .address = web_listen_address(up), .flag = "--listen", .scheme = "http"};
-    if (listen_at(&where, &up->listen_fd, url, sizeof url, why, sizeof why))
+    int error = listen_at(&where, &up->listen_fd, url, sizeof url, why, sizeof why);
+    if (error && error != MUSTER_EINUSE && up->options->standby)
+        return cli_error(up->cli, MUSTER_EINVAL, "%s", why);
+    if (error)
         log_line("warn", "this standby answers no health checks: %s", why);
+    return 0;
 }
 
 /* The label identifies the current directory, or the whole container by its root. */

@@ -18,8 +18,8 @@ bool address_of_web_is_public(const struct up *up);
 int addresses_check_ports_free(const struct up *up);
 /* Returns the address, which may be NULL, or a copy in `room` with $PORT at its end replaced. */
 const char *address_expand_port(const char *address, char room[ADDRESS_BYTES]);
-/* Opens up->listen_fd at web's address, or logs why it cannot. */
-void address_listen_for_standby(struct up *up);
+/* Opens up->listen_fd at web's address if it can. Returns 0 or the exit status. */
+int address_listen_for_standby(struct up *up);
 /* Lets commands in this directory or container find the frontend, which is "" for a standby. */
 void address_publish_frontend(const char *frontend);
 /* Sets cli->broker_of_up. With `use`, that becomes cli->broker, unless the usual broker runs. */

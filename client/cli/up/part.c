@@ -76,14 +76,46 @@ static int open_relay(struct relay *r)
     return ends[1];
 }
 
+void part_quit_on_error(struct up *up, int status)
+{
+    if (!status)
+        return;
+    up->status = status;
+    up->quitting = true;
+    up->stop_from = 0;
+}
+
+static bool means_wrong_settings(enum part_id id, int status)
+{
+    return status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
+}
+
+/* Once a standby is healthy, the platform stops the one that serves. So wrong settings must fail
+ * the deploy before that. Returns 0 or the exit status. */
+static int check_settings(struct up *up)
+{
+    for (enum part_id id = 0; id < PART_COUNT && up->options->standby; id++) {
+        int status;
+        pid_t pid = part_is_wanted(up, id) ? fork() : -1;
+        if (pid == 0)
+            _exit(freopen("/dev/null", "w", stdout) ? part_exec_check(up, id) : 0);
+        if (pid > 0 && waitpid(pid, &status, 0) > 0 &&
+            means_wrong_settings(id, WEXITSTATUS(status)))
+            return cli_error(up->cli, MUSTER_EINVAL, "%s has wrong settings", rows[id].name);
+    }
+    return 0;
+}
+
 void part_begin_standby(struct up *up)
 {
     if (!up->stood_by && !up->dev && !up->parts[PART_WEB].started_ms) {
+        int status = check_settings(up);
+        part_quit_on_error(up, status ? status : address_listen_for_standby(up));
         address_publish_frontend("");
-        address_listen_for_standby(up);
     }
     up->stood_by = true;
-    notify_state("READY=1"); /* Otherwise systemd would time out while the standby waits. */
+    if (!up->quitting)
+        notify_state("READY=1"); /* Otherwise systemd would time out while the standby waits. */
 }
 
 /* Web has inherited the socket, so no connection is refused in between. */
@@ -225,20 +257,19 @@ static void schedule_restart_with_backoff(struct up *up, enum part_id id, int st
 static void give_up_on_part(struct up *up, enum part_id id, int status)
 {
     bool in_file = up->config.hashes[rows[id].section];
-    bool wrong = status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
+    bool wrong = means_wrong_settings(id, status);
     up->parts[id].state = PART_IDLE;
     if (up->dev && in_file && (wrong || up->announced)) {
         dev_log(up, "warn", "%s did not start; it is tried again when %s changes", rows[id].name,
                 up->config.path);
         return;
     }
-    up->status = cli_error_code(up->cli, wrong ? EXIT_USAGE : EXIT_FAILURE, "not_started",
-                                "%s did not start%s%s%s%s", rows[id].name,
-                                in_file ? "; its settings are under `" : "",
-                                in_file ? section_names[rows[id].section] : "",
-                                in_file ? "` in " : "", in_file ? up->config.path : "");
-    up->quitting = true;
-    up->stop_from = 0;
+    status = cli_error_code(up->cli, wrong ? EXIT_USAGE : EXIT_FAILURE, "not_started",
+                            "%s did not start%s%s%s%s", rows[id].name,
+                            in_file ? "; its settings are under `" : "",
+                            in_file ? section_names[rows[id].section] : "", in_file ? "` in " : "",
+                            in_file ? up->config.path : "");
+    part_quit_on_error(up, status);
 }
 
 /* Whether restarting is pointless, because the part has never worked. After its ready line, `muster

@@ -5,6 +5,8 @@
 #include "client/cli/up/up.h"
 
 void part_start(struct up *up, enum part_id id);
+/* Unless `status` is 0, has all parts stop, and `muster up` exit with it. */
+void part_quit_on_error(struct up *up, int status);
 /* Has PART_STANDBY answer health checks until web starts. Later calls do nothing. */
 void part_begin_standby(struct up *up);
 /* Passes on the part's output, and notices its ready line. */

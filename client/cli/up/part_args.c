@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "client/cli/cluster/scope_file.h"
 #include "client/cli/program_exec.h"
 #include "client/cli/up/addresses.h"
 #include "client/cli/up/data_dir.h"
@@ -100,7 +101,7 @@ static void build_worker_args_and_env(struct words *w, const struct up *up)
 {
     const struct up_options *o = up->options;
     add_program_and_config(w, up, "muster-worker", SECTION_WORKER);
-    add_option(w, "broker", up->endpoints[SOCKET_BACKEND]);
+    add_option(w, "broker", *up->endpoints[SOCKET_BACKEND] ? up->endpoints[SOCKET_BACKEND] : NULL);
     add_option(w, "app", up->app);
     add_option(w, "app-listen", *up->channel ? up->channel : o->app_listen);
     add_option(w, "slots", o->slots);
@@ -241,4 +242,24 @@ int part_exec(struct up *up, enum part_id id)
     fill[id](&w, up);
     return w.no_memory ? cli_error(up->cli, MUSTER_ENOMEM, "out of memory")
                        : program_exec(up->cli, w.list);
+}
+
+int part_exec_check(struct up *up, enum part_id id)
+{
+    static struct words w;
+    if (id == PART_DEFAULTS || id == PART_LIMITS)
+        return scope_file_read_and_send(up->cli, up->config.path,
+                                        id == PART_LIMITS ? &limits_form : &defaults_form, true,
+                                        NULL);
+    if (id == PART_BROKER || id == PART_WORKER) {
+        (id == PART_BROKER ? build_broker_args : build_worker_args_and_env)(&w, up);
+        add_word(&w, "--only-check");
+    } else if (id == PART_ALERTS ||
+               (id == PART_SCHEDULER && up->config.hashes[SECTION_SCHEDULES])) {
+        add_word(&w, "muster");
+        add_word(&w, id == PART_ALERTS ? "alerts" : "schedule");
+        add_word(&w, "check");
+        add_word(&w, up->config.path);
+    }
+    return w.count && !w.no_memory ? program_exec(up->cli, w.list) : 0;
 }

@@ -115,11 +115,7 @@ static uint64_t await_data_dir(struct up *up)
         dev_log(up, "info", "standing by until %s is no longer in use", up->data);
         part_begin_standby(up);
     }
-    up->status = data_dir_claim(up);
-    if (up->status) {
-        up->quitting = true;
-        up->stop_from = 0;
-    }
+    part_quit_on_error(up, data_dir_claim(up));
     return clock_ms() + CLAIM_MS;
 }
 

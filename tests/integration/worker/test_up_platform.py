@@ -10,6 +10,15 @@ from lib.programs import bin_folder, let_time_pass, quiet_time, wait_for
 from lib.up import ANY_PORT, UpCase
 
 JOB = '{"kind": "work"}'
+SETTINGS = {
+    "broker": "{lease: 2s}",  # valid only with the heartbeat of the environment
+    "web": "{idle-timeout: 30s}",
+    "worker": "{app: cat}",
+    "schedules": "{daily: {every: 24h, kind: work}}",
+    "defaults": "{kinds: {work: {max_attempts: 2}}}",
+    "limits": "{kinds: {work: {concurrency: 2}}}",
+    "alerts": "{parked: {on: job.parked, command: cat}}",
+}
 
 
 class Standby(DeployCase):
@@ -51,6 +60,26 @@ class Standby(DeployCase):
 
     def test_on_a_shared_folder_after_a_kill(self):
         self.check_take_over(signal.SIGKILL)
+
+    def check_mistakes_fail_the_deploy(self):
+        self.cluster.environment["MUSTERD_HEARTBEAT"] = "500ms"
+        self.wait_ready(self.launch())
+        for section, text in SETTINGS.items():
+            self.save_file("muster.yaml", f"{section}: {text}\n".replace("}", ", typo: 1}", 1))
+            new = self.launch()
+            self.assertEqual((new.wait(), "web: standby" in new.out()), (2, False))
+            self.assertRegex(new.log(), "muster.yaml:1:.*typo")
+        self.save_file("muster.yaml", "".join(f"{key}: {text}\n" for key, text in SETTINGS.items()))
+        self.assertEqual(self.launch("--slots=many").wait(), 2)
+        self.assertEqual(self.launch(port="http").wait(), 2)
+        self.launch_until_healthy()
+
+    def test_mistakes_on_postgres(self):
+        self.use_postgres()
+        self.check_mistakes_fail_the_deploy()
+
+    def test_mistakes_on_a_shared_folder(self):
+        self.check_mistakes_fail_the_deploy()
 
     def test_both_have_the_same_port(self):
         old = self.wait_ready(self.launch())

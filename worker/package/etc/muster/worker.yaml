@@ -43,3 +43,6 @@
 #stop-timeout: 5s
 # For development, instead of app: where an application connects with $MUSTER_CHANNEL_TOKEN.
 #app-listen: 127.0.0.1:7673
+
+# Check the settings and exit; meant for the command line.
+#only-check: false
