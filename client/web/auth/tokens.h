@@ -17,7 +17,7 @@
 #define TOKEN_HASH_BYTES 32
 #define TOKENS_MAX       10000               /* limited, since a token is compared with each */
 #define TOKEN_MANAGES    "+manage-schedules" /* in the file; no pattern begins with + */
-#define TOKEN_VARIABLE   "MUSTER_ADMIN_TOKEN"
+#define TOKEN_VARIABLE   "MUSTER_WEB_ADMIN_TOKEN"
 
 enum web_role {
 #define ROLE(symbol, name) WEB_ROLE_##symbol,

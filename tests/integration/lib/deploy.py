@@ -48,7 +48,7 @@ class DeployCase(UpCase):
         data = f"data-{port}" if "MUSTERD_STORE" in self.cluster.environment else "data"
         up = self.start_without_waiting(
             "up", f"--listen={ADDRESS}:$PORT", f"--data={data}", "--standby", *words,
-            environment={"PORT": str(port), "MUSTER_ADMIN_TOKEN": self.token})
+            environment={"PORT": str(port), "MUSTER_WEB_ADMIN_TOKEN": self.token})
         up.port = port
         return up
 
