@@ -164,15 +164,14 @@ class Commands(UpCase):
 
     def test_they_ignore_muster_dev(self):
         self.start("dev", *ANY_PORT, before=self.enter)
-        self.error_of("backup", "backup")
+        self.error_of("health")
 
     def test_they_recognize_a_standby(self):
         words = "up", f"--data={self.folder}/one", "--standby", *ANY_PORT
         old = self.start(*words, before=self.enter, cwd="/")
         new = self.start_without_waiting(*words, before=self.enter)
         self.wait_printed(new, "muster web: standby")
-        for command in ["health"], ["backup", "backup"]:
-            self.assertRegex(self.error_of(*command), "refused; the muster up here is a standby")
+        self.assertRegex(self.error_of("health"), "refused; the muster up here is a standby")
         old.stop()
         self.wait_ready(new)
         self.wait_printed(self.start_without_waiting(*words, before=self.enter), "web: standby")
