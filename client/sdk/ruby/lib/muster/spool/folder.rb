@@ -11,6 +11,7 @@ module Muster
 
       NAME = /\A\d{16}-\h{8}-\d+\.jsonl\z/
       MAX_FILE = 64 << 20 # bytes
+      MAX_LINES = 10_000 # libraries write a tenth of that
       BOM = "\uFEFF".b
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
       Survey = Struct.new(:files, :bytes, :oldest, :newest)
@@ -86,9 +87,10 @@ module Muster
         return leave_alone(name) unless own?(name)
 
         text = File.size(join(name)) > MAX_FILE ? "" : File.binread(join(name)).delete_prefix(BOM)
-        return text.lines(chomp: true).grep(/\S/) if text.match?(/\S/)
+        lines = text.lines(chomp: true).grep(/\S/) if text.count("\n") <= MAX_LINES
+        return lines if lines&.any?
 
-        raise Error, "the file is empty, or has more than #{MAX_FILE} bytes"
+        raise Error, "the file is empty, or has more than #{MAX_FILE} bytes or #{MAX_LINES} lines"
       rescue Error, Errno::ENOENT, Errno::EACCES, Errno::EIO => e
         refuse(name, [e.message]) if include?(name)
         nil
