@@ -43,13 +43,28 @@ class Spool(WebCase):
 
     def test_a_submit_at_exit_is_delivered(self):
         program = self.start_python("-c", "import atexit, spooling\n"
-                                    "spooling.muster._spool_background._EXIT_WAIT = 60\n"
+                                    "spooling.muster._spool.background._WAIT_MAX = 60\n"
                                     "atexit.register(spooling.always.submit, 'last')")
         self.assertEqual((program.wait(), self.stored()), (0, ["last"]), program.log())
 
     def test_the_event_loop_neither_syncs_nor_connects(self):
         self.run_application("event_loop")
         self.assertCountEqual(self.stored(), "abcdefghi")
+
+    def test_gathered_submits_keep_their_order(self):
+        self.run_application("gathered")
+        self.assertEqual(self.stored(), [*"abcd"])
+
+    def test_threads_share_one_spool(self):
+        self.run_application("first_submits_race")
+
+    def test_a_kill_during_a_rewrite_blocks_no_later_one(self):
+        self.muster("limit", "set", "--queue=full", "--max-waiting=1")
+        self.start_python("-m", "spooling", "killed_in_a_rewrite").wait()
+        hidden, file = sorted((self.cluster.folder / "spool").iterdir())
+        program = self.start_python("-c", "import muster, signal; signal.pause()")
+        wait_for(lambda: file.read_bytes() == hidden.read_bytes(), program.log)
+        program.kill()
 
     def test_the_handle_and_a_system_without_locks(self):
         self.run_application("handle")

@@ -20,7 +20,7 @@ from ._schedules import (
     sync_schedules,
 )
 from ._spool import get_spool, spool_status
-from ._spool_folder import SpoolStatus
+from ._spool.folder import SpoolStatus
 from ._sql import asubmit_sql, submit_sql
 from ._steps import AsyncSteps, Steps
 from ._worker import work

@@ -7,7 +7,8 @@ import math
 import re
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
-from contextlib import ExitStack, contextmanager
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, ParamSpec, TypeVar
 from urllib.parse import quote
@@ -19,9 +20,9 @@ from ._info import BatchInfo, JobInfo, parse_batch, parse_job
 from ._options import (
     LOCAL_OPTIONS, Duration, Options, check_name, normalize_options, to_milliseconds,
 )
-from ._outbox import Entry, Patience, get_outbox
+from ._outbox import Entry, get_outbox
 from ._run import running
-from ._spool import Spool, get_spool
+from ._spool import get_spool
 from ._values import dump_lossless, load_result
 
 if TYPE_CHECKING:
@@ -93,19 +94,22 @@ class Submitted(Generic[R]):
 
 
 @dataclass(frozen=True)
-class _SpooledFields:
+class _KeyFields:
     idempotency_key: str | None
-    spooled: bool = True
+    spooled: bool
 
 
-class Spooled(_SpooledFields, Submitted[R]):
-    """A job in the spool. With fields of its own, it can be printed, compared and copied."""
+class WithoutId(_KeyFields, Submitted[R]):
+    """A job in the spool or in SQL. Its own fields let it be printed, compared and copied."""
 
     duplicate = False
 
     def __getattr__(self, name: str) -> Any:
         if name not in ("id", "watch_token", "batch_watch_token"):
             raise AttributeError(name)
+        if not self.spooled:
+            raise MusterError(f"a job that is submitted through SQL has no {name}; submit it with "
+                              "sql=False if you need that", "wrong_state")
         raise MusterError(f"the job is safe in the spool, and has no {name} yet; submit it with "
                           "spool=False where you need its ID or result", "spooled")
 
@@ -171,35 +175,15 @@ def _to_entry(submission: Submission[R], keys: Iterator[str], has_spool: bool) -
     return entry
 
 
-def _to_entries(submissions: list[Submission[R]]) -> tuple[list[Entry], Spool | None]:
-    """Also returns the spool, if it has a part in this submit. It has none in a handler's."""
-    spool, keys = None if running.get(None) else get_spool(), get_outbox().keys
-    entries = [_to_entry(each, keys, spool is not None) for each in submissions]
-    return entries, spool if spool and spool.is_involved(entries) else None
-
-
-def _send_or_spool(submissions: list[Submission[R]]) -> list[Entry]:
-    entries, spool = _to_entries(submissions)
-    if to_send := spool.begin(entries) if spool else entries:
-        get_outbox().send(to_send, "spool" if spool else _patience(), block=True).result()
+def _send_or_spool(submissions: list[Submission[R]],
+                   block: bool) -> tuple[list[Entry], Iterable[Future[None]]]:
+    """Returns the entries, and the futures to wait for in turn until all have an outcome."""
+    in_handler = running.get(None)  # its submit neither spools nor fails fast
+    spool, outbox = None if in_handler else get_spool(), get_outbox()
+    entries = [_to_entry(each, outbox.keys, spool is not None) for each in submissions]
     if spool:
-        spool.finish(entries)
-    return entries
-
-
-async def _asend_or_spool(submissions: list[Submission[R]]) -> list[Entry]:
-    entries, spool = _to_entries(submissions)
-    if to_send := spool.begin(entries) if spool else entries:
-        await asyncio.wrap_future(
-            get_outbox().send(to_send, "spool" if spool else _patience(), block=False))
-    if spool and any(map(Entry.is_unanswered, entries)):
-        await asyncio.wrap_future(get_outbox().step_threads.submit(spool.finish, entries))
-    return entries
-
-
-def _patience() -> Patience:
-    """A handler holds up no web request, so its submits never fail fast."""
-    return "timeout" if running.get(None) else "fail_fast"
+        return entries, spool.submit(entries, block)
+    return entries, [outbox.send(entries, "timeout" if in_handler else "fail_fast", block=block)]
 
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
@@ -216,8 +200,11 @@ def submit_now(submissions: list[Submission[R]], alone: bool = False) -> list[Su
         for job in due:
             fake._run_attempt(job)
         return sent
-    with _enter_submit_hooks(submissions) as hooked:
-        return _to_submitted_or_raise(submissions, _send_or_spool(hooked), alone)
+    with _enter_submit_hooks(submissions) if config.hooks else nullcontext(submissions) as hooked:
+        entries, futures = _send_or_spool(hooked, block=True)
+        for future in futures:
+            future.result()
+        return _to_submitted_or_raise(submissions, entries, alone)
 
 
 async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:
@@ -231,7 +218,10 @@ async def _asubmit(submissions: list[Submission[R]], alone: bool = False) -> lis
             await fake._arun_attempt(job)
         return sent
     with _enter_submit_hooks(submissions) as hooked:
-        return _to_submitted_or_raise(submissions, await _asend_or_spool(hooked), alone)
+        entries, futures = _send_or_spool(hooked, block=False)
+        for future in futures:
+            await asyncio.wrap_future(future)
+        return _to_submitted_or_raise(submissions, entries, alone)
 
 
 def _submit_to_fake(fake: Fake, submissions: list[Submission[R]],
@@ -253,7 +243,7 @@ def _to_submitted_or_raise(submissions: list[Submission[R]], entries: list[Entry
             if alone:
                 raise error from outcome.__cause__
         elif "spooled" in outcome:
-            results.append(Spooled(entry.key))
+            results.append(WithoutId(entry.key, spooled=True))
         else:
             results.append(Submitted(outcome["id"], outcome["duplicate"], outcome["watch_token"],
                                      outcome.get("batch_watch_token"), submission.result_type))

@@ -6,11 +6,11 @@ import time
 
 from ._config import config
 from ._errors import InvalidError
-from ._http import Failure, url_setting
+from ._http import HELD_CODES, NO_BROKER_CODES, REFUSED_CODES, Failure, url_setting
 
 _QUIET_TIME = 300  # seconds without a failed submit, after which an outage is forgotten
-_NO_BROKER_CODES = "unreachable", "no_broker", "timeout", "shutting_down"
-_BROKER_CODES = "queue_full", "too_many_lanes", "key_conflict", "disk_reserve", "shard_away"
+# Only a broker gives these; muster web can give the others without one.
+_BROKER_CODES = (REFUSED_CODES | HELD_CODES) - {"invalid", "too_big", "denied"}
 
 
 class Outage:
@@ -28,7 +28,7 @@ class Outage:
 
     def record_failure(self, failure: Failure, began: float) -> None:
         """Records that a submit has given up. That is no outage if others got through meanwhile."""
-        reached_nobody = failure.code in _NO_BROKER_CODES or failure.proxy_status >= 500
+        reached_nobody = failure.code in NO_BROKER_CODES or failure.proxy_status >= 500
         if reached_nobody and self._answered_at < began:
             self._timeout, self._failed_at = config.timeout, time.monotonic()
 

@@ -21,15 +21,13 @@ BYTES_MAX = 1 << 20  # small for muster web, and for nginx's default
 _COLLECT_MAX = 0.02  # seconds
 _FAIL_FAST_LIMIT = 0.5 - _COLLECT_MAX
 _SPOOL_TRY_LIMIT = 1 - _COLLECT_MAX
-BATCH_CODES = "batch_ended", "too_few_members", "batch_cycle", "batch_conflict"
-_GROUPING = "group_key", "unique_key", "batch", "after"
+GROUPING = "group_key", "unique_key", "batch", "after"
 _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io")
 
 
 class Entry:
     """A job that is being submitted. Its `outcome` becomes muster's answer, or an error."""
 
-    time = 0  # its place in the spool's order, in Unix microseconds
     spooled_meta: str | None = None  # replaces the job's meta if it is spooled
 
     def __init__(self, job: dict[str, Any], key: str, spool: SpoolMode = False) -> None:
@@ -39,10 +37,14 @@ class Entry:
         self.has_temporary_key = self.has_generated_key and not spool  # an outage may outlast one
         self.can_merge = not self.has_generated_key or "unique_key" in job
         # A grouped job always goes to the lowest shard, whatever its key is.
-        self.grouped = any(map(job.get, _GROUPING))
+        self.grouped = any(map(job.get, GROUPING))
         self.may_exist = False
         self.given_up = False
         self.outcome: dict[str, Any] | MusterError = _INTERRUPTED
+
+    def spooled_line(self) -> bytes:
+        meta = self.spooled_meta
+        return Entry(self.job | {"meta": meta}, self.key).line if meta else self.line
 
     def is_unanswered(self) -> bool:
         outcome = self.outcome
@@ -61,6 +63,7 @@ class Entry:
         self.key = key
 
 
+Answer = dict[str, Any] | Failure
 Post = tuple[list[Entry], Future[None]]  # one caller's jobs, and the future that it waits for
 # How long a submit is retried: for the timeout, until an outage is known, or not, since it spools.
 Patience = Literal["timeout", "fail_fast", "spool"]
@@ -84,7 +87,7 @@ def split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
         yield part
 
 
-def _parse_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
+def _parse_answers(count: int, body: bytes) -> list[Answer]:
     answers = [line if isinstance(line.get("id"), str) and "watch_token" in line
                else failure_from_error(line["error"]["code"], line["error"]["message"])
                for line in json.loads(b"[%b]" % b",".join(body.splitlines()))]
@@ -98,8 +101,7 @@ def _parse_answers(count: int, body: bytes) -> list[dict[str, Any] | Failure]:
     return answers
 
 
-def send_lines(call: Call, lines: list[bytes], *, bulk: bool,
-               temporary_key: bool) -> list[dict[str, Any] | Failure]:
+def send_lines(call: Call, lines: list[bytes], *, bulk: bool, temporary_key: bool) -> list[Answer]:
     """Makes one request, and returns the answer to each line."""
     path = "/v1/jobs/bulk?watch_tokens=true&" if bulk else "/v1/jobs?"
     path += f"temporary_key={'true' if temporary_key else 'false'}"
@@ -112,17 +114,6 @@ def send_lines(call: Call, lines: list[bytes], *, bulk: bool,
     return answers
 
 
-def _mark_temporary(answers: list[dict[str, Any] | Failure], patience: Patience) -> None:
-    """A batch's refusal is final unless earlier lines have failed. A proxy's always spools."""
-    has_temporary = False
-    for failure in (one for one in answers if isinstance(one, Failure)):
-        if failure.code in BATCH_CODES:
-            failure.temporary = has_temporary
-        elif failure.proxy_status and patience == "spool":
-            failure.temporary = True
-        has_temporary |= failure.temporary
-
-
 def _send_entries_once(call: Call, entries: list[Entry], patience: Patience) -> list[Entry]:
     """Makes one request. Returns the entries to try again."""
     try:
@@ -132,12 +123,13 @@ def _send_entries_once(call: Call, entries: list[Entry], patience: Patience) -> 
         for entry in entries:
             entry.may_exist = True
         raise
-    _mark_temporary(answers, patience)
     again = []
     for entry, answer in zip(entries, answers):
         entry.outcome = answer
         if isinstance(answer, Failure):
             entry.may_exist |= answer.in_doubt
+            if answer.proxy_status and patience == "spool":  # only muster may refuse such a job
+                answer.temporary = True
             if answer.temporary:
                 again.append(entry)
         elif not entry.can_merge:

@@ -4,15 +4,17 @@ import copy
 import dataclasses
 import multiprocessing
 import os
+import pathlib
 import pickle
 import signal
 import socket
 import sys
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import muster
-from lib.programs import wait_for
+from lib.programs import let_time_pass, wait_for
 from muster.testing import Fake
 
 check = unittest.TestCase()
@@ -95,6 +97,38 @@ def event_loop():
     end_outage()
 
 
+def gathered():
+    def rename_slowly(hidden, name, rename=os.replace):
+        if b'"text":"a"' in pathlib.Path(hidden).read_bytes():
+            let_time_pass(0.3, "later files could be delivered first")
+        rename(hidden, name)
+
+    async def submit_all():
+        await asyncio.gather(*map(always.using(group_key="g", ordered=True).asubmit, "abcd"))
+    os.replace = rename_slowly
+    asyncio.run(submit_all())
+    end_outage()
+
+
+def first_submits_race():
+    def create_together(path, create=muster._spool.Spool):
+        barrier.wait()
+        return create(path)
+    barrier, muster._spool.Spool = threading.Barrier(2), create_together
+    muster._config.config.spool_dir += "-new"
+    first, second = ThreadPoolExecutor(2).map(lambda _: muster._spool.get_spool(), range(2))
+    assert first is second
+
+
+def killed_in_a_rewrite():
+    def die_before_replacing(event, args):
+        if event == "os.rename" and os.path.exists(args[1]):
+            os.kill(os.getpid(), signal.SIGKILL)
+    sys.addaudithook(die_before_replacing)
+    muster.submit_many(map(always.using(queue="full").prepare, "ab"))
+    signal.pause()
+
+
 def handle():
     sys.modules["fcntl"] = None  # as on Windows
     sent = always.submit("a")
@@ -131,7 +165,8 @@ def django_tasks():
     import django
     from django.conf import settings
     settings.configure(
-        TASKS={"default": {"BACKEND": "muster.django.Backend"}},
+        ADMINS=["admin@shop.test"], EMAIL_BACKEND="django.core.mail.backends.locmem.EmailBackend",
+        SECRET_KEY="test", TASKS={"default": {"BACKEND": "muster.django.Backend"}},
         DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
     django.setup()
     from django.db import transaction
@@ -151,6 +186,9 @@ def django_tasks():
     assert [send.get_result(each.id).args for each in results] == [["b"], ["c"], ["d"], ["f"]]
     assert send.get_result(results[0].id).task.priority == 7
     assert [get_job(each.id).meta for each in results[1::2]] == [results[1].id, "mine"]
+    always.using(after=["unknown"], expect=3).submit("refused")
+    mails = wait_for(lambda: getattr(django.core.mail, "outbox", None), "a mail to the admins")
+    assert "refused/" in mails[0].subject
 
 
 if __name__ == "__main__":

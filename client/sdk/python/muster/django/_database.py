@@ -4,23 +4,13 @@ from typing import Any
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DatabaseError, connections
 
-from .. import InvalidError, MusterError, Submission, Submitted
-from .._client import Spooled, jobs_within_submit_hooks
+from .. import InvalidError, Submission, Submitted
+from .._client import WithoutId, jobs_within_submit_hooks
 from .._config import config
 from .._option_rules import find_option_fault
 from .._sql import insert_jobs
 
 _NOT_SET_UP = "3F000", "42883", "42501"  # SQLSTATE: no schema, no such function, no right
-
-
-class _Inserted(Spooled[Any]):
-    """What a submit through SQL returns. The broker gives the job its ID only later."""
-
-    def __getattr__(self, name: str) -> Any:
-        if name not in Submitted.__dataclass_fields__:
-            raise AttributeError(name)
-        raise MusterError(f"a job that is submitted through SQL has no {name}; submit it with "
-                          "sql=False if you need that", "wrong_state")
 
 
 def wants_sql(submission: Submission[Any]) -> bool:
@@ -52,7 +42,7 @@ def try_insert(submissions: list[Submission[Any]], transactions: list[Any]) -> l
             if fault := find_option_fault(job):
                 raise InvalidError(f"{job['kind']}: {fault}")
         try:
-            return [_Inserted(key, spooled=False) for key in insert_jobs(cursor, jobs)]
+            return [WithoutId(key, spooled=False) for key in insert_jobs(cursor, jobs)]
         except DatabaseError as error:
             report = getattr(error.__cause__, "diag", None)
             if not report or report.sqlstate not in _NOT_SET_UP:

@@ -4,12 +4,16 @@ import math
 import os
 import re
 import stat
+import sys
+import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, replace
 
-FILE_BYTES_MAX = 64 << 20
+from .._config import DJANGO_LOGGER, config
+
+_FILE_BYTES_MAX = 64 << 20
 _NAME = re.compile(r"\d{16}-[\da-f]{8}-\d+\.jsonl", re.ASCII)  # TIME-WRITER-BYTES.jsonl
 _HIDDEN_AGE_MAX = 3600  # seconds, after which a file's writer must have died
 _LOG_PAUSE = 60  # seconds
@@ -30,13 +34,12 @@ def age_of(name: str) -> float:
     return max(0, time.time() - int(name[:16]) / 1e6)
 
 
-def _size_of(name: str) -> int:
-    return int(name.rpartition("-")[2].removesuffix(".jsonl"))
-
-
 def log(level: int, message: str) -> None:
+    """Once Django has set up logging, errors go to its logger. That would drop the warnings."""
+    is_for_admins = level == logging.ERROR and "django.utils.log" in sys.modules
     with suppress(Exception):  # a broken handler must not end a submit or the delivery
-        logging.getLogger("muster").log(level, "muster: %s", message)
+        logging.getLogger(DJANGO_LOGGER if is_for_admins else "muster").log(
+            level, "muster: %s", message)
 
 
 def _list_folder(path: str) -> Iterator[str]:
@@ -61,9 +64,9 @@ def _write_file(path: str, flag: int, data: bytes, sync: bool) -> None:
 
 class Folder:
     def __init__(self, path: str) -> None:
-        self.path = path
-        self.usage: SpoolStatus | None = None  # the last survey, with our own changes since
-        self._foreign: set[str] = set()
+        self.path, self._writer = path, os.urandom(4).hex()
+        self._last_stamp, self._stamp_lock = 0, threading.Lock()
+        self._usage: SpoolStatus | None = None  # the last survey, with our own writes since
         self._logged_at: dict[str, float] = {}
         self._lock_file: int | None = None
 
@@ -77,20 +80,17 @@ class Folder:
         """Whether this is the name of a regular file of our user."""
         if not name:
             return False
-        try:
+        with suppress(OSError):
             found = os.lstat(f"{self.path}/{name}")
-        except OSError:
-            return False
-        if stat.S_ISREG(found.st_mode) and (os.name == "nt" or found.st_uid == os.geteuid()):
-            return True
-        self._foreign.add(name)
-        self.report("ignores what belongs to another user, or is no file", name, logging.WARNING)
+            if stat.S_ISREG(found.st_mode) and (os.name == "nt" or found.st_uid == os.geteuid()):
+                return True
+            self.report("ignores what is another user's, or no file", name, logging.WARNING)
         return False
 
     def names(self) -> Iterator[str]:
         """Yields the spool's files in no order, and deletes those that were left half written."""
         for name in _list_folder(self.path):
-            if _NAME.fullmatch(name) and (name not in self._foreign or self.has(name)):
+            if _NAME.fullmatch(name):
                 yield name
             elif name[0] == "." and _NAME.fullmatch(name, 1) and self.has(name):
                 with suppress(OSError):
@@ -107,18 +107,38 @@ class Folder:
         usage, oldest, newest = SpoolStatus(), "", ""
         for name in self.names():
             usage.files += 1
-            usage.bytes += _size_of(name)
+            usage.bytes += int(name.rpartition("-")[2].removesuffix(".jsonl"))
             oldest, newest = min(oldest or name, name), max(newest, name)
         usage.oldest_age_s = age_of(oldest) if oldest else 0
-        self.usage = usage
+        self._usage = usage
         return usage, newest
 
-    def count_refused(self) -> int:
-        return sum(name.endswith(".jsonl") for name in _list_folder(f"{self.path}/refused"))
+    def status(self) -> SpoolStatus:
+        refused = sum(name.endswith(".jsonl") for name in _list_folder(f"{self.path}/refused"))
+        return replace(self.survey()[0], refused=refused)
 
-    def write(self, name: str, data: bytes, sync: bool = True) -> None:
-        """Creates or replaces a file atomically."""
-        hidden = f"{self.path}/.{name}"
+    def next_stamp(self, moment: float) -> int:
+        """Returns the moment in microseconds, or a later one, so that our names keep rising."""
+        with self._stamp_lock:
+            self._last_stamp = max(int(moment * 1e6), self._last_stamp + 1)
+            return self._last_stamp
+
+    def add(self, data: bytes, began: float, sync: bool) -> str:
+        """Writes a new file if the limits allow it, and returns its name."""
+        usage, size = self._usage or self.survey()[0], len(data)
+        if size > _FILE_BYTES_MAX:
+            raise OSError("the job is larger than 64 MiB")
+        if usage.files >= config.spool_max_files or usage.bytes + size > config.spool_max_bytes:
+            raise OSError("it is at its limit; raise spool_max_files or spool_max_bytes")
+        name = f"{self.next_stamp(began):016}-{self._writer}-{size}.jsonl"
+        self.write(name, data, sync)
+        usage.files += 1
+        usage.bytes += size
+        return name
+
+    def write(self, name: str, data: bytes, sync: bool) -> None:
+        """Creates or replaces a file atomically. No other process uses the same hidden name."""
+        hidden = f"{self.path}/.{name[:16]}-{self._writer}-{len(data)}.jsonl"
         try:
             _write_file(hidden, os.O_EXCL, data, sync)
             os.replace(hidden, f"{self.path}/{name}")
@@ -129,30 +149,27 @@ class Folder:
         if sync:
             self.sync(".")
 
-    def sync(self, name: str) -> None:
-        with suppress(OSError):  # the file may be delivered, and not every system syncs folders
-            file = os.open(f"{self.path}/{name}", os.O_RDWR if os.name == "nt" else os.O_RDONLY)
-            try:
+    def sync(self, *names: str) -> None:
+        for name in names:
+            with suppress(OSError), ExitStack() as stack:  # it may be gone, or a folder on Windows
+                file = os.open(f"{self.path}/{name}", os.O_RDWR if os.name == "nt" else os.O_RDONLY)
+                stack.callback(os.close, file)
                 os.fsync(file)
-            finally:
-                os.close(file)
 
-    def read(self, name: str) -> bytes:
-        """Returns the file's lines, or raises ValueError if it cannot have any."""
-        with open(f"{self.path}/{name}", "rb", buffering=0) as file:
-            if os.fstat(file.fileno()).st_size > FILE_BYTES_MAX:
-                raise ValueError("the file is larger than 64 MiB; split it")
-            data = file.readall().removeprefix(b"\xef\xbb\xbf")
-        if not data or data.isspace():
-            raise ValueError("the file is empty")
-        return data
+    def read_or_refuse(self, name: str) -> bytes:
+        """Returns the file's lines. It returns none if the file is gone, or is refused whole."""
+        try:
+            with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", 0) as file:
+                if 0 < os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX:
+                    return file.readall().removeprefix(b"\xef\xbb\xbf") + b"\n"
+                raise ValueError("the file is empty, or larger than 64 MiB")
+        except (ValueError, PermissionError) as error:
+            self.refuse(name, [str(error)])
+        return b""
 
     def delete(self, name: str) -> None:
         with suppress(FileNotFoundError):
             os.unlink(f"{self.path}/{name}")
-            if usage := self.usage:
-                usage.files -= 1
-                usage.bytes -= _size_of(name)
 
     def refuse(self, name: str, reasons: list[str], lines: bytes | None = None) -> None:
         """Keeps these lines in refused/, or else the whole file."""

@@ -1,0 +1,120 @@
+"""The spool: a submit that muster cannot take becomes a file, and is delivered later."""
+import atexit
+import os
+import time
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from itertools import groupby
+
+from .._config import config
+from .._errors import MusterError
+from .._option_rules import find_option_fault
+from .._outbox import Entry, get_outbox, split_into_requests
+from .._precheck import check_settings_and_size
+from .background import Background
+from .delivery import follows_others
+from .folder import Folder, SpoolStatus
+
+
+def _passes_checks(entry: Entry) -> bool:
+    """Gives the entry an error if muster would certainly refuse it."""
+    try:
+        if fault := find_option_fault(entry.job):
+            raise MusterError(fault)
+        check_settings_and_size(entry.job["kind"], entry.job["args"])
+    except MusterError as error:
+        entry.outcome = error
+    return entry.is_unanswered()
+
+
+class Spool:
+    def __init__(self, path: str) -> None:
+        self.folder = Folder(path)
+        self.background = Background(self.folder)
+        self._ordered_thread = ThreadPoolExecutor(1, "muster-spool")
+
+    def submit(self, entries: list[Entry], block: bool) -> Iterator[Future[None]]:
+        """Sends or spools the jobs. The caller waits for each future before it takes the next."""
+        for mode, group in groupby(entries, lambda entry: entry.spool):
+            run, began, outbox = [*group], time.time(), get_outbox()
+            follows = any(follows_others(entry.job) for entry in run)
+            may_try = mode is True and not (
+                self.background.is_in_outage or follows and self.folder.has_files())
+            first_try = outbox.send(run, "spool", block=block) if may_try else None
+            if block:
+                self._write_unanswered(run, began, first_try)
+            elif follows:  # gathered coroutines take their places before they first wait
+                yield self._ordered_thread.submit(self._write_unanswered, run, began, first_try)
+            else:
+                if first_try:
+                    yield first_try
+                if mode and any(map(Entry.is_unanswered, run)):
+                    yield outbox.step_threads.submit(self._write_unanswered, run, began, None)
+            if any(map(Entry.is_pending, run)):
+                yield outbox.send(run, "fail_fast", block=block)
+
+    def _write_unanswered(self, run: list[Entry], began: float,
+                          first_try: Future[None] | None) -> None:
+        """Jobs that cannot spool are left pending, unless they would overtake spooled ones."""
+        if first_try:
+            first_try.result()
+        due = [one for one in run if one.spool and one.is_unanswered() and _passes_checks(one)]
+        try:
+            for part in split_into_requests(due):
+                self._write(part, began)
+        except OSError as error:
+            self.folder.report("cannot take jobs", error)
+        for entry in filter(Entry.is_unanswered, run):
+            entry.given_up = False
+        followers = [one for one in run if one.is_pending() and follows_others(one.job)]
+        if followers and not self.background.wait_for_delivery(began):
+            for entry in followers:
+                entry.outcome = MusterError(
+                    f"it must follow the jobs that wait in {self.folder.path}, and cannot be "
+                    "spooled; submit it again when they are delivered", "spool_behind")
+
+    def _write(self, entries: list[Entry], began: float) -> None:
+        data = b"".join(entry.spooled_line() + b"\n" for entry in entries)
+        self.background.add_file(data, began, sync=entries[0].spool != "always")
+        if entries[0].given_up:
+            self.background.begin_outage(entries[0].outcome)
+        for entry in entries:
+            entry.outcome = {"spooled": True}
+
+
+_spools: dict[tuple[int, str], Spool] = {}  # by process ID and folder
+
+
+def get_spool() -> Spool | None:
+    """Returns this process's spool if it has a folder, and starts its delivery."""
+    if not config.spool_dir:
+        if not (path := os.environ.get("MUSTER_SPOOL")):
+            return None
+        config.spool_dir = os.path.abspath(path)
+    if (key := (os.getpid(), config.spool_dir)) not in _spools:
+        spool = Spool(config.spool_dir)
+        if _spools.setdefault(key, spool) is spool:  # only one thread wins
+            spool.background.start()
+    return _spools[key]
+
+
+def spool_status() -> SpoolStatus:
+    """Counts the spool's files, such as for a health check. Without a folder, all is zero."""
+    return spool.folder.status() if (spool := get_spool()) else SpoolStatus()
+
+
+def _restart_in_child() -> None:
+    for spool in _spools.values():
+        spool.folder.close_lock_file()  # or the lock would outlast a parent that is killed
+    _spools.clear()
+    get_spool()
+
+
+@atexit.register
+def _finish_at_exit() -> None:
+    for spool in _spools.values():
+        spool.background.finish()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_restart_in_child)

@@ -1,0 +1,140 @@
+"""A pass over the spool: sends its lines in bulk and in order, and deletes what muster has."""
+import io
+import json
+import os
+import re
+from typing import Any
+
+from .._errors import MusterError
+from .._http import HELD_CODES, REFUSED_CODES, Call, Failure
+from .._options import to_milliseconds
+from .._outbox import BYTES_MAX, GROUPING, LINES_MAX, Answer, send_lines
+from .folder import Folder, age_of
+
+_RELATIVE_TIME = re.compile(rb'"(delay|expires_in)":\s*"(\w+)"')
+
+
+def follows_others(job: dict[str, Any]) -> bool:
+    return any(map(job.get, ("ordered", "debounce", "after")))
+
+
+class _File:
+    def __init__(self, name: str) -> None:
+        self.name, self.size = name, 0
+        self.held, self.refused = bytearray(), bytearray()
+        self.reasons: list[str] = []
+
+    def refuse(self, text: bytes, error: Exception) -> None:
+        self.refused += text
+        if len(self.reasons) < LINES_MAX:
+            self.reasons.append(f"{getattr(error, 'code', 'invalid')}: {error}")
+
+
+class _Line:
+    """A line that `follows` waits for the earlier lines that share one of its `tags`."""
+
+    def __init__(self, file: _File, text: bytes) -> None:
+        job = json.loads(text.decode())
+        if not (isinstance(job, dict) and job.get("kind") and job.get("idempotency_key")):
+            raise MusterError("the line is not a JSON object with kind and idempotency_key")
+        self.file, self.text, self.follows = file, text, follows_others(job)
+        self.tags = {str(tag) for value in map(job.get, GROUPING) if value
+                     for tag in (value if isinstance(value, list) else [value])}
+        options, separator, args = text.strip().partition(b'"args":')
+        self.body = _RELATIVE_TIME.sub(self._shorten, options) + separator + args
+
+    def _shorten(self, match: re.Match[bytes]) -> bytes:
+        given = to_milliseconds(match[2].decode(), match[1].decode())
+        left = given - round(age_of(self.file.name) * 1000)
+        if match[1] == b"expires_in" and left <= 0:
+            raise MusterError("the job has expired in the spool", "expired")
+        return b'"%b":"%dms"' % (match[1], given and max(1, left))  # 0 would mean the default
+
+
+def _ends_pass(failure: Failure) -> bool:
+    """Whether other lines would fail in the same way."""
+    return failure.status in (401, 421) or (
+        failure.code not in REFUSED_CODES | HELD_CODES and failure.proxy_status != 413)
+
+
+def _send(bodies: list[bytes], call: Call) -> list[Answer]:
+    answers = send_lines(call, bodies, bulk=True, temporary_key=False)
+    if isinstance(last := answers[-1], Failure):
+        if len(bodies) > 1 and (last.status in (400, 413) or last.proxy_status == 413):
+            return [_send([body], Call())[0] for body in bodies]  # one line may be to blame
+        if _ends_pass(last) and call.fail_over():
+            return _send(bodies, call)
+    return answers
+
+
+class Pass:
+    def __init__(self, folder: Folder) -> None:
+        self._folder, self._is_complete = folder, True
+        self._held_tags: set[str] = set()
+        self._begin_request()
+
+    def _begin_request(self) -> None:
+        self._lines: list[_Line] = []
+        self._tags: set[str] = set()
+        self._bytes = 0  # also of unsent lines, which are in memory until the flush
+        self._read_files: list[_File] = []  # those that wait only for this request
+
+    def deliver(self, newest: str) -> bool:
+        """Returns False if lines are held, and raises a failure that concerns all lines."""
+        if not os.access(self._folder.path, os.W_OK):
+            raise OSError("the folder is not writable, so delivered files could not be deleted")
+        # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
+        for name in filter(self._folder.has, sorted(self._folder.names())):
+            if name <= newest and (data := self._folder.read_or_refuse(name)):
+                file = _File(name)
+                for text in filter(bytes.strip, io.BytesIO(data)):
+                    self._add_line(file, text)
+                self._read_files.append(file)
+        self._flush()
+        return self._is_complete
+
+    def _add_line(self, file: _File, text: bytes) -> None:
+        if len(self._lines) == LINES_MAX or self._bytes + len(text) > BYTES_MAX:
+            self._flush()
+        try:
+            line = _Line(file, text)
+        except Exception as error:  # no damaged line may end the pass
+            file.refuse(text, error)
+        else:
+            if line.follows and line.tags & self._tags:
+                self._flush()
+            if line.follows and line.tags & self._held_tags:
+                self._hold(line)
+            else:
+                self._lines.append(line)
+                self._tags |= line.tags
+        self._bytes += len(text)
+        file.size += len(text)
+
+    def _hold(self, line: _Line) -> None:
+        line.file.held += line.text
+        self._held_tags |= line.tags
+        self._is_complete = False
+
+    def _flush(self) -> None:
+        answers = _send([line.body for line in self._lines], Call()) if self._lines else []
+        for line, answer in zip(self._lines, answers):
+            if isinstance(answer, Failure):
+                self._refuse_or_hold(line, answer)
+        for file in self._read_files:
+            if file.refused:
+                self._folder.refuse(file.name, file.reasons, file.refused)
+            if not file.held:
+                self._folder.delete(file.name)
+            elif len(file.held) < file.size:
+                self._folder.write(file.name, file.held, sync=True)
+        self._begin_request()
+
+    def _refuse_or_hold(self, line: _Line, failure: Failure) -> None:
+        if _ends_pass(failure):
+            raise failure
+        if failure.code in REFUSED_CODES:
+            line.file.refuse(line.text, failure)
+        else:
+            self._hold(line)
+            self._folder.report(f"holds jobs that muster cannot take ({failure.code})", failure)
