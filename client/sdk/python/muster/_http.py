@@ -162,7 +162,8 @@ class Call:
 
     def __init__(self, wait: float = 0, limit: float = math.inf, token: str | None = None, *,
                  single_try: bool = False) -> None:
-        self._urls, self._is_single_try = _parse_urls(url_setting()), single_try
+        self.url_setting = url_setting()
+        self._urls, self._is_single_try = _parse_urls(self.url_setting), single_try
         self._headers = {"Content-Type": "application/json"}
         token = token or config.token or os.getenv("MUSTER_API_TOKEN") or os.getenv("MUSTER_TOKEN")
         if token:
@@ -177,7 +178,6 @@ class Call:
         self._began = time.time(), time.monotonic()
         self._first, self._failures = Call._failovers, 0
         self._wait, self._may_reuse = wait, True
-        self._content_type: str | None = None  # of the last answer
 
     @property
     def url(self) -> str:
@@ -209,7 +209,7 @@ class Call:
                        body: bytes | None = None) -> T:
         """As exchange(), but parses the body with `read`, and raises a Failure for an error."""
         response, answer = self.exchange(method, path, body, {})
-        status, self._content_type = response.status, response.headers.get("content-type")
+        status, self._last_response = response.status, response
         with suppress(*MALFORMED):
             if 200 <= status < 300:
                 return read(answer)
@@ -219,7 +219,7 @@ class Call:
 
     def parse_body(self, answer: bytes) -> Any:
         """Parses the body of the last answer. Newline-delimited JSON becomes a list."""
-        is_lines = self._content_type == "application/x-ndjson"
+        is_lines = self._last_response.headers.get("content-type") == "application/x-ndjson"
         return [*map(json.loads, answer.splitlines())] if is_lines else json.loads(answer)
 
     def fail_over(self) -> bool:

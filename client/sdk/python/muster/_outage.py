@@ -6,7 +6,7 @@ import time
 
 from ._config import config
 from ._errors import InvalidError
-from ._http import HELD_CODES, NO_BROKER_CODES, REFUSED_CODES, Failure, url_setting
+from ._http import HELD_CODES, NO_BROKER_CODES, REFUSED_CODES, Call, Failure
 
 _QUIET_TIME = 300  # seconds without a failed submit, after which an outage is forgotten
 # Only a broker gives these; muster web can give the others without one.
@@ -46,6 +46,6 @@ def _outage_for(pid: int, urls: str) -> Outage:
     return Outage()
 
 
-def get_outage() -> Outage:
-    """Returns what this process knows about the configured URLs. A forked child knows nothing."""
-    return _outage_for(os.getpid(), url_setting())
+def get_outage(call: Call) -> Outage:
+    """Returns what this process knows about the call's URLs. A forked child knows nothing."""
+    return _outage_for(os.getpid(), call.url_setting)

@@ -110,7 +110,7 @@ def send_lines(call: Call, lines: list[bytes], *, bulk: bool, temporary_key: boo
                                       b"\n".join(lines))
     except Failure as failure:
         answers = [failure] * len(lines)
-    get_outage().record_answers(answers)
+    get_outage(call).record_answers(answers)
     return answers
 
 
@@ -140,9 +140,9 @@ def _send_entries_once(call: Call, entries: list[Entry], patience: Patience) -> 
 def _probe(entry: Entry) -> None:
     """Gives one job a single short try during an outage. Raises if the outage goes on."""
     call, began = Call(limit=_FAIL_FAST_LIMIT, single_try=True), time.monotonic()
-    while _send_entries_once(call, [entry], "fail_fast") and get_outage().fails_fast():
+    while _send_entries_once(call, [entry], "fail_fast") and get_outage(call).fails_fast():
         if isinstance(failure := entry.outcome, Failure) and not call.fail_over_and_pause():
-            get_outage().record_failure(failure, began)
+            get_outage(call).record_failure(failure, began)
             raise failure
 
 
@@ -156,12 +156,13 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
     call = Call(limit=_SPOOL_TRY_LIMIT, single_try=True) if patience == "spool" else Call()
     count, began = len(entries), time.monotonic()
     while entries:
-        if patience == "fail_fast" and get_outage().fails_fast():
+        if patience == "fail_fast" and get_outage(call).fails_fast():
             _probe(entries[0])
             entries = [*filter(Entry.is_pending, entries)]
             continue
         again = _send_entries_once(call, entries[:count], patience)
-        entries = again + entries[count:]
+        if not (entries := again + entries[count:]):
+            return
         count = len(entries)
         away = [entry for entry in again if entry.waits_for_shard()]
         movable = [entry for entry in away if entry.has_generated_key and not entry.grouped]
@@ -174,7 +175,7 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
             may_retry = call.has_time_left() if movable else call.fail_over_and_pause()
             if not may_retry:
                 if patience != "spool":
-                    get_outage().record_failure(failure, began)
+                    get_outage(call).record_failure(failure, began)
                 raise failure
             if failure.code == "no_broker":
                 # Probe with one job, which is refused at once; a bulk request would wait, and end
@@ -193,7 +194,7 @@ def _send_submits(posts: list[Post], keys: Iterator[str], patience: Patience,
     """Sends the entries of all posts. Returns the posts that still wait for a shard."""
     entries = [entry for own, _ in posts for entry in own if entry.is_pending()]
     hold_groups = False  # later jobs of groups must not overtake one that waits or is in doubt
-    for request in split_into_requests(entries):
+    for request in split_into_requests(entries) if len(entries) > 1 else [entries]:
         part = [entry for entry in request
                 if entry.is_pending() and not (hold_groups and entry.grouped)]
         try:
