@@ -26,8 +26,7 @@ class _File:
 
     def refuse(self, text: bytes, error: Exception) -> None:
         self.refused += text
-        if len(self.reasons) < LINES_MAX:
-            self.reasons.append(f"{getattr(error, 'code', 'invalid')}: {error}")
+        self.reasons.append(f"{getattr(error, 'code', 'invalid')}: {error}")
 
 
 class _Line:

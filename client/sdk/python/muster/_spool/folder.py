@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from .._config import DJANGO_LOGGER, config
 
 _FILE_BYTES_MAX = 64 << 20
+_FILE_LINES_MAX = 100_000
 _NAME = re.compile(r"\d{16}-[\da-f]{8}-\d+\.jsonl", re.ASCII)  # TIME-WRITER-BYTES.jsonl
 _HIDDEN_AGE_MAX = 3600  # seconds, after which a file's writer must have died
 _LOG_PAUSE = 60  # seconds
@@ -160,9 +161,10 @@ class Folder:
         """Returns the file's lines. It returns none if the file is gone, or is refused whole."""
         try:
             with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", 0) as file:
-                if 0 < os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX:
-                    return file.readall().removeprefix(b"\xef\xbb\xbf") + b"\n"
-                raise ValueError("the file is empty, or larger than 64 MiB")
+                data = file.readall() if os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX else b""
+                if not data or data.count(b"\n") > _FILE_LINES_MAX:
+                    raise ValueError("the file is empty, or has over 64 MiB or 100,000 lines")
+                return data.removeprefix(b"\xef\xbb\xbf") + b"\n"
         except (ValueError, PermissionError) as error:
             self.refuse(name, [str(error)])
         return b""
