@@ -16,14 +16,17 @@ needs_frameworks = unittest.skipUnless(WITH_FRAMEWORKS.exists(), "frameworks.sh 
 
 
 class Spool(WebCase):
+    def variables(self):
+        return {"PYTHONPATH": f"{TOP}/client/sdk/python:{HERE}/python:{HERE.parent}",
+                "MUSTER_URL": self.url, "MUSTER_SPOOL": str(self.cluster.folder / "spool")}
+
     def start_python(self, *words, python=sys.executable):
-        return self.cluster.start("python", [python, "-B", *words], {
-            "PYTHONPATH": f"{TOP}/client/sdk/python:{HERE}/python:{HERE.parent}",
-            "MUSTER_URL": self.url, "MUSTER_SPOOL": str(self.cluster.folder / "spool")})
+        return self.cluster.start("python", [python, "-B", *words], self.variables())
 
     def run_application(self, name, **more):
         program = self.start_python("-m", "spooling", name, **more)
         self.assertEqual(program.wait(), 0, program.log())
+        return program.log()
 
     def stored(self):
         jobs = self.ask("GET", "/v1/jobs?kind=note").json()["jobs"]
@@ -55,6 +58,14 @@ class Spool(WebCase):
         self.run_application("gathered")
         self.assertEqual(self.stored(), [*"abcd"])
 
+    def test_an_empty_folder_name_turns_the_spool_off(self):
+        self.run_application("settings_override_variables")
+
+    def test_no_thread_of_a_worker_spools(self):
+        self.cluster.start_worker(f"--app={sys.executable} -B -m spooling worker",
+                                  environment=self.variables())
+        self.run_application("submit_parent")
+
     def test_threads_share_one_spool(self):
         self.run_application("first_submits_race")
 
@@ -85,7 +96,7 @@ class Spool(WebCase):
 
     @needs_frameworks
     def test_django(self):
-        self.run_application("django_tasks", python=WITH_FRAMEWORKS)
+        self.assertIn("refused/", self.run_application("django_tasks", python=WITH_FRAMEWORKS))
 
 
 if __name__ == "__main__":

@@ -178,7 +178,7 @@ def _to_entry(submission: Submission[R], keys: Iterator[str], has_spool: bool) -
 def _send_or_spool(submissions: list[Submission[R]],
                    block: bool) -> tuple[list[Entry], Iterable[Future[None]]]:
     """Returns the entries, and the futures to wait for in turn until all have an outcome."""
-    in_handler = running.get(None)  # its submit neither spools nor fails fast
+    in_handler = config.is_worker  # in any thread, such a submit neither spools nor fails fast
     spool, outbox = None if in_handler else get_spool(), get_outbox()
     entries = [_to_entry(each, outbox.keys, spool is not None) for each in submissions]
     if spool:

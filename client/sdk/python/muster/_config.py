@@ -64,7 +64,7 @@ class Config:
     token: str | None = field(default=None, repr=False)
     timeout: float = 10  # seconds
     fail_fast: bool | None = None  # None until MUSTER_FAIL_FAST is read
-    spool_dir: str | None = None
+    spool_dir: str | None = None  # "" overrides MUSTER_SPOOL
     spool: SpoolMode = True
     spool_max_files: int = 100_000
     spool_max_bytes: int = 1 << 30
@@ -137,7 +137,7 @@ def _configure_spool(folder: object, mode: SpoolMode | None, **limits: int | Non
     if folder is not None:
         if not isinstance(folder, (str, os.PathLike)) or "\0" in str(folder):
             raise InvalidError(f"spool_dir is {folder!r}; use the path of a folder")
-        config.spool_dir = os.path.abspath(folder) if folder else None
+        config.spool_dir = os.path.abspath(folder) if folder else ""
         from ._spool import get_spool  # it imports this module
         get_spool()
 

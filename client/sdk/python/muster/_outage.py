@@ -1,8 +1,11 @@
 """Remembers that submits reach no broker, so that later ones fail fast."""
 import functools
+import json
 import math
 import os
+import threading
 import time
+from contextlib import suppress
 
 from ._config import config
 from ._errors import InvalidError
@@ -11,12 +14,14 @@ from ._http import HELD_CODES, NO_BROKER_CODES, REFUSED_CODES, Call, Failure
 _QUIET_TIME = 300  # seconds without a failed submit, after which an outage is forgotten
 # Only a broker gives these; muster web can give the others without one.
 _BROKER_CODES = (REFUSED_CODES | HELD_CODES) - {"invalid", "too_big", "denied"}
+_ON, _OFF = ("true", "1", "yes", "on"), ("false", "0", "no", "off")
 
 
 class Outage:
     def __init__(self) -> None:
         self._timeout = 0.0  # the timeout that has passed in vain, or 0
         self._answered_at = self._failed_at = -math.inf
+        self._asking = threading.Lock()
 
     def fails_fast(self) -> bool:
         return (_is_fail_fast_on() and config.timeout <= self._timeout
@@ -32,12 +37,28 @@ class Outage:
         if reached_nobody and self._answered_at < began:
             self._timeout, self._failed_at = config.timeout, time.monotonic()
 
+    def ask_in_background(self) -> None:
+        """Ends the outage if muster is back, but is too slow for the short tries."""
+        with suppress(RuntimeError):  # Python is exiting
+            threading.Thread(target=self._ask_if_ready, args=(Call(single_try=True),),
+                             daemon=True).start()
+
+    def _ask_if_ready(self, call: Call) -> None:
+        if self._asking.acquire(blocking=False):
+            while self._timeout:
+                with suppress(Failure):
+                    if call.send_and_parse("GET", "/readyz", lambda raw: json.loads(raw)["ready"]):
+                        self._timeout, self._answered_at = 0, time.monotonic()
+                if self._timeout and not call.fail_over():
+                    break
+            self._asking.release()
+
 
 def _is_fail_fast_on() -> bool:
     if config.fail_fast is None:
-        if (text := os.getenv("MUSTER_FAIL_FAST") or "true") not in ("true", "false"):
+        if (text := os.getenv("MUSTER_FAIL_FAST") or "true").lower() not in _ON + _OFF:
             raise InvalidError(f"MUSTER_FAIL_FAST is {text!r}; use true or false")
-        config.fail_fast = text == "true"
+        config.fail_fast = text.lower() in _ON
     return config.fail_fast
 
 

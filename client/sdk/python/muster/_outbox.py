@@ -141,6 +141,8 @@ def _probe(entry: Entry) -> None:
     """Gives one job a single short try during an outage. Raises if the outage goes on."""
     call, began = Call(limit=_FAIL_FAST_LIMIT, single_try=True), time.monotonic()
     while _send_entries_once(call, [entry], "fail_fast") and get_outage(call).fails_fast():
+        if isinstance(getattr(entry.outcome, "__cause__", None), TimeoutError):
+            get_outage(call).ask_in_background()
         if isinstance(failure := entry.outcome, Failure) and not call.fail_over_and_pause():
             get_outage(call).record_failure(failure, began)
             raise failure

@@ -157,6 +157,23 @@ def fail_fast_ends_at_a_fork():
         assert os.wait()[1] == 0
 
 
+def settings_override_variables():
+    os.environ["MUSTER_FAIL_FAST"] = "Off"
+    muster.configure(spool_dir="")
+    assert always.submit("a").id and muster._config.config.fail_fast is False
+
+
+def worker():
+    @muster.job("parent")
+    def parent():
+        return ThreadPoolExecutor().submit(always.submit, "child").result().spooled
+    muster.work()
+
+
+def submit_parent():
+    assert muster.prepare("parent", {}, spool=False).submit().result("1m") is False
+
+
 def mail(text):
     pass
 

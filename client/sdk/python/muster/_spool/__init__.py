@@ -35,6 +35,7 @@ class Spool:
 
     def submit(self, entries: list[Entry], block: bool) -> Iterator[Future[None]]:
         """Sends or spools the jobs. The caller waits for each future before it takes the next."""
+        self.background.note_submit()
         for mode, group in groupby(entries, lambda entry: entry.spool):
             run, began, outbox = [*group], time.time(), get_outbox()
             follows = any(follows_others(entry.job) for entry in run)
@@ -70,7 +71,7 @@ class Spool:
         if followers and not self.background.wait_for_delivery(began):
             for entry in followers:
                 entry.outcome = MusterError(
-                    f"it must follow the jobs that wait in {self.folder.path}, and cannot be "
+                    f"it could overtake jobs that wait in {self.folder.path}, and cannot be "
                     "spooled; submit it again when they are delivered", "spool_behind")
 
     def _write(self, entries: list[Entry], began: float) -> None:
@@ -87,10 +88,10 @@ _spools: dict[tuple[int, str], Spool] = {}  # by process ID and folder
 
 def get_spool() -> Spool | None:
     """Returns this process's spool if it has a folder, and starts its delivery."""
-    if not config.spool_dir:
-        if not (path := os.environ.get("MUSTER_SPOOL")):
-            return None
+    if config.spool_dir is None and (path := os.environ.get("MUSTER_SPOOL")):
         config.spool_dir = os.path.abspath(path)
+    if not config.spool_dir:
+        return None
     if (key := (os.getpid(), config.spool_dir)) not in _spools:
         spool = Spool(config.spool_dir)
         if _spools.setdefault(key, spool) is spool:  # only one thread wins

@@ -25,7 +25,7 @@ _UNSYNCED_MAX = 1000
 class Background:
     def __init__(self, folder: Folder) -> None:
         self._folder, self._pid = folder, os.getpid()
-        self.is_in_outage = False
+        self.is_in_outage = self._has_submitted = False
         self._is_stuck = False  # the last pass has failed, or has held jobs
         self._newest_own = ""
         self._unsynced: set[str] = set()
@@ -37,9 +37,15 @@ class Background:
             _thread.start_new_thread(self._keep_delivering, ())
             _thread.start_new_thread(self._keep_syncing, ())
 
+    def note_submit(self) -> None:
+        """The first submit wakes the delivery, so that short scripts deliver what others left."""
+        if not self._has_submitted:
+            self._has_submitted = True
+            self._wake.set()
+            if util := sys.modules.get("multiprocessing.util"):
+                util.Finalize(None, self.finish, exitpriority=0)  # its children skip atexit
+
     def add_file(self, data: bytes, began: float, sync: bool) -> None:
-        if not self._newest_own and (util := sys.modules.get("multiprocessing.util")):
-            util.Finalize(None, self.finish, exitpriority=0)  # its children skip atexit
         sync = sync or len(self._unsynced) > _UNSYNCED_MAX
         self._newest_own = name = self._folder.add(data, began, sync)
         if not sync:
@@ -62,9 +68,9 @@ class Background:
 
     def finish(self) -> None:
         """Gives the delivery a moment before the process exits, and syncs what is left."""
-        if self._folder.has(self._newest_own) and not self._is_stuck:
+        if self._has_submitted and not self._is_stuck:
             self.wait_for_delivery(time.time())
-        self._newest_own = ""  # with multiprocessing, this is called twice
+        self._has_submitted = False  # with multiprocessing, this is called twice
         self._sync_files()
 
     def _sync_files(self) -> None:
@@ -95,16 +101,19 @@ class Background:
         awaited = self.is_in_outage and self._newest_own  # under load, there are always newer files
         try:
             _, newest = self._folder.survey()
+            if newest or self._has_submitted:  # a wrong folder must show before the first outage
+                self._folder.ensure_writable()
             with self._folder.try_lock() as is_ours:
                 self._is_stuck = bool(newest) and is_ours and not Pass(self._folder).deliver(newest)
             if awaited and not self._folder.has(awaited):
                 self.is_in_outage = False
-                log(logging.WARNING, f"the spool {self._folder.path} has caught up")
+                news = "holds jobs, but muster answers again" if self._is_stuck else "has caught up"
+                log(logging.WARNING, f"the spool {self._folder.path} {news}")
             refresh_max_payload()
         except Exception as error:
             self._is_stuck = True
             if isinstance(error, Failure) and self._folder.has(self._newest_own):
                 self.begin_outage(error)
             if not isinstance(error, Failure) or not error.temporary or error.proxy_status:
-                self._folder.report("cannot be delivered", error)
+                self._folder.report("does not work", error)
         return not self._is_stuck and is_ours

@@ -1,7 +1,6 @@
 """A pass over the spool: sends its lines in bulk and in order, and deletes what muster has."""
 import io
 import json
-import os
 import re
 from typing import Any
 
@@ -80,8 +79,6 @@ class Pass:
 
     def deliver(self, newest: str) -> bool:
         """Returns False if lines are held, and raises a failure that concerns all lines."""
-        if not os.access(self._folder.path, os.W_OK):
-            raise OSError("the folder is not writable, so delivered files could not be deleted")
         # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
         for name in filter(self._folder.has, sorted(self._folder.names())):
             if name <= newest and (data := self._folder.read_or_refuse(name)):

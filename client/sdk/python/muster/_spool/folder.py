@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from .._config import DJANGO_LOGGER, config
 
 _FILE_BYTES_MAX = 64 << 20
-_FILE_LINES_MAX = 100_000
+_FILE_LINES_MAX = 10_000
 _NAME = re.compile(r"\d{16}-[\da-f]{8}-\d+\.jsonl", re.ASCII)  # TIME-WRITER-BYTES.jsonl
 _HIDDEN_AGE_MAX = 3600  # seconds, after which a file's writer must have died
 _LOG_PAUSE = 60  # seconds
@@ -36,11 +36,13 @@ def age_of(name: str) -> float:
 
 
 def log(level: int, message: str) -> None:
-    """Once Django has set up logging, errors go to its logger. That would drop the warnings."""
+    """Errors also go to Django's logger, which by default mails the admins but prints nothing."""
     is_for_admins = level == logging.ERROR and "django.utils.log" in sys.modules
     with suppress(Exception):  # a broken handler must not end a submit or the delivery
-        logging.getLogger(DJANGO_LOGGER if is_for_admins else "muster").log(
-            level, "muster: %s", message)
+        if not (is_for_admins and logging.root.handlers):  # those would get it twice
+            logging.getLogger("muster").log(level, "muster: %s", message)
+        if is_for_admins:
+            logging.getLogger(DJANGO_LOGGER).error("muster: %s", message)
 
 
 def _list_folder(path: str) -> Iterator[str]:
@@ -76,6 +78,11 @@ class Folder:
         if time.monotonic() - self._logged_at.get(condition, -math.inf) >= _LOG_PAUSE:
             self._logged_at[condition] = time.monotonic()
             log(level, f"the spool {self.path} {condition}: {detail}")
+
+    def ensure_writable(self) -> None:
+        os.makedirs(self.path, 0o700, exist_ok=True)
+        if not os.access(self.path, os.W_OK):
+            raise OSError("the folder is not writable")
 
     def has(self, name: str) -> bool:
         """Whether this is the name of a regular file of our user."""
@@ -163,7 +170,7 @@ class Folder:
             with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", 0) as file:
                 data = file.readall() if os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX else b""
                 if not data or data.count(b"\n") > _FILE_LINES_MAX:
-                    raise ValueError("the file is empty, or has over 64 MiB or 100,000 lines")
+                    raise ValueError("the file is empty, or has over 64 MiB or 10,000 lines")
                 return data.removeprefix(b"\xef\xbb\xbf") + b"\n"
         except (ValueError, PermissionError) as error:
             self.refuse(name, [str(error)])
