@@ -2,9 +2,12 @@
 
 require "minitest/autorun"
 require "muster"
+require "socket"
+require "tmpdir"
 
 # Debian lacks the gem opentelemetry-api, so this has the few parts of it that the hook calls.
 module OpenTelemetry
+  TRACEPARENT = "00-#{"a" * 32}-#{"b" * 16}-01".freeze
   Span = Struct.new(:name, :attributes, :status, :error) do
     def set_attribute(key, value) = attributes[key] = value
     def record_exception(error) = self.error = error
@@ -16,7 +19,7 @@ module OpenTelemetry
     def tracer(*) = self
     def force_flush = spans.clear
     def text_map_propagator = self
-    def inject(_carrier) = nil
+    def inject(carrier) = carrier["traceparent"] = TRACEPARENT
     def extract(_carrier) = nil
     def with_current(_context) = yield
     def error(message) = "error: #{message}"
@@ -71,6 +74,20 @@ class OpenTelemetryTest < Minitest::Test
     end
     assert_equal ["run job", "process", nil, nil],
                  (span_of_run { |_, run| Muster.cancel(run.id) && run.check_stop! })
+  end
+
+  def test_a_spooled_job_keeps_its_trace
+    @jobs.restore
+    silent = TCPServer.new("127.0.0.1", 0)
+    Muster.config.url = "http://127.0.0.1:#{silent.addr[1]}"
+    Muster.config.spool_dir = folder = Dir.mktmpdir("muster-spool-")
+    assert_predicate Muster.submit("job", spool: :always), :spooled?
+    assert_equal ["submit job", "send", nil, nil], summarize_span(OpenTelemetry.spans.last)
+    assert_includes File.read(*Dir["#{folder}/*"]), OpenTelemetry::TRACEPARENT
+  ensure
+    Muster.config.spool_dir = nil
+    FileUtils.remove_entry(folder)
+    silent.close
   end
 
   def test_a_refused_submit

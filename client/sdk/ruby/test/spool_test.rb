@@ -55,6 +55,21 @@ class SpoolTest < Minitest::Test
     assert_equal([3, 1, 1], Dir["#{@folder}/*"].map { File.readlines(_1).size })
   end
 
+  def test_an_empty_setting_overrides_the_variable
+    start("p [nil, false, ''].map { Muster.config.spool_dir = _1; Muster.config.spool_dir }")
+    assert_equal "[nil, nil, nil]\n", @program.gets
+  end
+
+  def test_the_words_for_fail_fast
+    start("p %w[On yes OFF No].map { ENV['MUSTER_FAIL_FAST'] = _1; Muster.config.fail_fast }")
+    assert_equal "[true, true, false, false]\n", @program.gets
+  end
+
+  def test_a_missing_id_is_explained
+    start("Muster.result(nil) rescue puts $!.message")
+    assert_match(/transaction.*spool: false/, @program.gets)
+  end
+
   def start(code)
     environment = { "MUSTER_SPOOL" => @folder, "RUBYLIB" => "#{__dir__}/../lib",
                     "MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}" }

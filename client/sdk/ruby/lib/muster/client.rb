@@ -18,6 +18,9 @@ module Muster
 
     POLL = 30 # seconds
     PATIENCE = 10 # seconds that a job may wait for a ready one before a warning
+    ID_FORMAT = ", which has 13 letters and digits"
+    WHY_NO_ID = "; a submit returns none in a transaction or Muster.bulk, or if the job goes to " \
+                "the spool or through SQL, which spool: false and sql: false prevent"
 
     attr_reader :pid
 
@@ -25,7 +28,7 @@ module Muster
       @config = config
       @pid = Process.pid
       @http = HTTP.new(config)
-      @outage = Outage.new(config)
+      @outage = Outage.new(config, @http)
       @outboxes = [true, false].to_h { [_1, Outbox.new(@http, @outage, method(:generate_key))] }
       @prefix = SecureRandom.urlsafe_base64(16)
       @count = 0
@@ -171,7 +174,7 @@ module Muster
     def job_path(id)
       return "/v1/jobs/#{id}" if id.to_s.b.match?(/\A[0-9a-z]{13}\z/i)
 
-      raise Error, "#{id.inspect} is not the ID of a job, which has 13 letters and digits"
+      raise Error, "#{id.inspect} is not the ID of a job#{id ? ID_FORMAT : WHY_NO_ID}"
     end
 
     def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"

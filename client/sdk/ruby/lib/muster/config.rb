@@ -5,7 +5,8 @@ module Muster
   class Config
     DEFAULT_URL = "http://127.0.0.1:7680"
     TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
-    FLAGS = { nil => true, "true" => true, "1" => true, "false" => false, "0" => false }.freeze
+    FLAGS = { "true" => true, "1" => true, "yes" => true, "on" => true, nil => true,
+              "false" => false, "0" => false, "no" => false, "off" => false }.freeze
 
     attr_accessor :slots, :queues, :hooks, :sql_database
     attr_reader :timeout, :queue_slots, :spool, :spool_max_files, :spool_max_bytes
@@ -40,10 +41,14 @@ module Muster
       @fail_fast = Options.to_flag(flag, "fail_fast")
     end
 
-    def spool_dir = @spool_dir ||= read_env("MUSTER_SPOOL")&.then { File.expand_path(_1) }
+    def spool_dir
+      return @spool_dir if defined?(@spool_dir) # also nil, which overrides the variable
+
+      read_env("MUSTER_SPOOL")&.then { @spool_dir = File.expand_path(_1) }
+    end
 
     def spool_dir=(path)
-      @spool_dir = (File.expand_path(path) unless path.to_s.empty?)
+      @spool_dir = (File.expand_path(path) if path && !path.to_s.empty?)
     rescue TypeError, ArgumentError
       raise Error, "spool_dir is #{path.inspect}; use the path of a folder"
     end
@@ -90,6 +95,6 @@ module Muster
     end
 
     def read_env(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
-    def read_env_flag(name) = read_env(name).then { Options.to_flag(FLAGS.fetch(_1, _1), name) }
+    def read_env_flag(name) = Options.to_flag(FLAGS.fetch(read_env(name)&.b&.downcase) { _1 }, name)
   end
 end

@@ -39,10 +39,8 @@ module Muster
       def key_option?(option) = TYPES[option] == :key
       def any?(options, names) = names.any? { options[_1] && options[_1] != [] }
 
-      # Whether the job must not overtake earlier ones. A unique key alone is an ordered group.
-      def follows?(job)
-        any?(job, %i[ordered debounce after]) || (job[:unique_key] && !job[:group_key])
-      end
+      # Whether the job must not overtake earlier ones.
+      def follows?(job) = any?(job, %i[ordered debounce after])
 
       def to_name(value, what)
         return value.to_s if value.to_s.b.match?(NAME)

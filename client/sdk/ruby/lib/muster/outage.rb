@@ -7,8 +7,9 @@ module Muster
     TRY = 0.5 # seconds
     QUIET = 300 # seconds without a failed submit, after which an outage is forgotten
 
-    def initialize(config)
+    def initialize(config, http)
       @config = config
+      @http = http
       @by_url = {}
       @answered_at = -Float::INFINITY
     end
@@ -38,6 +39,19 @@ module Muster
 
       waited = active? ? @by_url.dig(@config.url, 0) : (deadline.seconds unless deadline.single?)
       @by_url[@config.url] = [waited, HTTP::Deadline.new(QUIET)] if waited
+      probe if waited && deadline.single? && failure.code == "unreachable" && !@probe&.alive?
+    end
+
+    private
+
+    # muster may be back, but too slow for a single try. This gives it the whole timeout.
+    def probe
+      @probe = Thread.new do
+        reply = @http.exchange_with_failover("GET", "/readyz", HTTP::Deadline.new(@config.timeout))
+        record_answer if reply.body&.include?('"ready":true')
+      rescue Error
+        nil # the next failed submit asks again
+      end
     end
   end
 end

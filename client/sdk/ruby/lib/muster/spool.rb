@@ -9,7 +9,7 @@ require_relative "spool/log"
 module Muster
   # Keeps the submits that muster cannot take as files, for later delivery. See docs/outages.md.
   class Spool
-    BEHIND = Error.new("it must follow jobs that are still in the spool; let it spool too, or " \
+    BEHIND = Error.new("it could overtake jobs that are still in the spool; let it spool too, or " \
                        "submit it again later", code: "spool_behind")
 
     attr_reader :folder
@@ -23,6 +23,7 @@ module Muster
 
     def submit(submissions)
       start = Folder.now
+      @background.note_submit
       Submission.chunks(submissions, &:spool).flat_map do |part|
         mode = part.first.spool
         entries = part.map { @client.build_entry(_1, lasting_key: mode) }

@@ -29,10 +29,18 @@ module Muster
         repeat_in_thread("muster spool sync") { wait_and_sync }
       end
 
+      # Even a short script delivers what others have left: from its first submit on, and at exit.
+      def note_submit
+        return if @submitted
+
+        @submitted = true
+        at_exit { finish if @client.pid == Process.pid }
+        wake
+      end
+
       # Takes care of a file that this process has written.
       def track(name, synced:)
         @last_written = name
-        @exit_hook ||= at_exit { finish if @client.pid == Process.pid }
         @unsynced << name unless synced
         wake unless @woken
       end
@@ -59,8 +67,11 @@ module Muster
 
       private
 
+      def replaced? = ![nil, @folder.path].include?(Muster.config.spool_dir)
+      def in_use? = Muster.config.spool_dir == @folder.path && Muster.backend.is_a?(Client)
+
       def repeat_in_thread(name, &step)
-        thread = Thread.new { log_errors(&step) while Muster.config.spool_dir == @folder.path }
+        thread = Thread.new { log_errors(&step) until replaced? }
         thread.name = name
         thread.thread_variable_set(:fork_safe, true) # or Puma warns of it when it preloads
       end
@@ -82,12 +93,13 @@ module Muster
         @lock.synchronize { @wakeup.wait(@lock, 1) unless @woken || @stuck }
         sleep @stuck ? (@folder.usage.files * REST_PER_FILE).clamp(1, 10) : GATHER
         @woken = false
-        deliver if Muster.backend.is_a?(Client)
+        deliver if in_use?
       end
 
       # An outage is over when the files from before the pass are gone, or muster has answered for
       # them. Under steady traffic, there are always newer ones.
       def deliver
+        log_errors { @folder.check_writable } if @submitted # before an outage needs the folder
         in_outage = @outage
         newest = @folder.survey.newest
         @stuck = newest && @folder.with_lock { !Delivery.new(@client, @folder, @log).call(newest) }
@@ -100,7 +112,8 @@ module Muster
 
       def end_outage
         @outage = false
-        @log.write(:warn, "the spool #{@folder.path} has caught up")
+        state = @stuck ? "still holds jobs, though muster answers again" : "has caught up"
+        @log.write(:warn, "the spool #{@folder.path} #{state}")
       end
 
       # Most files are delivered before their sync. The others stay listed until it is done, since
@@ -118,8 +131,9 @@ module Muster
       end
 
       def finish
-        @exit_hook = nil # a later hook of the application may submit more
-        hurry_until { @stuck || !@folder.include?(@last_written) }
+        @submitted = false # a later hook of the application may submit more
+        before = [Folder.now, @last_written.to_i].max
+        hurry_until { @stuck || !@folder.files?(before:) } if in_use?
         log_errors { sync(@unsynced.dup) }
       end
     end

@@ -20,8 +20,7 @@ module Muster
       # Delivers the files up to `newest`, which is from an earlier listing: a single one can see a
       # later file and miss an earlier one. Returns whether no line is held, or raises.
       def call(newest)
-        raise Errno::EACCES, @folder.path unless File.writable?(@folder.path)
-
+        @folder.check_writable
         @folder.each_in_order { add_file(_1) if _1 <= newest }
         send_request
         !@held

@@ -73,6 +73,11 @@ module Muster
                         Dir.glob("refused/*.jsonl", base: path).size)
       end
 
+      def check_writable
+        FileUtils.mkdir_p(path, mode: 0o700)
+        raise Errno::EACCES, path unless File.writable?(path)
+      end
+
       # Writes a new file for a submit that began at `time`, and returns its name.
       def add(text, time, sync:)
         check_room(text.bytesize)
