@@ -254,7 +254,7 @@ export async function* batchResults<Result = unknown>(
   } while (page.next);
 }
 
-/** A job that muster has stored. */
+/** A job that muster has stored, or that waits in the spool. */
 export class Submitted<Result = unknown> {
   readonly id: string;
   /** Lets a browser follow this one job. */
@@ -263,6 +263,9 @@ export class Submitted<Result = unknown> {
   readonly batchWatchToken: string | undefined;
   /** The idempotency key was known, and this is the job that has it. */
   readonly duplicate: boolean;
+  /** The job is in the spool. It has an `idempotencyKey`, and whatever needs its ID throws. */
+  declare readonly spooled?: boolean;
+  declare readonly idempotencyKey?: string;
 
   constructor(stored: Stored) {
     this.id = stored.id;

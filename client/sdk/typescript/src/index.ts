@@ -48,7 +48,7 @@ export type { JobOptions, Key, SubmitOptions } from "./options.js";
 export { type PageOptions, page } from "./page.js";
 export { deleteSchedule, putSchedule, type Schedule, syncSchedules } from "./schedules.js";
 export type { Schema } from "./schema.js";
-export { type Sent, type Spooled, type SpoolStatus, spoolStatus } from "./spooled.js";
+export { type SpoolStatus, spoolStatus } from "./spooled.js";
 export type { Sql, SubmittedInSql } from "./sql.js";
 export { type Config, configure } from "./state.js";
 export type { Steps } from "./steps.js";

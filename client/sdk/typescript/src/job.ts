@@ -13,7 +13,7 @@ import {
   type SubmitOptions,
 } from "./options.js";
 import { encodeWithSchema, type Schema } from "./schema.js";
-import { type Sent, spooledHandle } from "./spooled.js";
+import { spooledHandle } from "./spooled.js";
 import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
 import { state } from "./state.js";
 import type { Steps } from "./steps.js";
@@ -147,7 +147,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
 
   /** Resolves when the job is stored or spooled; with `sql`, it is stored at the commit. */
   submit(args: Input, options: InSql<Input>): Promise<SubmittedInSql>;
-  submit(args: Input, options?: SubmitOptions<Input>): Promise<Sent<StoredResult<Result>>>;
+  submit(args: Input, options?: SubmitOptions<Input>): Promise<Submitted<StoredResult<Result>>>;
   async submit(args: Input, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     return (await this.#submit([args], options, false))[0];
   }
@@ -157,7 +157,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   submitMany(
     args: Iterable<Input>,
     options?: SubmitOptions<Input>,
-  ): Promise<Sent<StoredResult<Result>>[]>;
+  ): Promise<Submitted<StoredResult<Result>>[]>;
   async submitMany(args: Iterable<Input>, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     if (typeof args !== "object" || !(Symbol.iterator in Object(args)))
       throw invalidError(`${this.kind}: submitMany() needs an array with the args of each job`);

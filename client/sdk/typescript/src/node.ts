@@ -3,6 +3,7 @@ import http from "node:http";
 import https from "node:https";
 import { isIP, type Socket } from "node:net";
 import type { Transport } from "./http.js";
+import { LOOK_MS, pause } from "./spool/background.js";
 import { currentSpool } from "./spool/spool.js";
 import { state } from "./state.js";
 
@@ -82,3 +83,4 @@ if (!process.versions.bun && !process.versions.deno) state.transport = transport
 // The first copy of the package that is loaded spools for all.
 state.spool ??= currentSpool;
 state.spool();
+pause(LOOK_MS).then(state.spool, () => {}); // the application may load .env after this module

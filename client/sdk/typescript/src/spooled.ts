@@ -17,26 +17,13 @@ export interface SpoolBackend {
   status(): Promise<SpoolStatus>;
 }
 
-/** A job in the spool. Whatever needs its ID throws with the code `spooled`. */
-export type Spooled<Result = unknown> = Submitted<Result> & {
-  spooled: true;
-  idempotencyKey: string;
-};
-
-/** What a submit returns. */
-export type Sent<Result = unknown> = (Submitted<Result> & { spooled?: false }) | Spooled<Result>;
-
 function throwSpooled(): never {
   const advice = "submit it with `spool: false` where you need one";
   throw new MusterError("spooled", `the job is safe in the spool, but has no ID yet; ${advice}`);
 }
 
-export function spooledHandle(idempotencyKey: string): Spooled {
-  return Object.assign(Object.create(WITHOUT_ID), {
-    idempotencyKey,
-    duplicate: false,
-    spooled: true,
-  });
+export function spooledHandle(idempotencyKey: string): Submitted {
+  return Object.setPrototypeOf({ idempotencyKey, duplicate: false, spooled: true }, WITHOUT_ID);
 }
 
 // The getters are inherited and not enumerable, so printing or copying a handle calls none.

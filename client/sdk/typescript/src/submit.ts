@@ -242,7 +242,11 @@ function isSingleBrokerFailure(part: readonly Entry[], { code }: MusterError): b
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
  */
-async function sendAllInOrder(entries: Entry[], mode: Mode, waitForShards = false): Promise<void> {
+export async function sendAllInOrder(
+  entries: Entry[],
+  mode: Mode,
+  waitForShards = false,
+): Promise<void> {
   for (let open = entries, begin = 0, end = 0; begin < open.length; begin = end) {
     const part = nextRequest(open, begin);
     end += part.length;
@@ -266,22 +270,20 @@ async function sendAllInOrder(entries: Entry[], mode: Mode, waitForShards = fals
 
 /** Collects the submits that are made together, or while a request is under way. */
 export class Outbox<Item> {
-  readonly #send: (items: Item[]) => Promise<void>;
-  /** A slow request holds up the next only briefly. */
-  readonly #overlap: boolean;
   #waiting: Item[] = [];
   #inFlight = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(send: (items: Item[]) => Promise<void>, { overlap = true } = {}) {
-    this.#send = send;
-    this.#overlap = overlap;
-  }
+  constructor(
+    private readonly send: (items: Item[]) => Promise<void>,
+    /** With `overlap`, a slow request holds up the next only briefly. */
+    private readonly options = { overlap: true },
+  ) {}
 
   add(item: Item): void {
     this.#waiting.push(item);
     if (this.#waiting.length > 1) return; // a flush is already scheduled
-    if (this.#inFlight && !this.#overlap) return;
+    if (this.#inFlight && !this.options.overlap) return;
     // Edge runtimes stop a request's work with its response, so there a submit never waits for
     // another's.
     if (this.#inFlight && state.transport) this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
@@ -294,9 +296,9 @@ export class Outbox<Item> {
     if (!items.length) return;
     this.#waiting = [];
     this.#inFlight++;
-    await this.#send(items);
+    await this.send(items);
     this.#inFlight--;
-    if (state.transport || !this.#overlap) void this.#flush();
+    if (state.transport || !this.options.overlap) void this.#flush();
   };
 }
 

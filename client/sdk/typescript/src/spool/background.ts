@@ -4,38 +4,30 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { MusterError } from "../errors.js";
 import { fetchMaxPayload } from "../payload.js";
 import { Pass } from "./delivery.js";
-import type { Folder } from "./folder.js";
+import { type Folder, reserveTime } from "./folder.js";
 import { ifUnlocked } from "./lock.js";
 import { log } from "./log.js";
 
-const LOOK_MS = 1000;
+export const LOOK_MS = 1000;
 const COLLECT_MS = 20;
 const PAUSE_MAX_MS = 10_000;
 const REFRESH_MS = 10_000;
 const SYNC_MS = 500;
 const EXIT_MS = 1000;
 
-const pause = (ms: number) => sleep(ms, undefined, { ref: false });
+export const pause = (ms: number) => sleep(ms, undefined, { ref: false });
 
 // Bound here, so that the loops do not inherit the trace or the stores of a web request.
 const repeat = AsyncResource.bind(async (step: () => Promise<unknown>) => {
   while (true) await step();
 });
 
-/** Waits for a condition, and returns whether it came true in time. */
-export async function poll(isMet: () => boolean | Promise<boolean>, end: number): Promise<boolean> {
-  while (!(await isMet())) {
-    if (performance.now() >= end) return false;
-    await sleep(COLLECT_MS);
-  }
-  return true;
-}
-
 export class Background {
   maxPayload = Infinity;
   /** During an outage: the file whose delivery ends it. */
   outageFile: string | undefined;
   #newestOwn: string | undefined;
+  #hasSubmitted = false;
   #refreshAt = 0;
   #wake = () => {};
   #woken = this.#nextWake();
@@ -51,6 +43,11 @@ export class Background {
     process.on("beforeExit", () => this.#deliverBeforeExit()).on("exit", () => folder.syncAtExit());
   }
 
+  noteSubmit(): void {
+    if (!this.#hasSubmitted) this.#wake();
+    this.#hasSubmitted = true;
+  }
+
   noteFile(name: string): void {
     this.#newestOwn = name;
     this.#wake();
@@ -59,6 +56,16 @@ export class Background {
   noteOutage(cause: Error | undefined): void {
     if (!this.outageFile) log("warn", `spooling jobs in ${this.folder.path}: ${cause?.message}`);
     this.outageFile = this.#newestOwn;
+  }
+
+  /** Returns whether the files from before `time` were delivered before `givesUp()`. */
+  async awaitDelivery(time: number, givesUp: () => boolean): Promise<boolean> {
+    while (await this.folder.hasFileBefore(time)) {
+      if (givesUp()) return false;
+      this.#wake();
+      await sleep(COLLECT_MS);
+    }
+    return true;
   }
 
   #nextWake(): Promise<void> {
@@ -88,6 +95,8 @@ export class Background {
     const goal = this.outageFile;
     // The pass stops at this newest file, since a listing may see a file but miss an earlier one.
     const { newest } = await this.folder.survey();
+    // Files that cannot be deleted must not be sent, and a bad folder should show before an outage.
+    if (newest || this.#hasSubmitted) this.folder.ensureWritable();
     if (newest) await ifUnlocked(this.folder.path, () => pass.run(newest));
     if (goal && !this.folder.has(goal)) {
       this.outageFile = undefined;
@@ -96,14 +105,10 @@ export class Background {
     if (performance.now() >= this.#refreshAt) void this.#refreshMaxPayload();
   }
 
-  readonly #report = (error: Error): true => {
+  readonly #report = (error: NodeJS.ErrnoException): true => {
+    const { message, code = "other" } = error;
     if (error instanceof MusterError && this.folder.has(this.#newestOwn)) this.noteOutage(error);
-    else
-      log(
-        "error",
-        `jobs wait in ${this.folder.path}: ${error.message}`,
-        Object(error).code ?? "other",
-      );
+    else log("error", `the spool in ${this.folder.path} is stuck: ${message}`, code);
     return true;
   };
 
@@ -114,8 +119,10 @@ export class Background {
   }
 
   async #deliverBeforeExit(): Promise<void> {
-    const isOver = () => Boolean(this.outageFile) || !this.folder.has(this.#newestOwn);
-    await poll(isOver, performance.now() + EXIT_MS);
-    this.#newestOwn = undefined; // the event comes again after this wait
+    if (!this.#hasSubmitted || !this.isActive()) return;
+    this.#hasSubmitted = false; // the event comes again after this wait
+    const end = performance.now() + EXIT_MS;
+    const givesUp = () => Boolean(this.outageFile) || performance.now() >= end;
+    await this.awaitDelivery(reserveTime(0), givesUp);
   }
 }

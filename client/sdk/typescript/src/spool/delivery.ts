@@ -47,7 +47,6 @@ export class Pass {
 
   /** Delivers the files up to `newest`. Throws if muster takes no jobs, or on a file error. */
   async run(newest: string): Promise<void> {
-    this.folder.checkWritable(); // or each pass would send the same files again
     for (const name of await this.folder.sortedNames(newest)) {
       const rawLines = await this.folder.readOrRefuse(name).catch(ignoreMissing);
       if (!rawLines) continue;

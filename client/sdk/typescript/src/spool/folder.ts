@@ -6,17 +6,28 @@ import { state } from "../state.js";
 import { log } from "./log.js";
 
 const FILE_MAX_BYTES = 64 << 20;
-const FILE_MAX_LINES = 100_000;
+const FILE_MAX_LINES = 10_000;
 const BLANK = /^(\xef\xbb\xbf)?\s*$/;
 const NAME = /^\d{16}-[0-9a-f]{8}-\d+\.jsonl$/;
 const ABANDONED_MS = 3_600_000;
 const RUN_LENGTH = 20_000;
 const GROUP_SIZE = 16;
 
-export const timeOf = (name: string) => Number(name.slice(0, 16));
+const timeOf = (name: string) => Number(name.slice(0, 16));
 export const ageMsOf = (name: string) => Math.max(0, Date.now() - Math.floor(timeOf(name) / 1000));
 const randomWriter = () => crypto.randomUUID().slice(0, 8);
 const bytesOf = (name: string) => Number.parseInt(name.slice(26), 10);
+
+let nextTime = 0;
+
+/** Reserves `count` microseconds from now on. Date.now() alone would not order two processes. */
+export function reserveTime(count: number): number {
+  const wall = Date.now();
+  const fraction = Math.min(Math.max(performance.timeOrigin + performance.now() - wall, 0), 1);
+  const time = Math.max(Math.floor((wall + fraction) * 1000), nextTime);
+  nextTime = time + count;
+  return time;
+}
 
 /** Another process may deliver a file at any time. */
 export function ignoreMissing(error: unknown): undefined {
@@ -99,7 +110,8 @@ export class Folder {
     return undefined;
   }
 
-  checkWritable(): void {
+  ensureWritable(): void {
+    fs.mkdirSync(this.path, { recursive: true, mode: 0o700 });
     fs.accessSync(this.path, fs.constants.W_OK);
   }
 
@@ -109,15 +121,17 @@ export class Folder {
     if (!stats) return undefined;
     const isReadable = stats.mode & 0o400 && stats.size <= FILE_MAX_BYTES;
     const text = isReadable ? fs.readFileSync(this.pathOf(name), "latin1") : "";
-    const lines = text.split("\n", FILE_MAX_LINES + 1);
+    const lines = text.replace(/\n$/, "").split("\n", FILE_MAX_LINES + 1);
     if (text && lines.length <= FILE_MAX_LINES) return lines.filter((raw) => !BLANK.test(raw));
-    await this.refuse(name, ["the file is empty, unreadable, or over 64 MiB or 100,000 lines"]);
+    await this.refuse(name, ["the file is empty, unreadable, or over 64 MiB or 10,000 lines"]);
     return undefined;
   }
 
   async hasFileBefore(time: number): Promise<boolean> {
-    for await (const name of namesIn(this.path))
-      if (NAME.test(name) && timeOf(name) < time && this.#statIfOwn(name)) return true;
+    try {
+      for await (const name of namesIn(this.path))
+        if (NAME.test(name) && timeOf(name) < time && this.#statIfOwn(name)) return true;
+    } catch {} // the next survey logs the error
     return false;
   }
 

@@ -37,15 +37,8 @@ function tagsOf({ group_key, unique_key, batch, after }: Fields): string[] {
   return [...tags("key", group_key, unique_key), ...tags("batch", batch, after)];
 }
 
-/** A unique job without a group is ordered by its key. */
-export function followsOthers({
-  ordered,
-  debounce,
-  after,
-  unique_key,
-  group_key,
-}: Fields): boolean {
-  return Boolean(ordered || debounce || String(after ?? "") || (unique_key && !group_key));
+export function followsOthers({ ordered, debounce, after }: Fields): boolean {
+  return Boolean(ordered || debounce || String(after ?? ""));
 }
 
 export function parseLine(raw: string, ageMs: number): Line {
@@ -55,12 +48,8 @@ export function parseLine(raw: string, ageMs: number): Line {
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
       throw new Error("the line is not a JSON object with kind and idempotency_key");
-    return {
-      raw,
-      json: shortenDurations(text, ageMs),
-      follows: followsOthers(job),
-      tags: tagsOf(job),
-    };
+    const json = shortenDurations(text, ageMs);
+    return { raw, json, follows: followsOthers(job), tags: tagsOf(job) };
   } catch (error) {
     return { raw, json: "", follows: false, tags: [], refusal: (error as Error).message };
   }

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { MusterError } from "../errors.js";
 import { checkSettings } from "../http.js";
-import { snakeCaseKeys } from "../options.js";
+import type { SpoolMode } from "../options.js";
 import { checkPayloadSize } from "../payload.js";
 import type { SpoolBackend, SpoolStatus } from "../spooled.js";
 import { readEnv, state } from "../state.js";
@@ -11,13 +11,14 @@ import {
   failUnsettled,
   type NewJobs,
   Outbox,
+  sendAllInOrder,
   sendDirectly,
   splitIntoRequests,
   tryEachUrl,
   unsettled,
 } from "../submit.js";
-import { Background, poll } from "./background.js";
-import { ageMsOf, Folder } from "./folder.js";
+import { Background, pause } from "./background.js";
+import { ageMsOf, Folder, reserveTime } from "./folder.js";
 import { followsOthers } from "./line.js";
 import { log } from "./log.js";
 import { checkOptionRules } from "./option-rules.js";
@@ -25,38 +26,26 @@ import { checkOptionRules } from "./option-rules.js";
 interface Submit {
   jobs: NewJobs;
   entries: Entry[];
+  mode: SpoolMode;
   /** Its start in Unix microseconds, which names its files. */
   time: number;
   /** Its start by `performance.now()`. */
   began: number;
 }
 
-type Reason = { always?: boolean; cause?: Error | undefined };
-
 const TRY_MS = 1000;
 const UNSYNCED_MAX = 1000;
 
-let nextTime = 0;
-
-/** Reserves `count` microseconds from now on. Date.now() alone would not order two processes. */
-function reserveTime(count: number): number {
-  const wall = Date.now();
-  const fraction = Math.min(Math.max(performance.timeOrigin + performance.now() - wall, 0), 1);
-  const time = Math.max(Math.floor((wall + fraction) * 1000), nextTime);
-  nextTime = time + count;
-  return time;
-}
-
-const follows = ({ jobs }: Submit) =>
-  followsOthers(snakeCaseKeys({ ...jobs.options, ...jobs.keys?.[0] }));
+const follows = ({ jobs }: Submit) => followsOthers(jobs.options);
+const openEntries = (submits: Submit[]) => submits.flatMap(({ entries }) => unsettled(entries));
 
 class Spool implements SpoolBackend {
   readonly #folder: Folder;
   readonly #background: Background;
   readonly #plain = new Outbox<Submit>((all) => this.#tryOrSpool(all));
-  // One try at a time, so that no job of a group overtakes an earlier one that ends in the spool.
-  readonly #grouped = new Outbox<Submit>((all) => this.#tryOrSpool(all), { overlap: false });
-  #lastWait = Promise.resolve(true);
+  readonly #always = new Outbox<Submit>((all) => this.#spool(all));
+  // Jobs of groups and batches take turns, so that none overtakes one that goes another way.
+  readonly #grouped = new Outbox<Submit>((all) => this.#handleInOrder(all), { overlap: false });
 
   constructor(dir: string) {
     this.#folder = new Folder(resolve(/* turbopackIgnore: true */ dir));
@@ -64,11 +53,13 @@ class Spool implements SpoolBackend {
   }
 
   submit(jobs: NewJobs, entries: Entry[]): void {
-    const submit = { jobs, entries, time: reserveTime(entries.length), began: performance.now() };
-    const mode = jobs.spool ?? state.config.spool;
-    if (mode === false) void this.#bypass(submit, entries, !entries[0]?.hasOwnKey);
-    else if (mode === "always") void this.#spool([submit], { always: true });
-    else (entries[0]?.grouped ? this.#grouped : this.#plain).add(submit);
+    this.#background.noteSubmit();
+    const mode = jobs.spool ?? state.config.spool ?? true;
+    const time = reserveTime(entries.length);
+    const submit = { jobs, entries, mode, time, began: performance.now() };
+    if (entries[0]?.grouped) this.#grouped.add(submit);
+    else if (mode) (mode === "always" ? this.#always : this.#plain).add(submit);
+    else sendDirectly(entries, { temporary: !jobs.options.idempotencyKey, patient: false });
   }
 
   async status(): Promise<SpoolStatus> {
@@ -77,22 +68,27 @@ class Spool implements SpoolBackend {
     return { files, bytes, oldestAgeS, refused: await this.#folder.countRefused() };
   }
 
-  #hasFileBefore(time: number): Promise<boolean> {
-    return this.#folder.hasFileBefore(time).catch(() => false); // the next survey logs the error
+  async #handleInOrder(submits: Submit[]): Promise<void> {
+    while (submits[0]) {
+      const { mode } = submits[0];
+      const end = submits.findIndex((submit) => submit.mode !== mode);
+      const run = submits.splice(0, end < 0 ? submits.length : end);
+      if (mode === "always") await this.#spool(run);
+      else await (mode ? this.#tryOrSpool(run) : this.#bypass(run));
+    }
   }
 
   async #tryOrSpool(submits: Submit[]): Promise<void> {
-    if (this.#folder.has(this.#background.outageFile)) return this.#spool(submits, {});
-    const isBehind = submits.some(follows) && (await this.#hasFileBefore(Infinity));
+    if (this.#folder.has(this.#background.outageFile)) return this.#spool(submits);
+    const isBehind = submits.some(follows) && (await this.#folder.hasFileBefore(Infinity));
     const free = submits.filter((submit) => !(isBehind && follows(submit)));
     const cause = await this.#try(free).catch((error: Error) => error);
-    const left = submits.filter(({ entries }) => unsettled(entries).length);
-    if (left.length) await this.#spool(left, { cause });
+    if (openEntries(submits).length) await this.#spool(submits, cause);
   }
 
   async #try(submits: Submit[]): Promise<Error | undefined> {
     let waitedMs = performance.now() - (submits[0]?.began ?? 0);
-    for (const part of splitIntoRequests(submits.flatMap(({ entries }) => entries))) {
+    for (const part of splitIntoRequests(openEntries(submits))) {
       const error = await tryEachUrl(part, false, Math.max(TRY_MS - waitedMs, TRY_MS / 4));
       if (error) return error;
       waitedMs = 0;
@@ -100,19 +96,18 @@ class Spool implements SpoolBackend {
     return undefined;
   }
 
-  async #spool(submits: Submit[], { always, cause }: Reason): Promise<void> {
-    if (!this.#folder.usage) await this.#folder.survey().catch(() => {}); // the write will say why
-    const files = submits.flatMap((submit) => this.#write(submit));
-    for (const { name } of files) this.#background.noteFile(name);
-    if (files.length && (cause || this.#background.outageFile)) this.#background.noteOutage(cause);
-    try {
-      if (!always || this.#folder.unsynced.size > UNSYNCED_MAX)
-        await this.#folder.sync(files.map(({ name }) => name));
-      for (const { part } of files)
-        for (const entry of part) entry.settle({ idempotencyKey: entry.key });
-    } catch (error) {
-      for (const { submit, part } of files) this.#fallBack(submit, part, error as Error);
-    }
+  /** Writes the open jobs to files. From the first that cannot be written, they bypass the spool. */
+  async #spool(submits: Submit[], cause?: Error): Promise<void> {
+    const files = new Map<string, Entry[]>();
+    const report = ({ message }: Error) =>
+      log("error", `the spool in ${this.#folder.path} cannot take a job: ${message}`, "write");
+    await this.#write(submits, files).catch(report);
+    if (files.size && (cause || this.#background.outageFile)) this.#background.noteOutage(cause);
+    const mustSync = submits[0]?.mode !== "always" || this.#folder.unsynced.size > UNSYNCED_MAX;
+    await this.#folder.sync(mustSync ? [...files.keys()] : []).then(() => {
+      for (const entry of [...files.values()].flat()) entry.settle({ idempotencyKey: entry.key });
+    }, report);
+    if (openEntries(submits).length) await this.#bypass(submits);
   }
 
   /** Fails the jobs that muster would certainly refuse. */
@@ -129,41 +124,35 @@ class Spool implements SpoolBackend {
     }
   }
 
-  #write(submit: Submit): { submit: Submit; part: Entry[]; name: string }[] {
-    this.#check(submit);
-    const parts = splitIntoRequests(unsettled(submit.entries));
-    const files = [];
-    try {
-      for (const part of parts) {
-        const name = this.#folder.write(
-          submit.time++,
-          part.map(({ line }) => `${line}\n`).join(""),
-        );
+  async #write(submits: Submit[], files: Map<string, Entry[]>): Promise<void> {
+    if (!this.#folder.usage) await this.#folder.survey();
+    for (const submit of submits) {
+      this.#check(submit);
+      for (const part of splitIntoRequests(unsettled(submit.entries))) {
+        const text = part.map(({ line }) => `${line}\n`).join("");
+        const name = this.#folder.write(submit.time++, text);
+        this.#background.noteFile(name);
         for (const entry of part) entry.mayExist = true;
-        files.push({ submit, part, name });
+        files.set(name, part);
       }
-    } catch (error) {
-      this.#fallBack(submit, parts.slice(files.length).flat(), error as Error);
     }
-    return files;
   }
 
-  #fallBack(submit: Submit, entries: Entry[], { message }: Error): void {
-    log("error", `the spool in ${this.#folder.path} cannot take a job: ${message}`, "write");
-    void this.#bypass(submit, entries, false);
-  }
-
-  /** Sends jobs as without a spool, unless they would overtake spooled ones. */
-  async #bypass(submit: Submit, entries: Entry[], temporary: boolean): Promise<void> {
-    const send = () => sendDirectly(entries, { temporary, patient: false });
-    if (!follows(submit)) return send();
-    const isNext = async () => !(await this.#hasFileBefore(submit.time));
-    const end = performance.now() + TRY_MS;
-    // Listings end in any order, so each waits for the one before.
-    this.#lastWait = this.#lastWait.then(() => poll(isNext, end));
-    if (await this.#lastWait) return send();
-    const message = `it must follow jobs that still wait in the spool in ${this.#folder.path}`;
-    failUnsettled(entries, new MusterError("spool_behind", message));
+  /** Sends the open jobs as without a spool, except those that could overtake spooled ones. */
+  async #bypass(submits: Submit[]): Promise<void> {
+    const { time, began } = submits.at(-1) as Submit;
+    const waitedMs = () => performance.now() - began;
+    const followers = openEntries(submits.filter(follows));
+    const givesUp = () => waitedMs() >= TRY_MS;
+    if (followers.length && !(await this.#background.awaitDelivery(time, givesUp))) {
+      const message = `it could overtake jobs that wait in the spool in ${this.#folder.path}`;
+      failUnsettled(followers, new MusterError("spool_behind", message));
+    }
+    const entries = openEntries(submits);
+    const sending = sendAllInOrder(entries, { temporary: false, patient: false });
+    // Later submits wait as long as one try may take, but not for the retries of an outage.
+    const turnMs = TRY_MS * splitIntoRequests(entries).length - waitedMs();
+    await Promise.race([sending, pause(Math.max(turnMs, 0))]);
   }
 }
 

@@ -10,6 +10,7 @@ import { text } from "node:stream/consumers";
 import { after, before, describe, type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { buildSync } from "esbuild";
+import type { Job, Submitted } from "../../src/index.js";
 
 const PRELUDE = `const fs = require("node:fs");
 const muster = require("../node.js");
@@ -28,7 +29,7 @@ describe("the spool", () => {
   after(() => fs.rmSync(root, { recursive: true }));
 
   /** Runs a script to its end, beside a server that leaves its first submits unanswered. */
-  async function run(t: TestContext, script: string, { unanswered = 0 } = {}) {
+  async function run(t: TestContext, script: string, { unanswered = 0, env = {} } = {}) {
     const stored: unknown[] = [];
     const server = http.createServer(async (request, response) => {
       const body = await text(request);
@@ -43,7 +44,7 @@ describe("the spool", () => {
     const MUSTER_URL = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     fs.mkdirSync(MUSTER_SPOOL);
     fs.writeFileSync(`${cwd}/app.js`, `${PRELUDE}\n(async () => { ${script} })();`);
-    const options = { cwd, env: { MUSTER_SPOOL, MUSTER_URL }, timeout: 60_000 };
+    const options = { cwd, env: { MUSTER_SPOOL, MUSTER_URL, ...env }, timeout: 60_000 };
     const { stdout } = await promisify(execFile)(process.execPath, ["app.js"], options);
     const files = fs.readdirSync(MUSTER_SPOOL).filter((name) => name.endsWith(".jsonl"));
     return { printed: stdout && JSON.parse(stdout), stored, files };
@@ -97,6 +98,57 @@ describe("the spool", () => {
     assert.deepEqual(stored, [0, 1, 2, 3]);
   });
 
+  test("unawaited submits keep their order, whatever their `spool` is", async (t) => {
+    const { stored } = await run(
+      t,
+      `performance.now = () => 0;
+      const modes = [false, false, false, true, "always", false, true];
+      await Promise.all(modes.map((spool, i) => echo.submit(i, { groupKey: "g", ordered: true, spool })));`,
+    );
+    assert.deepEqual([...new Set(stored)], [0, 1, 2, 3, 4, 5, 6]);
+  });
+
+  test("a callback does not overtake unawaited members that cannot spool", async (t) => {
+    const { stored } = await run(
+      t,
+      `performance.now = () => 0;
+      echo.submitMany(Array(5000).fill("member"), { batch: "b", spool: false });
+      await echo.submit("callback", { after: "b" });`,
+    );
+    assert.equal(stored.indexOf("callback"), 5000);
+  });
+
+  test("a hanging submit that cannot spool does not hold up those that can", async (t) => {
+    const { files } = await run(
+      t,
+      `echo.submit(1, { groupKey: "a", spool: false });
+      await echo.submit(2, { groupKey: "b" });
+      process.exit();`,
+      { unanswered: Infinity },
+    );
+    assert.equal(files.length, 1);
+  });
+
+  test("delivery starts without a submit if .env is loaded after the library", async (t) => {
+    const { stored } = await run(
+      t,
+      `const file = "spool/1000000000000000-00000000-1.jsonl";
+      fs.writeFileSync(file, '{"kind":"echo","idempotency_key":"k","args":1}');
+      process.env.MUSTER_SPOOL = "spool";
+      while (fs.existsSync(file)) await require("node:timers/promises").setTimeout(10);`,
+      { env: { MUSTER_SPOOL: "" } },
+    );
+    assert.deepEqual(stored, [1]);
+  });
+
+  test("the type of a handle can be extended, and mocked without the spool's fields", () => {
+    interface Extended extends Awaited<ReturnType<Job["submit"]>> {
+      note?: string;
+    }
+    type Data = "id" | "watchToken" | "batchWatchToken" | "duplicate";
+    ({}) as Pick<Submitted, Data | "get" | "result" | "cancel"> satisfies Extended;
+  });
+
   test("one worker of a cluster has the lock, however long the path is", async (t) => {
     const { printed } = await run(
       t,
@@ -135,12 +187,12 @@ describe("the spool", () => {
     const { printed } = await run(
       t,
       `const name = "1000000000000000-00000000-1.jsonl";
-      fs.writeFileSync("spool/" + name, "x\\n".repeat(100_001));
+      fs.writeFileSync("spool/" + name, "x\\n".repeat(10_001));
       await echo.submit(1, always);
       while ((await muster.spoolStatus()).files);
       print(fs.readFileSync("spool/refused/" + name + ".txt", "utf8").slice(0, 100));`,
     );
-    assert.match(printed, /100,000 lines/);
+    assert.match(printed, /10,000 lines/);
   });
 
   test("the entry point for edge runtimes imports nothing of Node's", () => {
