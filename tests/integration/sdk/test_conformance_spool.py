@@ -354,6 +354,26 @@ class Delivery(OutageCase):
         self.assertEqual(app.stored(), [1] * app.started)
 
     @in_each_language
+    def test_a_short_lived_process_delivers_what_others_left(self, app: App) -> None:
+        def leaves_no_file() -> bool:
+            process = app.start(MUSTER_URL=self.url)
+            self.assertIn("id", process.try_submit(1, spool=False))
+            process.close()
+            self.assertEqual(process.program.wait(), 0)
+            return not app.files()
+        app.leave_file(app.line("left"))
+        wait_for(leaves_no_file, "an exit that leaves no file")
+        self.assertIn("left", app.stored())
+
+    @in_each_language
+    def test_a_plain_unique_job_follows_no_others(self, app: App) -> None:
+        app.leave_file(app.line("held", queue=self.fill_queue(app)))
+        process = app.start(MUSTER_URL=self.url)
+        self.assertIn("id", process.try_submit(1, unique_key="u", spool=False))
+        self.assertFits(process.try_submit(2, spool=False, **ORDERED),
+                        {"thrown": {"code": "spool_behind", "message": Has("could overtake")}})
+
+    @in_each_language
     def test_a_line_too_large_for_a_proxy_holds_up_no_other(self, app: App) -> None:
         app.gateway.switch("forward_if_small")
         app.leave_file(app.line(1) + app.line("x" * 20_000) + app.line(2))
@@ -421,6 +441,13 @@ class BadInput(OutageCase):
         app.folder.parent.mkdir()
         app.folder.touch()
         self.assert_bypasses_the_spool(app, app.start(), 1)
+
+    @in_each_language
+    def test_a_folder_that_cannot_be_made_is_logged_before_an_outage(self, app: App) -> None:
+        app.folder.parent.mkdir(0o500)
+        process = app.start(wrapper=OBEYING_MODES, MUSTER_URL=self.url)
+        self.assertIn("id", process.try_submit(1))
+        process.await_log(str(app.folder))
 
     @in_each_language
     def test_a_read_only_folder(self, app: App) -> None:
