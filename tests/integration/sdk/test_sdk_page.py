@@ -47,6 +47,10 @@ export const blockedIsOptional = (row: Omit<QueueInfo, "blocked">): QueueInfo =>
 export const blockedIsListed = async (): Promise<number[]> =>
   (await (await import("muster-jobs")).listQueues()).map((row) => row.blocked);
 
+type Sent = Awaited<ReturnType<typeof startImport>>;
+export interface SentCanBeExtended extends Sent { note: string }
+export const spooledIsOptional = (mock: Omit<Sent, "spooled" | "idempotencyKey">): Sent => mock;
+
 export async function wrong() {
   const { greet } = await import("./jobs.js");
   // @ts-expect-error: the args are typed

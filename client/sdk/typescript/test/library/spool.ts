@@ -10,7 +10,6 @@ import { text } from "node:stream/consumers";
 import { after, before, describe, type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { buildSync } from "esbuild";
-import type { Job, Submitted } from "../../src/index.js";
 
 const PRELUDE = `const fs = require("node:fs");
 const muster = require("../node.js");
@@ -139,14 +138,6 @@ describe("the spool", () => {
       { env: { MUSTER_SPOOL: "" } },
     );
     assert.deepEqual(stored, [1]);
-  });
-
-  test("the type of a handle can be extended, and mocked without the spool's fields", () => {
-    interface Extended extends Awaited<ReturnType<Job["submit"]>> {
-      note?: string;
-    }
-    type Data = "id" | "watchToken" | "batchWatchToken" | "duplicate";
-    ({}) as Pick<Submitted, Data | "get" | "result" | "cancel"> satisfies Extended;
   });
 
   test("one worker of a cluster has the lock, however long the path is", async (t) => {
