@@ -1,7 +1,7 @@
 """Submits inside the application's PostgreSQL transaction, with muster.submit()."""
 import re
 import sys
-from inspect import iscoroutinefunction
+from inspect import isawaitable, iscoroutinefunction
 from itertools import groupby, islice
 from typing import Any
 
@@ -47,7 +47,16 @@ def _build_statements(package: str, jobs: list[dict[str, Any]]) -> list[tuple[An
 
 
 def _key_from_row(row: Any) -> str:
-    return str(row["submit"] if isinstance(row, dict) else row[0])
+    return row if isinstance(row, str) else str(row["submit" if isinstance(row, dict) else 0])
+
+
+def _fetch_rows(database: Any, result: Any) -> Any:
+    """A cursor has the rows itself, while a connection or a session returns an object with them."""
+    return (database if hasattr(database, "fetchall") else result).fetchall()
+
+
+async def _resolve(value: Any) -> Any:
+    return await value if isawaitable(value) else value
 
 
 def insert_jobs(database: Any, jobs: list[dict[str, Any]]) -> list[str]:
@@ -55,8 +64,7 @@ def insert_jobs(database: Any, jobs: list[dict[str, Any]]) -> list[str]:
         raise TypeError(f"this {type(database).__name__} is async; use await asubmit_sql()")
     package, rows = _package_of(database), []
     for statement in _build_statements(package, jobs):
-        result = database.execute(*statement)
-        rows += (result if package else database).fetchall()
+        rows += _fetch_rows(database, database.execute(*statement))
     return [*map(_key_from_row, rows)]
 
 
@@ -83,6 +91,6 @@ async def asubmit_sql(cursor: Any, *submissions: Submission[Any]) -> list[str]:
             if package == "asyncpg":
                 rows += await cursor.fetch(text, *values)
             else:
-                result = await cursor.execute(text, values)
-                rows += result.fetchall() if package else await cursor.fetchall()
+                result = await _resolve(cursor.execute(text, values))
+                rows += await _resolve(_fetch_rows(cursor, result))
     return [*map(_key_from_row, rows)]

@@ -107,6 +107,15 @@ class Down(unittest.TestCase):
             unittest.TestSuite([Case()]).debug()
         self.assertEqual([fake.args_of(echo), inbox()], [[{"value": 1}, {"value": 2}], []])
 
+    def test_a_rollback_treats_a_job_that_opts_out_as_without_the_setting(self):
+        waiting = muster.job("waiting", after_commit=True, sql=False)(echo.function)
+        for alias in "default", None:
+            with django.test.override_settings(MUSTER_SQL_DATABASE=alias), Fake() as fake:
+                with rolled_back():
+                    echo.using(sql=False).submit("stays")
+                    waiting.submit("dropped")
+            self.assertEqual([job.args for job in fake.all], [{"value": "stays"}])
+
     def test_wrong_settings(self):
         for alias, advice in {"other": "DATABASES", True: "DATABASES", "without_right": "denied",
                               "without_schema": "does not exist; run"}.items():

@@ -66,3 +66,15 @@ class Drivers(unittest.IsolatedAsyncioTestCase):
         async with await psycopg.AsyncConnection.connect(row_factory=psycopg.rows.dict_row) as one:
             keys = await muster.asubmit_sql(one.cursor(), *JOBS)
         self.check_inbox(keys)
+
+    async def test_connections_of_psycopg(self):
+        with psycopg.connect(autocommit=True, row_factory=psycopg.rows.scalar_row) as one:
+            self.check_inbox(muster.submit_sql(one, *JOBS))
+        async with await psycopg.AsyncConnection.connect(autocommit=True) as one:
+            self.check_inbox(await muster.asubmit_sql(one, *JOBS))
+
+    async def test_a_sync_session_in_a_coroutine(self):
+        with orm.Session(create_engine("postgresql+psycopg://", poolclass=NullPool)) as session:
+            keys = await muster.asubmit_sql(session, *JOBS)
+            session.commit()
+        self.check_inbox(keys)
