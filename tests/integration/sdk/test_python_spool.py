@@ -66,6 +66,13 @@ class Spool(WebCase):
                                   environment=self.variables())
         self.run_application("submit_parent")
 
+    def test_a_held_job_does_not_prolong_an_outage(self):
+        self.muster("limit", "set", "--queue=full", "--max-waiting=1")
+        self.assertIn("muster answers again", self.run_application("held_after_an_outage"))
+
+    def test_a_failed_sync_is_logged(self):
+        self.run_application("failing_disk")
+
     def test_threads_share_one_spool(self):
         self.run_application("first_submits_race")
 

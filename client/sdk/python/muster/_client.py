@@ -50,7 +50,7 @@ class Submission(Generic[R]):
     # Options that apply unless the caller or a hook sets them.
     _defaults: dict[str, Any] = field(default_factory=dict, repr=False)
     _after_commit: bool = field(default=False, repr=False)
-    _early_id: str | None = field(default=None, repr=False)  # Django's substitute, if it spools
+    _early_id: str | None = field(default=None, repr=False)  # for Django's result, if it spools
 
     def submit(self) -> Submitted[R]:
         """Returns when the job is on the broker's disk or in the spool, or raises SubmitError."""
@@ -167,7 +167,7 @@ def jobs_within_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[
 def _to_entry(submission: Submission[R], keys: Iterator[str], has_spool: bool) -> Entry:
     job = _to_job(submission)
     mode = has_spool and submission.options.get("spool", config.spool)
-    # As the key, the substitute also finds a job that an unanswered try has stored without it.
+    # The early ID is the key, so the job is found even if the first try stored it without the meta.
     early_id = submission._early_id if mode else None
     entry = Entry(job, job.get("idempotency_key") or early_id or next(keys), mode)
     if early_id and "meta" not in submission.options:
@@ -178,12 +178,13 @@ def _to_entry(submission: Submission[R], keys: Iterator[str], has_spool: bool) -
 def _send_or_spool(submissions: list[Submission[R]],
                    block: bool) -> tuple[list[Entry], Iterable[Future[None]]]:
     """Returns the entries, and the futures to wait for in turn until all have an outcome."""
-    in_handler = config.is_worker  # in any thread, such a submit neither spools nor fails fast
-    spool, outbox = None if in_handler else get_spool(), get_outbox()
+    in_worker = config.is_worker  # none of its threads spools or fails fast
+    spool = None if in_worker else get_spool()
+    outbox = get_outbox()
     entries = [_to_entry(each, outbox.keys, spool is not None) for each in submissions]
     if spool:
         return entries, spool.submit(entries, block)
-    return entries, [outbox.send(entries, "timeout" if in_handler else "fail_fast", block=block)]
+    return entries, [outbox.send(entries, "timeout" if in_worker else "fail_fast", block=block)]
 
 
 def _submit(submissions: list[Submission[R]], alone: bool = False) -> list[Submitted[R]]:

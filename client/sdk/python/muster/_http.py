@@ -25,12 +25,13 @@ DEFAULT_URL = "http://127.0.0.1:7680"
 MALFORMED = ValueError, LookupError, TypeError, AttributeError  # raised by an unexpected body
 _URL = re.compile(r"https?://([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?(/[\w.~%/-]*)?", re.ASCII)
 _IDLE_MAX = 2  # seconds; a firewall may silently drop a connection that idles longer
-# What an error says about a job: muster will never take it, may take it later, or was not reached.
+# muster will never take the job.
 REFUSED_CODES = {"invalid", "too_big", "key_conflict", "batch_ended", "too_few_members",
                  "batch_cycle", "batch_conflict"}
+# muster may take the job later.
 HELD_CODES = {"queue_full", "parked_full", "too_many_lanes", "shard_away", "denied",
               "unknown_field"}
-NO_BROKER_CODES = {"unreachable", "no_broker", "timeout", "shutting_down"}
+NO_BROKER_CODES = {"unreachable", "no_broker", "timeout"}  # no broker has answered
 _PERMANENT_CODES = REFUSED_CODES | {"denied", "too_many_lanes", "queue_full"}
 # The part of muster's message that says whether one request stored the job. It is removed, because
 # a SubmitError says that about all tries together.
@@ -159,6 +160,7 @@ class Call:
     """
 
     _failovers = 0  # shared, so that a call begins with the URL that worked last
+    _last_response: HTTPResponse
 
     def __init__(self, wait: float = 0, limit: float = math.inf, token: str | None = None, *,
                  single_try: bool = False) -> None:

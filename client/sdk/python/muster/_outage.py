@@ -47,7 +47,7 @@ class Outage:
         if self._asking.acquire(blocking=False):
             while self._timeout:
                 with suppress(Failure):
-                    if call.send_and_parse("GET", "/readyz", lambda raw: json.loads(raw)["ready"]):
+                    if call.send_and_parse("GET", "/readyz", json.loads) == {"ready": True}:
                         self._timeout, self._answered_at = 0, time.monotonic()
                 if self._timeout and not call.fail_over():
                     break

@@ -34,7 +34,7 @@ class Entry:
         self.job, self.key, self.spool = job, key, spool
         self.line = to_json({**job, "idempotency_key": key}).encode()
         self.has_generated_key = "idempotency_key" not in job
-        self.has_temporary_key = self.has_generated_key and not spool  # an outage may outlast one
+        self.has_temporary_key = self.has_generated_key and not spool  # a spooled job outlasts it
         self.can_merge = not self.has_generated_key or "unique_key" in job
         # A grouped job always goes to the lowest shard, whatever its key is.
         self.grouped = any(map(job.get, GROUPING))
@@ -65,7 +65,8 @@ class Entry:
 
 Answer = dict[str, Any] | Failure
 Post = tuple[list[Entry], Future[None]]  # one caller's jobs, and the future that it waits for
-# How long a submit is retried: for the timeout, until an outage is known, or not, since it spools.
+# With "timeout", a submit is retried for the whole timeout, and with "fail_fast" until an outage is
+# known. With "spool", it gets a single try.
 Patience = Literal["timeout", "fail_fast", "spool"]
 
 

@@ -2,6 +2,7 @@
 import asyncio
 import copy
 import dataclasses
+import errno
 import multiprocessing
 import os
 import pathlib
@@ -161,6 +162,23 @@ def settings_override_variables():
     os.environ["MUSTER_FAIL_FAST"] = "Off"
     muster.configure(spool_dir="")
     assert always.submit("a").id and muster._config.config.fail_fast is False
+
+
+def held_after_an_outage():
+    with begin_outage():
+        muster.submit_many(map(note.using(queue="full").prepare, "ab"))
+    muster.configure(url=os.environ["MUSTER_URL"])
+    wait_for(lambda: not muster._spool.get_spool().background.is_spooling, "the outage's end")
+
+
+def failing_disk():
+    def fail(file):
+        raise OSError(errno.EIO, "the disk is broken")
+    os.fsync = fail
+    with begin_outage(), check.assertLogs("muster", "ERROR") as logs:
+        always.submit("a")
+        wait_for(lambda: "the disk is broken" in str(logs.output), "an error in the log")
+    end_outage()
 
 
 def worker():

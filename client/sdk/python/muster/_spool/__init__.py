@@ -16,7 +16,7 @@ from .delivery import follows_others
 from .folder import Folder, SpoolStatus
 
 
-def _passes_checks(entry: Entry) -> bool:
+def _fail_if_invalid(entry: Entry) -> None:
     """Gives the entry an error if muster would certainly refuse it."""
     try:
         if fault := find_option_fault(entry.job):
@@ -24,7 +24,6 @@ def _passes_checks(entry: Entry) -> bool:
         check_settings_and_size(entry.job["kind"], entry.job["args"])
     except MusterError as error:
         entry.outcome = error
-    return entry.is_unanswered()
 
 
 class Spool:
@@ -37,37 +36,43 @@ class Spool:
         """Sends or spools the jobs. The caller waits for each future before it takes the next."""
         self.background.note_submit()
         for mode, group in groupby(entries, lambda entry: entry.spool):
-            run, began, outbox = [*group], time.time(), get_outbox()
-            follows = any(follows_others(entry.job) for entry in run)
+            part, began, outbox = list(group), time.time(), get_outbox()
+            follows = any(follows_others(entry.job) for entry in part)
             may_try = mode is True and not (
-                self.background.is_in_outage or follows and self.folder.has_files())
-            first_try = outbox.send(run, "spool", block=block) if may_try else None
+                self.background.is_spooling or follows and self.folder.has_files())
+            first_try = outbox.send(part, "spool", block=block) if may_try else None
             if block:
-                self._write_unanswered(run, began, first_try)
-            elif follows:  # gathered coroutines take their places before they first wait
-                yield self._ordered_thread.submit(self._write_unanswered, run, began, first_try)
+                self._write_unanswered(part, began, first_try)
+            elif follows:  # one thread keeps the order of submits in asyncio.gather()
+                yield self._ordered_thread.submit(self._write_unanswered, part, began, first_try)
             else:
-                if first_try:
-                    yield first_try
-                if mode and any(map(Entry.is_unanswered, run)):
-                    yield outbox.step_threads.submit(self._write_unanswered, run, began, None)
-            if any(map(Entry.is_pending, run)):
-                yield outbox.send(run, "fail_fast", block=block)
+                yield from self._write_in_thread(part, began, first_try)
+            if any(map(Entry.is_pending, part)):
+                yield outbox.send(part, "fail_fast", block=block)
 
-    def _write_unanswered(self, run: list[Entry], began: float,
+    def _write_in_thread(self, part: list[Entry], began: float,
+                         first_try: Future[None] | None) -> Iterator[Future[None]]:
+        if first_try:
+            yield first_try
+        if part[0].spool and any(map(Entry.is_unanswered, part)):
+            yield get_outbox().step_threads.submit(self._write_unanswered, part, began, None)
+
+    def _write_unanswered(self, part: list[Entry], began: float,
                           first_try: Future[None] | None) -> None:
         """Jobs that cannot spool are left pending, unless they would overtake spooled ones."""
         if first_try:
             first_try.result()
-        due = [one for one in run if one.spool and one.is_unanswered() and _passes_checks(one)]
+        due = [one for one in part if one.spool and one.is_unanswered()]
+        for entry in due:
+            _fail_if_invalid(entry)
         try:
-            for part in split_into_requests(due):
-                self._write(part, began)
+            for request in split_into_requests(list(filter(Entry.is_unanswered, due))):
+                self._write(request, began)
         except OSError as error:
-            self.folder.report("cannot take jobs", error)
-        for entry in filter(Entry.is_unanswered, run):
+            self.folder.report(f"the spool {self.folder.path} cannot take jobs", error)
+        for entry in filter(Entry.is_unanswered, part):
             entry.given_up = False
-        followers = [one for one in run if one.is_pending() and follows_others(one.job)]
+        followers = [one for one in part if one.is_pending() and follows_others(one.job)]
         if followers and not self.background.wait_for_delivery(began):
             for entry in followers:
                 entry.outcome = MusterError(
@@ -77,7 +82,7 @@ class Spool:
     def _write(self, entries: list[Entry], began: float) -> None:
         data = b"".join(entry.spooled_line() + b"\n" for entry in entries)
         self.background.add_file(data, began, sync=entries[0].spool != "always")
-        if entries[0].given_up:
+        if entries[0].given_up and not entries[0].waits_for_shard():
             self.background.begin_outage(entries[0].outcome)
         for entry in entries:
             entry.outcome = {"spooled": True}

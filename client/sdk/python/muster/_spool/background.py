@@ -1,4 +1,4 @@
-"""The spool's two threads: one delivers, and one syncs the files that were written without."""
+"""The spool's two threads: one delivers, and one syncs the files written without a sync."""
 import _thread
 import logging
 import os
@@ -25,7 +25,7 @@ _UNSYNCED_MAX = 1000
 class Background:
     def __init__(self, folder: Folder) -> None:
         self._folder, self._pid = folder, os.getpid()
-        self.is_in_outage = self._has_submitted = False
+        self.is_spooling = self._has_submitted = False
         self._is_stuck = False  # the last pass has failed, or has held jobs
         self._newest_own = ""
         self._unsynced: set[str] = set()
@@ -54,8 +54,8 @@ class Background:
             self._wake.set()
 
     def begin_outage(self, cause: object) -> None:
-        if not self.is_in_outage:
-            self.is_in_outage = True
+        if not self.is_spooling:
+            self.is_spooling = True
             log(logging.WARNING, f"spooling jobs in {self._folder.path}: {cause}")
 
     def wait_for_delivery(self, began: float) -> bool:
@@ -89,31 +89,32 @@ class Background:
         while os.getpid() == self._pid:
             self._wake.clear()
             began = time.thread_time()
-            if config.spool_dir == self._folder.path and not config.fake and not self._look():
+            if config.spool_dir == self._folder.path and not config.fake and not self._try_pass():
                 time.sleep(min(_REST_FACTOR * (time.thread_time() - began), _REST_MAX))
             if self._is_stuck:
                 time.sleep(_IDLE_PAUSE)
             elif self._wake.wait(_IDLE_PAUSE):
                 time.sleep(_SHORT_PAUSE)  # more files may follow
 
-    def _look(self) -> bool:
+    def _try_pass(self) -> bool:
         """Makes a pass, unless another process does. Returns whether it has left nothing behind."""
-        awaited = self.is_in_outage and self._newest_own  # under load, there are always newer files
+        awaited = self.is_spooling and self._newest_own  # under load, there are always newer files
         try:
             _, newest = self._folder.survey()
             if newest or self._has_submitted:  # a wrong folder must show before the first outage
                 self._folder.ensure_writable()
-            with self._folder.try_lock() as is_ours:
-                self._is_stuck = bool(newest) and is_ours and not Pass(self._folder).deliver(newest)
-            if awaited and not self._folder.has(awaited):
-                self.is_in_outage = False
+            with self._folder.try_lock() as has_lock:
+                self._is_stuck = has_lock and not Pass(self._folder).deliver(newest)
+            if awaited and (has_lock or not self._folder.owns(awaited)):
+                self.is_spooling = False
                 news = "holds jobs, but muster answers again" if self._is_stuck else "has caught up"
                 log(logging.WARNING, f"the spool {self._folder.path} {news}")
             refresh_max_payload()
         except Exception as error:
             self._is_stuck = True
-            if isinstance(error, Failure) and self._folder.has(self._newest_own):
+            if isinstance(error, Failure) and self._folder.owns(self._newest_own):
                 self.begin_outage(error)
             if not isinstance(error, Failure) or not error.temporary or error.proxy_status:
-                self._folder.report("does not work", error)
-        return not self._is_stuck and is_ours
+                self._folder.report(f"the spool {self._folder.path} does not work", error)
+            return False
+        return not self._is_stuck and has_lock

@@ -46,11 +46,11 @@ class _Line:
         left = given - round(age_of(self.file.name) * 1000)
         if match[1] == b"expires_in" and left <= 0:
             raise MusterError("the job has expired in the spool", "expired")
-        return b'"%b":"%dms"' % (match[1], given and max(1, left))  # 0 would mean the default
+        return b'"%b":"%dms"' % (match[1], max(1, left) if given else 0)  # 0 means the default
 
 
 def _ends_pass(failure: Failure) -> bool:
-    """Whether other lines would fail in the same way."""
+    """Whether other lines would fail in the same way, as with a wrong token (401) or Host (421)."""
     return failure.status in (401, 421) or (
         failure.code not in REFUSED_CODES | HELD_CODES and failure.proxy_status != 413)
 
@@ -80,7 +80,7 @@ class Pass:
     def deliver(self, newest: str) -> bool:
         """Returns False if lines are held, and raises a failure that concerns all lines."""
         # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
-        for name in filter(self._folder.has, sorted(self._folder.names())):
+        for name in filter(self._folder.owns, sorted(self._folder.names())):
             if name <= newest and (data := self._folder.read_or_refuse(name)):
                 file = _File(name)
                 for text in filter(bytes.strip, io.BytesIO(data)):
@@ -133,4 +133,4 @@ class Pass:
             line.file.refuse(line.text, failure)
         else:
             self._hold(line)
-            self._folder.report(f"holds jobs that muster cannot take ({failure.code})", failure)
+            self._folder.report(f"jobs wait in {self._folder.path}: {failure.code}", failure)

@@ -1,4 +1,5 @@
 """The spool's folder, which several processes share: its files, its lock, and refused/."""
+import errno
 import logging
 import math
 import os
@@ -8,7 +9,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 
 from .._config import DJANGO_LOGGER, config
@@ -77,14 +78,14 @@ class Folder:
         """Logs a lasting condition, at most once a minute."""
         if time.monotonic() - self._logged_at.get(condition, -math.inf) >= _LOG_PAUSE:
             self._logged_at[condition] = time.monotonic()
-            log(level, f"the spool {self.path} {condition}: {detail}")
+            log(level, f"{condition}: {detail}")
 
     def ensure_writable(self) -> None:
         os.makedirs(self.path, 0o700, exist_ok=True)
         if not os.access(self.path, os.W_OK):
             raise OSError("the folder is not writable")
 
-    def has(self, name: str) -> bool:
+    def owns(self, name: str) -> bool:
         """Whether this is the name of a regular file of our user."""
         if not name:
             return False
@@ -92,7 +93,8 @@ class Folder:
             found = os.lstat(f"{self.path}/{name}")
             if stat.S_ISREG(found.st_mode) and (os.name == "nt" or found.st_uid == os.geteuid()):
                 return True
-            self.report("ignores what is another user's, or no file", name, logging.WARNING)
+            self.report(f"a file in {self.path} is not delivered", f"{name} belongs to "
+                        "another user, or is not a regular file", logging.WARNING)
         return False
 
     def names(self) -> Iterator[str]:
@@ -100,14 +102,14 @@ class Folder:
         for name in _list_folder(self.path):
             if _NAME.fullmatch(name):
                 yield name
-            elif name[0] == "." and _NAME.fullmatch(name, 1) and self.has(name):
+            elif name[0] == "." and _NAME.fullmatch(name, 1) and self.owns(name):
                 with suppress(OSError):
                     if time.time() - os.path.getmtime(f"{self.path}/{name}") > _HIDDEN_AGE_MAX:
                         os.unlink(f"{self.path}/{name}")
 
     def has_files(self, before: float = math.inf) -> bool:
         with suppress(OSError):
-            return any(int(name[:16]) < before and self.has(name) for name in self.names())
+            return any(int(name[:16]) < before and self.owns(name) for name in self.names())
         return False
 
     def survey(self) -> tuple[SpoolStatus, str]:
@@ -137,7 +139,8 @@ class Folder:
         if size > _FILE_BYTES_MAX:
             raise OSError("the job is larger than 64 MiB")
         if usage.files >= config.spool_max_files or usage.bytes + size > config.spool_max_bytes:
-            raise OSError("it is at its limit; raise spool_max_files or spool_max_bytes")
+            unit = "files" if usage.files >= config.spool_max_files else "bytes"
+            raise OSError(f"it is at its limit; raise spool_max_{unit}")
         name = f"{self.next_stamp(began):016}-{self._writer}-{size}.jsonl"
         self.write(name, data, sync)
         usage.files += 1
@@ -159,10 +162,15 @@ class Folder:
 
     def sync(self, *names: str) -> None:
         for name in names:
-            with suppress(OSError), ExitStack() as stack:  # it may be gone, or a folder on Windows
+            try:
                 file = os.open(f"{self.path}/{name}", os.O_RDWR if os.name == "nt" else os.O_RDONLY)
-                stack.callback(os.close, file)
-                os.fsync(file)
+                try:
+                    os.fsync(file)
+                finally:
+                    os.close(file)
+            except OSError as error:  # a file may be gone, and some systems cannot sync a folder
+                if error.errno not in (errno.ENOENT, errno.EINVAL, errno.EACCES):
+                    self.report(f"the spool {self.path} cannot be synced", error)
 
     def read_or_refuse(self, name: str) -> bytes:
         """Returns the file's lines. It returns none if the file is gone, or is refused whole."""
@@ -189,7 +197,7 @@ class Folder:
         else:
             _write_file(target, os.O_APPEND, lines, sync=True)
         self.sync("refused")
-        log(logging.ERROR, f"jobs that cannot be delivered are in {target}: {reasons[0]}")
+        log(logging.ERROR, f"spooled jobs were moved to {target}: {reasons[0]}")
 
     @contextmanager
     def try_lock(self) -> Iterator[bool]:
