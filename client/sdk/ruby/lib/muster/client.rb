@@ -62,7 +62,8 @@ module Muster
     # Gives each request a single try. Stops at the first failure, and returns it.
     def try_once(entries)
       Outbox.requests(entries).each do |part|
-        failure = @outboxes[false].deliver(part, @outage.single_try(1), wait_for_shards: true)
+        failure = lasting_outbox.deliver(part, @outage.single_try(Spool::TRY),
+                                         wait_for_shards: true)
         failure ||= part.find(&:foreign_answer?)&.outcome
         return failure if failure
       end
@@ -70,7 +71,7 @@ module Muster
     end
 
     def post_spooled(lines)
-      @outboxes[false].post(lines, HTTP::Deadline.new(@config.timeout), temporary: false)
+      lasting_outbox.post(lines, HTTP::Deadline.new(@config.timeout), temporary: false)
     end
 
     # Sends entries, with retries, and returns their outcomes.
@@ -111,6 +112,8 @@ module Muster
     end
 
     private
+
+    def lasting_outbox = @outboxes[false]
 
     def warn_of_starved_job(run, job)
       text = "job #{run.id} (#{run.kind}) holds a slot while it waits for job #{job.id} " \

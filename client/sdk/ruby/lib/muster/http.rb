@@ -7,11 +7,13 @@ module Muster
   class HTTP
     # A request has failed. If `in_doubt`, it may have had its effect all the same.
     class Failure < Error
-      # muster will never take the job; it may take it later; no broker was reached.
+      # muster will never take the job.
       REFUSED = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict
                    too_few_members].freeze
+      # muster may take the job later, and others now.
       HELD = %w[queue_full too_many_lanes shard_away denied parked_full unknown_field].freeze
       NO_BROKER = %w[unreachable no_broker timeout].freeze
+      WITHOUT_BROKER = %w[invalid too_big denied].freeze # muster web can give these by itself
       PERMANENT = (REFUSED + %w[denied too_many_lanes queue_full]).freeze
       # The part of muster's message that says whether one request stored the job. It is removed,
       # because a SubmitError says that about all tries together.
@@ -34,11 +36,11 @@ module Muster
       def shard_away? = code == "shard_away"
       def unsent? = code == "unreachable" && !in_doubt
       def refused? = REFUSED.include?(code)
-      def held? = status == 413 || (HELD.include?(code) && status != 401)
-      def outage? = code == "bad_answer" ? status >= 500 : NO_BROKER.include?(code)
+      def no_broker? = code == "bad_answer" ? status >= 500 : NO_BROKER.include?(code)
+      def broker_alive? = (REFUSED + HELD - WITHOUT_BROKER).include?(code)
 
-      # muster web gives these three answers without asking a broker.
-      def broker_alive? = (REFUSED + HELD - %w[invalid too_big denied]).include?(code)
+      # A proxy's size limit (413) can be raised. A wrong token (401) stops all jobs, not only one.
+      def held? = status == 413 || (HELD.include?(code) && status != 401)
     end
 
     # The time that is left for the requests of one call, in seconds.
@@ -58,7 +60,7 @@ module Muster
 
       def seconds_left = [@start + @seconds - Deadline.now, 0].max
       def over? = seconds_left.zero?
-      def single? = false
+      def single_try? = false
 
       # Whether too little time is left. A request without time for its answer would end in doubt.
       def nearly_over? = seconds_left <= @reserve || @hopeless&.call
@@ -74,7 +76,7 @@ module Muster
 
     # A deadline that allows one request to each address, without pauses.
     class SingleTry < Deadline
-      def single? = true
+      def single_try? = true
       def pause_and_retry?(addresses) = (@failures += 1) < addresses && !nearly_over?
     end
 
@@ -112,7 +114,7 @@ module Muster
       http = @lock.synchronize { @idle[url]&.pop } || new_connection(url)
       # The time is shared, so that a silent server leaves some for the others, and a dead reused
       # connection leaves some for a new one.
-      shares = [all.size, http.started? && !deadline.single? ? 2 : 1].max
+      shares = [all.size, http.started? && !deadline.single_try? ? 2 : 1].max
       timeout = [wait + ((deadline.seconds_left - wait) / shares), 0.001].max
       http.open_timeout = http.read_timeout = http.write_timeout = timeout
       yield send_on_connection(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http

@@ -27,11 +27,11 @@ module Muster
 
       # Returns a Submitted. The `perform_` methods return only IDs, or nil if there is none yet.
       def submit(*args) = Muster.submit(@kind, check_args(args, "args"), **@options)
-      def perform_async(*args) = submit(*args)&.[](:id)
+      def perform_async(*args) = submit(*args)&.id_if_stored
 
       def perform_bulk(lists)
         lists = lists.each_with_index.map { |args, i| check_args(args, "args[#{i}]") }
-        Muster.submit_many(@kind, lists, **@options).map { _1[:id] }
+        Muster.submit_many(@kind, lists, **@options).map(&:id_if_stored)
       end
 
       # Submits a job for later. As in Sidekiq, this and `perform_at` take a time or a delay, and a

@@ -37,10 +37,10 @@ module Muster
       end
 
       def key_option?(option) = TYPES[option] == :key
-      def any?(options, names) = names.any? { options[_1] && options[_1] != [] }
+      def any_set?(options, names) = names.any? { options[_1] && options[_1] != [] }
 
       # Whether the job must not overtake earlier ones.
-      def follows?(job) = any?(job, %i[ordered debounce after])
+      def follows?(job) = any_set?(job, %i[ordered debounce after])
 
       def to_name(value, what)
         return value.to_s if value.to_s.b.match?(NAME)

@@ -35,11 +35,11 @@ module Muster
 
     # Notes that a submit has given up. A single try prolongs an outage, but begins none.
     def record_failure(failure, deadline)
-      return unless failure.outage? && @answered_at < deadline.start
+      return unless failure.no_broker? && @answered_at < deadline.start
 
-      waited = active? ? @by_url.dig(@config.url, 0) : (deadline.seconds unless deadline.single?)
+      waited = active? ? @by_url.dig(@config.url, 0) : !deadline.single_try? && deadline.seconds
       @by_url[@config.url] = [waited, HTTP::Deadline.new(QUIET)] if waited
-      probe if waited && deadline.single? && failure.code == "unreachable" && !@probe&.alive?
+      probe if waited && deadline.single_try? && failure.code == "unreachable" && !@probe&.alive?
     end
 
     private

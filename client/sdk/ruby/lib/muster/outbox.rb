@@ -10,7 +10,7 @@ module Muster
     # A `grouped` job belongs to the lowest of several shards, whatever its key. `doubts` counts the
     # requests that may have stored the job. `away`: none has, and its broker does not answer.
     Entry = Struct.new(:submission, :key, :line, :temporary, :doubts, :away, :outcome) do
-      def grouped = Options.any?(submission.options, Options::GROUPING)
+      def grouped = Options.any_set?(submission.options, Options::GROUPING)
       def follows? = Options.follows?(submission.options)
       def foreign_answer? = outcome.is_a?(SubmitError) && outcome.code == "bad_answer"
 
@@ -86,14 +86,14 @@ module Muster
 
     private
 
-    # A caller that gives up still has its turn, so the next one does not put its jobs in doubt.
+    # A caller that gives up keeps its turn until its jobs are removed, or the next would send them.
     def send_until_done(entries, deadline, wait_for_shards)
       loop do
         failure = wait_for_turn(entries, deadline) ? send_next_request(entries, deadline) : overdue
         return if entries.all? { _1.outcome || (!wait_for_shards && _1.waits_for_shard?) }
         return failure if failure && deadline.nearly_over?
 
-        end_turn(entries) unless deadline.single?
+        end_turn(entries) unless deadline.single_try?
         return failure if failure && !deadline.pause_and_retry?(@http.urls.size)
       end
     end
@@ -173,7 +173,7 @@ module Muster
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
         # Without such a key, the original can only be our own earlier try.
-        answer.duplicate &&= Options.any?(entry.submission.options, %i[idempotency_key unique_key])
+        answer.duplicate &&= entry.submission.options.values_at(:idempotency_key, :unique_key).any?
         entry.outcome = answer
       else
         entry.doubts -= 1 unless answer.in_doubt

@@ -1,14 +1,15 @@
 # frozen_string_literal: true
 
 require_relative "spool/background"
-require_relative "spool/delivery"
 require_relative "spool/folder"
 require_relative "spool/line"
 require_relative "spool/log"
+require_relative "spool/pass"
 
 module Muster
   # Keeps the submits that muster cannot take as files, for later delivery. See docs/outages.md.
   class Spool
+    TRY = 1 # seconds that muster gets before a job is spooled
     BEHIND = Error.new("it could overtake jobs that are still in the spool; let it spool too, or " \
                        "submit it again later", code: "spool_behind")
 
@@ -39,7 +40,7 @@ module Muster
     private
 
     def try_then_write(entries, start)
-      behind = @background.outage? || (entries.any?(&:follows?) && @folder.files?)
+      behind = @background.spooling? || (entries.any?(&:follows?) && @folder.files?)
       failure = @client.try_once(entries) unless behind
       unsent = entries.select { !_1.outcome || _1.foreign_answer? }
       write(unsent, start, sync: true) if unsent.any?
@@ -50,7 +51,7 @@ module Muster
       entries.each { _1.outcome = @client.find_refusal(_1.submission) }
       Outbox.requests(entries.reject(&:outcome)).each { write_file(_1, start, sync) }
     rescue SystemCallError, Folder::Full => e
-      @log.lasting(:write, "the spool #{@folder.path} cannot take jobs: #{e.message}")
+      @log.cannot_take(e)
       send_without_spool(entries.reject(&:outcome))
     end
 

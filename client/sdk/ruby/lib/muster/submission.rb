@@ -75,6 +75,7 @@ module Muster
     alias_method :duplicate?, :duplicate
 
     def spooled? = false
+    def id_if_stored = self[:id]
 
     def result(timeout: nil)
       return Muster.result(id, timeout:) if id
@@ -84,7 +85,7 @@ module Muster
     end
   end
 
-  # A job that waits in the spool. It has only its idempotency key, and `self[:id]` is nil.
+  # A job that waits in the spool. It has only its idempotency key.
   class Spooled < Submitted
     def spooled? = true
 

@@ -3,8 +3,8 @@
 module Muster
   # The methods of Muster that submit jobs: at once, after a commit, or at the end of a `bulk`.
   module Submitting
-    # Returns when the job is stored, or raises SubmitError. Within `bulk` or a transaction of Rails
-    # it returns nil; the block gets the stored job in either case.
+    # Returns when the job is stored or spooled, or raises SubmitError. Within `bulk` or a
+    # transaction of Rails it returns nil; the block gets the job in either case.
     def submit(kind, args = {}, **options, &on_stored)
       submission = Submission.new(kind, args, options).tap { _1.on_stored = on_stored }
       submit_all([submission]).first.tap { raise _1 if _1.is_a?(SubmitError) }

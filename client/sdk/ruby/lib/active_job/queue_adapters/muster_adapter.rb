@@ -49,7 +49,7 @@ module ActiveJob
           data = data.except(*Muster::ActiveJob::Envelope::PER_SUBMIT_FIELDS)
         end
         Muster::ActiveJob::Envelope.build_submission(data, **options).tap do |submission|
-          submission.on_stored = proc { job.provider_job_id = _1[:id] }
+          submission.on_stored = proc { job.provider_job_id = _1.id_if_stored }
         end
       end
     end

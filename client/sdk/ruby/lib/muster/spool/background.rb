@@ -6,6 +6,9 @@ module Muster
     class Background
       GATHER = 0.02 # seconds in which more files can join a request
       REST_PER_FILE = 0.0005 # seconds; about five times what a pass spends on a file that stays
+      REST = (1..10) # seconds after a pass that left files behind
+      HURRY = 1 # seconds
+      SYNC_INTERVAL = 0.5 # seconds
       MAX_UNSYNCED = 1000
 
       # A child has none of its parent's threads. Process.daemon forks without calling `_fork`.
@@ -46,18 +49,18 @@ module Muster
       end
 
       def begin_outage(cause)
-        return if @outage
+        return if @spooling
 
-        @outage = true
+        @spooling = true
         @log.write(:warn, "spooling jobs in #{@folder.path}: #{cause.message}")
       end
 
-      def outage? = @outage
+      def spooling? = @spooling
       def syncs_overdue? = @unsynced.size > MAX_UNSYNCED
 
-      # Gives the delivery up to a second to make the block true. Returns whether it has.
+      # Gives the delivery a moment to make the block true. Returns whether it has.
       def hurry_until
-        deadline = HTTP::Deadline.new(1)
+        deadline = HTTP::Deadline.new(HURRY)
         until (done = yield) || deadline.over?
           wake
           sleep GATHER
@@ -91,35 +94,39 @@ module Muster
 
       def wait_and_deliver
         @lock.synchronize { @wakeup.wait(@lock, 1) unless @woken || @stuck }
-        sleep @stuck ? (@folder.usage.files * REST_PER_FILE).clamp(1, 10) : GATHER
+        sleep @stuck ? (@folder.usage.files * REST_PER_FILE).clamp(REST) : GATHER
         @woken = false
         deliver if in_use?
       end
 
-      # An outage is over when the files from before the pass are gone, or muster has answered for
-      # them. Under steady traffic, there are always newer ones.
+      # A pass that returns with held lines is stuck, but ends an outage too: muster has answered.
       def deliver
-        log_errors { @folder.check_writable } if @submitted # before an outage needs the folder
-        in_outage = @outage
+        @folder.prepare if @submitted
+        was_spooling = @spooling
         newest = @folder.survey.newest
-        @stuck = newest && @folder.with_lock { !Delivery.new(@client, @folder, @log).call(newest) }
-        end_outage if in_outage && (@stuck || !newest || !@folder.files?(before: newest.to_i))
+        @stuck = newest && @folder.with_lock { !Pass.new(@client, @folder, @log).call(newest) }
+        end_outage if was_spooling && (@stuck || caught_up?(newest))
         @client.max_payload
       rescue StandardError => e
         @stuck = true
-        e.is_a?(HTTP::Failure) ? begin_outage(e) : raise
+        raise unless e.is_a?(HTTP::Failure)
+
+        begin_outage(e) if @folder.include?(@last_written)
       end
 
+      # Only files from before the pass count. Under steady traffic, there are always newer ones.
+      def caught_up?(newest) = !newest || !@folder.files?(before: newest.to_i)
+
       def end_outage
-        @outage = false
-        state = @stuck ? "still holds jobs, though muster answers again" : "has caught up"
+        @spooling = false
+        state = @stuck ? "holds jobs, but muster answers again" : "has caught up"
         @log.write(:warn, "the spool #{@folder.path} #{state}")
       end
 
       # Most files are delivered before their sync. The others stay listed until it is done, since
       # the process may exit meanwhile.
       def wait_and_sync
-        sleep 0.5
+        sleep SYNC_INTERVAL
         names = @unsynced.dup
         log_errors { sync(names) }
         @unsynced.shift(names.size)
@@ -131,10 +138,10 @@ module Muster
       end
 
       def finish
-        @submitted = false # a later hook of the application may submit more
         before = [Folder.now, @last_written.to_i].max
         hurry_until { @stuck || !@folder.files?(before:) } if in_use?
         log_errors { sync(@unsynced.dup) }
+        @submitted = false # a later hook of the application may submit more
       end
     end
   end

@@ -10,8 +10,9 @@ module Muster
       class Full < Error; end
 
       NAME = /\A\d{16}-\h{8}-\d+\.jsonl\z/
-      MAX_FILE = 64 << 20 # bytes
-      MAX_LINES = 10_000 # libraries write a tenth of that
+      MAX_FILE_BYTES = 64 << 20
+      MAX_FILE_LINES = 10_000 # libraries write a tenth of that
+      NAMES_PER_RUN = 50_000
       BOM = "\uFEFF".b
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
       Survey = Struct.new(:files, :bytes, :oldest, :newest)
@@ -49,7 +50,7 @@ module Muster
 
       # Merges sorted runs of one string each. A million separate strings would take 350 MB.
       def each_in_order
-        runs = names.each_slice(50_000).map { _1.sort!.join(" ") }
+        runs = names.each_slice(NAMES_PER_RUN).map { _1.sort!.join(" ") }
         while (run = runs.reject(&:empty?).min)
           name, _, rest = run.partition(" ")
           run.replace(rest)
@@ -73,9 +74,12 @@ module Muster
                         Dir.glob("refused/*.jsonl", base: path).size)
       end
 
-      def check_writable
+      # Makes the folder if it is missing, and reports a bad one before an outage needs it.
+      def prepare
         FileUtils.mkdir_p(path, mode: 0o700)
-        raise Errno::EACCES, path unless File.writable?(path)
+        File.writable?(path) or raise Errno::EACCES, path
+      rescue SystemCallError => e
+        @log.cannot_take(e)
       end
 
       # Writes a new file for a submit that began at `time`, and returns its name.
@@ -91,12 +95,13 @@ module Muster
       def read_lines(name)
         return leave_alone(name) unless own?(name)
 
-        text = File.size(join(name)) > MAX_FILE ? "" : File.binread(join(name)).delete_prefix(BOM)
-        lines = text.lines(chomp: true).grep(/\S/) if text.count("\n") <= MAX_LINES
+        text = File.size(join(name)) > MAX_FILE_BYTES ? +"" : File.binread(join(name))
+        text.delete_prefix!(BOM)
+        lines = text.lines(chomp: true).grep(/\S/) if text.count("\n") <= MAX_FILE_LINES
         return lines if lines&.any?
 
-        raise Error, "the file is empty, or has more than #{MAX_FILE} bytes or #{MAX_LINES} lines"
-      rescue Error, Errno::ENOENT, Errno::EACCES, Errno::EIO => e
+        raise Error, "it is empty, or has over #{MAX_FILE_BYTES} bytes or #{MAX_FILE_LINES} lines"
+      rescue Error, Errno::ENOENT, Errno::EACCES => e
         refuse(name, [e.message]) if include?(name)
         nil
       end
@@ -110,7 +115,7 @@ module Muster
         write("#{target}.txt", "#{reasons.join("\n")}\n", "ab")
         lines ? write(target, lines, "ab") : File.rename(join(name), join(target))
         sync("#{target}.txt", target, "refused", ".")
-        @log.write(:error, "jobs were not delivered, and are in #{join(target)}: #{reasons.first}")
+        @log.write(:error, "spooled jobs were moved to #{join(target)}: #{reasons.first}")
       end
 
       def sync(*names)
@@ -140,8 +145,8 @@ module Muster
       end
 
       def leave_alone(name)
-        text = "#{join(name)} is left alone: another user owns it, or it is not a file"
-        @log.lasting(:owner, text, level: :warn) if include?(name)
+        text = "is not delivered: it belongs to another user, or is not a regular file"
+        @log.throttled(:owner, "#{join(name)} #{text}", level: :warn) if include?(name)
         nil
       end
 
@@ -156,7 +161,7 @@ module Muster
       end
 
       def check_room(bytes)
-        raise Full, "a job has more than #{MAX_FILE} bytes" if bytes > MAX_FILE
+        raise Full, "a job has more than #{MAX_FILE_BYTES} bytes" if bytes > MAX_FILE_BYTES
         raise Full, "spool_max_files is reached" if usage.files >= @config.spool_max_files
         raise Full, "spool_max_bytes is reached" if usage.bytes + bytes > @config.spool_max_bytes
       end

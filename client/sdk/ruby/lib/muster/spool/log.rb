@@ -12,7 +12,7 @@ module Muster
       end
 
       # Reports a condition that may last, at most once in REPEAT for each topic.
-      def lasting(topic, text, level: :error)
+      def throttled(topic, text, level: :error)
         return if @muted[topic] && !@muted[topic].over?
 
         @muted[topic] = HTTP::Deadline.new(REPEAT)
@@ -21,8 +21,10 @@ module Muster
 
       def stuck(error)
         topic = error.is_a?(Error) ? error.code : error.class
-        lasting(topic, "the spool #{@path} is held up: #{error.message}")
+        throttled(topic, "jobs wait in #{@path}: #{topic}: #{error.message}")
       end
+
+      def cannot_take(error) = throttled(:write, "the spool #{@path} cannot take jobs: #{error}")
 
       def write(level, text)
         logger = (::Rails.logger if defined?(::Rails.logger)) || Muster.logger

@@ -5,7 +5,7 @@ require "set"
 module Muster
   class Spool
     # One pass that sends the spool's files to muster, oldest first and in bulk.
-    class Delivery
+    class Pass
       # The lines of the next request, their size and tags, and the files that end in it.
       Request = Struct.new(:lines, :bytes, :tags, :files)
 
@@ -17,10 +17,11 @@ module Muster
         begin_request
       end
 
-      # Delivers the files up to `newest`, which is from an earlier listing: a single one can see a
-      # later file and miss an earlier one. Returns whether no line is held, or raises.
+      # Delivers the files up to `newest`, from an earlier listing: one made during writes can see a
+      # file but miss an older one. Returns whether no line is held, or raises.
       def call(newest)
-        @folder.check_writable
+        raise Errno::EACCES, @folder.path unless File.writable?(@folder.path)
+
         @folder.each_in_order { add_file(_1) if _1 <= newest }
         send_request
         !@held
@@ -66,7 +67,7 @@ module Muster
         return line.state = :stored if answer.is_a?(Submitted)
         return line.refuse(answer) if answer.refused?
 
-        @log.stuck(answer) unless answer.outage?
+        @log.stuck(answer) unless answer.no_broker?
         answer.held? ? hold(line) : raise(answer)
       end
 
