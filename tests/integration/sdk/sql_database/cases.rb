@@ -7,6 +7,11 @@ class Other < ActiveRecord::Base
   establish_connection(:other)
 end
 
+# Rails calls this pool "primary", too.
+class Legacy < ActiveRecord::Base
+  establish_connection("postgresql:///template1")
+end
+
 # A record that submits after its commit.
 class Order < ApplicationRecord
   connection.create_table(:orders, force: true)
@@ -70,6 +75,26 @@ class Down < Minitest::Test
       Order.transaction { Muster.submit("joins") }
     end
     assert_equal %w[joins waits], committed
+  end
+
+  def test_another_database_of_the_same_name_takes_no_job
+    rolled_back(Legacy) { Muster.submit("dropped") }
+    Legacy.transaction { Muster.submit("waits") }
+    assert_equal ["waits"], committed
+  end
+
+  def test_the_log_of_statements_has_no_args
+    ActiveRecord::Base.logger = Logger.new(log = StringIO.new)
+    Muster.submit("any", "a secret")
+    assert_includes log.string, "muster.submit"
+    refute_includes log.string, "a secret"
+  ensure
+    ActiveRecord::Base.logger = Rails.logger
+  end
+
+  def test_a_forked_child_has_committed_when_its_submit_returns
+    Process.wait(fork { ChildJob.perform_later.then { exit! } })
+    assert_equal ["ChildJob"], committed
   end
 
   def test_a_bulk_that_raises_drops_all_but_the_jobs_of_transactions

@@ -7,6 +7,7 @@ module Muster
   # Record's own connection.
   module Database
     NOT_SET_UP = %w[PG::InvalidSchemaName PG::UndefinedFunction PG::InsufficientPrivilege].freeze
+    ADDRESS = %i[adapter host port database].freeze
     LOCK = Mutex.new
 
     # Connects to the database if none of the application's classes has yet.
@@ -27,6 +28,7 @@ module Muster
 
       # Unlike the `select_` methods, `exec_query` is never answered from the query cache.
       def call(statement, values)
+        values.first.define_singleton_method(:inspect) { "[FILTERED]" } # keeps args out of the log
         pool.with_connection { _1.exec_query(statement, "Muster", values) }
       rescue ::ActiveRecord::StatementInvalid => e
         raise unless NOT_SET_UP.include?(e.cause.class.name)
@@ -53,20 +55,23 @@ module Muster
 
       def in_transaction?(pool) = pool.active_connection?&.transaction_open?
 
-      # The database's pool, whatever the current role and shard are. It has one for each class that
-      # connects to it.
+      # The database's pool, whatever the current role and shard are. Active Record has one for each
+      # class that connects to it, and calls any that was made from a URL or a Hash "primary".
       def pool
         name = Muster.config.sql_database.to_s
-        check_adapter(name)
+        wanted = identity(find_config(name))
         LOCK.synchronize do
-          pools = AfterCommit.pools.select { _1.db_config.name == name }
+          pools = AfterCommit.pools.select { identity(_1.db_config) == wanted }
           pools.find { in_transaction?(_1) } || pools.first ||
             Record.establish_connection(name.to_sym)
         end
       end
 
-      def check_adapter(name)
-        return if ::ActiveRecord::Base.configurations.configs_for(name:)&.adapter&.match?("postg")
+      def identity(config) = [config.name, *config.configuration_hash.values_at(*ADDRESS)].join(" ")
+
+      def find_config(name)
+        config = ::ActiveRecord::Base.configurations.configs_for(name:)
+        return config if config&.adapter&.match?("postg")
 
         raise Error, "sql_database is #{name.inspect}; use the name in database.yml of the " \
                      "PostgreSQL database in which muster keeps its jobs, such as :primary"
