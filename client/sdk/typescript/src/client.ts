@@ -111,7 +111,7 @@ export async function request<Value>(
     let reply = await call.send(method, path + query, body, token);
     if (typeof reply === "string") {
       const value = decodeWithReaderOrFalse(read, wrapExportAsArray(path, reply));
-      if (value && BROKER_ROUTES.test(path)) outageOf(call).end();
+      if (value && BROKER_ROUTES.test(path)) outageOf(call).recordAnswer();
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }

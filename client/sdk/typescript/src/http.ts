@@ -11,7 +11,7 @@ export interface Request {
   /** The shorter timeout for a reused connection, which may have died unnoticed. */
   keptTimeoutMs: number;
   /** The request does not keep the process alive. */
-  background: boolean;
+  background?: boolean | undefined;
   signal?: AbortSignal | undefined;
 }
 
@@ -47,7 +47,7 @@ export interface Failure {
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
 /** The codes with which muster refuses a job for good. */
-export const REFUSAL_CODES = [
+export const REFUSED_CODES = [
   "invalid",
   "too_big",
   "key_conflict",
@@ -57,10 +57,10 @@ export const REFUSAL_CODES = [
   "too_few_members",
 ];
 const BLOCKED_CODES = ["denied", "too_many_lanes", "queue_full"];
-const PERMANENT_CODES = [...REFUSAL_CODES, ...BLOCKED_CODES];
+const PERMANENT_CODES = [...REFUSED_CODES, ...BLOCKED_CODES];
 /** With these, a spooled job waits while others pass it. */
 export const HELD_CODES = [...BLOCKED_CODES, "parked_full", "shard_away", "unknown_field"];
-export const UNREACHED_CODES = ["unreachable", "no_broker", "timeout", "handshake"];
+export const NO_BROKER_CODES = ["unreachable", "no_broker", "timeout", "handshake"];
 /** The codes of a broker that is too old for what `muster web` has asked of it. */
 export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */
@@ -175,19 +175,13 @@ export class Call {
   readonly urls = baseUrls();
   readonly limitMs: number;
   readonly began = { wall: Date.now(), steady: performance.now() };
-  readonly singleTry: boolean;
-  readonly background: boolean;
   readonly #waitMs: number;
-  readonly #signal: AbortSignal | undefined;
   #failovers = state.failovers;
   #failures = 0;
 
-  constructor({ ms = 0, limitMs = Infinity, signal, singleTry, background }: CallOptions = {}) {
-    this.limitMs = Math.min(timeoutMs() + ms, limitMs);
-    this.#waitMs = ms;
-    this.#signal = signal;
-    this.singleTry = singleTry ?? false;
-    this.background = background ?? false;
+  constructor(readonly options: CallOptions = {}) {
+    this.#waitMs = options.ms ?? 0;
+    this.limitMs = Math.min(timeoutMs() + this.#waitMs, options.limitMs ?? Infinity);
   }
 
   get url(): string {
@@ -221,11 +215,11 @@ export class Call {
       headers: buildHeaders(body, token),
       body,
       timeoutMs,
-      keptTimeoutMs: this.singleTry ? timeoutMs : Math.min(timeoutMs, halfMs),
-      signal: this.#signal,
-      background: this.background,
+      keptTimeoutMs: this.options.singleTry ? timeoutMs : Math.min(timeoutMs, halfMs),
+      signal: this.options.signal,
+      background: this.options.background,
     });
-    this.#signal?.throwIfAborted();
+    this.options.signal?.throwIfAborted();
     if ("status" in response && response.status >= 200 && response.status < 300)
       return response.text;
     return failureFromResponse(this.url, response);
@@ -244,7 +238,7 @@ export class Call {
       const pauseMs = Math.min(25 * 2 ** rounds, 1000) * (0.5 + Math.random() / 2);
       await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
     }
-    this.#signal?.throwIfAborted();
+    this.options.signal?.throwIfAborted();
     return this.hasTime;
   }
 

@@ -1,23 +1,24 @@
 // Failing fast: once a submit has reached no broker for a whole timeout, later ones do not wait.
-import { invalidError } from "./errors.js";
-import { type Call, type Failure, UNREACHED_CODES } from "./http.js";
+import { invalidError, type MusterError } from "./errors.js";
+import { Call, type Failure, HELD_CODES, NO_BROKER_CODES, REFUSED_CODES } from "./http.js";
 import { readEnv, state, timeoutMs } from "./state.js";
 
 const QUIET_MS = 5 * 60_000;
-/** These errors do not show whether a broker is up: `muster web` or a proxy may give them alone. */
-const UNCLEAR_CODES = ["invalid", "too_big", "denied", "busy", "shutting_down", "bad_answer"];
+/** `muster web` gives these errors without asking a broker. */
+const WEB_CODES = ["invalid", "too_big", "denied"];
 
 export function reachedNoBroker({ error, inDoubt }: Failure): boolean {
-  return inDoubt || UNREACHED_CODES.includes(error.code);
+  return inDoubt || NO_BROKER_CODES.includes(error.code);
 }
 
-export function isFromBroker(failure: Failure): boolean {
-  return !reachedNoBroker(failure) && !UNCLEAR_CODES.includes(failure.error.code);
+export function isFromBroker({ error: { code } }: Failure): boolean {
+  return [...REFUSED_CODES, ...HELD_CODES].includes(code) && !WEB_CODES.includes(code);
 }
 
 function isFailFastOn(): boolean {
   const setting = String(state.config.failFast ?? readEnv("MUSTER_FAIL_FAST") ?? true);
-  if (setting === "true" || setting === "false") return setting === "true";
+  if (/^(true|1|yes|on)$/i.test(setting)) return true;
+  if (/^(false|0|no|off)$/i.test(setting)) return false;
   throw invalidError(`MUSTER_FAIL_FAST is "${setting}"; use true or false`);
 }
 
@@ -27,6 +28,7 @@ export class Outage {
   #failedAt = -Infinity;
   /** The timeout that has passed in vain, or 0. */
   #waitedMs = 0;
+  #isAsking = false;
 
   get failsFast(): boolean {
     const isRecent = performance.now() - this.#failedAt < QUIET_MS;
@@ -34,17 +36,26 @@ export class Outage {
   }
 
   /** Begins the outage, unless a broker has answered another call meanwhile. */
-  begin(timedOut: Call): void {
+  recordTimeout(timedOut: Call): void {
     if (this.#answeredAt > timedOut.began.steady) return;
     this.#waitedMs = timedOut.limitMs;
-    this.extend();
-  }
-
-  extend(): void {
     this.#failedAt = performance.now();
   }
 
-  end(): void {
+  /** muster may be back, but too slow for a short try, so it is asked with the whole timeout. */
+  async recordFailedTry({ code }: MusterError): Promise<void> {
+    this.#failedAt = performance.now();
+    if (code !== "unreachable" || this.#isAsking) return;
+    const call = new Call({ singleTry: true, background: true });
+    this.#isAsking = true;
+    do {
+      const reply = await call.send("GET", "/readyz").catch(() => "");
+      if (typeof reply === "string" && reply.includes('"ready":true')) this.recordAnswer();
+    } while (this.#waitedMs && call.failOver());
+    this.#isAsking = false;
+  }
+
+  recordAnswer(): void {
     this.#answeredAt = performance.now();
     this.#waitedMs = 0;
   }

@@ -2,7 +2,6 @@
 import { Submitted } from "./client.js";
 import { MusterError } from "./errors.js";
 import { state } from "./state.js";
-import type { Entry, NewJobs } from "./submit.js";
 
 export interface SpoolStatus {
   files: number;
@@ -12,18 +11,9 @@ export interface SpoolStatus {
   refused: number;
 }
 
-export interface SpoolBackend {
-  submit(jobs: NewJobs, entries: Entry[]): void;
-  status(): Promise<SpoolStatus>;
-}
-
 function throwSpooled(): never {
   const advice = "submit it with `spool: false` where you need one";
   throw new MusterError("spooled", `the job is safe in the spool, but has no ID yet; ${advice}`);
-}
-
-export function spooledHandle(idempotencyKey: string): Submitted {
-  return Object.setPrototypeOf({ idempotencyKey, duplicate: false, spooled: true }, WITHOUT_ID);
 }
 
 // The getters are inherited and not enumerable, so printing or copying a handle calls none.
@@ -32,7 +22,12 @@ const WITHOUT_ID = Object.create(Submitted.prototype, {
   watchToken: { get: throwSpooled },
   batchWatchToken: { get: throwSpooled },
 });
+// As a field, `spooled` would show in the JSON of every stored job.
 Object.defineProperty(Submitted.prototype, "spooled", { value: false, writable: true });
+
+export function spooledHandle(idempotencyKey: string): Submitted {
+  return Object.setPrototypeOf({ idempotencyKey, duplicate: false, spooled: true }, WITHOUT_ID);
+}
 
 /** Counts the files that wait in the spool, for a health check. */
 export async function spoolStatus(): Promise<SpoolStatus> {

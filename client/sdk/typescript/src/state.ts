@@ -11,7 +11,7 @@ import type { JobInfo } from "./info.js";
 import type { Run } from "./job.js";
 import { checkCount, checkSpoolMode, type SpoolMode } from "./options.js";
 import type { Outage } from "./outage.js";
-import type { SpoolBackend } from "./spooled.js";
+import type { Spool } from "./spool/spool.js";
 
 export interface Config {
   /**
@@ -55,7 +55,7 @@ interface State {
   failovers: number;
   outages?: Record<string, Outage>;
   /** In Node: returns the spool, if it has a folder, and starts it. */
-  spool?: () => SpoolBackend | undefined;
+  spool?: () => Spool | undefined;
 }
 
 const KEY: unique symbol = Symbol.for("muster.state.1");
@@ -64,16 +64,8 @@ shared[KEY] ??= { config: {}, failovers: 0 };
 export const state: State = shared[KEY];
 
 const SPOOL_LIMITS = ["spoolMaxFiles", "spoolMaxBytes"] as const;
-const SETTINGS = [
-  "url",
-  "token",
-  "timeout",
-  "failFast",
-  "hooks",
-  "spoolDir",
-  "spool",
-  ...SPOOL_LIMITS,
-];
+const OUTAGE_SETTINGS = ["failFast", "spoolDir", "spool", ...SPOOL_LIMITS];
+const SETTINGS = ["url", "token", "timeout", "hooks", ...OUTAGE_SETTINGS];
 // Half of the time for which muster keeps a temporary key, so that no retry comes after it.
 const TIMEOUT_MAX_MS = 5 * 60_000;
 

@@ -4,7 +4,7 @@ import { Call, type Failure, failureFromError, badAnswerFailure } from "./http.j
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, OPTIONS, type SpoolMode } from "./options.js";
-import { isFromBroker, type Outage, outageOf, reachedNoBroker } from "./outage.js";
+import { isFromBroker, outageOf, reachedNoBroker } from "./outage.js";
 import { state } from "./state.js";
 
 /** Jobs of one kind. `args` has the JSON of each. */
@@ -113,11 +113,12 @@ export async function postLines(
 ): Promise<(Stored | Failure)[]> {
   const body = lines.join("\n");
   // Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
-  const isBulk = lines.length > 1 || (call.background && body.length > CHARACTERS_MAX);
+  const isBulk = lines.length > 1 || (call.options.background && body.length > CHARACTERS_MAX);
   const route = isBulk ? "/v1/jobs/bulk?watch_tokens=true&" : "/v1/jobs?";
   const reply = await call.send("POST", `${route}temporary_key=${temporary}`, body);
   const answers = typeof reply === "string" ? parseAnswers(reply, lines.length, call.url) : [reply];
-  if (answers.some((answer) => "id" in answer || isFromBroker(answer))) outageOf(call).end();
+  if (answers.some((answer) => "id" in answer || isFromBroker(answer)))
+    outageOf(call).recordAnswer();
   return lines.map((_, i) => (answers[i] ?? answers.at(-1)) as Stored | Failure);
 }
 
@@ -140,7 +141,7 @@ async function sendOnce(
     }
     entry.mayExist ||= answer.inDoubt;
     const isForeign = answer.error.code === "bad_answer";
-    if (answer.temporary || (call.singleTry && isForeign)) again.push([entry, answer]);
+    if (answer.temporary || (call.options.singleTry && isForeign)) again.push([entry, answer]);
     else failUnsettled([entry], answer.error);
   }
   return again;
@@ -161,21 +162,6 @@ export async function tryEachUrl(
   }
 }
 
-/** During an outage, probes with one job. Returns the error, unless a broker has answered. */
-async function probe(
-  outage: Outage,
-  entries: Entry[],
-  temporary: boolean,
-): Promise<MusterError | undefined> {
-  for (const entry of entries) {
-    const error = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
-    if (!outage.failsFast) break;
-    outage.extend();
-    if (error) return error;
-  }
-  return undefined;
-}
-
 /**
  * Sends the entries until they are settled. Without `waitForShards`, it returns when all that
  * remain wait for a shard. Returns the last error if the time ran out.
@@ -188,8 +174,14 @@ async function sendUntilSettled(
   const call = new Call();
   const outage = outageOf(call);
   const failsFast = () => !patient && outage.failsFast;
-  const probeError = failsFast() && (await probe(outage, entries, temporary));
-  if (probeError) return probeError;
+  // During an outage, one job at a time probes whether a broker answers.
+  for (const entry of entries) {
+    if (!failsFast()) break;
+    const error = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
+    if (!error || !failsFast()) continue;
+    outage.recordFailedTry(error).catch(() => {}); // the next submit reports a wrong setting
+    return error;
+  }
   let last: Failure | undefined;
   for (let open = unsettled(entries); open.length; ) {
     // Without a broker, probe with one job: it is refused at once, while a bulk request would wait
@@ -204,7 +196,7 @@ async function sendUntilSettled(
     last = again[0]?.[1];
     if (!last) continue;
     const mayRetry = movable.length ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
-    if (!mayRetry && reachedNoBroker(last)) outage.begin(call);
+    if (!mayRetry && reachedNoBroker(last)) outage.recordTimeout(call);
     if (!mayRetry || failsFast()) break;
   }
   return last?.error;
@@ -331,7 +323,8 @@ export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
   const options = { ...jobs.options, ...jobs.keys?.[0] };
   const grouped = GROUPING.some((name) => String(options[name] ?? ""));
   const isInHandler = Boolean(state.runningJob?.());
-  const spool = !isInHandler && state.spool?.();
+  // No submit of a worker spools, since a callback of a handler can lose its context.
+  const spool = !state.runningJob && state.spool?.();
   return new Promise((resolve) => {
     const outcomes = new Array<Outcome>(jobs.args.length);
     let open = outcomes.length;

@@ -10,6 +10,7 @@ import { log } from "./log.js";
 
 export const LOOK_MS = 1000;
 const COLLECT_MS = 20;
+const REST_FACTOR = 5;
 const PAUSE_MAX_MS = 10_000;
 const REFRESH_MS = 10_000;
 const SYNC_MS = 500;
@@ -81,16 +82,16 @@ export class Background {
     if (!this.isActive()) return;
     const began = performance.now();
     const pass = new Pass(this.folder);
-    const hasFailed = await this.#look(pass).catch(this.#report);
+    const hasFailed = await this.#tryPass(pass).catch(this.#report);
     const isStuck = hasFailed || pass.hasHeldLines;
     if (!isStuck && pass.networkMs) return;
     // Files that cannot be delivered, or that another process delivers, must not take much CPU.
     const busyMs = performance.now() - began - pass.networkMs;
-    await pause(Math.min(Math.max(isStuck ? LOOK_MS : 0, 5 * busyMs), PAUSE_MAX_MS));
+    await pause(Math.min(Math.max(isStuck ? LOOK_MS : 0, REST_FACTOR * busyMs), PAUSE_MAX_MS));
     if (isStuck || this.folder.has(this.#newestOwn)) this.#wake();
   }
 
-  async #look(pass: Pass): Promise<void> {
+  async #tryPass(pass: Pass): Promise<void> {
     // Files that are written during the look do not count, or a busy process would never catch up.
     const goal = this.outageFile;
     // The pass stops at this newest file, since a listing may see a file but miss an earlier one.
@@ -98,9 +99,10 @@ export class Background {
     // Files that cannot be deleted must not be sent, and a bad folder should show before an outage.
     if (newest || this.#hasSubmitted) this.folder.ensureWritable();
     if (newest) await ifUnlocked(this.folder.path, () => pass.run(newest));
-    if (goal && !this.folder.has(goal)) {
+    if (goal && (pass.hasHeldLines || !this.folder.has(goal))) {
       this.outageFile = undefined;
-      log("warn", `the spool in ${this.folder.path} has caught up`);
+      const news = pass.hasHeldLines ? "holds jobs, though muster answers again" : "has caught up";
+      log("warn", `the spool ${this.folder.path} ${news}`);
     }
     if (performance.now() >= this.#refreshAt) void this.#refreshMaxPayload();
   }
@@ -108,7 +110,7 @@ export class Background {
   readonly #report = (error: NodeJS.ErrnoException): true => {
     const { message, code = "other" } = error;
     if (error instanceof MusterError && this.folder.has(this.#newestOwn)) this.noteOutage(error);
-    else log("error", `the spool in ${this.folder.path} is stuck: ${message}`, code);
+    else log("error", `the spool ${this.folder.path} is stuck: ${message}`, code);
     return true;
   };
 

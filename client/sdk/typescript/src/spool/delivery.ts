@@ -1,6 +1,6 @@
 // One pass over the spool's files, in bulk and in order. Each line is stored, refused or held.
 import { setImmediate } from "node:timers/promises";
-import { Call, type Failure, HELD_CODES, REFUSAL_CODES } from "../http.js";
+import { Call, type Failure, HELD_CODES, REFUSED_CODES } from "../http.js";
 import { reachedNoBroker } from "../outage.js";
 import { CHARACTERS_MAX, LINES_MAX, postLines, type Stored } from "../submit.js";
 import { ageMsOf, type Folder, ignoreMissing, inGroups } from "./folder.js";
@@ -13,8 +13,8 @@ const LINES_PER_TURN = 100;
 
 /** Whether the answer is an error that other jobs would get too. */
 function endsPass(answer: Answer): answer is Failure {
-  if ("id" in answer || answer.status === 403 || answer.status === 413) return false;
-  return answer.status === 401 || ![...REFUSAL_CODES, ...HELD_CODES].includes(answer.error.code);
+  if ("id" in answer || answer.status === 413) return false;
+  return answer.status === 401 || ![...REFUSED_CODES, ...HELD_CODES].includes(answer.error.code);
 }
 
 async function post(lines: readonly string[]): Promise<Answer[]> {
@@ -86,7 +86,7 @@ export class Pass {
     line.stored = "id" in answer;
     if ("id" in answer) return;
     const { code, message } = answer.error;
-    if (REFUSAL_CODES.includes(code)) line.refusal = `${code}: ${message}`;
+    if (REFUSED_CODES.includes(code)) line.refusal = `${code}: ${message}`;
     if (line.refusal) return;
     this.hasHeldLines = true;
     for (const tag of line.tags) this.#heldTags.add(tag);

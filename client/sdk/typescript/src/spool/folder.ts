@@ -16,7 +16,7 @@ const GROUP_SIZE = 16;
 const timeOf = (name: string) => Number(name.slice(0, 16));
 export const ageMsOf = (name: string) => Math.max(0, Date.now() - Math.floor(timeOf(name) / 1000));
 const randomWriter = () => crypto.randomUUID().slice(0, 8);
-const bytesOf = (name: string) => Number.parseInt(name.slice(26), 10);
+const bytesOf = (name: string) => Number.parseInt(name.slice(name.lastIndexOf("-") + 1), 10);
 
 let nextTime = 0;
 
@@ -44,7 +44,9 @@ async function syncPath(path: string): Promise<void> {
   const handle = await (process.platform === "win32"
     ? fs.promises.open(path, "r+").catch(() => {})
     : fs.promises.open(path).catch(ignoreMissing));
-  await handle?.sync().finally(() => handle.close());
+  const error = await handle?.sync().catch((error) => error);
+  await handle?.close();
+  if (error && error.code !== "EINVAL") throw error; // some file systems cannot sync a folder
 }
 
 /** Gives the thread pool a few items at a time, so that the application's calls get their turn. */

@@ -25,7 +25,7 @@ function shortenDurations(json: string, ageMs: number): string {
   const shortened = options.replace(DURATION, (token, name: string, duration: string) => {
     const ms = parseDuration(duration, name);
     if (!ms) return token;
-    if (name === "expires_in" && ms <= ageMs) throw new Error("the job has expired in the spool");
+    if (name === "expires_in" && ms <= ageMs) throw new Error("expired: it waited too long");
     return `"${name}":"${Math.max(1, ms - ageMs)}ms"`; // 0 would bring back the default delay
   });
   return shortened + json.slice(options.length);
@@ -43,11 +43,11 @@ export function followsOthers({ ordered, debounce, after }: Fields): boolean {
 
 export function parseLine(raw: string, ageMs: number): Line {
   const bytes = Buffer.from(raw, "latin1");
-  const text = bytes.toString().trim(); // also of a BOM
+  const text = bytes.toString().trim(); // trim() also removes a BOM
   const job = decodeWithReaderOrFalse<Fields>((fields) => fields, text) || {};
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
-      throw new Error("the line is not a JSON object with kind and idempotency_key");
+      throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
     const json = shortenDurations(text, ageMs);
     return { raw, json, follows: followsOthers(job), tags: tagsOf(job) };
   } catch (error) {

@@ -1,9 +1,10 @@
 // The lock under which one process at a time delivers. Node has no flock, but a listening socket
-// also ends with its process.
+// also ends with its process. It does not exclude the flock of Ruby and Python.
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 
+/** A socket's path is limited in length, so a longer one goes through /proc. */
 const SOCKET_PATH_MAX = 100;
 
 async function isHeld(path: string): Promise<boolean> {

@@ -4,7 +4,7 @@ import { MusterError } from "../errors.js";
 import { checkSettings } from "../http.js";
 import type { SpoolMode } from "../options.js";
 import { checkPayloadSize } from "../payload.js";
-import type { SpoolBackend, SpoolStatus } from "../spooled.js";
+import type { SpoolStatus } from "../spooled.js";
 import { readEnv, state } from "../state.js";
 import {
   type Entry,
@@ -39,7 +39,7 @@ const UNSYNCED_MAX = 1000;
 const follows = ({ jobs }: Submit) => followsOthers(jobs.options);
 const openEntries = (submits: Submit[]) => submits.flatMap(({ entries }) => unsettled(entries));
 
-class Spool implements SpoolBackend {
+export class Spool {
   readonly #folder: Folder;
   readonly #background: Background;
   readonly #plain = new Outbox<Submit>((all) => this.#tryOrSpool(all));
@@ -53,8 +53,8 @@ class Spool implements SpoolBackend {
   }
 
   submit(jobs: NewJobs, entries: Entry[]): void {
-    this.#background.noteSubmit();
     const mode = jobs.spool ?? state.config.spool ?? true;
+    if (mode !== true) this.#background.noteSubmit();
     const time = reserveTime(entries.length);
     const submit = { jobs, entries, mode, time, began: performance.now() };
     if (entries[0]?.grouped) this.#grouped.add(submit);
@@ -82,11 +82,12 @@ class Spool implements SpoolBackend {
     if (this.#folder.has(this.#background.outageFile)) return this.#spool(submits);
     const isBehind = submits.some(follows) && (await this.#folder.hasFileBefore(Infinity));
     const free = submits.filter((submit) => !(isBehind && follows(submit)));
-    const cause = await this.#try(free).catch((error: Error) => error);
+    const cause = await this.#trySending(free).catch((error: Error) => error);
+    this.#background.noteSubmit(); // only now, so that delivery starts at a URL that answers
     if (openEntries(submits).length) await this.#spool(submits, cause);
   }
 
-  async #try(submits: Submit[]): Promise<Error | undefined> {
+  async #trySending(submits: Submit[]): Promise<Error | undefined> {
     let waitedMs = performance.now() - (submits[0]?.began ?? 0);
     for (const part of splitIntoRequests(openEntries(submits))) {
       const error = await tryEachUrl(part, false, Math.max(TRY_MS - waitedMs, TRY_MS / 4));
@@ -100,7 +101,7 @@ class Spool implements SpoolBackend {
   async #spool(submits: Submit[], cause?: Error): Promise<void> {
     const files = new Map<string, Entry[]>();
     const report = ({ message }: Error) =>
-      log("error", `the spool in ${this.#folder.path} cannot take a job: ${message}`, "write");
+      log("error", `the spool ${this.#folder.path} cannot take jobs: ${message}`, "write");
     await this.#write(submits, files).catch(report);
     if (files.size && (cause || this.#background.outageFile)) this.#background.noteOutage(cause);
     const mustSync = submits[0]?.mode !== "always" || this.#folder.unsynced.size > UNSYNCED_MAX;
@@ -145,7 +146,7 @@ class Spool implements SpoolBackend {
     const followers = openEntries(submits.filter(follows));
     const givesUp = () => waitedMs() >= TRY_MS;
     if (followers.length && !(await this.#background.awaitDelivery(time, givesUp))) {
-      const message = `it could overtake jobs that wait in the spool in ${this.#folder.path}`;
+      const message = `it could overtake jobs in the spool ${this.#folder.path}; submit it later`;
       failUnsettled(followers, new MusterError("spool_behind", message));
     }
     const entries = openEntries(submits);
@@ -159,7 +160,7 @@ class Spool implements SpoolBackend {
 const spools = new Map<string, Spool>();
 
 /** Returns the spool of the configured folder, if there is one, and starts its delivery. */
-export function currentSpool(): SpoolBackend | undefined {
+export function currentSpool(): Spool | undefined {
   const dir = state.config.spoolDir ?? readEnv("MUSTER_SPOOL");
   if (dir && !spools.has(dir)) spools.set(dir, new Spool(dir));
   return dir ? spools.get(dir) : undefined;

@@ -33,6 +33,8 @@ describe("the spool", () => {
     const server = http.createServer(async (request, response) => {
       const body = await text(request);
       if (!body || unanswered-- > 0) return;
+      if (body.includes('"queue":"full"'))
+        return void response.end('{"error":{"code":"queue_full","message":"full"}}');
       for (const line of body.split("\n")) stored.push(JSON.parse(line).args);
       response.end(body.replace(/.+/g, '{"id":"1"}'));
     });
@@ -138,6 +140,39 @@ describe("the spool", () => {
       { env: { MUSTER_SPOOL: "" } },
     );
     assert.deepEqual(stored, [1]);
+  });
+
+  test("an outage ends when muster answers, even if a job is held", async (t) => {
+    const { printed } = await run(
+      t,
+      `await echo.submit(1, { queue: "full" });
+      setInterval(() => {}, 1000);
+      print(await new Promise((resolve) => { console.warn = resolve; }));
+      process.exit();`,
+      { unanswered: 1 },
+    );
+    assert.match(printed, /muster answers again/);
+  });
+
+  test("a file system that cannot sync a folder still spools", async (t) => {
+    const { printed } = await run(
+      t,
+      `const handle = await fs.promises.open(".");
+      Object.getPrototypeOf(handle).sync = () => Promise.reject({ code: "EINVAL" });
+      print((await echo.submit(1)).spooled);`,
+      { unanswered: 1 },
+    );
+    assert.equal(printed, true);
+  });
+
+  test("an empty spoolDir overrides the variable, and a flag can be Off", async (t) => {
+    const { printed } = await run(
+      t,
+      `muster.configure({ spoolDir: "" });
+      print((await echo.submit(1, always)).id);`,
+      { env: { MUSTER_FAIL_FAST: "Off" } },
+    );
+    assert.equal(printed, "1");
   });
 
   test("one worker of a cluster has the lock, however long the path is", async (t) => {
