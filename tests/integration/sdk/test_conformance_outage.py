@@ -52,6 +52,12 @@ class FailFast(OutageCase):
         self.assert_bridges_a_restart(app, process)
 
     @in_each_language
+    def test_it_ends_when_muster_is_back_but_slow(self, app: App) -> None:
+        process = self.start_in_outage(app)
+        app.gateway.switch("forward_after_a_single_try")
+        wait_for(lambda: "id" in process.try_submit(0), "a submit waits for its answer again")
+
+    @in_each_language
     def test_a_refused_connection(self, app: App) -> None:
         process = app.start(MUSTER_SPOOL="")
         first = process.run_out_of_time(process.begin_submit(0))

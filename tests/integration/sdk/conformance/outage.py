@@ -70,6 +70,10 @@ class GatewayRequest(peers.Request):
         let_time_pass(0.3, "new jobs are submitted while this request is under way")
         self.forward()
 
+    def forward_after_a_single_try(self) -> None:
+        let_time_pass(0.7, "a submit that fails fast gives up after 0.5 s")
+        self.forward()
+
     def forward_first_line(self) -> None:
         self.body = self.body.partition(b"\n")[0]
         self.forward()
