@@ -11,10 +11,10 @@
 
 #include "client/web/http/problem.h"
 #include "client/web/http/query.h"
+#include "client/web/http/stream.h"
 #include "client/web/page.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/audit.h"
-#include "client/web/standby.h"
 #include "client/web/web.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/utf8.h"
@@ -243,6 +243,21 @@ static void dispatch_if_schedule_in_scope(struct request *r, int error, muster_r
 
 /* ---- for http.c ---- */
 
+/* A standby passes health checks, and tells other clients to try again. It reveals nothing, so it
+ * asks for no token. */
+static void answer_as_standby(struct request *r)
+{
+    r->any_origin = r->route->right == RIGHT_WATCH;
+    if (r->route->handle == web_healthz)
+        web_healthz(r);
+    else if (r->route->handle == web_job_events) /* Browsers do not reconnect after a refusal. */
+        http_answer_without_copy(r, 200, "text/event-stream", slice_str(STREAM_RETRY));
+    else
+        answer_problem(r, MUSTER_ENOBROKER,
+                       "this muster stands by until the other one has stopped");
+    http_add_header(r, "Connection", "close"); /* The next request may be for the successor. */
+}
+
 void routes_on_headers(struct request *r)
 {
     if (r->web->ending)
@@ -250,7 +265,7 @@ void routes_on_headers(struct request *r)
     else if (!find_route_or_answer(r))
         return;
     else if (r->web->options.standby)
-        standby_answer(r);
+        answer_as_standby(r);
     else if (admission_check(r) && check_params(r) && check_content_encoding(r) &&
              r->route->body == ROUTE_UPLOAD)
         r->route->handle(r);

@@ -1,27 +1,10 @@
-/* standby.c: passes health checks, and tells other clients to try again. It has no broker and
- * reveals nothing, so it asks for no token. */
+/* standby.c: a loop for HTTP alone, since a standby has no broker. routes.c has its answers. */
 #include "client/web/standby.h"
 
 #include <poll.h>
 #include <stdio.h>
 
-#include "client/web/http/problem.h"
-#include "client/web/http/stream.h"
-#include "client/web/routes.h"
 #include "proto/base/os/clock.h"
-
-void standby_answer(struct request *r)
-{
-    r->any_origin = r->route->right == RIGHT_WATCH;
-    if (r->route->handle == web_healthz)
-        web_healthz(r);
-    else if (r->route->handle == web_job_events) /* Browsers do not reconnect after a refusal. */
-        http_answer_without_copy(r, 200, "text/event-stream", slice_str(STREAM_RETRY));
-    else
-        answer_problem(r, MUSTER_ENOBROKER,
-                       "this muster stands by until the other one has stopped");
-    http_add_header(r, "Connection", "close"); /* The next request may be for the successor. */
-}
 
 int standby_run(struct web *w, int signal_fd)
 {

@@ -4,8 +4,6 @@
 
 #include "client/web/web.h"
 
-/* Answers a request whose route is known. */
-void standby_answer(struct request *r);
 /* Serves until one of the signals arrives. Returns 0 or MUSTER_EIO. */
 int standby_run(struct web *w, int signal_fd) MUSTER_MUSTCHECK;
 
