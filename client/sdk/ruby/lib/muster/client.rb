@@ -44,6 +44,8 @@ module Muster
     # The Spool, which this starts if need be, or nil without a folder.
     def spool
       path = @config.spool_dir or return
+      return @spool if @spool&.folder&.path == path
+
       @lock.synchronize { @spool = Spool.new(self, @config) unless @spool&.folder&.path == path }
       @spool
     end

@@ -95,7 +95,7 @@ module Muster
     def urls = @urls[@config.url.to_s]
 
     # Raises if the URL or the token is malformed.
-    def check_settings = urls && common_headers(nil)
+    def check_settings = urls && check_token(@config.token)
 
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
@@ -145,12 +145,14 @@ module Muster
       raise Error, "MUSTER_URL or url is no address; use one such as #{Config::DEFAULT_URL}"
     end
 
-    def common_headers(token)
-      token ||= @config.token
-      if token&.b&.match?(/[^!-~]/)
-        raise Error, "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that no token has"
-      end
+    def check_token(token)
+      return unless token&.b&.match?(/[^!-~]/)
 
+      raise Error, "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that no token has"
+    end
+
+    def common_headers(token)
+      check_token(token ||= @config.token)
       { "Content-Type" => "application/json", "Accept-Encoding" => "identity",
         "Authorization" => token && "Bearer #{token}" }.compact
     end

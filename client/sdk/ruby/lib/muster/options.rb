@@ -17,6 +17,7 @@ module Muster
       time: %i[at]
     }.flat_map { |type, names| names.product([type]) }.to_h.freeze
 
+    CONVERTERS = TYPES.transform_values { :"to_#{_1}" }.freeze
     GROUPING = %i[group_key unique_key batch after].freeze
     NAME = %r{\A[A-Za-z0-9][\w.:/-]{0,127}\z}
     DURATION = /\A(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?\z/
@@ -32,7 +33,7 @@ module Muster
           next [option, value] if may_be_lambda && value.respond_to?(:call)
           next [option, value] if option == :sql && value == false
 
-          [option, send(:"to_#{type_of(option)}", value, option)]
+          [option, send(converter_of(option), value, option)]
         end
       end
 
@@ -94,8 +95,8 @@ module Muster
 
       private
 
-      def type_of(option)
-        TYPES.fetch(option) do
+      def converter_of(option)
+        CONVERTERS.fetch(option) do
           hint = HINTS.fetch(option) { "the options are #{TYPES.keys.join(", ")} and a lambda sql" }
           raise Error, "unknown option #{option.inspect}; #{hint}"
         end

@@ -15,9 +15,8 @@ module Muster
       @args = args.is_a?(Values::Checked) ? args.value : check_args(args, index)
       @awaited = []
       @json = JSON.generate(@args)
-      @options = options.to_h do |name, value|
-        [name, Options.key_option?(name) ? resolve_key(value) : value]
-      end
+      @options = { **options }
+      options.each { |name, key| @options[name] = resolve_key(key) if Options.key_option?(name) }
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
       Options.normalize(idempotency_key: shared)
@@ -27,7 +26,8 @@ module Muster
     # Checks the options, after which they no longer change.
     def finalize_options
       options[:on_failure] = "#{kind}#{OnFailure::SUFFIX}" if options[:on_failure] == true
-      checked = Options.normalize(options.merge(on_failure: options[:on_failure] || nil))
+      checked = Options.normalize(options)
+      checked.delete(:on_failure) unless checked[:on_failure]
       @sql = checked.delete(:sql)
       @spool = checked.delete(:spool) { Muster.config.spool }
       @after_commit = checked.delete(:after_commit) != false

@@ -4,7 +4,7 @@ module Muster
   class Spool
     # The spool's two threads. One delivers; the other syncs, and so goes on while a request hangs.
     class Background
-      GATHER = 0.02 # seconds in which more files can join a request
+      GATHER = 0.05 # seconds in which more files can join a request
       REST_PER_FILE = 0.0005 # seconds; about five times what a pass spends on a file that stays
       REST = (1..10) # seconds after a pass that left files behind
       HURRY = 1 # seconds

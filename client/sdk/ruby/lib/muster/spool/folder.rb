@@ -14,8 +14,14 @@ module Muster
       MAX_FILE_LINES = 10_000 # libraries write a tenth of that
       NAMES_PER_RUN = 50_000
       BOM = "\uFEFF".b
+      CREATE = File::WRONLY | File::CREAT
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
-      Survey = Struct.new(:files, :bytes, :oldest, :newest)
+      Survey = Struct.new(:files, :bytes, :oldest, :newest) do
+        def add(files, bytes)
+          self.files += files
+          self.bytes += bytes
+        end
+      end
 
       attr_reader :path
 
@@ -61,7 +67,7 @@ module Muster
       def survey
         found = Survey.new(0, 0)
         each_name do |name|
-          count(found, name, 1)
+          found.add(1, size_of(name))
           found.oldest = [found.oldest || name, name].min
           found.newest = [found.newest || name, name].max
         end
@@ -87,7 +93,7 @@ module Muster
         check_room(text.bytesize)
         name = new_name(text, time)
         write_atomically(name, text, sync:)
-        count(usage, name, 1)
+        usage.add(1, text.bytesize)
         name
       end
 
@@ -107,13 +113,13 @@ module Muster
       end
 
       def replace(name, text) = write_atomically(name, text, via: new_name(text, Folder.now))
-      def delete(name) = if_present { File.delete(join(name)) && count(usage, name, -1) }
+      def delete(name) = if_present { File.delete(join(name)) && usage.add(-1, -size_of(name)) }
 
       # Puts these lines of a file into refused/, or else the whole file.
       def refuse(name, reasons, lines = nil)
         target = "refused/#{name}"
-        write("#{target}.txt", "#{reasons.join("\n")}\n", "ab")
-        lines ? write(target, lines, "ab") : File.rename(join(name), join(target))
+        write("#{target}.txt", "#{reasons.join("\n")}\n", File::APPEND)
+        lines ? write(target, lines, File::APPEND) : File.rename(join(name), join(target))
         sync("#{target}.txt", target, "refused", ".")
         @log.write(:error, "spooled jobs were moved to #{join(target)}: #{reasons.first}")
       end
@@ -155,10 +161,7 @@ module Muster
         "#{time.to_s.rjust(16, "0")}-#{@writer}-#{text.bytesize}.jsonl"
       end
 
-      def count(totals, name, change)
-        totals.files += change
-        totals.bytes += change * name[(name.rindex("-") + 1)..].to_i
-      end
+      def size_of(name) = name.rpartition("-").last.to_i
 
       def check_room(bytes)
         raise Full, "a job has more than #{MAX_FILE_BYTES} bytes" if bytes > MAX_FILE_BYTES
@@ -168,7 +171,7 @@ module Muster
 
       def write_atomically(name, text, via: name, sync: true)
         hidden = ".#{via}"
-        write(hidden, text, "wbx")
+        write(hidden, text, File::EXCL)
         sync(hidden) if sync
         renamed = File.rename(join(hidden), join(name))
         sync(".") if sync
@@ -176,11 +179,11 @@ module Muster
         FileUtils.rm_f(join(hidden)) unless renamed
       end
 
-      def write(name, text, mode)
-        File.write(join(name), text, mode:, perm: 0o600)
+      def write(name, text, flag)
+        File.open(join(name), CREATE | flag, 0o600) { _1.binmode.write(text) }
       rescue Errno::ENOENT
         FileUtils.mkdir_p(File.dirname(join(name)), mode: 0o700)
-        File.write(join(name), text, mode:, perm: 0o600)
+        File.open(join(name), CREATE | flag, 0o600) { _1.binmode.write(text) }
       end
 
       def delete_if_abandoned(name)
