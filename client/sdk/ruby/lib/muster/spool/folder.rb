@@ -4,7 +4,15 @@ require "fileutils"
 
 module Muster
   class Spool
-    # The spool's files, which processes in any language may share. A name is
+    # What a listing has found. `oldest` and `newest` are names.
+    Survey = Struct.new(:files, :bytes, :oldest, :newest) do
+      def add(files, bytes)
+        self.files += files
+        self.bytes += bytes
+      end
+    end
+
+    # The spool's files, which the processes of an application share. A name is
     # TIME-WRITER-BYTES.jsonl, so a listing tells the files' order, age and size.
     class Folder
       class Full < Error; end
@@ -16,12 +24,6 @@ module Muster
       BOM = "\uFEFF".b
       CREATE = File::WRONLY | File::CREAT
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
-      Survey = Struct.new(:files, :bytes, :oldest, :newest) do
-        def add(files, bytes)
-          self.files += files
-          self.bytes += bytes
-        end
-      end
 
       attr_reader :path
 
