@@ -154,7 +154,9 @@ def _enter_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[Submi
 def _to_job(submission: Submission[R]) -> dict[str, Any]:
     job = {"kind": submission.kind, **submission._defaults, **submission.options,
            "args": submission.args}
-    return {key: value for key, value in job.items() if key not in LOCAL_OPTIONS}
+    for name in LOCAL_OPTIONS:
+        job.pop(name, None)
+    return job
 
 
 @contextmanager
