@@ -79,6 +79,8 @@ class Pass:
 
     def deliver(self, newest: str) -> bool:
         """Returns False if lines are held, and raises a failure that concerns all lines."""
+        if not newest:
+            return True
         # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
         for name in filter(self._folder.owns, sorted(self._folder.names())):
             if name <= newest and (data := self._folder.read_or_refuse(name)):
