@@ -54,6 +54,18 @@ class Spool(WebCase):
         self.run_application("event_loop")
         self.assertCountEqual(self.stored(), "abcdefghi")
 
+    def test_a_file_that_a_survey_misses_counts_towards_the_limit(self):
+        program = self.start_python("-c", """if True:
+            import muster
+            muster.configure(spool_max_files=1)
+            folder = muster._spool.Folder("other")
+            folder.survey()
+            folder.names = lambda: folder.add(b"during the listing", 0, False) and []
+            folder.survey()
+            folder.add(b"over", 0, False)""")
+        program.wait()
+        self.assertIn("raise spool_max_files", program.log())
+
     def test_gathered_submits_keep_their_order(self):
         self.run_application("gathered")
         self.assertEqual(self.stored(), [*"abcd"])

@@ -29,6 +29,17 @@ class SpoolTest < Minitest::Test
     end
   end
 
+  def test_a_file_that_a_survey_misses_counts_towards_the_limit
+    start(<<~RUBY)
+      Muster.config.spool_max_files = 1
+      folder = Muster::Spool::Folder.new(Muster.config, nil).tap(&:survey)
+      def folder.each_name = add("during the listing", 0, sync: false)
+      folder.survey
+      puts((folder.add("over", 0, sync: false) rescue $!.message))
+    RUBY
+    assert_equal "spool_max_files is reached\n", @program.read
+  end
+
   def test_a_submit_in_the_last_exit_hook_is_delivered
     start("at_exit { Muster.submit('late', spool: :always) }")
     assert_equal "late", next_submit["kind"]

@@ -70,7 +70,9 @@ class Folder:
     def __init__(self, path: str) -> None:
         self.path, self._writer = path, os.urandom(4).hex()
         self._last_stamp, self._stamp_lock = 0, threading.Lock()
-        self._usage: SpoolStatus | None = None  # the last survey, with our own writes since
+        self._added = SpoolStatus()  # all that this process has written
+        # The last survey, less `_added` at its start, since a listing can miss newer files.
+        self._baseline: SpoolStatus | None = None
         self._logged_at: dict[str, float] = {}
         self._lock_file: int | None = None
 
@@ -114,13 +116,13 @@ class Folder:
 
     def survey(self) -> tuple[SpoolStatus, str]:
         """Counts the files. Also returns the newest name."""
-        usage, oldest, newest = SpoolStatus(), "", ""
+        usage, added, oldest, newest = SpoolStatus(), replace(self._added), "", ""
         for name in self.names():
             usage.files += 1
             usage.bytes += int(name.rpartition("-")[2].removesuffix(".jsonl"))
             oldest, newest = min(oldest or name, name), max(newest, name)
         usage.oldest_age_s = age_of(oldest) if oldest else 0
-        self._usage = usage
+        self._baseline = SpoolStatus(usage.files - added.files, usage.bytes - added.bytes)
         return usage, newest
 
     def status(self) -> SpoolStatus:
@@ -135,7 +137,8 @@ class Folder:
 
     def add(self, data: bytes, began: float, sync: bool) -> str:
         """Writes a new file if the limits allow it, and returns its name."""
-        usage, size = self._usage or self.survey()[0], len(data)
+        baseline, size = self._baseline or self.survey()[0], len(data)
+        usage = SpoolStatus(baseline.files + self._added.files, baseline.bytes + self._added.bytes)
         if size > _FILE_BYTES_MAX:
             raise OSError("the job is larger than 64 MiB")
         if usage.files >= config.spool_max_files or usage.bytes + size > config.spool_max_bytes:
@@ -143,8 +146,8 @@ class Folder:
             raise OSError(f"it is at its limit; raise spool_max_{unit}")
         name = f"{self.next_stamp(began):016}-{self._writer}-{size}.jsonl"
         self.write(name, data, sync)
-        usage.files += 1
-        usage.bytes += size
+        self._added.files += 1
+        self._added.bytes += size
         return name
 
     def write(self, name: str, data: bytes, sync: bool) -> None:

@@ -36,6 +36,7 @@ module Muster
         @log = log
         @writer = SecureRandom.hex(4)
         @time = 0
+        @added = Survey.new(0, 0) # all that this process has written
         @naming = Mutex.new
       end
 
@@ -66,14 +67,17 @@ module Muster
         end
       end
 
+      # The listing can miss files that this process writes meanwhile, so `usage` adds those.
       def survey
+        before = @added.dup
         found = Survey.new(0, 0)
         each_name do |name|
           found.add(1, size_of(name))
           found.oldest = [found.oldest || name, name].min
           found.newest = [found.newest || name, name].max
         end
-        @usage = found
+        @usage = found.dup.tap { _1.add(@added.files - before.files, @added.bytes - before.bytes) }
+        found
       end
 
       def status
@@ -95,7 +99,7 @@ module Muster
         check_room(text.bytesize)
         name = new_name(text, time)
         write_atomically(name, text, sync:)
-        usage.add(1, text.bytesize)
+        [@added, usage].each { _1.add(1, text.bytesize) }
         name
       end
 
