@@ -66,6 +66,18 @@ class Spool(WebCase):
         program.wait()
         self.assertIn("raise spool_max_files", program.log())
 
+    def test_the_exit_waits_for_threads_that_start_late(self):
+        program = self.start_python("-c", """if True:
+            import _thread, threading
+            def start_late(loop, args):
+                timer = threading.Timer(0.2, lambda: (print("started", flush=True), loop(*args)))
+                timer.daemon = True
+                timer.start()
+            _thread.start_new_thread = start_late
+            import muster
+            muster._spool.background._WAIT_MAX = 60""")
+        self.assertEqual((program.wait(), program.out().count("started")), (0, 2), program.log())
+
     def test_gathered_submits_keep_their_order(self):
         self.run_application("gathered")
         self.assertEqual(self.stored(), [*"abcd"])

@@ -30,12 +30,14 @@ class Background:
         self._newest_own = ""
         self._unsynced: set[str] = set()
         self._wake = Event()
+        self._started: list[Event] = []  # one for each thread
 
     def start(self) -> None:
         # Thread.start() waits, which with gevent would run other greenlets in the middle of a fork.
         with suppress(RuntimeError):  # Python is exiting, so another process must deliver
-            _thread.start_new_thread(self._keep_delivering, ())
-            _thread.start_new_thread(self._keep_syncing, ())
+            for loop in self._keep_delivering, self._keep_syncing:
+                _thread.start_new_thread(loop, (started := Event(),))
+                self._started.append(started)
 
     def note_submit(self) -> None:
         """The first submit wakes the delivery, so that short scripts deliver what others left."""
@@ -68,6 +70,8 @@ class Background:
 
     def finish(self) -> None:
         """Gives the delivery a moment before the process exits, and syncs what is left."""
+        for started in self._started:  # CPython can crash if a thread starts while it shuts down
+            started.wait(_WAIT_MAX)
         if self._has_submitted and not self._is_stuck:
             self.wait_for_delivery(time.time())
         self._has_submitted = False  # with multiprocessing, this is called twice
@@ -78,12 +82,14 @@ class Background:
             self._folder.sync(*names, ".")
             self._unsynced -= names
 
-    def _keep_syncing(self) -> None:
+    def _keep_syncing(self, started: Event) -> None:
+        started.set()
         while os.getpid() == self._pid:  # a greenlet survives a fork
             time.sleep(_SYNC_PAUSE)
             self._sync_files()
 
-    def _keep_delivering(self) -> None:
+    def _keep_delivering(self, started: Event) -> None:
+        started.set()
         connection_pool.set("spool")
         self._wake.wait(_IDLE_PAUSE)  # the application may still be configuring the library
         while os.getpid() == self._pid:
