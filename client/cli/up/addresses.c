@@ -107,8 +107,8 @@ const char *address_expand_port(const char *address, char room[ADDRESS_BYTES])
     return room;
 }
 
-/* A port in use is no error, since the `muster up` that serves may have the same address. Without
- * --standby, the address may also be one that moves to this host at a failover. */
+/* A port in use gets only a warning, since the active `muster up` may have the same address.
+ * Without --standby, the address may also be one that moves to this host at a failover. */
 int address_listen_for_standby(struct up *up)
 {
     char url[ADDRESS_BYTES], why[512];

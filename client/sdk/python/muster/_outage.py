@@ -32,7 +32,7 @@ class Outage:
             self._timeout, self._answered_at = 0, time.monotonic()
 
     def record_failure(self, failure: Failure, began: float) -> None:
-        """Records that a submit has given up. That is no outage if others got through meanwhile."""
+        """Counts a failed submit as an outage, unless others reached a broker meanwhile."""
         reached_nobody = failure.code in NO_BROKER_CODES or failure.proxy_status >= 500
         if reached_nobody and self._answered_at < began:
             self._timeout, self._failed_at = config.timeout, time.monotonic()

@@ -139,7 +139,7 @@ def _send_entries_once(call: Call, entries: list[Entry], patience: Patience) -> 
 
 
 def _probe(entry: Entry) -> None:
-    """Gives one job a single short try during an outage. Raises if the outage goes on."""
+    """Gives one job a single short try during an outage. Raises if the outage continues."""
     call, began = Call(limit=_FAIL_FAST_LIMIT, single_try=True), time.monotonic()
     while _send_entries_once(call, [entry], "fail_fast") and get_outage(call).fails_fast():
         if isinstance(getattr(entry.outcome, "__cause__", None), TimeoutError):

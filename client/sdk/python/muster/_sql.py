@@ -18,7 +18,7 @@ _JOBS_PER_STATEMENT = 1000
 
 
 def _package_of(database: Any) -> str:
-    """Recognizes SQLAlchemy and asyncpg, also in a subclass, without importing them."""
+    """Recognizes SQLAlchemy's and asyncpg's classes and their subclasses, without an import."""
     packages = (base.__module__.partition(".")[0] for base in database.__class__.__mro__)
     return next((name for name in packages if name in _PLACEHOLDERS), "")
 

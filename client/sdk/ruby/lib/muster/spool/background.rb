@@ -2,7 +2,7 @@
 
 module Muster
   class Spool
-    # The spool's two threads. One delivers; the other syncs, and so goes on while a request hangs.
+    # The spool's two threads. One delivers, and the other syncs files even while a request hangs.
     class Background
       GATHER = 0.05 # seconds in which more files can join a request
       REST_PER_FILE = 0.0005 # seconds; about five times what a pass spends on a file that stays
