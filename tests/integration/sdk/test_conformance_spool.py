@@ -545,15 +545,28 @@ class BadInput(OutageCase):
     @in_each_language
     def test_a_refused_line_stays_until_it_can_be_set_aside(self, app: App) -> None:
         file = app.leave_file(b"damaged\n" + app.line(1))
-        app.leave_file(app.line(2))
+        for number in 2, 3:  # the second needs another request
+            app.leave_file(app.line(number, **ORDERED))
+        empty = app.leave_file(b"", age_s=60)
         (app.folder / "refused").touch()
         process = app.start(MUSTER_URL=self.url)
         process.await_log("refused")
+        app.await_files(empty, file)
         self.assertIn(b"damaged", file.read_bytes())
         (app.folder / "refused").unlink()
         app.await_files()
         self.assertEqual((app.folder / "refused" / file.name).read_bytes(), b"damaged\n")
-        self.assertEqual(app.stored(), [1, 2])
+        self.assertEqual(app.stored(), [1, 2, 3])
+
+    @in_each_language
+    def test_a_full_disk_does_not_stop_the_delivery_that_frees_it(self, app: App) -> None:
+        expired = app.leave_file(app.line("x" * 100_000, expires_in="1s"), age_s=60)
+        for number in range(3):
+            app.leave_file(app.line(number, **ORDERED))
+        process = app.start(wrapper=SMALL_DISK, MUSTER_URL=self.url)
+        app.await_files(expired)
+        process.await_log(str(app.folder))
+        self.assertEqual(app.stored(), [0, 1, 2])
 
     @in_each_language
     def test_a_refused_job_can_be_mended_and_moved_back(self, app: App) -> None:

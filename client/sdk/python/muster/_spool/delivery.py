@@ -2,6 +2,8 @@
 import io
 import json
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from .._errors import MusterError
@@ -83,13 +85,30 @@ class Pass:
             return True
         # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
         for name in filter(self._folder.owns, sorted(self._folder.names())):
-            if name <= newest and (data := self._folder.read_or_refuse(name)):
+            if name <= newest and (data := self._read_or_refuse(name)):
                 file = _File(name)
                 for text in filter(bytes.strip, io.BytesIO(data)):
                     self._add_line(file, text)
                 self._read_files.append(file)
         self._flush()
         return self._is_complete
+
+    def _read_or_refuse(self, name: str) -> bytes:
+        try:
+            return self._folder.read(name)
+        except (ValueError, PermissionError) as error:
+            with self._hold_on_file_error():
+                self._folder.refuse(name, [str(error)])
+            return b""
+
+    @contextmanager
+    def _hold_on_file_error(self) -> Iterator[None]:
+        """On a full disk, delivering the later files is what makes room."""
+        try:
+            yield
+        except OSError as error:
+            self._is_complete = False
+            self._folder.report(f"jobs wait in {self._folder.path}", error)
 
     def _add_line(self, file: _File, text: bytes) -> None:
         if len(self._lines) == LINES_MAX or self._bytes + len(text) > BYTES_MAX:
@@ -120,13 +139,17 @@ class Pass:
             if isinstance(answer, Failure):
                 self._refuse_or_hold(line, answer)
         for file in self._read_files:
-            if file.refused:
-                self._folder.refuse(file.name, file.reasons, file.refused)
-            if not file.held:
-                self._folder.delete(file.name)
-            elif len(file.held) < file.size:
-                self._folder.write(file.name, file.held, sync=True)
+            with self._hold_on_file_error():
+                self._finish(file)
         self._begin_request()
+
+    def _finish(self, file: _File) -> None:
+        if file.refused:
+            self._folder.refuse(file.name, file.reasons, file.refused)
+        if not file.held:
+            self._folder.delete(file.name)
+        elif len(file.held) < file.size:
+            self._folder.write(file.name, file.held, sync=True)
 
     def _refuse_or_hold(self, line: _Line, failure: Failure) -> None:
         if _ends_pass(failure):

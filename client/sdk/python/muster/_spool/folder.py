@@ -175,16 +175,13 @@ class Folder:
                 if error.errno not in (errno.ENOENT, errno.EINVAL, errno.EACCES):
                     self.report(f"the spool {self.path} cannot be synced", error)
 
-    def read_or_refuse(self, name: str) -> bytes:
-        """Returns the file's lines. It returns none if the file is gone, or is refused whole."""
-        try:
-            with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", 0) as file:
-                data = file.readall() if os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX else b""
-                if not data or data.count(b"\n") > _FILE_LINES_MAX:
-                    raise ValueError("the file is empty, or has over 64 MiB or 10,000 lines")
-                return data.removeprefix(b"\xef\xbb\xbf") + b"\n"
-        except (ValueError, PermissionError) as error:
-            self.refuse(name, [str(error)])
+    def read(self, name: str) -> bytes:
+        """Returns the file's lines, or none if it is gone. Raises ValueError if it is unfit."""
+        with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", 0) as file:
+            data = file.readall() if os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX else b""
+            if not data or data.count(b"\n") > _FILE_LINES_MAX:
+                raise ValueError("the file is empty, or has over 64 MiB or 10,000 lines")
+            return data.removeprefix(b"\xef\xbb\xbf") + b"\n"
         return b""
 
     def delete(self, name: str) -> None:

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { Call, type Failure, HELD_CODES, REFUSED_CODES } from "../http.js";
 import { reachedNoBroker } from "../outage.js";
 import { CHARACTERS_MAX, LINES_MAX, postLines, type Stored } from "../submit.js";
-import { ageMsOf, type Folder, ignoreMissing, inGroups } from "./folder.js";
+import { ageMsOf, type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
 import { joinLines, type Line, parseLine } from "./line.js";
 import { log } from "./log.js";
 
@@ -45,10 +45,10 @@ export class Pass {
 
   constructor(private readonly folder: Folder) {}
 
-  /** Delivers the files up to `newest`. Throws if muster takes no jobs, or on a file error. */
+  /** Delivers the files up to `newest`. Throws if muster takes no jobs, or if a read fails. */
   async run(newest: string): Promise<void> {
     for (const name of await this.folder.sortedNames(newest)) {
-      const rawLines = await this.folder.readOrRefuse(name).catch(ignoreMissing);
+      const rawLines = await this.folder.read(name).catch(ignoreMissing);
       if (!rawLines) continue;
       const lines: Line[] = [];
       for (const raw of rawLines) lines.push(await this.#add(parseLine(raw, ageMsOf(name))));
@@ -77,7 +77,7 @@ export class Pass {
     const answers = lines.length ? await post(lines.map(({ json }) => json)) : [];
     this.networkMs += performance.now() - began;
     for (const [i, answer] of answers.entries()) this.#record(lines[i] as Line, answer);
-    await inGroups(this.#files.splice(0), (file) => this.#finish(...file).catch(ignoreMissing));
+    await inGroups(this.#files.splice(0), (file) => this.#finish(...file).catch(this.#holdFile));
     const failure = answers.find(endsPass);
     if (failure) throw failure.error;
   }
@@ -94,7 +94,15 @@ export class Pass {
       log("error", `jobs wait in ${this.folder.path}: ${code}: ${message}`, code);
   }
 
+  /** On a full disk, delivering the later files is what makes room. */
+  readonly #holdFile = ({ code, message }: NodeJS.ErrnoException): void => {
+    if (code === "ENOENT") return; // another process has delivered it
+    this.hasHeldLines = true;
+    log("error", `jobs wait in ${this.folder.path}: ${message}`, "file");
+  };
+
   async #finish(name: string, lines: Line[]): Promise<void> {
+    if (!lines.length) return this.folder.refuse(name, [UNFIT]);
     const refused = lines.filter(({ refusal }) => refusal);
     const reasons = refused.map(({ refusal }) => String(refusal));
     if (refused.length) await this.folder.refuse(name, reasons, joinLines(refused));

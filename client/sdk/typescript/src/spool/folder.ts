@@ -7,6 +7,7 @@ import { log } from "./log.js";
 
 const FILE_MAX_BYTES = 64 << 20;
 const FILE_MAX_LINES = 10_000;
+export const UNFIT = "the file is empty, unreadable, or over 64 MiB or 10,000 lines";
 const BLANK = /^(\xef\xbb\xbf)?\s*$/;
 const NAME = /^\d{16}-[0-9a-f]{8}-\d+\.jsonl$/;
 const ABANDONED_MS = 3_600_000;
@@ -117,16 +118,14 @@ export class Folder {
     fs.accessSync(this.path, fs.constants.W_OK);
   }
 
-  /** Returns the lines of a file of this user, as Latin-1. An unreadable one is refused whole. */
-  async readOrRefuse(name: string): Promise<string[] | undefined> {
+  /** Returns the lines of a file of this user, as Latin-1. An unfit one has no lines. */
+  async read(name: string): Promise<string[] | undefined> {
     const stats = this.#statIfOwn(name);
     if (!stats) return undefined;
     const isReadable = stats.mode & 0o400 && stats.size <= FILE_MAX_BYTES;
     const text = isReadable ? fs.readFileSync(this.pathOf(name), "latin1") : "";
     const lines = text.replace(/\n$/, "").split("\n", FILE_MAX_LINES + 1);
-    if (text && lines.length <= FILE_MAX_LINES) return lines.filter((raw) => !BLANK.test(raw));
-    await this.refuse(name, ["the file is empty, unreadable, or over 64 MiB or 10,000 lines"]);
-    return undefined;
+    return lines.length <= FILE_MAX_LINES ? lines.filter((raw) => !BLANK.test(raw)) : [];
   }
 
   async hasFileBefore(time: number): Promise<boolean> {

@@ -103,7 +103,7 @@ module Muster
         name
       end
 
-      # Returns the lines of a file, or nil if it is gone, is not ours, or is refused as a whole.
+      # Returns the lines of a file, or nil if it is gone or not ours. Raises Error if it is unfit.
       def read_lines(name)
         return leave_alone(name) unless own?(name)
 
@@ -113,9 +113,8 @@ module Muster
         return lines if lines&.any?
 
         raise Error, "it is empty, or has over #{MAX_FILE_BYTES} bytes or #{MAX_FILE_LINES} lines"
-      rescue Error, Errno::ENOENT, Errno::EACCES => e
-        refuse(name, [e.message]) if include?(name)
-        nil
+      rescue Errno::ENOENT, Errno::EACCES => e
+        raise Error, e.message if include?(name)
       end
 
       def replace(name, text) = write_atomically(name, text, via: new_name(text, Folder.now))

@@ -32,9 +32,24 @@ module Muster
       def begin_request = @request = Request.new([], 0, Set.new, {})
 
       def add_file(name)
-        lines = @folder.read_lines(name)&.map { Line.new(_1, Folder.age(name)) } or return
+        lines = read_or_refuse(name)&.map { Line.new(_1, Folder.age(name)) } or return
         lines.each { add_line(_1) }
         @request.files[name] = lines
+      end
+
+      def read_or_refuse(name)
+        @folder.read_lines(name)
+      rescue Error => e
+        hold_on_file_error { @folder.refuse(name, [e.message]) }
+        nil
+      end
+
+      # On a full disk, delivering the later files is what makes room.
+      def hold_on_file_error
+        yield
+      rescue SystemCallError => e
+        @held = true
+        @log.stuck(e)
       end
 
       def add_line(line)
@@ -50,7 +65,7 @@ module Muster
 
       def send_request
         @request.lines.select(&:due?).then { post(_1) if _1.any? }
-        @request.files.each { |name, lines| finish_file(name, lines) }
+        @request.files.each { |name, lines| hold_on_file_error { finish_file(name, lines) } }
         begin_request
       end
 
