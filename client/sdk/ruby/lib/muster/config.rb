@@ -94,7 +94,7 @@ module Muster
       raise Error, "#{name} is #{limit.inspect}; use an Integer of 1 or more"
     end
 
-    def read_env(name) = ENV.fetch(name, "").then { _1 unless _1.empty? }
+    def read_env(name) = ENV.fetch(name, nil)&.then { _1 unless _1.empty? }
     def read_env_flag(name) = Options.to_flag(FLAGS.fetch(read_env(name)&.b&.downcase) { _1 }, name)
   end
 end

@@ -25,7 +25,7 @@ module Muster
     def submit(submissions)
       start = Folder.now
       @background.note_submit
-      Submission.chunks(submissions, &:spool).flat_map do |part|
+      Submission.map_runs(submissions, :spool) do |part|
         mode = part.first.spool
         entries = part.map { @client.build_entry(_1, lasting_key: mode) }
         case mode

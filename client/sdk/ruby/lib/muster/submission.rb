@@ -6,8 +6,12 @@ module Muster
     attr_reader :kind, :args, :json, :options, :sql, :spool, :number
     attr_accessor :on_stored
 
-    # Splits submissions wherever the block's value changes. A lone one skips the costly Enumerator.
-    def self.chunks(all) = all.one? ? [all] : all.chunk_while { |a, b| yield(a).equal?(yield(b)) }
+    # Yields each run of submissions that agree in `attribute`, and joins the block's results.
+    def self.map_runs(all, attribute, &block)
+      return yield(all) if all.size == 1 # an Enumerator is costly
+
+      all.chunk_while { |a, b| a.send(attribute).equal?(b.send(attribute)) }.flat_map(&block)
+    end
 
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)

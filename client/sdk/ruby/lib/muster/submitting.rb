@@ -6,8 +6,10 @@ module Muster
     # Returns when the job is stored or spooled, or raises SubmitError. Within `bulk` or a
     # transaction of Rails it returns nil; the block gets the job in either case.
     def submit(kind, args = {}, **options, &on_stored)
-      submission = Submission.new(kind, args, options).tap { _1.on_stored = on_stored }
-      submit_all([submission]).first.tap { raise _1 if _1.is_a?(SubmitError) }
+      submission = Submission.new(kind, args, options)
+      submission.on_stored = on_stored
+      outcome, = submit_all([submission])
+      outcome.is_a?(SubmitError) ? raise(outcome) : outcome
     end
 
     # Submits a job for each element, or raises SubmitManyError.
@@ -66,7 +68,7 @@ module Muster
     end
 
     def store_submissions(submissions)
-      outcomes = Submission.chunks(submissions, &:sql).flat_map do |part|
+      outcomes = Submission.map_runs(submissions, :sql) do |part|
         part.first.sql && !@fake ? SQL.submit(part) : backend.submit(part)
       end
       submissions.zip(outcomes) { |job, sent| job.on_stored&.call(sent) if sent.is_a?(Submitted) }

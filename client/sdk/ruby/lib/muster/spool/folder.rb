@@ -99,7 +99,8 @@ module Muster
         check_room(text.bytesize)
         name = new_name(text, time)
         write_atomically(name, text, sync:)
-        [@added, usage].each { _1.add(1, text.bytesize) }
+        @added.add(1, text.bytesize)
+        usage.add(1, text.bytesize)
         name
       end
 
@@ -185,10 +186,10 @@ module Muster
       end
 
       def write(name, text, flag)
-        File.open(join(name), CREATE | flag, 0o600) { _1.binmode.write(text) }
+        File.binwrite(join(name), text, mode: CREATE | flag, perm: 0o600)
       rescue Errno::ENOENT
         FileUtils.mkdir_p(File.dirname(join(name)), mode: 0o700)
-        File.open(join(name), CREATE | flag, 0o600) { _1.binmode.write(text) }
+        File.binwrite(join(name), text, mode: CREATE | flag, perm: 0o600)
       end
 
       def delete_if_abandoned(name)
