@@ -5,6 +5,7 @@ module Muster
     # The spool's two threads. One delivers, and the other syncs files even while a request hangs.
     class Background
       GATHER = 0.05 # seconds in which more files can join a request
+      IDLE_POLLS = 20 # of GATHER each, before a look for the files of other processes
       REST_PER_FILE = 0.0005 # seconds; about five times what a pass spends on a file that stays
       REST = (1..10) # seconds after a pass that left files behind
       HURRY = 1 # seconds
@@ -26,8 +27,6 @@ module Muster
         @folder = folder
         @log = log
         @unsynced = []
-        @lock = Mutex.new
-        @wakeup = ConditionVariable.new
         repeat_in_thread("muster spool") { wait_and_deliver }
         repeat_in_thread("muster spool sync") { wait_and_sync }
       end
@@ -45,7 +44,7 @@ module Muster
       def track(name, synced:)
         @last_written = name
         @unsynced << name unless synced
-        wake unless @woken
+        wake
       end
 
       def begin_outage(cause)
@@ -85,16 +84,18 @@ module Muster
         @log.stuck(e)
       end
 
-      def wake
-        @lock.synchronize do
-          @woken = true
-          @wakeup.signal
+      def wake = @woken = true
+
+      # The thread polls, because signalling it would slow down the submit.
+      def wait_until_woken
+        IDLE_POLLS.times do
+          sleep GATHER
+          break if @woken
         end
       end
 
       def wait_and_deliver
-        @lock.synchronize { @wakeup.wait(@lock, 1) unless @woken || @stuck }
-        sleep @stuck ? (@folder.usage.files * REST_PER_FILE).clamp(REST) : GATHER
+        @stuck ? sleep((@folder.usage.files * REST_PER_FILE).clamp(REST)) : wait_until_woken
         @woken = false
         deliver if in_use?
       end
