@@ -1,6 +1,7 @@
 muster_integration(conformance conformance_apps django nextjs python rails readme ruby sdk_command sdk_page sdk_unit sidekiq)
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
-muster_integration(conformance_outage conformance_spool conformance_spool_kills)
+muster_integration(conformance_outage conformance_spool conformance_spool_bad_input
+                   conformance_spool_kills)
 muster_integration(hung_jobs python_spool python_worker queue_counts web_servers)
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)

@@ -72,7 +72,7 @@ class Background:
         """Gives the delivery a moment before the process exits, and syncs what is left."""
         for started in self._started:  # CPython can crash if a thread starts while it shuts down
             started.wait(_WAIT_MAX)
-        if self._has_submitted and not self._is_stuck:
+        if self._has_submitted and not (self._is_stuck and self.is_spooling):
             self.wait_for_delivery(time.time())
         self._has_submitted = False  # with multiprocessing, this is called twice
         self._sync_files()

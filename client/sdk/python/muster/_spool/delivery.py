@@ -145,11 +145,13 @@ class Pass:
 
     def _finish(self, file: _File) -> None:
         if file.refused:
-            self._folder.refuse(file.name, file.reasons, file.refused)
-        if not file.held:
+            with self._hold_on_file_error():
+                self._folder.refuse(file.name, file.reasons, file.refused)
+                file.refused.clear()
+        if not (left := file.refused + file.held):
             self._folder.delete(file.name)
-        elif len(file.held) < file.size:
-            self._folder.write(file.name, file.held, sync=True)
+        elif len(left) < file.size:
+            self._folder.write(file.name, left, sync=True)
 
     def _refuse_or_hold(self, line: _Line, failure: Failure) -> None:
         if _ends_pass(failure):

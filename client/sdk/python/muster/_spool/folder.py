@@ -19,7 +19,7 @@ _FILE_LINES_MAX = 10_000
 _NAME = re.compile(r"\d{16}-[\da-f]{8}-\d+\.jsonl", re.ASCII)  # TIME-WRITER-BYTES.jsonl
 _HIDDEN_AGE_MAX = 3600  # seconds, after which a file's writer must have died
 _LOG_PAUSE = 60  # seconds
-_CREATE = os.O_WRONLY | os.O_CREAT | getattr(os, "O_BINARY", 0)
+_CREATE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
 
 
 @dataclass
@@ -51,12 +51,12 @@ def _list_folder(path: str) -> Iterator[str]:
         yield from (entry.name for entry in entries)
 
 
-def _write_file(path: str, flag: int, data: bytes, sync: bool) -> None:
+def _write_file(path: str, data: bytes, sync: bool) -> None:
     try:
-        file = os.open(path, _CREATE | flag, 0o600)
+        file = os.open(path, _CREATE, 0o600)
     except FileNotFoundError:
         os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
-        file = os.open(path, _CREATE | flag, 0o600)
+        file = os.open(path, _CREATE, 0o600)
     try:
         while data:
             data = data[os.write(file, data):]
@@ -152,9 +152,10 @@ class Folder:
 
     def write(self, name: str, data: bytes, sync: bool) -> None:
         """Creates or replaces a file atomically. No other process uses the same hidden name."""
-        hidden = f"{self.path}/.{name[:16]}-{self._writer}-{len(data)}.jsonl"
+        stamp = name.removeprefix("refused/")[:16]
+        hidden = f"{self.path}/.{stamp}-{self._writer}-{len(data)}.jsonl"
         try:
-            _write_file(hidden, os.O_EXCL, data, sync)
+            _write_file(hidden, data, sync)
             os.replace(hidden, f"{self.path}/{name}")
         except BaseException:
             with suppress(OSError):
@@ -191,13 +192,22 @@ class Folder:
     def refuse(self, name: str, reasons: list[str], lines: bytes | None = None) -> None:
         """Keeps these lines in refused/, or else the whole file."""
         target, text = f"{self.path}/refused/{name}", "\n".join(reasons) + "\n"
-        _write_file(f"{target}.txt", os.O_APPEND, text.encode(errors="replace"), sync=True)
+        os.makedirs(f"{self.path}/refused", 0o700, exist_ok=True)
+        self._append_once(f"refused/{name}.txt", text.encode(errors="replace"))
         if lines is None:
             os.replace(f"{self.path}/{name}", target)
         else:
-            _write_file(target, os.O_APPEND, lines, sync=True)
+            self._append_once(f"refused/{name}", lines)
         self.sync("refused")
         log(logging.ERROR, f"spooled jobs were moved to {target}: {reasons[0]}")
+
+    def _append_once(self, name: str, data: bytes) -> None:
+        """A refusal that failed halfway is repeated, and must leave no fragment or second copy."""
+        old = b""
+        with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb") as file:
+            old = file.read()
+        if not old.endswith(data):
+            self.write(name, old + data, sync=True)
 
     @contextmanager
     def try_lock(self) -> Iterator[bool]:

@@ -51,7 +51,7 @@ module Muster
     end
 
     # A forked child must not keep its parent's lock on the spool.
-    def close_after_fork = @spool&.folder&.close_lock
+    def close_after_fork = @spool&.then { _1.folder.lock.close }
 
     # A job that may be spooled needs a key that outlasts an outage.
     def build_entry(submission, lasting_key: false)

@@ -3,6 +3,7 @@
 require_relative "spool/background"
 require_relative "spool/folder"
 require_relative "spool/line"
+require_relative "spool/lock"
 require_relative "spool/log"
 require_relative "spool/pass"
 

@@ -105,9 +105,13 @@ export class Pass {
     if (!lines.length) return this.folder.refuse(name, [UNFIT]);
     const refused = lines.filter(({ refusal }) => refusal);
     const reasons = refused.map(({ refusal }) => String(refusal));
-    if (refused.length) await this.folder.refuse(name, reasons, joinLines(refused));
-    const held = lines.filter(({ stored, refusal }) => !stored && !refusal);
-    if (!held.length) await this.folder.remove(name);
-    else if (held.length < lines.length) await this.folder.replace(name, joinLines(held));
+    let left = lines.filter(({ stored }) => !stored);
+    try {
+      if (refused.length) await this.folder.refuse(name, reasons, joinLines(refused));
+      left = left.filter(({ refusal }) => !refusal);
+    } finally {
+      if (!left.length) await this.folder.remove(name);
+      else if (left.length < lines.length) await this.folder.replace(name, joinLines(left));
+    }
   }
 }

@@ -1,7 +1,6 @@
 // The spool's folder, with files named TIME-WRITER-BYTES.jsonl. Reads and writes are synchronous,
 // which is cheaper than the thread pool. Listings, syncs and deletions can be slow, so they use it.
 import fs from "node:fs";
-import { dirname } from "node:path";
 import { state } from "../state.js";
 import { log } from "./log.js";
 
@@ -201,13 +200,13 @@ export class Folder {
     return name;
   }
 
-  #create(path: string, data: string | Buffer, flag = "wx"): void {
-    const write = () => fs.writeFileSync(path, data, { flag, mode: 0o600 });
+  #create(path: string, data: string | Buffer): void {
+    const write = () => fs.writeFileSync(path, data, { flag: "wx", mode: 0o600 });
     try {
       write();
     } catch (error) {
       ignoreMissing(error);
-      fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      this.ensureWritable();
       write();
     }
   }
@@ -247,13 +246,21 @@ export class Folder {
     }
   }
 
+  /** A refusal that has failed halfway is repeated, and must leave no fragment or second copy. */
+  async #appendOnce(name: string, data: Buffer): Promise<void> {
+    const old = this.has(name) ? fs.readFileSync(this.pathOf(name)) : Buffer.alloc(0);
+    if (!data.equals(old.subarray(-data.length)))
+      await this.replace(name, Buffer.concat([old, data]));
+  }
+
   /** Puts these lines into refused/, or else the whole file. */
   async refuse(name: string, reasons: string[], lines?: Buffer): Promise<void> {
     const target = this.pathOf(`refused/${name}`);
-    this.#create(`${target}.txt`, `${reasons.join("\n")}\n`, "a");
-    if (lines) this.#create(target, lines, "a");
+    fs.mkdirSync(this.pathOf("refused"), { recursive: true, mode: 0o700 });
+    await this.#appendOnce(`refused/${name}.txt`, Buffer.from(`${reasons.join("\n")}\n`));
+    if (lines) await this.#appendOnce(`refused/${name}`, lines);
     else fs.renameSync(this.pathOf(name), target);
-    await this.sync([`refused/${name}`, `refused/${name}.txt`, "refused"]);
+    await this.sync(["refused"]);
     log("error", `spooled jobs were moved to ${target}: ${reasons[0]}`);
   }
 }

@@ -105,7 +105,7 @@ module Muster
         @folder.prepare if @submitted
         was_spooling = @spooling
         newest = @folder.survey.newest
-        @stuck = newest && @folder.with_lock { !Pass.new(@client, @folder, @log).call(newest) }
+        @stuck = newest && @folder.lock.if_free { !Pass.new(@client, @folder, @log).call(newest) }
         end_outage if was_spooling && (@stuck || caught_up?(newest))
         @client.max_payload
       rescue StandardError => e
@@ -140,7 +140,7 @@ module Muster
 
       def finish
         before = [Folder.now, @last_written.to_i].max
-        hurry_until { @stuck || !@folder.files?(before:) } if in_use?
+        hurry_until { (@stuck && @spooling) || !@folder.files?(before:) } if in_use?
         log_errors { sync(@unsynced.dup) }
         @submitted = false # a later hook of the application may submit more
       end

@@ -22,10 +22,10 @@ module Muster
       MAX_FILE_LINES = 10_000 # libraries write a tenth of that
       NAMES_PER_RUN = 50_000
       BOM = "\uFEFF".b
-      CREATE = File::WRONLY | File::CREAT
+      CREATE = File::WRONLY | File::CREAT | File::EXCL
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
 
-      attr_reader :path
+      attr_reader :path, :lock
 
       def self.now = Process.clock_gettime(Process::CLOCK_REALTIME, :microsecond)
       def self.age(name) = [now - name.to_i, 0].max / 1e6
@@ -34,6 +34,7 @@ module Muster
         @config = config
         @path = config.spool_dir
         @log = log
+        @lock = Lock.new(path)
         @writer = SecureRandom.hex(4)
         @time = 0
         @added = Survey.new(0, 0) # all that this process has written
@@ -124,9 +125,10 @@ module Muster
       # Puts these lines of a file into refused/, or else the whole file.
       def refuse(name, reasons, lines = nil)
         target = "refused/#{name}"
-        write("#{target}.txt", "#{reasons.join("\n")}\n", File::APPEND)
-        lines ? write(target, lines, File::APPEND) : File.rename(join(name), join(target))
-        sync("#{target}.txt", target, "refused", ".")
+        FileUtils.mkdir_p(join("refused"), mode: 0o700)
+        append_once("#{target}.txt", "#{reasons.join("\n")}\n")
+        lines ? append_once(target, lines) : File.rename(join(name), join(target))
+        sync("refused")
         @log.write(:error, "spooled jobs were moved to #{join(target)}: #{reasons.first}")
       end
 
@@ -138,23 +140,7 @@ module Muster
         end
       end
 
-      # Yields unless another process is delivering. Returns false, or the block's value.
-      def with_lock
-        flock(File::LOCK_EX | File::LOCK_NB) && yield
-      ensure
-        flock(File::LOCK_UN) # closing is not enough while a new child has the descriptor too
-        close_lock
-      end
-
-      def close_lock = @lock = @lock&.close
-
       private
-
-      def flock(operation)
-        (@lock ||= File.open(path)).flock(operation)
-      rescue SystemCallError
-        true # without locks, the keys make a second delivery harmless
-      end
 
       def leave_alone(name)
         text = "is not delivered: it belongs to another user, or is not a regular file"
@@ -175,9 +161,15 @@ module Muster
         raise Full, "spool_max_bytes is reached" if usage.bytes + bytes > @config.spool_max_bytes
       end
 
+      # A refusal that has failed halfway is repeated, and must leave no fragment or second copy.
+      def append_once(name, text)
+        old = if_present { File.binread(join(name)) }.to_s
+        replace(name, old + text.b) unless old.end_with?(text.b)
+      end
+
       def write_atomically(name, text, via: name, sync: true)
         hidden = ".#{via}"
-        write(hidden, text, File::EXCL)
+        write(hidden, text)
         sync(hidden) if sync
         renamed = File.rename(join(hidden), join(name))
         sync(".") if sync
@@ -185,11 +177,11 @@ module Muster
         FileUtils.rm_f(join(hidden)) unless renamed
       end
 
-      def write(name, text, flag)
-        File.binwrite(join(name), text, mode: CREATE | flag, perm: 0o600)
+      def write(name, text)
+        File.binwrite(join(name), text, mode: CREATE, perm: 0o600)
       rescue Errno::ENOENT
-        FileUtils.mkdir_p(File.dirname(join(name)), mode: 0o700)
-        File.binwrite(join(name), text, mode: CREATE | flag, perm: 0o600)
+        FileUtils.mkdir_p(path, mode: 0o700)
+        File.binwrite(join(name), text, mode: CREATE, perm: 0o600)
       end
 
       def delete_if_abandoned(name)

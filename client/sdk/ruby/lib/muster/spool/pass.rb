@@ -93,11 +93,15 @@ module Muster
       end
 
       def finish_file(name, lines)
-        refused, held = lines.group_by(&:state).values_at(:refused, :held)
-        @folder.refuse(name, refused.map(&:reason), refused.map(&:text).join) if refused
-        return @folder.delete(name) unless held
+        left = lines.reject { _1.state == :stored }
+        refused = left.select(&:reason)
+        hold_on_file_error do
+          @folder.refuse(name, refused.map(&:reason), refused.map(&:text).join) if refused.any?
+          left -= refused
+        end
+        return @folder.delete(name) if left.empty?
 
-        @folder.replace(name, held.map(&:text).join) if held.size < lines.size
+        @folder.replace(name, left.map(&:text).join) if left.size < lines.size
       end
     end
   end

@@ -1,0 +1,28 @@
+# frozen_string_literal: true
+
+module Muster
+  class Spool
+    # The lock on the folder, under which one process at a time delivers.
+    class Lock
+      def initialize(path) = @path = path
+
+      # Yields unless another process is delivering. Returns false, or the block's value.
+      def if_free
+        flock(File::LOCK_EX | File::LOCK_NB) && yield
+      ensure
+        flock(File::LOCK_UN) # closing is not enough while a new child has the descriptor too
+        close
+      end
+
+      def close = @file = @file&.close
+
+      private
+
+      def flock(operation)
+        (@file ||= File.open(@path)).flock(operation)
+      rescue SystemCallError
+        true # without locks, the keys make a second delivery harmless
+      end
+    end
+  end
+end
