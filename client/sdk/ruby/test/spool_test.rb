@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "io/wait"
 require "json"
 require "minitest/autorun"
 require "socket"
@@ -43,6 +44,22 @@ class SpoolTest < Minitest::Test
   def test_a_submit_in_the_last_exit_hook_is_delivered
     start("at_exit { Muster.submit('late', spool: :always) }")
     assert_equal "late", next_submit["kind"]
+  end
+
+  def test_the_process_exits_although_killing_the_spools_thread_raises
+    start(<<~RUBY)
+      BUSY = Queue.new
+      def (Muster.client.spool.folder).survey
+        sleep if BUSY.close
+      ensure
+        raise "from a cleanup, as in RubyGems' require"
+      end
+      Muster.logger.level = :fatal
+      BUSY.pop
+    RUBY
+    has_exited = @program.wait_readable(30)
+    Process.kill(:KILL, @program.pid)
+    assert has_exited
   end
 
   def test_the_timeout_of_the_application_leaves_no_file

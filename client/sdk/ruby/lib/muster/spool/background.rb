@@ -72,8 +72,9 @@ module Muster
       def replaced? = ![nil, @folder.path].include?(Muster.config.spool_dir)
       def in_use? = Muster.config.spool_dir == @folder.path && Muster.backend.is_a?(Client)
 
+      # At exit, Ruby kills the thread and waits for it. A cleanup that raises cancels that kill.
       def repeat_in_thread(name, &step)
-        thread = Thread.new { log_errors(&step) until replaced? }
+        thread = Thread.new { log_errors(&step) while Thread.main.alive? && !replaced? }
         thread.name = name
         thread.thread_variable_set(:fork_safe, true) # or Puma warns of it when it preloads
       end
@@ -109,10 +110,9 @@ module Muster
         end_outage if was_spooling && (@stuck || caught_up?(newest))
         @client.max_payload
       rescue StandardError => e
-        @stuck = true
+        begin_outage(e) if e.is_a?(HTTP::Failure) && @folder.include?(@last_written)
+        @stuck = true # only now, or an exit would not wait for the line in the log
         raise unless e.is_a?(HTTP::Failure)
-
-        begin_outage(e) if @folder.include?(@last_written)
       end
 
       # Only files from before the pass count. Under steady traffic, there are always newer ones.
