@@ -193,13 +193,14 @@ class Containers(Cluster):
 
     def down(self):
         """Whether the network could go, too: engines miscount who is in it now and then, and keep
-        it for good (moby/moby issue 17217). Compose then leaves the volumes."""
+        it for good (moby/moby issue 17217). Compose may then leave the volumes."""
         try:
             self.compose("down", "--volumes", "--timeout", "5")
         except AssertionError as error:
             if "has active endpoints" not in str(error):
                 raise
-            self.run("docker", "volume", "rm", *self.ours("volume", "ls"))
+            for volume in self.ours("volume", "ls"):
+                self.run("docker", "volume", "rm", volume)
             return False
         return True
 

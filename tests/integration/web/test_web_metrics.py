@@ -231,7 +231,9 @@ class Prometheus(Page):
             if not query.startswith(self.TROUBLE):
                 wait_for(lambda query=query: submit_and_query(query), f"{title}: {query}")
         parked = 'muster_jobs{queue="a/b",state="parked"}'
-        self.assertEqual(self.query_values(parked), [str(self.json("queues")[0]["parked"])])
+        # A scrape that takes longer than its 200 ms leaves no values until the next one.
+        values = wait_for(lambda: self.query_values(parked), parked)
+        self.assertEqual(values, [str(self.json("queues")[0]["parked"])])
 
         def get_alert_rules():
             return self.ask_prometheus("rules")["groups"][0]["rules"]
