@@ -65,7 +65,7 @@ class Groups(FromSql):
         self.assertIn("limit is 1024", self.sql("SELECT refused FROM muster.inbox"))
 
     def test_rows_wait_for_a_full_queue(self):
-        self.cluster.start_broker()
+        self.start_broker_and_intake()
         self.muster("limit", "set", "--queue=default", "--max-waiting=2")
         self.sql("".join(ordered_submit_sql(n, more=", batch => 'b'") for n in range(4)) +
                  "SELECT muster.submit('then', '4', after => '{b}', queue => 'free');"

@@ -169,7 +169,7 @@ class Log(FromSql):
         self.wait_logged("taking jobs from SQL again")
 
     def test_it_names_refused_jobs_but_not_all(self):
-        self.cluster.start_broker(max_payload=1024)
+        self.start_broker_and_intake(max_payload=1024)
         self.sql("SELECT muster.submit('big', to_jsonb(repeat('x', 2000)))"
                  " FROM generate_series(1, 100)")
         self.wait_logged("more jobs from SQL were refused")

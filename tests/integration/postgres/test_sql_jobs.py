@@ -35,6 +35,12 @@ class FromSql(Shared):
     def job_by_key(self, key, *words):
         return self.json("show", "--idempotency-key", key, *words)
 
+    def start_broker_and_intake(self, **settings):
+        """Starts the broker, and waits until new rows get its shard. Earlier rows have to be
+        claimed first, so unordered jobs can overtake them."""
+        self.cluster.start_broker(**settings)
+        wait_for(lambda: self.sql("SELECT shard FROM muster.intake"), "the broker's intake")
+
     def wait_inbox_empty(self, timeout=60):
         wait_for(lambda: self.sql("SELECT count(*) FROM muster.inbox WHERE refused IS NULL") == "0",
                  lambda: f"taken: {self.sql('SELECT * FROM muster.inbox LIMIT 5')}", timeout)
