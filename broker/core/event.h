@@ -128,9 +128,10 @@ struct event {
         struct {
             uint64_t number;
         } done_ack;
-        struct {              /* GET, WAIT, CANCEL, PARKED by ids */
-            struct slice ids; /* COL64 */
-            uint32_t hold_ms; /* WAIT */
+        struct {               /* GET, WAIT, CANCEL, PARKED by ids */
+            struct slice ids;  /* COL64 */
+            uint32_t hold_ms;  /* WAIT */
+            struct slice step; /* GET */
         } ids;
         struct {
             int state; /* enum job_state, or -1 for any */

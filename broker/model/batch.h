@@ -289,6 +289,7 @@ struct op {
             uint8_t cause;                 /* enum update_cause */
             bool never_expires;            /* it has no expiry, or a person removed it */
             bool from_start;               /* delete its checkpoint and steps */
+            bool new_keys;                 /* with from_start: its next steps get new keys */
             bool want;                     /* return the record with args, unless it is blocked */
             bool starts;                   /* it is handed out, if it is stored as ready */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
@@ -354,6 +355,7 @@ struct op {
             uint32_t count;
             bool lane_probe;        /* also look for plain waiting jobs in every lane */
             bool with_steps;        /* also read the steps of the jobs */
+            struct slice step;      /* in the arena: the step whose value is read whole */
             struct job_view *views; /* out: one per ID */
         } jobs;
         struct {

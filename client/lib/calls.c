@@ -38,7 +38,8 @@ static uint64_t needs(const struct msg *request)
 {
     switch (request->type) {
     case MSG_PARKED:
-        return request->parked.action == PARKED_RUN_DELAYED         ? CAN_FAILING
+        return parked_renews_keys(request->parked.action)           ? CAN_SAGAS
+               : request->parked.action == PARKED_RUN_DELAYED       ? CAN_FAILING
                : request->parked.batch.len                          ? CAN_BATCHES
                : request->parked.group_key.len                      ? CAN_FLOW
                : request->parked.action >= MUSTER_PARKED_FROM_START ? CAN_REPORTS
@@ -80,8 +81,9 @@ static uint64_t needs(const struct msg *request)
         return CAN_DELETE;
     case MSG_QUEUE_DELETE:
         return CAN_QUEUE_DELETE;
-    case MSG_STEPS:
     case MSG_STEP:
+        return request->step.signals.len ? CAN_SAGAS : CAN_STEPS;
+    case MSG_STEPS:
     case MSG_SIGNAL:
         return CAN_STEPS;
     case MSG_LOG:

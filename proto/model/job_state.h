@@ -47,13 +47,26 @@ enum parked_action {
     PARKED_RUN_NOW = 3,
     PARKED_FROM_START = 4,       /* run now, and drop the checkpoint */
     PARKED_RETRY_FROM_START = 5, /* retry, and drop the checkpoint */
-    PARKED_RUN_DELAYED = 6       /* run a job now that waits for its time */
+    PARKED_RUN_DELAYED = 6,      /* run a job now that waits for its time */
+    PARKED_NEW_KEYS = 7,         /* like PARKED_FROM_START, and its steps get new keys */
+    PARKED_RETRY_NEW_KEYS = 8    /* the same for PARKED_RETRY_FROM_START */
 };
 
 /* Whether the action also applies to jobs that wait for their next attempt. */
 static inline bool parked_runs_now(enum parked_action action)
 {
-    return action == PARKED_RUN_NOW || action == PARKED_FROM_START;
+    return action == PARKED_RUN_NOW || action == PARKED_FROM_START || action == PARKED_NEW_KEYS;
+}
+
+static inline bool parked_renews_keys(enum parked_action action)
+{
+    return action == PARKED_NEW_KEYS || action == PARKED_RETRY_NEW_KEYS;
+}
+
+static inline bool parked_starts_over(enum parked_action action)
+{
+    return action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START ||
+           parked_renews_keys(action);
 }
 
 /* Job states as stored, reported in DONE, and named in JSON. "In doubt" is not a stored state. */

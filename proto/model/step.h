@@ -9,6 +9,16 @@
 #define STEP_ORIGIN_BYTES   sizeof "4294967295.4294967295"
 #define STEPS_MAX           1000       /* the most steps of one job */
 #define STEPS_MAX_BYTES     (4u << 20) /* for all steps of a job, unless max-payload is more */
+#define STEP_SIGNALS_MAX    16         /* that one wait can name */
+#define STEP_SIGNALS_RULE   "1 to 16 names of " STEP_NAME_RULE
+
+/* The codes that a STEP_RUN can have in place of an error; see PROTOCOL.md. */
+#define STEP_CODE_TRYING   "muster.trying"
+#define STEP_CODE_LAST_TRY "muster.last_try"
+#define STEP_CODE_GIVEN_UP "muster.given_up"
+#define STEP_CODE_UNSTORED "muster.unstored"
+
+#define STEP_KEYS_NAME "muster.keys" /* the step whose value is part of the others' keys */
 
 /* These numbers are sent and stored, so they never change. */
 enum step_type { STEP_RUN, STEP_SLEEP, STEP_WAIT, STEP_CALL, STEP_TYPE_COUNT };

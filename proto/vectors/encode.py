@@ -120,7 +120,7 @@ BUSY 18 1:number:NUM 2:reason:STR 3:retry_ms:NUM 4:text:STR
 DONE 19 1:number:NUM 2:count:NUM 3:ids:COL64 4:states:COL8 5:result_lengths:COL32 6:results:BIN
     7:detail_lengths:COL32 8:details:BIN
 DONE_ACK 20 1:number:NUM
-GET 24 1:ids:COL64
+GET 24 1:ids:COL64 65:step:STR
 WAIT 25 1:ids:COL64 2:hold_ms:NUM
 LIST 26 1:state:STR 2:queue:STR 3:kind:STR 4:after:NUM 5:limit:NUM 6:group_key:STR 7:batch:STR
     8:failing:NUM
@@ -160,7 +160,7 @@ BATCH_RESULTS 55 1:name:STR 2:after:NUM 3:limit:NUM
 DELETE 56 1:ids:COL64 2:queues:STRS
 STEPS 57 1:id:NUM 2:run:NUM 3:queues:STRS
 STEP 58 1:id:NUM 2:run:NUM 3:queues:STRS 4:name:STR 5:value:BIN 6:code:STR 7:message:STR 8:type:NUM
-    9:state:NUM 10:timeout_ms:NUM 11:took_ms:NUM
+    9:state:NUM 10:timeout_ms:NUM 11:took_ms:NUM 12:signals:STR
 SIGNAL 59 1:id:NUM 2:origin:STR 3:queues:STRS 4:name:STR 5:value:BIN 6:code:STR 7:message:STR
 QUEUE_DELETE 60 1:queue:STR 2:dry_run:NUM
 """

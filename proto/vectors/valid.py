@@ -265,6 +265,7 @@ def make_client():
     )
     good("done acknowledged", "DONE_ACK", number=2)
     good("get", "GET", 22, ids=[ID, ID + 256])
+    good("get with the value of a step", "GET", 22, ids=[ID], step="charge")
     good("a log that is followed", "LOG", 24, id=ID, attempt=2, offset=70000, hold_ms=20000)
     good("a question for a worker", "LOG", 3, id=ID, run=4, offset=70000, hold_ms=20000)
     good("wait", "WAIT", 23, ids=[ID], hold_ms=30000)
@@ -387,6 +388,8 @@ def make_schedules():
 def make_steps():
     run = dict(id=ID, run=2)
     good("all steps of a job", "STEPS", 65, **run, queues=["shop.*"])
+    good("a wait for one of two signals", "STEP", 66, **run, name="answer", type=2,
+         signals="approved\nrejected")
     good("a step is done", "STEP", 66, **run, name="charge", value=ARGS, state=1, took_ms=120)
     good("a try of a step has failed", "STEP", 67, **run, name="charge", code="declined",
          message="the card was declined")

@@ -41,6 +41,7 @@ void request_read_jobs_from_store(struct core *core, struct request *r, const ui
     op->jobs.count = count;
     op->jobs.lane_probe = true;
     op->jobs.with_steps = (r->type == EV_GET || r->type == EV_WAIT) && r->route != 0;
+    op->jobs.step = r->step;
     op->owner = r;
     core_add_read_cost(core, count + core->lane_count);
 }
@@ -54,6 +55,7 @@ void request_reread_jobs(struct core *core, const struct request *like, bool cha
         r->changed = changed;
         r->effects = core_keep(core, like->effects);
         r->text = core_keep(core, like->text);
+        r->step = core_keep(core, like->step);
     }
     request_read_jobs_from_store(core, r, ids, count);
 }

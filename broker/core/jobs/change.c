@@ -344,7 +344,7 @@ void change_lapse(struct core *core, struct job *job, enum loss loss)
         publish_job(core, TOPIC_JOB_LOST, job->batch, &job->head, worker, SLICE_EMPTY);
 }
 
-static void become_due(struct core *core, struct job *job, bool from_start)
+static void become_due(struct core *core, struct job *job, enum parked_action action)
 {
     uint64_t old_seq = job->head.seq;
     if (!job_move(core, job, JOB_EV_DUE))
@@ -353,7 +353,8 @@ static void become_due(struct core *core, struct job *job, bool from_start)
     bool ran = job_leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
     op->update.want = wants_args(core, job);
-    op->update.from_start = from_start;
+    op->update.from_start = parked_starts_over(action);
+    op->update.new_keys = parked_renews_keys(action);
     struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
     if (band)
         band->marked_coming -= marks_cover_submit(core, band, job->head.seq, 1);
@@ -396,17 +397,17 @@ void change_overdue(struct core *core, struct job *job)
 
 void change_due(struct core *core, struct job *job)
 {
-    become_due(core, job, false);
+    become_due(core, job, PARKED_RUN_NOW);
 }
 
-void change_run_now(struct core *core, struct job *job, bool from_start)
+void change_run_now(struct core *core, struct job *job, enum parked_action action)
 {
     job_set_expiry(core, job, 0);
     job->head.due_ms = core->wall_ms;
-    become_due(core, job, from_start);
+    become_due(core, job, action);
 }
 
-void change_revive(struct core *core, struct job *job, bool from_start)
+void change_revive(struct core *core, struct job *job, enum parked_action action)
 {
     uint64_t old_seq = job->head.seq;
     if (!job_move(core, job, JOB_EV_REVIVE))
@@ -421,7 +422,8 @@ void change_revive(struct core *core, struct job *job, bool from_start)
     bool ran = job_leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
     op->update.want = wants_args(core, job);
-    op->update.from_start = from_start;
+    op->update.from_start = parked_starts_over(action);
+    op->update.new_keys = parked_renews_keys(action);
     revived(core, job);
 }
 

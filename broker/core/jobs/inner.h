@@ -105,6 +105,7 @@ struct request {
     uint32_t schedule;                 /* set if the runs of this schedule are read */
     struct slice effects; /* enum order_effect of each job, while an order is carried out */
     struct slice text;    /* for a LIST of running jobs: the words to search for */
+    struct slice step;    /* for GET: the step whose value is wanted whole */
     bool no_values;       /* that search leaves out args and results */
     struct list asked;    /* for STATS: in core->stats_asked until it is answered */
 };
@@ -153,10 +154,10 @@ void change_lapse(struct core *core, struct job *job, enum loss loss);
 /* Makes a scheduled job ready. */
 void change_due(struct core *core, struct job *job);
 /* These two run a job at a person's request. A parked job starts afresh, one that waits for its
- * next attempt keeps its failures, and neither expires any more. `from_start` deletes the job's
+ * next attempt keeps its failures, and neither expires any more. `action` may delete the job's
  * checkpoint and steps. */
-void change_revive(struct core *core, struct job *job, bool from_start);
-void change_run_now(struct core *core, struct job *job, bool from_start);
+void change_revive(struct core *core, struct job *job, enum parked_action action);
+void change_run_now(struct core *core, struct job *job, enum parked_action action);
 /* Ends a waiting job for which is_overdue() holds: the job expires, is parked because of its
  * total_timeout, or is cancelled because of its batches. */
 void change_overdue(struct core *core, struct job *job);

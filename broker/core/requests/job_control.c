@@ -5,7 +5,6 @@
 static void retry_run_or_delete_job(struct core *core, struct job *job, enum parked_action action)
 {
     bool delayed = job->head.state == JOB_SCHEDULED && !(job->head.flags & JOB_BLOCKED);
-    bool from_start = action == PARKED_FROM_START || action == PARKED_RETRY_FROM_START;
     if (job->changes > 0 && job->place == PLACE_NONE)
         report_ignored(core, WHY_CHANGING, job->head.id, 0);
     else if (action == PARKED_RUN_DELAYED && delayed)
@@ -15,9 +14,9 @@ static void retry_run_or_delete_job(struct core *core, struct job *job, enum par
     else if (action == PARKED_DELETE)
         change_delete(core, job);
     else if (parked_runs_now(action) && delayed && job_has_failed(&job->head))
-        change_run_now(core, job, from_start);
+        change_run_now(core, job, action);
     else
-        change_revive(core, job, from_start);
+        change_revive(core, job, action);
 }
 
 bool apply_order_to_job(struct core *core, const struct request *r, const struct job_view *view)

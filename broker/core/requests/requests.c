@@ -18,6 +18,8 @@ static struct request *ask_by_ids(struct core *core, const struct event *e, stru
         return NULL;
     for (uint32_t i = 0; i < count; i++)
         ids[i] = slice_u64_at(column, i);
+    if (e->type == EV_GET)
+        r->step = core_keep(core, e->ids.step);
     request_read_jobs_from_store(core, r, ids, count);
     return r;
 }

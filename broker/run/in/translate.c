@@ -55,6 +55,7 @@ int take_done_ack(struct translation *r)
 int take_get(struct translation *r)
 {
     r->event->ids.ids = r->msg->get.ids;
+    r->event->ids.step = r->msg->get.step;
     return 0;
 }
 
@@ -201,7 +202,9 @@ int take_parked(struct translation *r)
                                         [PARKED_RUN_NOW] = "run now",
                                         [PARKED_FROM_START] = "run from the start",
                                         [PARKED_RETRY_FROM_START] = "retry from the start",
-                                        [PARKED_RUN_DELAYED] = "run now"};
+                                        [PARKED_RUN_DELAYED] = "run now",
+                                        [PARKED_NEW_KEYS] = "run with new keys",
+                                        [PARKED_RETRY_NEW_KEYS] = "retry with new keys"};
     about_jobs(r, words[parked->action], parked->ids, parked->queue, parked->kind,
                parked->group_key, parked->batch);
     if ((parked->ids.len != 0) == (parked->all != 0))

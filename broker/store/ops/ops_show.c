@@ -176,17 +176,28 @@ static int find_jobs(struct asking *a, const struct op *op)
     return error;
 }
 
-static int add_steps(struct asking *a, struct job_view *view)
+static int read_steps(struct asking *a, struct job_view *view, size_t value_max)
 {
     struct history_entry entry;
     struct history_peek ended;
+    if (!history_find(a->s, view->id, &entry))
+        return steps_read(a->s, &view->head, value_max, a->page, &view->steps);
+    int error = history_peek(a->s, &entry, &ended);
+    return error ? error : steps_unpack(a->s, ended.steps, value_max, a->page, &view->steps);
+}
+
+/* Large values are left out, except that of the step `whole`. */
+static int add_steps(struct asking *a, struct job_view *view, struct slice whole)
+{
     if (view->error || page_used(a->page) > STEPS_PAGE_BYTES)
         return 0;
-    if (!history_find(a->s, view->id, &entry))
-        return steps_read(a->s, &view->head, SHOWN_VALUE_BYTES, a->page, &view->steps);
-    int error = history_peek(a->s, &entry, &ended);
-    return error ? error
-                 : steps_unpack(a->s, ended.steps, SHOWN_VALUE_BYTES, a->page, &view->steps);
+    int error = read_steps(a, view, whole.len ? SIZE_MAX : SHOWN_VALUE_BYTES);
+    for (uint32_t i = 0; i < view->steps.count; i++) {
+        struct step *step = &view->steps.steps[i];
+        if (step->value.len > SHOWN_VALUE_BYTES && !slice_eq(step->name, whole))
+            step->value = SLICE_EMPTY;
+    }
+    return error;
 }
 
 int op_jobs(struct store *s, struct batch *b, struct op *op)
@@ -202,7 +213,7 @@ int op_jobs(struct store *s, struct batch *b, struct op *op)
         error = find_jobs(&a, op);
     bool with_steps = op->jobs.with_steps && s->format >= STORE_FORMAT_STEPS;
     for (uint32_t i = 0; with_steps && i < op->jobs.count && !error; i++)
-        error = add_steps(&a, &a.views[i]);
+        error = add_steps(&a, &a.views[i], op->jobs.step);
     op->jobs.views = a.views;
     return page_answer(a.page, op, error);
 }
