@@ -262,6 +262,7 @@ struct op {
             bool temporary_keys, in_order;  /* as in SUBMIT */
             bool whole; /* its client cannot be told that only some jobs found the queue full */
             uint64_t max_waiting; /* the queue's, plus its jobs at workers; 0: no limit */
+            uint64_t call_room;   /* beyond that, for the jobs of an open call */
             struct job_batch_terms terms;
             uint32_t *stored_flags; /* out, in the arena, with job_keys or after: of each new job */
             bool *debounced; /* out, in the arena, with debounce: which jobs replaced a holder's

@@ -8,6 +8,11 @@
 #define STEP_NOT_RUNNING_TEXT                                                                      \
     "this run is not going on: the job has ended, waits, or has a later run"
 
+/* The jobs of calls may exceed their queue's max_waiting by this many times that limit, plus
+ * this many jobs. */
+#define CALL_ROOM_FACTOR 10
+#define CALL_ROOM_JOBS   10000
+
 struct step {
     struct slice name;
     uint8_t type;         /* enum step_type */
@@ -24,6 +29,9 @@ struct step {
     uint32_t value_bytes; /* size of the value, even if that is left out here */
     struct slice value;   /* one msgpack value; empty: nil, or left out */
     struct slice code, message; /* why it failed, or why its last try did */
+    /* The signals that end a STEP_WAIT, one name per line; once one has, only that one. Empty: the
+     * signal with the step's own name ends it. */
+    struct slice signals;
 };
 
 struct step_list {
@@ -39,14 +47,29 @@ struct step_request {
     uint8_t type, state; /* the step's new type and state; a signal may also close other types */
     uint64_t timeout_ms; /* or STEP_NO_TIMEOUT */
     uint64_t took_ms;
-    struct slice origin; /* of the only step that a signal may close; empty: any with the name */
-    uint32_t max_bytes;  /* limit for the values of all the job's steps together */
+    struct slice signals; /* as in struct step */
+    struct slice origin;  /* of the only step that a signal may close; empty: any with the name */
+    uint32_t max_bytes;   /* limit for the values of all the job's steps together */
 };
 
 /* Whether the job can sleep until this step closes. */
 static inline bool step_is_open_wait(const struct step *step)
 {
     return step->state == STEP_OPEN && step->type != STEP_RUN;
+}
+
+static inline bool step_has_origin(const struct step *step, struct slice origin)
+{
+    char own[STEP_ORIGIN_BYTES];
+    step_format_run_and_number(step->first_run, step->number, own);
+    return slice_is(origin, own);
+}
+
+/* Whether a try has begun, and nothing is known of its end. */
+static inline bool step_is_trying(const struct step *step)
+{
+    return step->type == STEP_RUN && step->state == STEP_OPEN &&
+           (slice_is(step->code, STEP_CODE_TRYING) || slice_is(step->code, STEP_CODE_LAST_TRY));
 }
 
 #endif

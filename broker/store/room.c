@@ -134,7 +134,9 @@ static void add_checkpoints(struct need *n, const struct op *op)
 static void add_step(struct need *n, const struct op *op)
 {
     const struct step_request *r = op->step.request;
-    n->bytes += 2 * (2 * r->name.len + r->value.len + r->code.len + r->message.len) + 3 * ROW_BYTES;
+    uint64_t rows = r->run ? 1 : 2; /* a signal may also close a wait that names it */
+    uint64_t texts = 2 * r->name.len + r->code.len + r->message.len + r->signals.len;
+    n->bytes += 2 * rows * (texts + r->value.len) + 3 * ROW_BYTES;
     n->places += 6;
 }
 

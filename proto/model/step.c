@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/text/text.h"
+#include "proto/base/text/words.h"
 
 const char *const step_type_names[STEP_TYPE_COUNT] = {
     [STEP_RUN] = "run", [STEP_SLEEP] = "sleep", [STEP_WAIT] = "wait", [STEP_CALL] = "call"};
@@ -27,4 +28,21 @@ bool step_name_valid(struct slice name)
         if (control_char_length(name) > 0)
             return false;
     return true;
+}
+
+bool step_signals_valid(struct slice signals)
+{
+    unsigned count = 0;
+    for (struct slice name; line_take(&signals, &name); count++)
+        if (!step_name_valid(name))
+            return false;
+    return count > 0 && count <= STEP_SIGNALS_MAX;
+}
+
+bool step_signals_include(struct slice signals, struct slice name)
+{
+    for (struct slice one; line_take(&signals, &one);)
+        if (slice_eq(one, name))
+            return true;
+    return false;
 }

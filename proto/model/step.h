@@ -34,5 +34,8 @@ extern const char *const step_state_names[STEP_STATE_COUNT];
 void step_format_run_and_number(uint32_t run, uint32_t number, char out[STEP_ORIGIN_BYTES]);
 /* Whether UTF-8 text obeys STEP_NAME_RULE. */
 bool step_name_valid(struct slice name);
+/* These two take the signals of a wait, with one name per line. */
+bool step_signals_valid(struct slice signals);
+bool step_signals_include(struct slice signals, struct slice name);
 
 #endif

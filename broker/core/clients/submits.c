@@ -146,6 +146,12 @@ static uint64_t max_waiting(const struct queue *q)
     return max ? (uint64_t)max + q->out : 0;
 }
 
+static uint64_t call_room(const struct queue *q)
+{
+    uint64_t max = q->limiter ? q->limiter->row.limit.max_waiting : 0;
+    return CALL_ROOM_JOBS + CALL_ROOM_FACTOR * max;
+}
+
 static void fill_op(struct core *core, struct op *op, const struct client *c, const struct event *e,
                     const struct lane *lane, struct submit_note *note)
 {
@@ -164,6 +170,7 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
     op->submit.in_order = e->submit.in_order;
     op->submit.terms = e->submit.terms;
     op->submit.max_waiting = max_waiting(lane->queue);
+    op->submit.call_room = call_room(lane->queue);
     op->access = job_has_batches(note->spec) ? access_for_store(core, e->access) : NULL;
     op->submit.temporary_keys = e->submit.temporary_keys;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;

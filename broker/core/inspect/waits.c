@@ -6,6 +6,7 @@
 
 #include "broker/core/inspect/inner.h"
 #include "proto/base/text/text.h"
+#include "proto/base/text/words.h"
 #include "proto/model/rate.h"
 
 #define SENTENCE_BYTES 768 /* enough for a group's name, a kind, an ID and the words */
@@ -337,14 +338,16 @@ static void explain_step(const struct explainer *ex)
     if (step->deadline_ms)
         time_format(step->deadline_ms, until);
     const char *before_time = *until ? " until " : "";
+    struct slice signal = step->name, others = step->signals;
+    (void)line_take(&others, &signal);
     if (step->type == STEP_SLEEP)
         set_explanation(ex, WAITS_SLEEP, 0,
                         "it sleeps in step %.*s%s%s; muster signal skips the rest",
                         SLICE_FMT(step->name), before_time, until);
     else if (step->type == STEP_WAIT)
-        set_explanation(ex, WAITS_SIGNAL, 0,
-                        "it waits for the signal %.*s%s%s; muster signal sends it",
-                        SLICE_FMT(step->name), before_time, until);
+        set_explanation(
+            ex, WAITS_SIGNAL, 0, "it waits for the signal %.*s%s%s%s; muster signal sends it",
+            SLICE_FMT(signal), others.len ? " or another of its step" : "", before_time, until);
     else
         set_explanation(ex, WAITS_CALL, 0,
                         "it waits for the jobs of step %.*s; see muster batch show %s/%" PRIu32

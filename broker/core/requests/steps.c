@@ -6,9 +6,9 @@
  * wait for the store. */
 #define BYTES_PER_ROW 256
 
-static bool is_failed_try(const struct step_request *request)
+static bool leaves_open(const struct step_request *request, enum step_type type)
 {
-    return request->type == STEP_RUN && request->state == STEP_OPEN;
+    return request->type == type && request->state == STEP_OPEN;
 }
 
 /* Returns false, and sends a refusal, if the job is in memory and the request's run is not its
@@ -48,7 +48,8 @@ static void add_step_op(struct core *core, const struct event *e, enum op_type t
         op->step.lane = job->head.lane;
         op->step.priority = job->head.priority;
     }
-    uint64_t rows = type == OP_STEPS ? STEPS_MAX : 1 + request->value.len / BYTES_PER_ROW;
+    bool reads_all = type == OP_STEPS || request->signals.len;
+    uint64_t rows = reads_all ? STEPS_MAX : 1 + request->value.len / BYTES_PER_ROW;
     core_add_read_cost(core, job ? rows : rows + core->lane_count);
 }
 
@@ -59,14 +60,15 @@ void core_on_steps(struct core *core, const struct event *e)
         add_step_op(core, e, OP_STEPS, job);
 }
 
-/* Passes a step of the current run to the store. Unless it is a failed try, the job's failures and
- * losses are reset. */
+/* Passes a step of the current run to the store. If the step ends or waits, the job's failures and
+ * losses are reset; for a call, on_stored_step() decides that. */
 void core_on_step(struct core *core, const struct event *e)
 {
     struct job *job = job_find(core, e->step.request.id);
     if (!request_require_session(core, e) || !check_run_is_current(core, e, job))
         return;
-    if (job && !is_failed_try(&e->step.request))
+    if (job && !leaves_open(&e->step.request, STEP_RUN) &&
+        !leaves_open(&e->step.request, STEP_CALL))
         change_forgive(core, job);
     add_step_op(core, e, OP_STEP, job);
 }
@@ -99,12 +101,21 @@ static void wake_sleeping_job(struct core *core, const struct record *woken)
         due_early(core, job);
 }
 
+/* Each attempt opens a call again if its jobs are refused, so only the first time is progress. */
+static bool has_begun_call(const struct op *op, const struct job *job)
+{
+    return op->result == 0 && leaves_open(op->step.request, STEP_CALL) &&
+           op->step.list.steps->first_run == job->head.run;
+}
+
 void on_stored_step(struct core *core, struct op *op)
 {
     const struct step_request *request = op->step.request;
     struct job *job = job_find(core, request->id);
     if (job && request->run > 0 && op->result == 0)
         job_set_expiry(core, job, 0); /* as the store has done */
+    if (job && has_begun_call(op, job))
+        change_forgive(core, job);
     if (op->step.woken)
         wake_sleeping_job(core, op->step.woken);
     reply_with_steps(core, op);

@@ -23,6 +23,9 @@ static int check_step_content(struct translation *r, const struct step_request *
     uint32_t max = r->translator->max_payload;
     if (!step_name_valid(step->name))
         return record_refusal(r, MUSTER_EINVAL, "name: the name of a step has " STEP_NAME_RULE);
+    if (slice_is(step->name, STEP_KEYS_NAME))
+        return record_refusal(r, MUSTER_EINVAL,
+                              "name: " STEP_KEYS_NAME " is reserved; use another");
     if (step->value.len > max)
         return record_refusal(r, MUSTER_ETOOBIG,
                               "step %.*s: its value has %zu bytes; the limit is %u (max-payload)",
@@ -38,6 +41,18 @@ static int check_step_content(struct translation *r, const struct step_request *
             "step %.*s: a step that is done has no error, and others have no value",
             SLICE_FMT(step->name));
     return 0;
+}
+
+static int check_signals(struct translation *r, const struct step_request *step)
+{
+    const char *why = NULL;
+    if (step->type != STEP_WAIT || step->state != STEP_OPEN)
+        why = "only an open wait has signals";
+    else if (!step_signals_valid(step->signals))
+        why = "signals must be " STEP_SIGNALS_RULE;
+    else if (step_signals_include(step->signals, step->name))
+        why = "it has the name of its signal; give the wait another name";
+    return why ? record_refusal(r, MUSTER_EINVAL, "step %.*s: %s", SLICE_FMT(step->name), why) : 0;
 }
 
 int translate_steps(struct translation *r)
@@ -59,10 +74,13 @@ int translate_step(struct translation *r)
                                       .type = (uint8_t)m->type,
                                       .state = (uint8_t)m->state,
                                       .timeout_ms = MSG_OR(step, m, timeout_ms, STEP_NO_TIMEOUT),
-                                      .took_ms = m->took_ms};
+                                      .took_ms = m->took_ms,
+                                      .signals = m->signals};
     fill_step_event(r, &step, &m->queues);
     int error = check_run_number(r, m->run);
-    return error ? error : check_step_content(r, &step);
+    if (!error)
+        error = check_step_content(r, &step);
+    return error || !step.signals.len ? error : check_signals(r, &step);
 }
 
 int translate_signal(struct translation *r)

@@ -1,6 +1,18 @@
 /* reply_steps.c: writes the steps of a job as people see them. */
 #include "broker/run/out/pairs.h"
 #include "broker/run/out/reply.h"
+#include "proto/base/text/words.h"
+
+static void put_signals(struct buf *out, struct slice signals)
+{
+    struct slice names[STEP_SIGNALS_MAX];
+    uint32_t count = 0;
+    while (count < STEP_SIGNALS_MAX && line_take(&signals, &names[count]))
+        count++;
+    wire_array(out, count);
+    for (uint32_t i = 0; i < count; i++)
+        wire_str(out, names[i]);
+}
 
 void put_step(struct buf *out, const struct step *step)
 {
@@ -19,6 +31,8 @@ void put_step(struct buf *out, const struct step *step)
     put_value(&map, "result", step->value);
     put_number(&map, "result_bytes", step->value_bytes);
     put_error(&map, step->code, step->message);
+    if (step->signals.len)
+        put_signals(put_key(&map, "signals"), step->signals);
     wire_map_end(&map);
 }
 

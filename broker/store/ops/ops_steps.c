@@ -3,8 +3,10 @@
  *
  * Only the store decides when a job wakes, so a snooze and a signal cannot miss each other:
  * whichever comes second sees the first, and makes the job due in the same commit. */
+#include "broker/store/ops/job_steps.h"
 #include "broker/store/tables/steps.h"
 #include "broker/store/tables/value_hash.h"
+#include "proto/base/text/words.h"
 #include "proto/base/wire_read.h"
 
 /* One request, and what has been read for it. */
@@ -82,14 +84,6 @@ static int find_running_job_or_refuse(struct step_edit *x)
 
 /* ---- changing the job ---- */
 
-/* With a delay of 0, the job is due after a restart whatever the clock says then. */
-static void wake_job_head(const struct store *s, struct job_head *head)
-{
-    head->flags &= ~(uint32_t)JOB_ASLEEP;
-    head->due_ms = s->smooth_ms;
-    head->delay_ms = 0;
-}
-
 static int write_job_head(struct step_edit *x, const struct job_head *head)
 {
     struct store *s = x->s;
@@ -127,35 +121,11 @@ static int update_job_after_step(struct step_edit *x)
     if (ends_expiry)
         x->job.spec.expires_ms = 0;
     if (wakes)
-        wake_job_head(x->s, &head);
+        steps_wake_job(x->s, &head);
     if (head.flags == x->job.head.flags && !ends_expiry)
         return 0;
     int error = write_job_head(x, &head);
     return error || !wakes ? error : add_woken_job_to_answer(x, &head);
-}
-
-int steps_apply_snooze_or_restart(struct store *s, struct op *op, const struct job_head *old,
-                                  struct job_head *head)
-{
-    const struct attempt *attempt = op->update.attempt;
-    head->flags &= ~(uint32_t)(JOB_STEPS | JOB_ASLEEP);
-    if (op->update.from_start)
-        return steps_drop(s, old);
-    head->flags |= old->flags & JOB_STEPS;
-    if (!(head->flags & JOB_STEPS) || !attempt || attempt->outcome != ATTEMPT_SNOOZED)
-        return 0;
-    const struct step *awaited = NULL;
-    struct page *page = page_new();
-    int error = page ? step_read_awaited(s, head, page, &awaited) : store_nomem(s);
-    bool for_step = !error && awaited && awaited->last_run == attempt->run;
-    if (for_step && awaited->state == STEP_OPEN) {
-        head->flags |= JOB_ASLEEP;
-    } else if (for_step && awaited->signal_hash) {
-        wake_job_head(s, head);
-        op->update.stored = *head;
-    }
-    page_free(page);
-    return error;
 }
 
 /* ---- changing the step ---- */
@@ -191,16 +161,22 @@ static void close_timed_out_step(struct step_edit *x)
     x->step->ended_ms = x->s->now_ms;
 }
 
+static void set_outcome(struct step_edit *x, uint8_t state, struct slice value, struct slice code,
+                        struct slice message)
+{
+    struct step *step = x->step;
+    step->state = state;
+    step->ended_ms = state == STEP_OPEN ? 0 : x->s->now_ms;
+    step->value = value;
+    step->value_bytes = (uint32_t)value.len;
+    step->code = code;
+    step->message = message;
+}
+
 static void copy_outcome_to_step(struct step_edit *x)
 {
     const struct step_request *r = x->request;
-    struct step *step = x->step;
-    step->state = r->state;
-    step->ended_ms = r->state == STEP_OPEN ? 0 : x->s->now_ms;
-    step->value = r->value;
-    step->value_bytes = (uint32_t)r->value.len;
-    step->code = r->code;
-    step->message = r->message;
+    set_outcome(x, r->state, r->value, r->code, r->message);
 }
 
 /* Writes a step that was open or new, and so had no value before. Refuses the request if the step
@@ -213,7 +189,8 @@ static int save_step(struct step_edit *x)
         return refuse_step_request(
             x, MUSTER_ETOOBIG,
             "a job can have at most 1,000 steps; give the rest of the work to other jobs");
-    if (x->step->value.len > 0 && totals->value_bytes + x->step->value.len > x->request->max_bytes)
+    bool has_new_value = x->step->value.len > 0 && !x->step->signals.len; /* not a signal's copy */
+    if (has_new_value && totals->value_bytes + x->step->value.len > x->request->max_bytes)
         return refuse_step_request(
             x, MUSTER_ETOOBIG,
             "the values of a job's steps can have at most 4 MiB together (or max-payload, "
@@ -232,6 +209,66 @@ static int save_step(struct step_edit *x)
     return error ? error : update_job_after_step(x);
 }
 
+/* ---- waits that name their signals ---- */
+
+static const struct step *find_step(const struct step_list *list, struct slice name)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (slice_eq(list->steps[i].name, name))
+            return &list->steps[i];
+    return NULL;
+}
+
+static const struct step *find_wait_that_took(const struct step_list *list, struct slice signal)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->steps[i].signal_hash && slice_eq(list->steps[i].signals, signal))
+            return &list->steps[i];
+    return NULL;
+}
+
+/* Sets *ret to the earliest of `names` that has come and is not taken, or to NULL. Returns what is
+ * wrong with the names, or NULL. */
+static const char *choose_signal(const struct step_list *list, struct slice names,
+                                 const struct step **ret)
+{
+    bool all_taken = true;
+    *ret = NULL;
+    for (struct slice name; line_take(&names, &name);) {
+        const struct step *signal = find_step(list, name);
+        if (signal && (signal->type != STEP_WAIT || signal->signals.len))
+            return "one of its signals has the name of another step; rename one of them";
+        if (find_wait_that_took(list, name))
+            continue;
+        all_taken = false;
+        if (signal && signal->signal_hash && (!*ret || signal->number < (*ret)->number))
+            *ret = signal;
+    }
+    return all_taken ? "an earlier wait has taken its signal, and a job gets each signal only "
+                       "once; put a number into the signal's name"
+                     : NULL;
+}
+
+/* Closes the wait if one of its signals has come before it. */
+static int take_earliest_signal(struct step_edit *x)
+{
+    struct step_list list;
+    struct step *wait = x->step;
+    const struct step *signal;
+    int error = steps_read(x->s, &x->job.head, SIZE_MAX, x->page, &list);
+    if (error)
+        return error;
+    const char *wrong = choose_signal(&list, wait->signals, &signal);
+    if (wrong)
+        return refuse_step_request(x, MUSTER_EINVAL, wrong);
+    if (!signal)
+        return 0;
+    set_outcome(x, signal->state, signal->value, signal->code, signal->message);
+    wait->signals = signal->name;
+    wait->signal_hash = signal->signal_hash;
+    return 0;
+}
+
 /* ---- the write of a run ---- */
 
 /* A signal that comes first makes a closed wait, which also skips a sleep of that name. */
@@ -239,6 +276,14 @@ static bool is_step_type_compatible(const struct step *step, enum step_type type
 {
     bool skips = type == STEP_SLEEP && step->type == STEP_WAIT && step->state != STEP_OPEN;
     return step->type == type || skips;
+}
+
+/* A run that repeats an interrupted try, or opens a step that was given up, counts no further try.
+ */
+static bool is_new_try(const struct step *step, uint32_t run)
+{
+    return step->type == STEP_RUN && step->last_run != run && !step_is_trying(step) &&
+           !slice_is(step->code, STEP_CODE_GIVEN_UP);
 }
 
 static int write_step_for_run(struct step_edit *x)
@@ -258,12 +303,18 @@ static int write_step_for_run(struct step_edit *x)
      * has its expiry. */
     if (step->state != STEP_OPEN)
         return update_job_after_step(x);
-    if (step->type == STEP_RUN && step->last_run != x->request->run)
+    if (is_new_try(step, x->request->run))
         step->tries++;
     step->last_run = x->request->run;
+    step->signals = x->request->signals;
+    bool is_late = step->number > 0 && has_timed_out(x);
+    if (step->signals.len && !is_late)
+        error = take_earliest_signal(x);
+    if (error || x->op->result)
+        return error;
     if (has_timed_out(x))
         close_timed_out_step(x);
-    else
+    else if (!step->signal_hash)
         copy_outcome_to_step(x);
     step->left_ms = step_left_ms(x->s, step);
     return save_step(x);
@@ -315,9 +366,10 @@ static int answer_signal_for_ended_job(struct step_edit *x, uint64_t hash)
         return refuse_step_request(
             x, x->request->id <= s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND, NULL);
     error = steps_unpack(s, job.steps, 0, x->page, &list);
-    for (uint32_t i = 0; i < list.count && !error; i++)
-        if (slice_eq(list.steps[i].name, x->request->name) && list.steps[i].state != STEP_OPEN)
-            return answer_signal_for_closed_step(x, &list.steps[i], hash);
+    const struct step *taker = find_wait_that_took(&list, x->request->name);
+    const struct step *step = taker ? taker : find_step(&list, x->request->name);
+    if (!error && step && step->state != STEP_OPEN)
+        return answer_signal_for_closed_step(x, step, hash);
     return error ? error
                  : refuse_step_request(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
 }
@@ -329,12 +381,44 @@ static bool is_array(struct slice value)
     return wire_read(&reader, &token) == 0 && token.kind == WIRE_ARRAY;
 }
 
-/* After a retry from the start, the results of an earlier call must not close the new one. */
-static bool signal_origin_matches_step(const struct step_edit *x)
+/* Gives the signal to the job's wait, if that names it and has time left. */
+static int pass_signal_to_wait(struct step_edit *x, uint64_t hash, bool *ret_passed)
 {
-    char origin[STEP_ORIGIN_BYTES];
-    step_format_run_and_number(x->step->first_run, x->step->number, origin);
-    return x->request->origin.len == 0 || slice_is(x->request->origin, origin);
+    const struct step *awaited;
+    int error = step_read_awaited(x->s, &x->job.head, x->page, &awaited);
+    *ret_passed = !error && awaited && awaited->state == STEP_OPEN &&
+                  step_signals_include(awaited->signals, x->request->name) &&
+                  step_left_ms(x->s, awaited) > 0;
+    if (!*ret_passed)
+        return error;
+    *x->step = *awaited;
+    copy_outcome_to_step(x);
+    x->step->signals = x->request->name;
+    x->step->signal_hash = hash;
+    return save_step(x);
+}
+
+/* The wait with the signal's own name has timed out. But newer code of the job may name the signal
+ * in another wait, which then is the only step that has it. */
+static int apply_late_signal(struct step_edit *x, uint64_t hash)
+{
+    struct step_list list;
+    bool passed = false;
+    int error = steps_read(x->s, &x->job.head, 0, x->page, &list);
+    const struct step *taker = find_wait_that_took(&list, x->request->name);
+    if (!error && !taker)
+        error = pass_signal_to_wait(x, hash, &passed);
+    return error || passed ? error
+                           : answer_signal_for_closed_step(x, taker ? taker : x->step, hash);
+}
+
+static int store_signal(struct step_edit *x, uint64_t hash)
+{
+    bool passed;
+    copy_outcome_to_step(x);
+    x->step->signal_hash = hash;
+    int error = save_step(x);
+    return error || x->op->result ? error : pass_signal_to_wait(x, hash, &passed);
 }
 
 static int apply_signal(struct step_edit *x)
@@ -347,7 +431,8 @@ static int apply_signal(struct step_edit *x)
         return answer_signal_for_ended_job(x, hash);
     if (!error)
         error = load_or_init_step(x);
-    if (!error && !signal_origin_matches_step(x))
+    /* After a retry from the start, the results of an earlier call must not close the new one. */
+    if (!error && x->request->origin.len && !step_has_origin(x->step, x->request->origin))
         return refuse_step_request(x, MUSTER_ECONFLICT,
                                    "the job has no step of this name with that origin");
     if (!error && has_timed_out(x)) {
@@ -356,6 +441,11 @@ static int apply_signal(struct step_edit *x)
     }
     if (error)
         return error;
+    if (x->step->signals.len)
+        return refuse_step_request(x, MUSTER_ECONFLICT,
+                                   "it takes signals of other names; send one of those");
+    if (x->step->state == STEP_TIMEOUT)
+        return apply_late_signal(x, hash);
     if (!step_is_open_wait(x->step))
         return answer_signal_for_closed_step(x, x->step, hash);
     if (x->step->type == STEP_CALL && x->request->state == STEP_DONE &&
@@ -366,9 +456,7 @@ static int apply_signal(struct step_edit *x)
     if (x->s->refuse)
         return refuse_step_request(x, x->s->refuse,
                                    "the broker's disk is nearly full; send the signal later");
-    copy_outcome_to_step(x);
-    x->step->signal_hash = hash;
-    return save_step(x);
+    return store_signal(x, hash);
 }
 
 /* ---- the operations ---- */

@@ -1,6 +1,7 @@
 /* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key,
  * group, time or batches to wait for gets a row by id and an index entry. */
 #include "broker/store/flow/flow.h"
+#include "broker/store/ops/job_steps.h"
 
 /* The columns of a SUBMIT, checked for consistency, from the next job on. */
 struct columns {
@@ -319,15 +320,28 @@ static int refusal(const struct store *s, const struct op *op, const struct lane
     return queue_is_full(s, lane->queue) ? MUSTER_EPARKED_FULL : 0;
 }
 
-/* How many more jobs the queue takes. */
-static uint64_t queue_room(const struct op *op, const struct lane *lane)
+/* How many more jobs the queue takes, if `max` may wait in it; 0 is no limit. */
+static uint64_t room_below(const struct op *op, const struct lane *lane, uint64_t max)
 {
-    if (!op->submit.max_waiting)
+    if (!max)
         return UINT64_MAX;
     uint64_t waiting = queue_waiting(&lane->queue->record.counters);
-    if (waiting >= op->submit.max_waiting)
+    if (waiting >= max)
         return 0;
-    return op->submit.whole ? UINT64_MAX : op->submit.max_waiting - waiting;
+    return op->submit.whole ? UINT64_MAX : max - waiting;
+}
+
+/* The jobs of a call get more room, because callers that fill their queue can only leave it once
+ * these have run. */
+static int queue_room(struct store *s, const struct op *op, const struct lane *lane, uint64_t *ret)
+{
+    bool is_call = false;
+    *ret = room_below(op, lane, op->submit.max_waiting);
+    int error =
+        *ret < op->submit.count ? steps_is_open_call(s, lane, op->submit.spec, &is_call) : 0;
+    if (is_call)
+        *ret = room_below(op, lane, op->submit.max_waiting + op->submit.call_room);
+    return error;
 }
 
 /* The queue has refused some jobs. Their batch stays open, and its input continues with them. */
@@ -351,10 +365,11 @@ static int carry_out(struct store *s, struct batch *b, struct op *op, struct lan
                           .key_lengths = op->submit.key_lengths,
                           .keys = op->submit.keys,
                           .job_keys = op->submit.job_keys,
-                          .room = queue_room(op, lane),
                           .admitted = op->submit.count};
     bool batched = job_has_batches(op->submit.spec);
-    int error = batched ? job_batches_check_submit(s, op, &col.admission) : 0;
+    int error = queue_room(s, op, lane, &col.room);
+    if (!error && batched)
+        error = job_batches_check_submit(s, op, &col.admission);
     bool plain = op->submit.state == JOB_READY && !col.key_lengths.len &&
                  !job_keys_exist(&col.job_keys) && !(op->submit.flags & JOB_SCHEDULE) &&
                  !op->submit.spec->after.len && admits_all(op, &col);
@@ -429,8 +444,9 @@ int op_submit(struct store *s, struct batch *b, struct op *op)
     if (!op->result && client && op->submit.in_order)
         error = check_order(s, op, client);
     if (!error && !op->result && op->submit.verdict)
-        error = queue_room(op, lane) ? verdict_carry_out(s, op->submit.verdict, &op->result)
-                                     : verdict_queue_full(s, op->submit.verdict, &op->result);
+        error = room_below(op, lane, op->submit.max_waiting)
+                    ? verdict_carry_out(s, op->submit.verdict, &op->result)
+                    : verdict_queue_full(s, op->submit.verdict, &op->result);
     if (error || op->result)
         return error;
     bool grouped = job_keys_exist(&op->submit.job_keys);

@@ -1,6 +1,7 @@
 /* ops_update.c: updates a job's head. The job gets a row by id, if it has none, and moves to the
  * index of its new state. */
 #include "broker/store/flow/flow.h"
+#include "broker/store/ops/job_steps.h"
 #include "broker/store/tables/steps.h"
 
 int job_fetch(struct store *s, const struct job_head *h, struct record *ret, bool *ret_row)
@@ -139,7 +140,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         head.state = JOB_READY;
     error = queue_touch(s, lane->queue);
     if (!error)
-        error = steps_apply_snooze_or_restart(s, op, &present.head, &head);
+        error = steps_apply_update(s, op, &present.head, &head);
     if (!error && job_is_gated(&present.spec))
         error = update_gated(s, lane, op, &present, &head);
     if (!error)

@@ -3,21 +3,23 @@
 
 #include "proto/base/compare.h"
 
-#define STEP_NUMBERS_BYTES_MAX 128  /* upper bound for a step's encoded numbers and lengths */
-#define PACKED_MESSAGES_BYTES  8192 /* of error messages that the history keeps for one job */
-#define TOTALS_BOUND           (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define STEP_NUMBERS_BYTES_MAX 128 /* upper bound for a step's encoded numbers and lengths */
+#define PACKED_MESSAGES_BYTES                                                                      \
+    8192 /* of errors and signal names that the history keeps for one job */
+#define TOTALS_BOUND (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define HAS_SIGNALS  0x80 /* in the byte of the type: the record ends with them */
 
 /* ---- records ---- */
 
 static size_t step_max_encoded_size(const struct step *step)
 {
     return STEP_NUMBERS_BYTES_MAX + step->name.len + step->value.len + step->code.len +
-           step->message.len;
+           step->message.len + step->signals.len;
 }
 
 static void step_encode(struct enc *e, const struct step *step)
 {
-    enc_u8(e, step->type);
+    enc_u8(e, (uint8_t)(step->type | (step->signals.len ? HAS_SIGNALS : 0)));
     enc_u8(e, step->state);
     enc_var(e, step->number);
     enc_var(e, step->first_run);
@@ -31,12 +33,15 @@ static void step_encode(struct enc *e, const struct step *step)
     enc_bytes(e, step->value);
     enc_bytes(e, step->code);
     enc_bytes(e, step->message);
+    if (step->signals.len)
+        enc_bytes(e, step->signals);
 }
 
 bool step_decode(struct dec *d, struct slice name, struct step *ret)
 {
     *ret = (struct step){.name = name};
-    ret->type = dec_u8(d);
+    uint8_t type = dec_u8(d);
+    ret->type = (uint8_t)(type & ~HAS_SIGNALS);
     ret->state = dec_u8(d);
     ret->number = (uint32_t)dec_upto(d, STEPS_MAX);
     ret->first_run = (uint32_t)dec_upto(d, UINT32_MAX);
@@ -50,6 +55,8 @@ bool step_decode(struct dec *d, struct slice name, struct step *ret)
     ret->value = dec_bytes(d);
     ret->code = dec_bytes(d);
     ret->message = dec_bytes(d);
+    if (type & HAS_SIGNALS)
+        ret->signals = dec_bytes(d);
     return !d->bad && ret->type < STEP_TYPE_COUNT && ret->state < STEP_STATE_COUNT &&
            ret->number > 0 && name.len > 0 && name.len <= STEP_NAME_MAX_BYTES;
 }
@@ -76,6 +83,7 @@ static void step_copy(struct page *page, const struct step *from, size_t value_m
     to->value = from->value.len <= value_max ? page_copy(page, from->value) : SLICE_EMPTY;
     to->code = page_copy(page, from->code);
     to->message = page_copy(page, from->message);
+    to->signals = page_copy(page, from->signals);
 }
 
 uint64_t step_left_ms(const struct store *s, const struct step *step)
@@ -107,7 +115,9 @@ int step_put(struct store *s, uint64_t id, const struct step *step)
 {
     struct key k;
     struct enc e;
-    int error = row_begin(s, step_max_encoded_size(step), &e);
+    int error = step->signals.len ? format_need(s, STORE_FORMAT_SAGAS) : 0;
+    if (!error)
+        error = row_begin(s, step_max_encoded_size(step), &e);
     if (error)
         return error;
     step_encode(&e, step);
@@ -241,6 +251,7 @@ static int pack_step_list(struct store *s, const struct step_list *list, size_t 
         struct step *step = &list->steps[i];
         keep_slice_if_fits(&step->value, &values_max);
         keep_slice_if_fits(&step->message, &messages_max);
+        keep_slice_if_fits(&step->signals, &messages_max);
         bound += step_max_encoded_size(step);
     }
     uint8_t *place = buf_reserve(&s->gather, bound);

@@ -60,10 +60,4 @@ bool steps_packed_is_valid(struct slice packed);
 int steps_unpack(struct store *s, struct slice packed, size_t value_max, struct page *page,
                  struct step_list *ret) MUSTER_MUSTCHECK;
 
-/* For op_update(): keeps the flags of steps in the job's new head, which the core does not know.
- * Puts the job to sleep if it snoozes for a step, and drops the steps for a retry from the start.
- */
-int steps_apply_snooze_or_restart(struct store *s, struct op *op, const struct job_head *old,
-                                  struct job_head *head) MUSTER_MUSTCHECK;
-
 #endif

@@ -21,7 +21,7 @@ struct body {
     uint64_t id;       /* of the job in the path */
     struct buf packed; /* the object as msgpack */
     struct slice name; /* the step's name; empty unless it is valid */
-    struct buf code, message;
+    struct buf code, message, signals;
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse_body(const struct body *b,
@@ -170,6 +170,25 @@ static bool parse_error_field(struct body *b, struct slice *ret_code, struct sli
     return !b->code.error && !b->message.error;
 }
 
+/* Parses the optional list of signals into one name per line. */
+static bool parse_signals_field(struct body *b, struct slice *ret)
+{
+    if (body_field(b, "signals").kind == WIRE_NIL)
+        return true;
+    struct field_list names = field_entries_of(field_value(buf_slice(&b->packed), "signals"));
+    bool valid = true;
+    for (struct slice entry; valid && field_list_next(&names, &entry);) {
+        struct wire_token name;
+        valid =
+            wire_read(&(struct wire_reader){entry}, &name) == 0 && name.kind == WIRE_STR &&
+            step_name_valid(name.bytes) &&
+            !buf_printf(&b->signals, "%s%.*s", b->signals.len ? "\n" : "", SLICE_FMT(name.bytes));
+    }
+    *ret = buf_slice(&b->signals);
+    return (valid && step_signals_valid(*ret)) ||
+           refuse_body(b, "signals must be a list of " STEP_SIGNALS_RULE);
+}
+
 /* ---- bodies as messages ---- */
 
 static bool parse_replay_body(struct body *b, struct msg *m)
@@ -182,14 +201,15 @@ static bool parse_step_body(struct body *b, struct msg *m)
 {
     *m = (struct msg){.type = MSG_STEP, .step.id = b->id};
     struct msg_step *s = &m->step;
-    if (!parse_body_object(b, "token,name,type,state,result,error,timeout_ms,took_ms") ||
+    if (!parse_body_object(b, "token,name,type,state,result,error,timeout_ms,took_ms,signals") ||
         !check_step_name(b) || !parse_run_token(b, &s->run) ||
         !parse_choice(b, "type", step_type_names, STEP_TYPE_COUNT, "run, sleep, wait or call",
                       &s->type) ||
         !parse_choice(b, "state", step_state_names, STEP_TIMEOUT, "open, done or failed",
                       &s->state) ||
         !parse_ms_field(b, "timeout_ms", &s->timeout_ms) ||
-        !parse_ms_field(b, "took_ms", &s->took_ms) || !parse_error_field(b, &s->code, &s->message))
+        !parse_ms_field(b, "took_ms", &s->took_ms) ||
+        !parse_error_field(b, &s->code, &s->message) || !parse_signals_field(b, &s->signals))
         return false;
     s->name = b->name;
     if (body_field(b, "timeout_ms").kind != WIRE_NIL)
@@ -242,6 +262,7 @@ static void parse_body_and_ask_broker(struct request *r,
     buf_init(&b.packed, r->body.len * 3 + 64); /* 1e1 has nine bytes as msgpack */
     buf_init(&b.code, 4 * CODE_MAX_BYTES);     /* a NUL becomes three bytes */
     buf_init(&b.message, 4 * MESSAGE_MAX_BYTES);
+    buf_init(&b.signals, r->body.len);
     if (param_parse_path_id(r, &b.id) && parse(&b, &m)) {
         struct ask a =
             ask_steps(&m, grant_is_unrestricted(&r->grant) ? NULL : &r->grant.token->queues);
@@ -250,6 +271,7 @@ static void parse_body_and_ask_broker(struct request *r,
     buf_fini(&b.packed);
     buf_fini(&b.code);
     buf_fini(&b.message);
+    buf_fini(&b.signals);
 }
 
 /* Answers with the reply's body between `before` and `after`. --hide does not apply, since the job

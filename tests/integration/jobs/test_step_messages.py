@@ -3,6 +3,7 @@ import msgpack
 
 from lib import wire
 from lib.cluster import Case
+from lib.kills import Kills
 from lib.main import main
 
 RUN, SLEEP, WAIT, CALL = range(4)
@@ -10,7 +11,7 @@ OPEN, DONE, FAILED = range(3)
 WEEK_MS = 7 * 86_400_000
 
 
-class Steps(Case):
+class StepsCase(Case):
     settings = {"lease": "60s"}  # A raw worker sends no heartbeats while the test runs commands.
 
     def setUp(self):
@@ -43,8 +44,9 @@ class Steps(Case):
         body, reply = self.client.ask("STEPS", id=self.job, run=self.number)
         return reply.code or {step["name"]: (step["state"], step["result"]) for step in body}
 
-    def report_outcome(self, outcome, delay_ms=None):
-        detail = wire.nested("DETAIL", **({} if delay_ms is None else {"delay_ms": delay_ms}))
+    def report_outcome(self, outcome, delay_ms=None, **more):
+        detail = wire.nested("DETAIL", **({} if delay_ms is None else {"delay_ms": delay_ms}),
+                             **more)
         self.reported += 1
         self.worker.results(self.reported, {self.job: self.number}, outcome,
                             detail_lengths=[len(detail)], details=detail)
@@ -57,6 +59,8 @@ class Steps(Case):
     def read_job(self):
         return self.client.jobs([self.job])[self.job]
 
+
+class Steps(StepsCase):
     def test_a_closed_step_never_changes(self):
         self.start_job()
         self.assertEqual(self.complete_step("b", {"paid": 5})["result"], {"paid": 5})
@@ -175,6 +179,116 @@ class Steps(Case):
                        {"name": "a", "value": b"\x01", "code": "both"}):
             self.client.send("SIGNAL", id=self.job, **fields)
             self.assertEqual(self.client.expect("ERROR").code, "invalid")
+
+
+class NamedSignals(StepsCase):
+    def wait_for_signals(self, name, *signals, timeout_ms=WEEK_MS):
+        step = self.write_step(name, type=WAIT, signals="\n".join(signals), timeout_ms=timeout_ms)
+        if isinstance(step, tuple):
+            return step[0]
+        return step["state"], step["signals"], step["result"]
+
+    def test_a_signal_ends_the_wait_before_or_after_its_snooze(self):
+        for snoozes_first in True, False:
+            self.start_job()
+            self.assertEqual(self.wait_for_signals("answer", "yes", "no"),
+                             ("open", ["yes", "no"], None))
+            if snoozes_first:
+                self.report_outcome(wire.SNOOZED, WEEK_MS)
+                self.assertEqual(self.send_signal_message("other"), "accepted")
+                self.assertIn("the signal yes", self.read_job()["waits"]["text"])
+            self.assertEqual([self.send_signal_message(name, 7) for name in ("answer", "no", "no")],
+                             ["key_conflict", "accepted", "duplicate"])
+            if not snoozes_first:
+                self.report_outcome(wire.SNOOZED, WEEK_MS)
+            self.await_next_run()
+            self.send_signal_message("yes")
+            self.assertEqual(self.wait_for_signals("answer", "yes", "no"), ("done", ["no"], 7))
+            self.report_outcome(wire.COMPLETED)
+            self.assertEqual(self.read_job()["steps"][0]["signals"], ["no"])
+        Kills.verify_backup(self, "backup")
+
+    def test_early_signals_end_one_wait_each_in_their_order(self):
+        self.start_job()
+        self.assertEqual(self.wait_for_signals("0", "a", timeout_ms=0), ("timeout", ["a"], None))
+        self.send_signal_message("b", 1)
+        self.send_signal_message("a", 2)
+        self.assertEqual([self.wait_for_signals(name, "a", "b", timeout_ms=0) for name in "123"],
+                         [("done", ["b"], 1), ("done", ["a"], 2), "invalid"])
+
+    def test_new_code_waits_again_for_a_signal_whose_own_wait_has_timed_out(self):
+        self.start_job()
+        self.write_step("approved", type=WAIT, timeout_ms=0)
+        self.assertEqual(self.send_signal_message("approved"), "too_late")
+        self.wait_for_signals("again", "approved")
+        self.assertEqual([self.send_signal_message("approved", value) for value in (1, 1, 2)],
+                         ["accepted", "duplicate", "key_conflict"])
+        self.assertEqual(self.read_steps(), {"approved": ("timeout", None), "again": ("done", 1)})
+
+
+class Sagas(StepsCase):
+    def test_a_try_counts_only_if_its_run_hangs_or_crashes(self):
+        self.start_job(backoff_kind=2, backoff_base_ms=1)
+        for mark, outcome, code, expected in (
+                ("muster.trying", wire.RELEASED, "", ("open", 1, "muster.trying")),
+                ("muster.trying", wire.FAILED, "sibling", ("open", 1, "muster.trying")),
+                ("muster.trying", wire.FAILED, "process_died", ("open", 1, "process_died")),
+                ("muster.last_try", wire.RELEASED, "", ("open", 2, "muster.last_try")),
+                (None, wire.TIMEOUT, "timeout", ("open", 2, "muster.last_try")),
+                ("muster.last_try", wire.TIMEOUT, "stalled", ("failed", 2, "stalled"))):
+            if mark:
+                self.write_step("ship", code=mark)
+            self.report_outcome(outcome, code=code)
+            self.await_next_run()
+            step, = self.read_job()["steps"]
+            self.assertEqual((step["state"], step["tries"], step["error"]["code"]), expected)
+
+    def test_keys_change_only_on_request(self):
+        self.start_job()
+        for action, keys in (4, None), (7, 5), (5, 5), (8, 9):
+            self.complete_step("charge", 1)
+            self.report_outcome(wire.PARKED)
+            self.client.ask("PARKED", action=action, ids=[self.job])
+            self.await_next_run()
+            self.assertEqual(self.read_steps(), {"muster.keys": ("done", keys)} if keys else {})
+        Kills.verify_backup(self, "backup")
+
+    def test_only_a_new_call_resets_the_failures(self):
+        self.start_job(max_attempts=3, backoff_kind=2, backoff_base_ms=1)
+        for name, failures in ("a", 1), ("a", 2), ("b", 1), ("b", 2), ("b", 3):
+            self.write_step(name, type=CALL)
+            self.report_outcome(wire.FAILED)
+            self.assertEqual(self.read_job()["failures"], failures)
+            if failures < 3:
+                self.await_next_run()
+        self.assertEqual(self.read_job()["state"], "parked")
+
+    def test_a_full_queue_admits_only_the_open_call_of_its_running_job(self):
+        def is_admitted(*options):
+            done = self.cluster.muster("submit", "child", "--delay=1h", *options)
+            self.assertEqual("max_waiting" in done.err.replace("-", "_"), done.status != 0, done)
+            return done.status == 0
+        self.start_job()
+        for queue in "default", "other":
+            self.muster("limit", "set", f"--queue={queue}", "--max-waiting=1")
+            self.assertTrue(is_admitted(f"--queue={queue}"))
+        batch = f"{wire.id_text(self.job)}/1.1"
+        self.assertFalse(is_admitted(f"--batch={batch}"))
+        self.write_step("ship", type=CALL)
+        self.assertEqual(
+            [is_admitted(), is_admitted(f"--batch={batch}1"), is_admitted(f"--batch={batch}"),
+             is_admitted(f"--batch={batch}", "--queue=other"), is_admitted(f"--after={batch}")],
+            [False, False, True, False, True])
+        self.report_outcome(wire.SNOOZED, WEEK_MS)
+        self.assertFalse(is_admitted(f"--batch={batch}"))
+
+        self.muster("run-now", wire.id_text(self.job))
+        self.await_next_run()
+        self.write_step("ship", type=CALL)
+        many = self.cluster.folder / "many.ndjson"
+        many.write_text('{"args": 1}\n' * (1 + 10 + 10_000 - 3))
+        self.assertTrue(is_admitted(f"--batch={batch}", f"--file={many}"))
+        self.assertFalse(is_admitted(f"--batch={batch}"))
 
 
 if __name__ == "__main__":

@@ -64,6 +64,18 @@ class StepsCase(TokenCase):
 
 
 class Steps(StepsCase):
+    def test_the_signals_of_a_wait(self):
+        wait = {"type": "wait", "state": "open"}
+        self.write_step("charge", **DONE)
+        for wrong in (["own"], ["charge"], [], ["", "a"], ["a\nb"], ["x" * 129], [1], "a",
+                      list("abcdefghijklmnopq")):
+            self.expect_status_and_parse(400, self.write_step("own", **wait, signals=wrong))
+        self.expect_status_and_parse(400, self.write_step("own", **DONE, signals=["a"]))
+        self.expect_status_and_parse(400, self.post_to_job("signals", {"name": "muster.keys"}))
+        longest = [letter * 128 for letter in "abcdefghijklmnop"]
+        self.write_step("own", **wait, signals=longest)
+        self.assertEqual(self.replay_steps()[-1]["signals"], longest)
+
     def test_values_come_back_as_they_were_sent(self):
         value = ('{"z":18446744073709551615,"a":[-9223372036854775808,0.1,2.0],"é":"\\u0000",'
                  '"deep":' + "[" * 30 + "]" * 30 + "}")
