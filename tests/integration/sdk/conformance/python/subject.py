@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timezone
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -172,6 +173,19 @@ def noop_with_unique_key(args, /):
     pass
 
 
+def step_error_as_value(value):
+    if not isinstance(value, muster.StepError):
+        return value
+    child = {"child": vars(value.child)} if getattr(value, "child", None) else {}
+    return {"step": value.step, "code": value.code, "message": str(value), **child}
+
+
+def split_call_options(options):
+    """Returns the options of the call itself, and those of its children."""
+    own = {name: options[name] for name in options.keys() & {"timeout", "if_failed"}}
+    return own, {name: options[name] for name in options.keys() - own.keys()}
+
+
 @dataclasses.dataclass
 class Script:
     """Runs the script of a `steps` job, with one method for each type of action."""
@@ -194,18 +208,53 @@ class Script:
         self.append_note(f"end {self.run.id}/{name}")
         return value
 
-    def do_sleep(self, name, time, **_):
-        self.run.steps.sleep(name, time)
+    def do_give_up(self, name, work, then, **_):
+        async def perform_or_hang(key):
+            self.append_note(f"begin {key}")
+            try:
+                return self.perform(work)
+            except RuntimeError:
+                await asyncio.Event().wait()
 
-    def do_wait(self, name, timeout=None, **_):
-        return self.run.steps.wait(name, timeout=timeout)
+        async def run_or_give_up():
+            try:
+                await asyncio.wait_for(self.run.asteps.run(name, perform_or_hang), 0.3)
+                self.append_note(f"end {self.run.id}/{name}")
+            except asyncio.TimeoutError as error:
+                self.append_note(f"gave_up {name} {type(error).__name__}")
+                await asyncio.to_thread(self.perform, then)
+        asyncio.run(run_or_give_up())
+
+    def do_sleep(self, name, time=None, until_ms=None, **_):
+        self.run.steps.sleep(name, time or datetime.fromtimestamp(until_ms / 1000, timezone.utc))
+
+    def do_wait(self, do, name, **options):
+        return self.run.steps.wait(name, **options)
+
+    def do_wait_any(self, name, signals, timeout=None, **_):
+        first = self.run.steps.wait_any(name, signals, timeout=timeout)
+        return first and first._asdict()
 
     def do_call(self, name, kind, args, options={}, **_):
-        return self.run.steps.call(name, muster.prepare(kind, args, **options))
+        own, options = split_call_options(options)
+        job = muster.prepare(kind, args, **options)
+        return step_error_as_value(self.run.steps.call(name, job, **own))
 
     def do_call_many(self, name, kind, args, options={}, **_):
-        jobs = (muster.prepare(kind, one, **options) for one in args)
-        return self.run.steps.call_many(name, jobs)
+        return self.do_call_all(name, [{"kind": kind, "args": one} for one in args], options)
+
+    def do_call_all(self, name, jobs, options={}, **_):
+        own, options = split_call_options(options)
+        jobs = (muster.prepare(job["kind"], job["args"], **options) for job in jobs)
+        return [*map(step_error_as_value, self.run.steps.call_many(name, jobs, **own))]
+
+    def do_all(self, actions, **_):
+        return [*map(self.perform, actions)]
+
+    def do_note(self, label, action, **_):
+        value = self.perform(action)
+        self.append_note(f"saw {label} {json.dumps(value)}")
+        return value
 
     def do_together(self, actions, **_):
         # There is no `with` here, because the library itself has to wait for the steps.
@@ -214,19 +263,21 @@ class Script:
                    for action in actions]
         return [future.result() for future in futures]
 
-    def do_try(self, action, everything=False, **_):
+    def do_try(self, action, everything=False, then=None, park=False, **_):
         try:
             return self.perform(action)
         except BaseException if everything else Exception as error:
             self.append_note("caught")
-            if isinstance(error, muster.StepError):
-                return {"step": error.step, "code": error.code, "message": str(error)}
-            return "other"
+            if then:
+                self.perform(then)
+            if park:
+                raise error.to_park()
+            return step_error_as_value(error) if isinstance(error, muster.StepError) else "other"
 
-    def do_first(self, times, **actions):
+    def do_first(self, times, label=None, **actions):
         """Performs `then` the first `times` times that the job gets here, and later `else`."""
-        self.append_note("first")
-        count = self.file.read_text().splitlines().count("first")
+        self.append_note(line := f"first {label}" if label else "first")
+        count = self.file.read_text().splitlines().count(line)
         action = actions.get("then" if count <= times else "else")
         return action and self.perform(action)
 
@@ -235,6 +286,18 @@ class Script:
 
     def do_not_json(self, **_):
         return {"at": object()}
+
+    def do_date(self, **_):
+        return {"at": datetime(2026, 1, 2, 3, 4, 5, tzinfo=timezone.utc)}
+
+    def do_read(self, action, **_):
+        return self.perform(action)["at"]
+
+    def do_truthy(self, action, **_):
+        return bool(self.perform(action))
+
+    def do_pause(self, ms, **_):
+        threading.Event().wait(ms / 1000)
 
     def do_throw(self, **_):
         raise RuntimeError("failed on purpose")
@@ -255,6 +318,9 @@ class Script:
 @muster.job("steps")
 def perform_script(script, file: Path):
     return [Script(muster.current(), file).perform(action) for action in script]
+
+
+muster.job("picky_steps", retry_only=ConnectionError)(perform_script.function)
 
 
 @dataclasses.dataclass
