@@ -10,9 +10,10 @@
 void run_revived(struct core *core, struct slice schedule, uint64_t id);
 /* Submits the on_failure handler of a job that has failed for good. Call this before appending the
  * job's own change, since the store copies the args from it. Returns false if the handler needs a
- * new lane and none can be created, as at LANES_MAX. */
+ * new lane and none can be created, as at LANES_MAX. `stopping`: the job is cancelled while it may
+ * be running, so the handler has to wait for that run. */
 bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
-                            struct slice message);
+                            struct slice message, bool stopping);
 /* Called when the store has stored or refused the job of a schedule's run. */
 void fire_submitted(struct core *core, const struct op *op);
 /* Drops the pending LOG requests of a client whose key has changed. */

@@ -4,6 +4,7 @@
 #define BROKER_MODEL_JOB_KEYS_H
 
 #include "broker/model/job_spec.h"
+#include "proto/base/text/text.h"
 
 struct job_keys {
     struct slice group_lengths, group_keys;   /* COL32 and bytes; empty: no job has a group */
@@ -49,6 +50,17 @@ static inline bool job_group_is_unique_key(const struct job_spec *spec)
 {
     return spec->ordered && spec->skip_parked && spec->unique_key.len &&
            slice_eq(spec->group_key, spec->unique_key);
+}
+
+#define HANDLER_GROUP_PREFIX "cancelled/"
+#define HANDLER_GROUP_BYTES  (sizeof HANDLER_GROUP_PREFIX - 1 + JOB_ID_TEXT_BYTES)
+
+/* Names the ordered group in which a failure handler waits behind the cancelled run of job `id`. */
+static inline struct slice handler_group_name(uint64_t id, char out[HANDLER_GROUP_BYTES])
+{
+    memcpy(out, HANDLER_GROUP_PREFIX, sizeof HANDLER_GROUP_PREFIX);
+    job_id_format(id, out + strlen(out));
+    return slice_str(out);
 }
 
 #endif

@@ -165,8 +165,8 @@ static void add_stopped(struct need *n, const struct op *op, struct store *s)
     uint64_t log = op->stopped.log.len;
     n->bytes += log ? log + history_row_bytes(s, op->stopped.id) + ROW_BYTES : 0;
     n->places += log ? 2 : 1;
-    if (s->format >= STORE_FORMAT_FLOW) /* its group and its batch */
-        add_group_changes(n, 2, GROUP_KEY_MAX);
+    if (s->format >= STORE_FORMAT_FLOW) /* its group, its batch, and its handler's group */
+        add_group_changes(n, s->format >= STORE_FORMAT_SAGAS ? 3 : 2, GROUP_KEY_MAX);
 }
 
 /* Each job's row in the history is written again, and so may be a result that its batch keeps. */

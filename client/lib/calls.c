@@ -19,18 +19,20 @@ static bool searches(const struct msg_list *list)
     return list->text.len || list->since || list->until || list->ended || list->queues.count;
 }
 
-/* Whether a schedule has an option that an older broker would store, but ignore. */
-static bool handles_failures(const struct msg_schedule_put *put)
+/* Returns the capabilities for options that an older broker would store, but ignore. */
+static uint64_t schedules_need(const struct msg_schedule_put *put)
 {
+    uint64_t needed = 0;
     const uint8_t *at = put->schedules.data;
     for (uint32_t i = 0; i < put->count; i++) {
         struct msg_schedule s;
         struct slice one = slice_of(at, slice_u32_at(put->lengths, i));
-        if (!wire_decode_schedule(one, &s, NULL, 0) && (s.on_failure.len || s.discard_failed))
-            return true;
+        if (!wire_decode_schedule(one, &s, NULL, 0))
+            needed |= (s.on_failure.len || s.discard_failed ? CAN_ON_FAILURE : 0) |
+                      (s.handle_cancelled ? CAN_SAGAS : 0);
         at += one.len;
     }
-    return false;
+    return needed;
 }
 
 /* Returns the capabilities that a request needs beyond the first release. */
@@ -70,9 +72,10 @@ static uint64_t needs(const struct msg *request)
     case MSG_DRAIN:
         return CAN_DRAIN;
     case MSG_SCHEDULE_PUT:
-        return handles_failures(&request->schedule_put) ? CAN_ON_FAILURE : 0;
+        return schedules_need(&request->schedule_put);
     case MSG_DEFAULTS_SET:
-        return request->defaults_set.on_failure.len || request->defaults_set.discard_failed
+        return request->defaults_set.handle_cancelled ? CAN_SAGAS
+               : request->defaults_set.on_failure.len || request->defaults_set.discard_failed
                    ? CAN_ON_FAILURE
                    : CAN_DEFAULTS;
     case MSG_DEFAULTS:

@@ -220,6 +220,8 @@ const char *job_options_why_unsupported(const struct job_options *options, uint6
                                options->values[JOB_OPTION_discard_failed].number;
     if (has_failure_options && !(capabilities & CAN_ON_FAILURE))
         return "the broker is too old for on_failure and discard_failed; upgrade it";
+    if (options->values[JOB_OPTION_handle_cancelled].number && !(capabilities & CAN_SAGAS))
+        return "the broker is too old for handle_cancelled; upgrade it";
     return NULL;
 }
 

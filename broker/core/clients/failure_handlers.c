@@ -1,5 +1,6 @@
-/* failure_handlers.c: submits the on_failure handler of a job that has failed for good. The handler
- * is stored in the same commit as the failure, so there is exactly one, whatever crashes. */
+/* failure_handlers.c: submits the on_failure handler of a job that has failed for good or, with
+ * handle_cancelled, was cancelled or has expired. The handler is stored in the same commit as that
+ * change, so there is exactly one, whatever crashes. */
 #include <stdio.h>
 
 #include "broker/core/clients/inner.h"
@@ -50,8 +51,19 @@ static struct slice format_failure_meta(uint64_t id, struct slice code, struct s
     return slice_of(out, used);
 }
 
+/* Returns the handler's group as the columns of a submit, in memory of the open batch. */
+static struct job_keys handler_group_keys(struct core *core, uint64_t id)
+{
+    char text[HANDLER_GROUP_BYTES];
+    uint8_t length[4];
+    struct slice name = handler_group_name(id, text);
+    column_put_u32(length, 0, (uint32_t)name.len);
+    return (struct job_keys){.group_lengths = core_keep(core, slice_of(length, sizeof length)),
+                             .group_keys = core_keep(core, name)};
+}
+
 bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
-                            struct slice message)
+                            struct slice message, bool stopping)
 {
     char meta[META_MAX_BYTES + 1];
     struct slice queue = lane_at(core, failed->head.lane)->queue->name;
@@ -66,6 +78,7 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
     asked.spec.meta = format_failure_meta(failed->head.id, code, message, meta);
     asked.spec.traceparent = failed->spec->traceparent;
     defaults_apply_to_request(core, queue, lane->kind, &asked);
+    asked.spec.ordered = stopping;
     if (asked.expires_in_ms)
         asked.spec.expires_ms = core->wall_ms + asked.expires_in_ms;
     struct own_job job = {.id = core_draw_ids(core, 1),
@@ -75,6 +88,8 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
                           .due_ms = core->wall_ms + asked.delay_ms,
                           .spec = spec_take(core, &asked.spec),
                           .failed = &failed->head};
+    if (stopping)
+        job.keys = handler_group_keys(core, failed->head.id);
     if (job.spec)
         submit_own(core, &job);
     return true;

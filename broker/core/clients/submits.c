@@ -254,6 +254,7 @@ void submit_own(struct core *core, const struct own_job *job)
     op->submit.arg_lengths = slice_of(length, 4);
     op->submit.args = job->args;
     op->submit.verdict = job->verdict;
+    op->submit.job_keys = job->keys;
     if (job->failed)
         op->submit.failed =
             (struct failed_job){job->failed->id, job->failed->seq, job->failed->lane};

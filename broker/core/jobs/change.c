@@ -151,7 +151,8 @@ static void fill_row(struct core *core, struct job *job, struct end_row *row)
     row->priority = job->head.priority;
     row->state = job->head.state;
     row->ran = runs(job);
-    if (job->head.flags & JOB_GROUPED || job_has_batches(job->spec)) {
+    if (job->head.flags & JOB_GROUPED || job_has_batches(job->spec) ||
+        job->spec->handle_cancelled) {
         row->batches = job_count_related_batches(job->spec);
         row->keeps_result = job->spec->keep_result;
         row->doubt = job->place == PLACE_DOUBT;
@@ -187,7 +188,8 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
 {
     if (job->head.state == JOB_PARKED)
         return false;
-    if (job->spec->on_failure.len && !failure_handler_submit(core, job, end->code, end->message))
+    if (job->spec->on_failure.len &&
+        !failure_handler_submit(core, job, end->code, end->message, false))
         return false;
     if (job->spec->discard_failed)
         discard(core, job, outcome, end, cause);
@@ -485,13 +487,27 @@ void change_complete_row(struct core *core, struct job *job, struct end_row *row
     job_unplace(core, job);
 }
 
+/* A parked job has had its handler, and one that was not needed counts as a success. */
+static bool end_needs_handler(const struct job *job, enum job_event event)
+{
+    bool not_needed = event == JOB_EV_DISCARD && job->head.flags & JOB_NOT_NEEDED;
+    return job->spec->handle_cancelled && job->spec->on_failure.len && event != JOB_EV_COMPLETE &&
+           job->head.state != JOB_PARKED && !not_needed;
+}
+
 void change_end(struct core *core, struct job *job, enum job_event event, const struct run_end *end)
 {
     static const uint8_t outcomes[JOB_EV_COUNT] = {[JOB_EV_COMPLETE] = ATTEMPT_COMPLETED,
                                                    [JOB_EV_DISCARD] = ATTEMPT_CANCELLED,
                                                    [JOB_EV_CANCEL] = ATTEMPT_CANCELLED};
+    bool needs_handler = end_needs_handler(job, event);
     if (!job_move(core, job, event))
         return;
+    if (needs_handler) {
+        bool stopping = event == JOB_EV_CANCEL && (runs(job) || job->place == PLACE_DOUBT);
+        (void)failure_handler_submit(core, job, end ? end->code : slice_str("expired"),
+                                     end ? end->message : SLICE_EMPTY, stopping);
+    }
     struct end_row *row = end_op(core);
     row->worker = worker_of(core, job, end);
     if (row->worker.len > 0) {

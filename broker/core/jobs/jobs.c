@@ -187,7 +187,7 @@ void job_unplace(struct core *core, struct job *job)
 void job_stopped(struct core *core, struct job *job, const struct run_end *end)
 {
     bool logged = end && end->log.len;
-    bool counted = job->spec->group_key.len || job->spec->batch.len;
+    bool counted = job->spec->group_key.len || job->spec->batch.len || job->spec->handle_cancelled;
     if (counted)
         unblock_on_job_change(core, job);
     if (logged || counted || job->head.flags & JOB_KEYED) {

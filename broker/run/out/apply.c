@@ -506,7 +506,7 @@ void apply_no_failure_handler(struct broker *b, const struct action *a)
     (void)b;
     job_id_format(a->number, id);
     log_write(
-        LEVEL_WARN, "a job is parked without its failure handler; retry it later",
+        LEVEL_WARN, "a job gets no failure handler; if it is parked, retry it later",
         LOG_FIELDS(log_text("job", id), log_text("reason", ignore_reason_text(WHY_LANES_FULL))));
 }
 

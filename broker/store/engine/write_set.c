@@ -56,7 +56,7 @@ static int take_change(struct slice *changes, struct change *ret)
     slice_skip(changes, HEAD_BYTES);
     if (!key_len || key_len > KEY_BYTES_MAX || changes->len < (uint64_t)key_len + value_len)
         return MUSTER_EDAMAGED;
-    if ((head & 0xff) >= TABLE_COUNT)
+    if ((head & 0xff) >= TABLE_COUNT && (head & 0xff) != WRITE_SET_NO_TABLE)
         return MUSTER_ENEWER;
     *ret = (struct change){.table = (enum table)(head & 0xff),
                            .deletes = head >> 8 & 1,
@@ -80,7 +80,7 @@ int write_set_apply(struct slice changes, struct engine *to)
     int error = 0;
     while (changes.len && !error) {
         error = take_change(&changes, &change);
-        if (!error)
+        if (!error && change.table < TABLE_COUNT)
             error = apply_change(to, &change);
     }
     return error;

@@ -35,8 +35,11 @@ int gate_on_job_update(struct store *s, const struct lane *lane, const struct op
  * Afterwards, the slices of `job` are invalid. */
 int gate_on_job_end(struct store *s, const struct lane *lane, struct record *job,
                     const struct end_row *end) MUSTER_MUSTCHECK;
-/* Call for OP_STOPPED. Releases what a cancelled run holds in its group and job batch, unless the
- * run `goes_on`. Does nothing for a job that has neither. */
+/* Makes the run of job `id` the owner of its handler's group, until it has stopped. The job must be
+ * cancelled in the same transaction. */
+int gate_block_handler(struct store *s, const struct lane *lane, uint64_t id) MUSTER_MUSTCHECK;
+/* Call for OP_STOPPED. Releases what a cancelled run holds in its group and job batch, and its
+ * failure handler, unless the run `goes_on`. Does nothing for a job that has none of these. */
 int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 
 /* ---- groups.c: table GROUP ---- */

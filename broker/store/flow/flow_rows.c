@@ -106,9 +106,16 @@ bool flow_index_decode(struct dec *d, struct flow_index_record *ret)
     return group_key_decode(d, &ret->group);
 }
 
+/* From STORE_FORMAT_SAGAS on, this impossible length of a batch's name announces a handler. */
+#define HANDLER_FOLLOWS (NAME_MAX_BYTES + 1)
+
 void stopping_encode(struct enc *e, const struct stopping_record *r)
 {
     enc_var(e, r->epoch);
+    if (r->handler.len) {
+        enc_var(e, HANDLER_FOLLOWS);
+        enc_bytes(e, key_slice(&r->handler));
+    }
     enc_bytes(e, r->batch);
     enc_raw(e, r->group);
 }
@@ -116,7 +123,17 @@ void stopping_encode(struct enc *e, const struct stopping_record *r)
 bool stopping_decode(struct dec *d, struct stopping_record *ret)
 {
     ret->epoch = dec_var(d);
-    ret->batch = dec_raw(d, dec_upto(d, NAME_MAX_BYTES));
+    ret->handler.len = 0;
+    uint64_t length = dec_upto(d, HANDLER_FOLLOWS);
+    if (length == HANDLER_FOLLOWS) {
+        struct slice queue, name, key = dec_bytes(d);
+        length = dec_upto(d, NAME_MAX_BYTES);
+        if (d->bad || !key_group_split(key, &queue, &name))
+            return false;
+        key_copy(&ret->handler, key);
+    }
+    ret->batch = dec_raw(d, length);
     ret->group = SLICE_EMPTY;
-    return d->at == d->end ? ret->batch.len > 0 : group_key_decode(d, &ret->group);
+    return d->at == d->end ? !d->bad && (ret->batch.len || ret->handler.len)
+                           : group_key_decode(d, &ret->group);
 }

@@ -55,6 +55,7 @@ struct stopping_record {
     uint64_t epoch;     /* the run is over once the workers from before this epoch have reported */
     struct slice group; /* the group's key, or empty */
     struct slice batch; /* the job batch's name, or empty */
+    struct key handler; /* the key of the group in which its failure handler waits, or empty */
 };
 
 /* Builds a group's key in table GROUP. */
@@ -154,7 +155,7 @@ bool line_decode(struct dec *d, struct slice key, struct line_record *ret);
 #define FLOW_INDEX_BOUND (VAR_BYTES_MAX + KEY_BYTES_MAX)
 void flow_index_encode(struct enc *e, const struct flow_index_record *r);
 bool flow_index_decode(struct dec *d, struct flow_index_record *ret);
-#define STOPPING_BOUND (2 * VAR_BYTES_MAX + NAME_MAX_BYTES + KEY_BYTES_MAX)
+#define STOPPING_BOUND (4 * VAR_BYTES_MAX + NAME_MAX_BYTES + 2 * KEY_BYTES_MAX)
 void stopping_encode(struct enc *e, const struct stopping_record *r);
 bool stopping_decode(struct dec *d, struct stopping_record *ret);
 #define JOB_BATCH_BOUND 256 /* bytes of a record, not counting `queue` and `after` */

@@ -248,6 +248,22 @@ static int stopping_put(struct store *s, uint64_t id, const struct stopping_reco
     return row_put(s, &e, TABLE_STOPPING, key_u64(&k, id), PUT_SET);
 }
 
+static struct slice key_handler_group(struct key *k, const struct lane *lane, uint64_t id)
+{
+    char text[HANDLER_GROUP_BYTES];
+    return key_group(k, lane->queue_name, handler_group_name(id, text));
+}
+
+int gate_block_handler(struct store *s, const struct lane *lane, uint64_t id)
+{
+    struct key k;
+    struct group_edit *g;
+    int error = group_open_for_edit(s, key_handler_group(&k, lane, id), &g);
+    if (!error && !g->record.state.owner) /* a client may have used the same name */
+        g->record.state.owner = id;
+    return error;
+}
+
 static bool may_run_after_cancel(const struct end_row *end)
 {
     return end && end->by_hand && (end->ran || end->doubt);
@@ -319,7 +335,10 @@ int gate_on_job_end(struct store *s, const struct lane *lane, struct record *job
         error = job_batch_waiter_count_down(s, spec->after);
     if (!error && spec->batch.len)
         error = record_member_end(s, lane, job, end);
-    if (!error && may_run_after_cancel(end) && (stopping.group.len || stopping.batch.len))
+    if (spec->handle_cancelled)
+        key_handler_group(&stopping.handler, lane, job->head.id);
+    if (!error && may_run_after_cancel(end) &&
+        (stopping.group.len || stopping.batch.len || stopping.handler.len))
         error = stopping_put(s, job->head.id, &stopping);
     spec->batch = spec->after = SLICE_EMPTY;
     return error;
@@ -339,7 +358,9 @@ static int release_stopping_run(struct store *s, struct slice key, const struct 
         group_count_down(s, g, &g->record.state.active, "active jobs");
         clear_owner_if_job(g, key_u64_at(key, 0));
     }
-    return row_drop(s, TABLE_STOPPING, key);
+    if (r->handler.len && (error = group_open_for_edit(s, key_slice(&r->handler), &g)) == 0)
+        clear_owner_if_job(g, key_u64_at(key, 0));
+    return error ? error : row_drop(s, TABLE_STOPPING, key);
 }
 
 int gate_on_run_stopped(struct store *s, uint64_t id, bool goes_on)

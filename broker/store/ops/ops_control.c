@@ -124,9 +124,10 @@ int op_defaults(struct store *s, struct batch *b, struct op *op)
     struct slice key = key_defaults(&k, d->of_kind, d->name);
     if (!d->asked.said)
         return row_drop(s, TABLE_DEFAULTS, key);
-    int error = format_need(s, d->asked.said >> JOB_OPTION_on_failure ? STORE_FORMAT_FAILURES
-                               : d->asked.said >> JOB_OPTION_stall    ? STORE_FORMAT_LONG_WORK
-                                                                      : STORE_FORMAT_DEFAULTS);
+    int error = format_need(s, d->asked.said >> JOB_OPTION_handle_cancelled ? STORE_FORMAT_SAGAS
+                               : d->asked.said >> JOB_OPTION_on_failure     ? STORE_FORMAT_FAILURES
+                               : d->asked.said >> JOB_OPTION_stall          ? STORE_FORMAT_LONG_WORK
+                                                                   : STORE_FORMAT_DEFAULTS);
     if (!error)
         error = row_begin(s, defaults_bound(d), &e);
     if (error)

@@ -82,7 +82,7 @@ static int end_plain(struct store *s, struct ending *x)
             error = keep_spec(s, x, &job.spec);
         if (!error)
             error = keep_args(s, x, job.args);
-        if (!error && job.spec.batch.len)
+        if (!error && (job.spec.batch.len || job.spec.handle_cancelled))
             error = gate_on_job_end(s, x->lane, &job, r);
         if (error)
             return error;
@@ -153,7 +153,7 @@ static int end_row_by_id(struct store *s, struct ending *x)
         error = keep_args(s, x, job.args);
     if (!error)
         error = lane_of_record(s, head.lane, TABLE_JOB, key_u64(&k, id), &x->lane);
-    if (!error && job_is_gated(&job.spec))
+    if (!error && (job_is_gated(&job.spec) || job.spec.handle_cancelled))
         error = gate_on_job_end(s, x->lane, &job, x->row);
     if (error)
         return error;

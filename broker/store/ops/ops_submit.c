@@ -401,15 +401,21 @@ static int carry_out_handler(struct store *s, struct batch *b, struct op *op, st
     uint8_t length[4];
     bool has_row;
     int error = job_fetch(s, &failed, &job, &has_row);
-    if (error == MUSTER_ENOTFOUND)
-        return store_misuse(s, "a failure handler names a job that is not there", failed.id);
+    if (error == MUSTER_ENOTFOUND) { /* retried and cancelled, just as retention deleted it */
+        op->result = error;
+        return 0;
+    }
+    if (!error && job_keys_exist(&op->submit.job_keys))
+        error = gate_block_handler(s, lane, failed.id);
     if (error)
         return error;
     struct op with_args = *op;
     column_put_u32(length, 0, (uint32_t)job.args.len);
     with_args.submit.arg_lengths = slice_of(length, sizeof length);
     with_args.submit.args = job.args;
-    return carry_out(s, b, &with_args, lane);
+    error = carry_out(s, b, &with_args, lane);
+    op->submit.stored_flags = with_args.submit.stored_flags;
+    return error;
 }
 
 /* Refused jobs stay in the inbox. */

@@ -4,9 +4,6 @@
 #include "broker/store/tables/meta.h"
 #include "broker/store/tables/record.h"
 
-_Static_assert(STORE_FORMAT == STORE_FORMAT_STEPS,
-               "a newer format needs a fence in a table that 0.2.0 does not know");
-
 /* An unreadable format passes here; the store reports it when it is opened. */
 int format_fence_check(struct engine *e)
 {
@@ -15,6 +12,9 @@ int format_fence_check(struct engine *e)
 
 void format_fence_append(struct engine *e, struct buf *changes)
 {
-    if (meta_peek_number(e, META_FORMAT) >= STORE_FORMAT_MAX_WAITING)
+    uint64_t format = meta_peek_number(e, META_FORMAT);
+    if (format >= STORE_FORMAT_SAGAS)
+        (void)write_set_delete(changes, (enum table)WRITE_SET_NO_TABLE, slice_str("-"));
+    else if (format >= STORE_FORMAT_MAX_WAITING)
         (void)write_set_delete(changes, TABLE_STEP, slice_str("-")); /* no step has this key */
 }

@@ -9,8 +9,8 @@
 /* Returns MUSTER_ENEWER if the format is too new for this program. */
 int format_fence_check(struct engine *e) MUSTER_MUSTCHECK;
 /* Standbys up to 0.2.0 lack that check, and do not show their version, but they exit at a change to
- * a table that they do not know. If the format is too new for 0.1.0, this appends such a change,
- * which has no effect on later versions. `changes` keeps any error. */
+ * a table that they do not know. If the format is too new for 0.1.0 or 0.2.0, this appends such a
+ * change, which has no effect on later versions. `changes` keeps any error. */
 void format_fence_append(struct engine *e, struct buf *changes);
 
 #endif

@@ -20,6 +20,9 @@ static const struct {
 /* The oldest schema that a broker can serve. Later migrations only add arguments to
  * muster.submit(), so they are optional and can be applied while brokers run. */
 #define VERSION_SERVED 5
+/* The highest number in muster.version; later migrations are recognized by their objects. With a
+ * higher one, a standby of 0.2.0 would count as ready, and then refuse to take over. */
+#define VERSION_RECORDED 6
 
 /* ---- the version ---- */
 
@@ -169,10 +172,10 @@ static int apply_migrations(struct db *db, struct buf *ret_text)
         error = db_run_script(db, migrations[i].sql);
     if (!error)
         error = db_run(db,
-                       "DO $$ BEGIN IF NOT EXISTS (SELECT FROM muster.version WHERE version = %zu)"
-                       " THEN INSERT INTO muster.version SELECT generate_series(1, %zu)"
+                       "DO $$ BEGIN IF NOT EXISTS (SELECT FROM muster.version WHERE version = %d)"
+                       " THEN INSERT INTO muster.version SELECT generate_series(1, %d)"
                        " ON CONFLICT DO NOTHING; END IF; END $$",
-                       VERSION, VERSION);
+                       VERSION_RECORDED, VERSION_RECORDED);
     if (error)
         return error;
     if (from == VERSION)

@@ -36,7 +36,8 @@ size_t spec_bound(const struct job_spec *spec)
 uint64_t spec_format(const struct job_spec *spec)
 {
     uint64_t bits = job_spec_non_default_bits(spec);
-    return bits >> 26   ? STORE_FORMAT_FAILURES
+    return bits >> 28   ? STORE_FORMAT_SAGAS
+           : bits >> 26 ? STORE_FORMAT_FAILURES
            : bits >> 14 ? STORE_FORMAT_FLOW
            : bits >> 11 ? STORE_FORMAT_LONG_WORK
            : bits >> 8  ? STORE_FORMAT_DEFAULTS

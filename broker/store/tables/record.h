@@ -17,7 +17,7 @@
 
 /* The format of the whole data file, stored in table meta: the newest one, and which features need
  * which. */
-#define STORE_FORMAT             9
+#define STORE_FORMAT             10
 #define STORE_FORMAT_FIRST       2  /* schedules: new files, and older ones once they are opened */
 #define STORE_FORMAT_DEFAULTS    3  /* default job options, and jobs that use them */
 #define STORE_FORMAT_LONG_WORK   4  /* progress, checkpoints; stall, total_timeout, traceparent */
@@ -26,7 +26,7 @@
 #define STORE_FORMAT_MAX_WAITING 7  /* that limit, and runs that were missed because of it */
 #define STORE_FORMAT_FAILURES    8  /* on_failure and discard_failed */
 #define STORE_FORMAT_STEPS       9  /* durable steps */
-#define STORE_FORMAT_SAGAS       10 /* waits that name their signals */
+#define STORE_FORMAT_SAGAS       10 /* waits that name their signals; handle_cancelled */
 
 /* The first byte of a READY or JOB record. */
 enum row_kind {

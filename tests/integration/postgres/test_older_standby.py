@@ -9,6 +9,7 @@ from lib.released import FOURTH, THIRD, Mixed
 FORMAT_5 = "limit", "set", "--queue=mail", "--concurrency=1"
 FORMAT_7 = "limit", "set", "--queue=mail", "--max-waiting=1000"
 FORMAT_8 = "submit", "mail", "--on-failure=tell"
+FORMAT_10 = *FORMAT_8, "--handle-cancelled"
 
 
 class OlderStandby(Shared):
@@ -25,12 +26,18 @@ class OlderStandby(Shared):
         return list(self.muster("--json", "brokers").json()[0]["standbys"])
 
     def test_health_and_the_list_tell_when_the_format_is_too_new(self) -> None:
-        self.use_standby_and_schema_of(THIRD)
+        self.assert_exits(THIRD, FORMAT_7)
+
+    def test_the_fourth_release_exits_at_format_10(self) -> None:
+        self.assert_exits(FOURTH, FORMAT_10)
+
+    def assert_exits(self, commit: str, command: tuple[str, ...]) -> None:
+        self.use_standby_and_schema_of(commit)
         self.cluster.start_broker()
         standby = self.start_standby()
         wait_for(lambda: "a standby is ready" in self.cluster.broker.log(), "a ready standby")
         self.assertTrue(self.ready_standbys())
-        self.muster(*FORMAT_7)
+        self.muster(*command)
         self.assertEqual(standby.wait(), 3)
         warning = wait_for(lambda: self.muster("health").err, "a warning")
         self.assertRegex(warning, "no_standby: .*upgrade")
@@ -38,9 +45,15 @@ class OlderStandby(Shared):
         self.muster("brokers", "handover", status=3)
 
     def test_it_does_not_start_from_a_snapshot_that_is_too_new(self) -> None:
-        self.use_standby_and_schema_of(THIRD)
+        self.assert_refuses_snapshot(THIRD, FORMAT_8)
+
+    def test_the_fourth_release_refuses_a_snapshot_of_format_10(self) -> None:
+        self.assert_refuses_snapshot(FOURTH, FORMAT_10)
+
+    def assert_refuses_snapshot(self, commit: str, words: tuple[str, ...]) -> None:
+        self.use_standby_and_schema_of(commit)
         self.cluster.start_broker(store=None)
-        self.muster(*FORMAT_8)
+        self.muster(*words)
         self.cluster.broker.stop()
         self.assertEqual(self.musterd(f"--restore={self.cluster.data}")[0], 0)
         self.cluster.start_broker()
@@ -66,6 +79,17 @@ class OlderStandby(Shared):
 
     def test_the_fourth_release_takes_over_a_format_that_it_knows(self) -> None:
         self.assert_takes_over(FOURTH, FORMAT_8)
+
+    def test_the_current_version_passes_the_fence_of_format_10(self) -> None:
+        self.cluster.start_broker()
+        standby = self.start_standby()
+        self.postgres.sql("SELECT muster.submit('mail', on_failure => 'tell', delay => '1 h',"
+                          " handle_cancelled => true)", self.database)
+        [job] = wait_for(lambda: self.json("list"), "the job")
+        self.cluster.broker.kill()
+        standby.wait_ready(READY)
+        self.muster("cancel", job["id"])
+        self.assertEqual(len(self.json("list", "--kind=tell")), 1)
 
     def test_it_exits_when_the_schema_is_too_new(self) -> None:
         self.cluster.start_broker()

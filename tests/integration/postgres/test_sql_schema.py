@@ -149,8 +149,7 @@ class Migrate(Empty):
                          build_release(FOURTH) / "build/bin", bin_folder()):
             for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
                 self.drop_muster_schemas()
-                self.migrate(programs)
-                versions = int(self.sql("SELECT count(*) FROM muster.version"))
+                versions = int(self.migrate(programs).split("version ")[1].split(",")[0])
                 lose_rows()
                 self.assertRegex(self.migrate(), rf"before {versions}|ready \(version {versions}")
                 self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)

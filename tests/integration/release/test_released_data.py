@@ -224,5 +224,34 @@ class Format8(Format7):
     data_format = 8
 
 
+class Format10(Case):
+    """The fourth release would ignore handle_cancelled, so it must never get the option."""
+
+    broker_first = False
+    COMMANDS = ("submit", "k"), ("defaults", "set", "--kind=k")
+
+    def make_cluster(self) -> Mixed:
+        return Mixed(FOURTH)
+
+    def test_requests_are_refused(self) -> None:
+        self.cluster.old = frozenset(["musterd"])
+        self.cluster.start_broker()
+        for command in *self.COMMANDS, ("schedule", "put", "s", "--every=1h", "--kind=k"):
+            self.assertIn("too old", self.cluster.muster(*command, "--handle-cancelled").err)
+        self.assertEqual(self.json("list") + self.json("schedule", "list"), [])
+
+    def test_data_is_refused(self) -> None:
+        cluster = self.cluster
+        for command in self.COMMANDS:
+            cluster.old, cluster.data = NEW, cluster.folder / command[0]
+            cluster.start_broker()
+            self.muster(*command, "--handle-cancelled")
+            self.assertEqual(cluster.broker.stop(), 0)
+            cluster.old = OLD
+            fourth = cluster.start("musterd", cluster.broker_command())
+            self.assertEqual(fourth.wait(), 3)
+            self.assertIn("format 10", fourth.log())
+
+
 if __name__ == "__main__":
     main()
