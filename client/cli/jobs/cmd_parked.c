@@ -11,15 +11,17 @@
 #define RETRIED (1u << JOB_SCHEDULED | 1u << JOB_READY | 1u << JOB_RUNNING)
 
 struct parked_values {
-    bool from_start;
+    bool from_start, new_keys;
     bool all;
     const char *queue, *kind;
     struct search_values found;
 };
 
 static const struct option_row retry_rows[] = {
-    {"from-start", OPTION_FLAG, NULL, "start over: drop the checkpoint, steps and signals",
+    {"from-start", OPTION_FLAG, NULL, "drop the checkpoint, steps and signals; keys stay the same",
      offsetof(struct parked_values, from_start), 0, 0},
+    {"new-keys", OPTION_FLAG, NULL, "with --from-start: give the steps new idempotency keys",
+     offsetof(struct parked_values, new_keys), 0, 0},
     {"all", OPTION_FLAG, NULL, "all jobs that match the filters",
      offsetof(struct parked_values, all), 0, 0},
     {"queue", OPTION_NAME, "QUEUE", "with --all: only this queue",
@@ -37,13 +39,8 @@ struct order {
 };
 static const struct order retry = {MUSTER_PARKED_RUN_NOW, "retry", "it has not failed",
                                    "no failed jobs"};
-static const struct order retry_from_start = {MUSTER_PARKED_FROM_START, "retry",
-                                              "it has not failed", "no failed jobs"};
 static const struct order parked_retry = {
     MUSTER_PARKED_RETRY, "parked retry",
-    "not parked (muster retry runs what waits after a failure)", "no parked jobs"};
-static const struct order parked_retry_from_start = {
-    MUSTER_PARKED_RETRY_FROM_START, "parked retry",
     "not parked (muster retry runs what waits after a failure)", "no parked jobs"};
 static const struct order run_now = {MUSTER_PARKED_RUN_DELAYED, "run-now",
                                      "it does not wait for a time (muster show says more)", NULL};
@@ -112,7 +109,7 @@ static int retry_found(struct cli *cli, const struct order *order, struct jobs_o
     buf_init(&ids, SIZE_MAX / 2);
     int status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
     filter.state = "scheduled"; /* until their next attempt */
-    if (!status && (order == &retry || order == &retry_from_start))
+    if (!status && parked_runs_now((enum parked_action)order->action))
         status = search_collect_ids(cli, &v->found, filter, UINT64_MAX, &ids);
     status = status ? status : search_for_each_id_chunk(&ids, retry_listed, &r);
     status = status ? status : search_fail_if_broker_absent(cli, &v->found);
@@ -250,6 +247,8 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
     uint64_t *ids = NULL;
     if (v->all == (count > 0))
         return cli_usage(cli, order->command, "%s needs either ids or --all", order->command);
+    if (v->new_keys && !v->from_start)
+        return cli_usage(cli, order->command, "--new-keys needs --from-start");
     if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
         return cli_usage(
             cli, order->command,
@@ -264,7 +263,10 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
 static int run_retry(struct cli *cli, const void *values, char **args, int count)
 {
     const struct parked_values *v = values;
-    return run(cli, v->from_start ? &retry_from_start : &retry, values, args, count);
+    struct order order = retry;
+    if (v->from_start)
+        order.action = v->new_keys ? MUSTER_PARKED_NEW_KEYS : MUSTER_PARKED_FROM_START;
+    return run(cli, &order, values, args, count);
 }
 
 static int run_run_now(struct cli *cli, const void *values, char **args, int count)
@@ -276,7 +278,10 @@ static int run_run_now(struct cli *cli, const void *values, char **args, int cou
 static int run_parked_retry(struct cli *cli, const void *values, char **args, int count)
 {
     const struct parked_values *v = values;
-    return run(cli, v->from_start ? &parked_retry_from_start : &parked_retry, values, args, count);
+    struct order order = parked_retry;
+    if (v->from_start)
+        order.action = v->new_keys ? MUSTER_PARKED_RETRY_NEW_KEYS : MUSTER_PARKED_RETRY_FROM_START;
+    return run(cli, &order, values, args, count);
 }
 
 static int run_parked_delete(struct cli *cli, const void *values, char **args, int count)
@@ -293,7 +298,9 @@ const struct cli_command cmd_retry = {
         "A job that waits for its next attempt starts it at once and keeps its failure count. A\n"
         "parked job starts with no failures or losses counted. In both cases the job no longer\n"
         "expires, and it resumes from its last checkpoint if it has one. Exit status 5: a job has\n"
-        "not failed, and was left unchanged.",
+        "not failed, and was left unchanged.\n\n"
+        "After --from-start, steps have the same idempotency keys, so a payment service ignores a\n"
+        "repeated charge. With --new-keys, it charges again.",
 };
 const struct cli_command cmd_run_now = {
     .min_args = 1,
@@ -315,7 +322,7 @@ const struct cli_command cmd_parked_retry = {
                "attempt.",
 };
 const struct cli_command cmd_parked_delete = {
-    .rows = retry_rows + 1,
+    .rows = retry_rows + 2,
     .values_size = sizeof(struct parked_values),
     .max_args = -1,
     .run = run_parked_delete,

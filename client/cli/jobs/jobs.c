@@ -191,7 +191,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
                cli_colour(cli, "dim"), TABLE_FIELD_WIDTH, "args", cli_colour(cli, "reset"));
     print_value(cli, entry, "checkpoint");
     print_value(cli, entry, "result");
-    step_table_print(cli, field_value(entry, "steps"));
+    step_table_print(cli, entry);
     print_attempts(cli, json_object_get(job, "attempts"));
     json_decref(job);
     return true;

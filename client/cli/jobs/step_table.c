@@ -4,6 +4,7 @@
 #include "client/cli/term/table.h"
 #include "client/lib/reply_fields.h"
 #include "proto/json/json.h"
+#include "proto/model/step.h"
 
 #define NAME_MIN_WIDTH   12  /* characters */
 #define RESULT_MIN_WIDTH 30  /* enough for "until" and a time */
@@ -44,12 +45,55 @@ static json_t *format_step_result(struct slice step)
     return msgpack_to_json_string(field_value(step, "result"));
 }
 
-static json_t *make_step_row(struct slice step)
+static void set_state_and_result(json_t *row, const char *state, json_t *result)
+{
+    (void)json_object_set_new(row, "state", json_string(state));
+    (void)json_object_set_new(row, "result_text", result);
+}
+
+/* Puts plain words in the place of a reserved code or name. */
+static void explain_reserved(struct slice job, struct slice step, json_t *row)
+{
+    struct slice error = field_value(step, "error");
+    struct slice code = field_text(error, "code"), message = field_text(error, "message");
+    bool runs = field_job_state(job) == JOB_RUNNING || field_bool(job, "stopping", false);
+    bool last = slice_is(code, STEP_CODE_LAST_TRY);
+    if (last || slice_is(code, STEP_CODE_TRYING))
+        set_state_and_result(row, runs ? "running" : "interrupted",
+                             last ? json_string("last try") : json_null());
+    else if (slice_is(code, STEP_CODE_GIVEN_UP))
+        set_state_and_result(row, "given up", json_sprintf("%.*s", SLICE_FMT(message)));
+    else if (slice_is(code, STEP_CODE_UNSTORED))
+        set_state_and_result(row, "done",
+                             json_sprintf("value not stored: %.*s", SLICE_FMT(message)));
+    else if (slice_is(field_text(step, "name"), STEP_KEYS_NAME))
+        set_state_and_result(row, "done",
+                             json_sprintf("started over with the keys %.*s.%s/NAME",
+                                          SLICE_FMT(field_text(job, "id")),
+                                          json_text(row, "result_text")));
+}
+
+/* Begins the result of a wait that names its signals with "signal approved or rejected". */
+static void prepend_signals(json_t *row)
+{
+    const json_t *signals = json_object_get(row, "signals");
+    for (size_t count = json_array_size(signals), i = count; i--;) {
+        const char *name = json_string_value(json_array_get(signals, i));
+        const char *rest = json_text(row, "result_text");
+        json_t *text = json_sprintf("%s %s%s%s", i ? " or" : "signal", name ? name : "",
+                                    i + 1 == count && *rest ? ": " : "", rest);
+        (void)json_object_set_new(row, "result_text", text);
+    }
+}
+
+static json_t *make_step_row(struct slice job, struct slice step)
 {
     json_t *row = msgpack_to_jansson(step);
     uint64_t started_ms = field_time_ms(step, "started_at");
     uint64_t ended_ms = field_time_ms(step, "ended_at");
     (void)json_object_set_new(row, "result_text", format_step_result(step));
+    explain_reserved(job, step, row);
+    prepend_signals(row);
     if (ended_ms && ended_ms >= started_ms)
         (void)json_object_set_new(row, "took", json_integer((json_int_t)(ended_ms - started_ms)));
     if (!field_number(step, "tries"))
@@ -57,7 +101,7 @@ static json_t *make_step_row(struct slice step)
     return row;
 }
 
-void step_table_print(const struct cli *cli, struct slice steps)
+void step_table_print(const struct cli *cli, struct slice job)
 {
     struct table_column columns[] = {
         {"STEP", "name", TABLE_TEXT},
@@ -69,12 +113,12 @@ void step_table_print(const struct cli *cli, struct slice steps)
         {"RESULT", "result_text", TABLE_TEXT},
         {0},
     };
-    struct field_list list = field_entries_of(steps);
+    struct field_list list = field_entries_of(field_value(job, "steps"));
     if (!list.count)
         return;
     json_t *rows = json_array();
     for (struct slice step; field_list_next(&list, &step);)
-        (void)json_array_append_new(rows, make_step_row(step));
+        (void)json_array_append_new(rows, make_step_row(job, step));
     if (table_room(cli) <= NARROW)
         table_drop_if_wide(cli, columns, rows, "started_at");
     table_trim(cli, columns, rows, "result_text", RESULT_MIN_WIDTH);

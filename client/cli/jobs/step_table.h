@@ -4,7 +4,7 @@
 
 #include "client/cli/cli.h"
 
-/* Prints an empty line and the table of a msgpack array of steps; nothing if there are none. */
-void step_table_print(const struct cli *cli, struct slice steps);
+/* Prints an empty line and the table of a job's steps; nothing if there are none. */
+void step_table_print(const struct cli *cli, struct slice job);
 
 #endif

@@ -299,13 +299,18 @@ enum muster_parked_action {
     /* All failed jobs: parked ones are retried, and those waiting for their next attempt start it
      * now and keep their failures. Older brokers return MUSTER_EUNKNOWN_TYPE. */
     MUSTER_PARKED_RUN_NOW = 3,
-    /* The same, but start over: their checkpoints, steps and signals are deleted. */
+    /* The same, but start over: their checkpoints, steps and signals are deleted. Steps that run
+     * again have the same keys. */
     MUSTER_PARKED_FROM_START = 4,
     /* Like MUSTER_PARKED_RETRY, but start over. */
     MUSTER_PARKED_RETRY_FROM_START = 5,
     /* Jobs that wait for a time become due now; limits, groups and batches still apply. Not for
      * muster_parked_all(). Older brokers return MUSTER_EUNKNOWN_TYPE. */
-    MUSTER_PARKED_RUN_DELAYED = 6
+    MUSTER_PARKED_RUN_DELAYED = 6,
+    /* Like MUSTER_PARKED_FROM_START and MUSTER_PARKED_RETRY_FROM_START, but steps get new keys.
+     * Older brokers return MUSTER_EUNKNOWN_TYPE. */
+    MUSTER_PARKED_NEW_KEYS = 7,
+    MUSTER_PARKED_RETRY_NEW_KEYS = 8
 };
 
 /* Retries or deletes parked jobs. Replies like muster_get(), but each job also has `changed`:

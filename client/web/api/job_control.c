@@ -76,13 +76,20 @@ static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
                            "it has not failed, or it has expired");
 }
 
-/* Chooses the action by ?from_start=. Returns false after answering with an error. */
-static bool parse_from_start_param(struct request *r, enum muster_parked_action *ret)
+/* Chooses the action by ?from_start= and ?new_keys=. Returns false after answering with an error.
+ */
+static bool parse_retry_params(struct request *r, enum muster_parked_action *ret)
 {
-    bool from_start = false;
-    if (!param_flag(r, "from_start", &from_start))
+    bool from_start = false, new_keys = false;
+    if (!param_flag(r, "from_start", &from_start) || !param_flag(r, "new_keys", &new_keys))
         return false;
-    *ret = from_start ? MUSTER_PARKED_FROM_START : MUSTER_PARKED_RUN_NOW;
+    if (new_keys && !from_start) {
+        answer_problem(r, MUSTER_EINVAL, "new_keys needs from_start=true");
+        return false;
+    }
+    *ret = new_keys     ? MUSTER_PARKED_NEW_KEYS
+           : from_start ? MUSTER_PARKED_FROM_START
+                        : MUSTER_PARKED_RUN_NOW;
     return true;
 }
 
@@ -90,7 +97,7 @@ void web_retry(struct request *r)
 {
     uint64_t id;
     enum muster_parked_action action;
-    if (!param_parse_path_id(r, &id) || !parse_from_start_param(r, &action))
+    if (!param_parse_path_id(r, &id) || !parse_retry_params(r, &action))
         return;
     struct ask a = ask_parked(action, &id, 1);
     pending_ask(r, &a, on_retry_reply);
@@ -260,8 +267,9 @@ static bool apply_parked_only_param(struct request *r, enum muster_parked_action
     const char *state = http_param(r, "state");
     if (!state)
         return true;
-    *action =
-        *action == MUSTER_PARKED_FROM_START ? MUSTER_PARKED_RETRY_FROM_START : MUSTER_PARKED_RETRY;
+    *action = *action == MUSTER_PARKED_NEW_KEYS     ? MUSTER_PARKED_RETRY_NEW_KEYS
+              : *action == MUSTER_PARKED_FROM_START ? MUSTER_PARKED_RETRY_FROM_START
+                                                    : MUSTER_PARKED_RETRY;
     if (strcmp(state, "parked") == 0)
         return true;
     answer_problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
@@ -271,7 +279,7 @@ static bool apply_parked_only_param(struct request *r, enum muster_parked_action
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (parse_from_start_param(r, &action) && apply_parked_only_param(r, &action))
+    if (parse_retry_params(r, &action) && apply_parked_only_param(r, &action))
         order_by_ids_or_filter(r, action);
 }
 

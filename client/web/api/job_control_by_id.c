@@ -257,7 +257,8 @@ static void filter_jobs_and_send_order(struct request *r, int error, muster_repl
  * answering with an error. */
 static struct id_order *parse_and_audit_ids(struct request *r, enum muster_parked_action action)
 {
-    size_t allowed_params = http_param(r, "from_start") ? 1 : 0;
+    size_t allowed_params =
+        (http_param(r, "from_start") ? 1u : 0u) + (http_param(r, "new_keys") ? 1u : 0u);
     if (r->param_count > allowed_params) {
         answer_problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
         return NULL;

@@ -11,6 +11,8 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/search.h"
 #include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
+#include "proto/model/step.h"
 #include "proto/wire/map_writer.h"
 
 /* ---- one job ---- */
@@ -53,13 +55,23 @@ static void answer_or_refetch_after_timeout(struct request *r, int error, muster
 }
 
 /* With `wait`, answers when the job has ended or is parked, or when that time is over; otherwise at
- * once. */
+ * once. With `step`, that step has its value, however large. */
 void web_job(struct request *r)
 {
     uint64_t id, wait_ms = 0;
     if (!param_parse_path_id(r, &id) || !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct ask a = wait_ms ? ask_wait(&id, 1, wait_ms) : ask_get(&id, 1);
+    if (http_param(r, "step")) {
+        struct slice step = slice_str(http_param(r, "step"));
+        if (wait_ms || !utf8_is_text(step) || !step_name_valid(step)) {
+            answer_problem(r, MUSTER_EINVAL, "%s",
+                           wait_ms ? "use either wait or step, not both"
+                                   : "step must be UTF-8 of " STEP_NAME_RULE);
+            return;
+        }
+        a.request.get.step = step;
+    }
     pending_ask(r, &a, wait_ms ? answer_or_refetch_after_timeout : on_job_reply);
 }
 

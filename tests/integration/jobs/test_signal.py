@@ -89,6 +89,38 @@ class Signal(Case):
             first = next(at for at, line in enumerate(lines) if line.startswith("STEP"))
             self.assertEqual(max(map(len, lines[first:first + 7])), width, lines)
 
+    def test_show_a_saga(self):
+        self.write_step("draft", code="muster.given_up", message="TimeoutError: slow")
+        self.write_step("label", state=FAILED, code="muster.unstored", message="a socket")
+        self.write_step("flight", code="muster.trying")
+        self.write_step("hotel", code="muster.last_try")
+        self.assertRegex(self.muster("show", self.job).out, r"\nflight +run +running .* -\n")
+        self.muster("signal", self.job, "no", "7")
+        self.write_step("first", type=WAIT, signals="yes\nno")
+        self.snooze_at_step("second", type=WAIT, signals="paid\nleft", timeout_ms=HOUR_MS)
+        shown = self.muster("show", self.job).out
+        for line in (r"draft +run +given up .*  TimeoutError: slow",
+                     r"label +run +done .*  value not stored: a socket",
+                     r"hotel +run +interrupted .*  last try",
+                     r"first +wait +done .*  signal no: 7",
+                     r"second +wait +open .*  signal paid or left: until \S+Z"):
+            self.assertRegex(shown, re.compile(f"^{line}$", re.M))
+        self.assertNotIn("signal second", shown)
+
+    def test_new_keys(self):
+        self.assertIn("--from-start", self.muster("retry", self.job, "--new-keys", status=2).err)
+        self.write_step("charge", state=DONE)
+        runs, keys = {wire.id_number(self.job): 1}, set()
+        for number, words in enumerate((("retry", self.job), ("parked", "retry", "--all"),
+                                        ("retry", "--all", "--since=1h")), 1):
+            self.worker.results(number, runs, wire.PARKED)
+            self.worker.expect("RESULTS_ACK")
+            self.muster(*words, "--from-start", "--new-keys")
+            runs = self.worker.jobs(1)
+            keys.update(re.findall(rf"started over with the keys {self.job}\.(\d+)/NAME",
+                                   self.muster("show", self.job).out))
+        self.assertEqual(len(keys), 3)
+
     def test_list(self):
         self.snooze_at_step("approved", type=WAIT)
         self.assertRegex(self.muster("list").out, r"WAITS.*\n.* scheduled +signal ")

@@ -191,6 +191,39 @@ class Access(StepsCase):
                          ("signals", self.job, {"name": "b"}))
         self.assertNotIn("sesame", self.web.log())
 
+    def test_large_value(self):
+        value, path = {"password": "sesame", "text": "x" * 200000}, f"/v1/jobs/{self.job}?step="
+        for name in "a", "é /":
+            self.write_step(name, **DONE, result=value)
+        steps = self.get(path + "%C3%A9+/", **self.auth_header("read"))["steps"]
+        self.assertEqual([step["result"] for step in steps],
+                         [None, {**value, "password": "[hidden]"}])
+        self.assertNotIn("steps", self.get(f"{path}a&token={self.made['watch_token']}"))
+        self.make_token("shop", "--role", "read", "--queue", "shop")
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: "tokens reloaded" in self.web.log(), "the new token")
+        self.assert_problem(self.ask("GET", path + "a", **self.auth_header("shop")), 410, "gone")
+        for wrong in "", "%ff", "%0a", "n" * 129, "a&wait=1s":
+            self.assert_problem(self.ask("GET", path + wrong, **self.auth_header("read")), 400,
+                                "invalid", "step")
+
+    def test_new_keys(self):
+        operate, keys = self.auth_header("operate"), set()
+        self.assert_problem(self.post_to_job("retry?new_keys=true", None, "operate"), 400,
+                            "invalid", "from_start")
+        runs = {wire.id_number(self.job): 1}
+        for number, (path, body) in enumerate((
+                (f"{self.job}/retry?", None), ("retry?", {"ids": [self.job]}),
+                ("retry?queue=held&", None), ("retry?queue=held&state=parked&", None)), 1):
+            self.write_step("charge", *runs.values(), **DONE)
+            self.worker.results(number, runs, wire.PARKED)
+            self.worker.expect("RESULTS_ACK")
+            self.post(f"/v1/jobs/{path}from_start=true&new_keys=true", body, **operate)
+            runs = self.worker.jobs(1)
+            [step] = self.replay_steps(*runs.values())
+            keys.add(step["result"])
+        self.assertEqual(len(keys), 4)
+
     def test_token_for_some_queues(self):
         """To a limited token, a job of another queue looks like a deleted job."""
         self.make_token("shop", "--role", "submit", "--queue", "sh*")
@@ -237,7 +270,8 @@ class Shards(ShardsCase):
             worker.hello(credit=1).jobs(1)
             self.assertEqual(shard_of(job), shard)
             self.post(f"/v1/jobs/{job}/steps", {"token": f"{job}.1", "name": "a", **DONE})
-            self.post(f"/v1/jobs/{job}/signals", {"name": "b"})
+            self.post(f"/v1/jobs/{job}/signals", {"name": "b", "value": "x" * 2000})
+            self.assertEqual(self.get(f"/v1/jobs/{job}?step=b")["steps"][1]["result"], "x" * 2000)
             self.muster(*self.broker_flag(), "signal", job, "c")
             steps = self.post(f"/v1/jobs/{job}/replay", {"token": f"{job}.1"})["steps"]
             self.assertEqual([step["name"] for step in steps], ["a", "b", "c"])
