@@ -21,7 +21,7 @@ await runInBrowser(`${address}/jobs`, async page => {
     await openAs(read);
     await heading(/^order is sleeping until /);
     await row(/^done charge run .* 2 tries {"paid":"<b>12<\/b>"}$/).waitFor();
-    await row(/^done invoice run .* 2,003 bytes, not shown$/).waitFor();
+    await row(/^done invoice run .* Show 2,003 bytes$/).waitFor();
     assert.equal(await button("Skip sleep").count(), 0);
 
     // A bar for 20 ms is still visible beside one for a week, and is shorter.

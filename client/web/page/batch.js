@@ -9,7 +9,7 @@ import { ActionButton, ConfirmPrompt, DefinitionList, LoadingOrError, PageHeadin
 import { currentRoute, viewUrl } from "./router.js";
 import { hasRole, hasUnscopedToken, useGet } from "./store.js";
 import { formatCount, formatDuration, formatExactTime, formatProgress, pluralize } from "./text.js";
-import { describeWaitReason, displayState } from "./waits.js";
+import { callStepBatchName, describeWaitReason, displayState, quoteNames } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 /** @param {Batch} batch @param {number | null} left */
@@ -50,6 +50,18 @@ function BlockingMembers({ batch: { held_by: members = [], pending, parked } }) 
             html`<small>${members.length} of ${formatCount(pending + parked)}</small>`}</div>
         <table class="stack" aria-label="Who holds it up"><tbody>${members.map(member =>
             html`<${MemberRow} key=${member.id} member=${member} />`)}</tbody></table>`;
+}
+
+/** Lists the parked children of a call, on its caller's page. @param {{job: Job, step: Step}} $ */
+export function ParkedChildren({ job, step }) {
+    const { data } = useGet(apiPath("batches", callStepBatchName(job, step)));
+    if (!data?.parked) return null;
+    const { parked, held_by: members = [] } = /** @type {Batch} */ (data);
+    return html`<div class="head"><h2>${quoteNames([step.name])} has ${
+            pluralize(parked, "parked job")}</h2></div>
+        <table class="stack" aria-label="Parked children"><tbody>${
+            members.filter(member => member.state === "parked").map(member =>
+                html`<${MemberRow} key=${member.id} member=${member} />`)}</tbody></table>`;
 }
 
 /** @param {{batch: Batch}} $ */

@@ -3,6 +3,7 @@
 import { apiPath, get, post } from "./api.js";
 import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./again.js";
 import { AttemptLog, Attempts } from "./attempts.js";
+import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
@@ -121,12 +122,18 @@ function ConfirmCancelOrDelete({ job, what, close }) {
 }
 
 /** @param {{job: Job, close: () => void}} $ */
-const ConfirmRestart = ({ job, close }) => isActionOffered(job, "restart") &&
-    html`<${ConfirmPrompt} close=${close}
-        label="Drop ${pluralize(job.steps?.length ?? 0, "step")} and retry"
-        run=${() =>
-            post(apiPath("jobs", job.id, "retry"), { from_start: true })}>This drops the job's
-    ${" "}steps, signals and checkpoint for good. Steps that are done run again.<//>`;
+function ConfirmRestart({ job, close }) {
+    const [newKeys, setNewKeys] = useState(false);
+    const run = () => post(apiPath("jobs", job.id, "retry"),
+        { from_start: true, ...newKeys && { new_keys: true } });
+    return isActionOffered(job, "restart") && html`<${ConfirmPrompt} close=${close} run=${run}
+        label="Drop ${pluralize(job.steps?.length ?? 0, "step")} and retry">
+        This drops the job's steps, signals and checkpoint for good.<br />
+        Steps run again with the same keys, so a payment service ignores a repeated charge.${" "}
+        With new keys, it charges again.<br />
+        <label class="tick"><input type="checkbox" checked=${newKeys}
+            onChange=${() => setNewKeys(!newKeys)} /> New keys</label><//>`;
+}
 
 /** @param {{job: Job, open: string, turn: (what: string) => void}} $ */
 function JobActions({ job, open, turn }) {
@@ -241,7 +248,7 @@ function JobView({ id }) {
     const state = displayState(job).replace("_", " "), percent = job.progress?.percent;
     const tab = job.state === "running" && percent ? `${Math.floor(percent)} % of ${job.kind}`
         : `${job.kind}: ${state}`;
-    const close = () => setOpen("");
+    const close = () => setOpen(""), step = awaitedStep(job);
     return html`<${PageHeading} title=${jobTitle(job)} tab=${tab} quiet=${job.state === "running"}>
             <${JobActions} job=${job} open=${open}
                 turn=${(/** @type {string} */ what) => setOpen(what === open ? "" : what)} /><//>
@@ -253,8 +260,9 @@ function JobView({ id }) {
         ${waits && job.failures > 0 && job.error &&
             html`<p>Last error: ${toOneLine(job.error.message || job.error.code)}</p>`}
         ${open === "again" && html`<${RunAgainForm} job=${job} close=${close} />`}
-        ${open === "signal" &&
-            html`<${SignalForm} job=${job} step=${awaitedStep(job)} close=${close} />`}
+        ${open === "signal" && html`<${SignalForm} job=${job} step=${step} close=${close} />`}
+        ${step?.type === "call" && stepWaitState(job) &&
+            html`<${ParkedChildren} job=${job} step=${step} />`}
         ${job.steps && html`<${StepsTable} job=${job} steps=${job.steps} />`}
         <div class="two">
             <section>

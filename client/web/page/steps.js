@@ -1,11 +1,12 @@
 // A job's durable steps, on a time line.
 
+import { apiPath, get } from "./api.js";
 import { BatchLink } from "./batches.js";
 import { ChoiceButtons, CopyButton, DefinitionList, DurationCell, escapeControls, html, prettyPrint,
     toOneLine } from "./parts.js";
-import { useStore } from "./store.js";
+import { useCachedRead, useStore } from "./store.js";
 import { brokerNow, formatCount, formatExactTime, formatTime, pluralize } from "./text.js";
-import { callStepBatchName, hasEnded } from "./waits.js";
+import { callStepBatchName, hasEnded, quoteNames } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LATEST = 20;     // steps that are shown at first
@@ -13,15 +14,26 @@ const PAGE = 100;      // steps
 const LINEAR_MS = 10;  // times up to about this long are drawn to scale
 const THINNEST = .6;   // of a bar, in percent of the time line
 
+/** The codes that a step can have in place of an error, each with the state to show, and the words
+ * before its message. */
+const RESERVED_CODES = new Map([
+    ["muster.trying", { state: "running", note: "" }],
+    ["muster.last_try", { state: "running", note: "last try" }],
+    ["muster.given_up", { state: "given up", note: "" }],
+    ["muster.unstored", { state: "done", note: "value not stored: " }],
+]);
+
 /** Returns a step's `begin` and `end` (now, if it is open), and the `limit` at which its bar ends.
- * For an open step that is its deadline, so that nothing moves while it waits.
+ * For an open step that is its deadline, so that nothing moves while it waits. A step is `untimed`
+ * if it has stopped at a time that is not stored.
  * @param {Job} job @param {Step} step */
 function stepTimes(job, step) {
-    const ended = step.ended_at ?? job.finished_at;
+    const untimed = ["given up", "interrupted"].includes(stepDisplayState(job, step));
+    const ended = untimed ? step.started_at : step.ended_at ?? job.finished_at;
     const begin = Date.parse(step.started_at);
     const end = Math.max(ended ? Date.parse(ended) : brokerNow(), begin);
     const limit = !ended && step.until ? Math.max(Date.parse(step.until), end) : end;
-    return { begin, end, limit, ongoing: !ended };
+    return { begin, end, limit, ongoing: !ended, untimed };
 }
 
 /** Where each of these times is drawn, in percent. The distance between neighbours grows with the
@@ -38,27 +50,54 @@ function logGapScale(times) {
 
 /** Returns the state to show for a step, which also selects its symbol.
  * @param {Job} job @param {Step} step */
-function stepDisplayState(job, { type, state, ended_at: ended, until }) {
+function stepDisplayState(job, { type, state, ended_at: ended, until, error }) {
+    const reserved = RESERVED_CODES.get(error?.code ?? "")?.state;
+    if (reserved === "running" && job.state !== "running" && !job.stopping) return "interrupted";
+    if (reserved) return reserved;
     if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
     if (state !== "open") return state;
     if (hasEnded(job)) return "unfinished";
     return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
 }
 
-/** Returns a note if a step's result was too large to be sent with the job, or else "". A result
- * that really is null has one byte. @param {Step} step */
-const omittedResultNote = ({ result, result_bytes: bytes }) =>
-    result === null && bytes > 1 ? `${pluralize(bytes, "byte")}, not shown` : "";
+/** Says in plain words what a reserved code or name means; returns undefined for other steps.
+ * @param {Job} job @param {Step} step */
+function reservedNote(job, { name, result, error }) {
+    if (name === "muster.keys" && typeof result === "number")
+        return `started over with the keys ${job.id}.${result}/NAME`;
+    const reserved = RESERVED_CODES.get(error?.code ?? "");
+    return reserved && escapeControls(reserved.note + (error?.message ?? ""));
+}
 
-/** @param {{job: Job, step: Step}} $ */
-function StepSummary({ job, step }) {
-    const { error, result, tries, until } = step, open = step.state === "open";
+/** Whether a step's result was not sent with the job. A result that really is null has one byte.
+ * @param {Step} step */
+const isResultOmitted = step => step.result === null && step.result_bytes > 1;
+
+/** @param {{job: Job, step: Step, toggle: () => void}} $ */
+function StepSummary({ job, step, toggle }) {
+    const { error, result, signals, tries, until } = step, open = step.state === "open";
     return html`${tries > 1 && html`<small>${formatCount(tries)} tries </small>`}${
+        signals && `${quoteNames(signals)} `}${reservedNote(job, step) ?? (
         error ? toOneLine(error.message || error.code)
         : result !== null ? html`<code>${toOneLine(JSON.stringify(result))}</code>`
+        : isResultOmitted(step) ? html`<button onClick=${toggle}>Show ${
+            pluralize(step.result_bytes, "byte")}</button>`
         : open && step.type === "call" ? html`<${BatchLink} name=${callStepBatchName(job, step)} />`
-        : html`<small>${open && until
-            ? `until ${formatTime(until)}` : omittedResultNote(step)}</small>`}`;
+        : open && until && html`<small>until ${formatTime(until)}</small>`)}`;
+}
+
+/** @param {{value: unknown}} $ */
+const StepResult = ({ value }) => html`<pre class="cmd" tabindex="0"><code>${
+    prettyPrint(value)}</code><${CopyButton} text=${() => JSON.stringify(value)} /></pre>`;
+
+/** Fetches a result that was not sent with the job. @param {{job: Job, step: Step}} $ */
+function OmittedResult({ job, step: { name, origin } }) {
+    const { data, error } = useCachedRead(`step ${job.id}/${origin}/${name}`,
+        () => /** @type {Promise<Job>} */ (get(apiPath("jobs", job.id), { step: name })), 30000);
+    if (!data) return error?.message ?? "Loading…";
+    const value = data.steps?.find(one => one.name === name)?.result ?? null;
+    return value !== null ? html`<${StepResult} value=${value} />`
+        : "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
 }
 
 /** @param {{job: Job, step: Step}} $ */
@@ -70,12 +109,13 @@ const StepDetails = ({ job, step }) => html`<tr class="more"><td class="fill" co
         ["Tries", step.tries > 0 && formatCount(step.tries)],
         ["Batch", step.type === "call" &&
             html`<${BatchLink} name=${callStepBatchName(job, step)} />`],
+        ["Signal", step.signals && quoteNames(step.signals)],
+        ["Note", reservedNote(job, step)],
         [step.state === "open" ? "Last error" : "Error",
-            step.error && escapeControls(`${step.error.code}: ${step.error.message ?? ""}`)],
-        ["Result", step.result === null ? omittedResultNote(step)
-            : html`<pre class="cmd"
-                tabindex="0"><code>${prettyPrint(step.result)}</code><${CopyButton}
-                text=${JSON.stringify(step.result)} /></pre>`],
+            step.error && !RESERVED_CODES.has(step.error.code) &&
+            escapeControls(`${step.error.code}: ${step.error.message ?? ""}`)],
+        ["Result", isResultOmitted(step) ? html`<${OmittedResult} job=${job} step=${step} />`
+            : step.result !== null && html`<${StepResult} value=${step.result} />`],
     ]} /></td></tr>`;
 
 /** Shows the time since a step began. It updates by itself, since a sleeping job is not read again.
@@ -87,7 +127,7 @@ function ElapsedCell({ since }) {
 
 /** @param {{job: Job, step: Step, times: ReturnType<typeof stepTimes>,
  *          x: ReturnType<typeof logGapScale>, open: boolean, toggle: () => void}} $ */
-function StepRow({ job, step, times: { begin, end, limit, ongoing }, x, open, toggle }) {
+function StepRow({ job, step, times: { begin, end, limit, ongoing, untimed }, x, open, toggle }) {
     const state = stepDisplayState(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
     const passed = limit > end ? width * (end - begin) / (limit - begin) : width;
     const bar = (/** @type {string} */ look, /** @type {number} */ percent) => html`<rect
@@ -101,8 +141,8 @@ function StepRow({ job, step, times: { begin, end, limit, ongoing }, x, open, to
         <td class="time"><svg height="10" aria-hidden="true">${limit > end && bar("area", width)}${
             bar(step.type, Math.max(passed, THINNEST))}</svg></td>
         ${ongoing ? html`<${ElapsedCell} since=${begin} />` : html`<${DurationCell}
-            ms=${end - begin} />`}
-        <td class="cut fill"><${StepSummary} job=${job} step=${step} /></td></tr>
+            ms=${untimed ? null : end - begin} />`}
+        <td class="cut fill"><${StepSummary} job=${job} step=${step} toggle=${toggle} /></td></tr>
         ${open && html`<${StepDetails} job=${job} step=${step} />`}`;
 }
 

@@ -36,6 +36,7 @@ interface Step {
     until: string | null;
     result: unknown;
     result_bytes: number;
+    signals?: string[];
     error: { code: string; message: string | null } | null;
 }
 

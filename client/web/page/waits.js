@@ -39,6 +39,14 @@ export const stepWaitState = job => AT_STEP[job.waits?.reason ?? ""];
 export const awaitedStep = job => hasEnded(job) ? undefined
     : job.steps?.findLast(step => step.state === "open" && step.type !== "run");
 
+/** Returns the names of the signals that can end an open step. One that has come already was taken
+ * by an earlier wait. @param {Job} job @param {Step} step */
+export const awaitedSignals = (job, { name, signals = [name] }) =>
+    signals.filter(signal => !job.steps?.some(one => one.name === signal && one.state !== "open"));
+
+/** Returns "“approved” or “rejected”". @param {string[]} names */
+export const quoteNames = names => names.map(name => `“${escapeControls(name)}”`).join(" or ");
+
 /** The batch with the jobs of a call. @param {Job} job @param {Step} step */
 export const callStepBatchName = (job, step) => `${job.id}/${step.origin}`;
 
@@ -49,7 +57,8 @@ export const formatWaitDeadline = ({ run_at: due }) =>
 
 /** Returns the text that follows "KIND is " for a job that waits at a step. @param {Job} job */
 export function describeStepWait(job) {
-    const name = `“${escapeControls(awaitedStep(job)?.name ?? "")}”`, reason = job.waits?.reason;
+    const step = awaitedStep(job), reason = job.waits?.reason;
+    const name = quoteNames(step ? awaitedSignals(job, step) : []);
     return `${reason === "sleep" ? "sleeping" : reason === "signal"
         ? `waiting for the signal ${name}` : `waiting for the jobs of ${name}`} ${
         formatWaitDeadline(job)}`.trimEnd();

@@ -7,10 +7,10 @@ class SteppedJob:
     """Submits a job and starts its first run. `case` is a WebCase whose workers do not handle
     `kind`."""
 
-    def __init__(self, case, kind, args=None):
+    def __init__(self, case, kind, args=None, **options):
         self.case, self.reports = case, 0
         self.worker = case.cluster.raw_worker(kinds=[kind], name="app-1", credit=1)
-        self.id = case.post("/v1/jobs", {"kind": kind, "args": args}, 201)["id"]
+        self.id = case.post("/v1/jobs", {"kind": kind, "args": args, **options}, 201)["id"]
         self.await_next_run()
 
     def await_next_run(self):

@@ -9,6 +9,8 @@ WEEK_MS = 7 * 86400 * 1000
 
 
 class Page(TokenCase, PageCase):
+    flags = ("--hide=password",)
+
     def ask(self, method, path, body=None, **headers):
         return super().ask(method, path, body, **(headers or self.auth_header("operate")))
 
@@ -28,9 +30,10 @@ class Page(TokenCase, PageCase):
             advance_to_step("paid", "wait")
 
         def advance_to_call_step():
-            advance_to_step("ship", "call")
-            steps = self.get(f"/v1/jobs/{job.id}")["steps"]
-            self.post("/v1/jobs", {"kind": "none", "batch": f"{job.id}/{steps[-1]['origin']}"}, 201)
+            job.await_next_run()
+            origin = job.write_step("ship", "call", "open")["origin"]
+            self.post("/v1/jobs", {"kind": "none", "batch": f"{job.id}/{origin}"}, 201)
+            job.snooze_at_step("ship", "call")
 
         def park_at_mail_step():
             self.post(f"/v1/jobs/{job.id}/signals", {"name": "ship", "value": []})
@@ -45,6 +48,37 @@ class Page(TokenCase, PageCase):
             "wait for the address": lambda: advance_to_step("address", "wait"),
             "call": advance_to_call_step, "park": park_at_mail_step})
         self.assertNotIn("steps", self.get(f"/v1/jobs/{job.id}"))
+
+    def test_a_saga(self):
+        job, children = SteppedJob(self, "trip"), []
+        job.write_step("a&b +", result={"password": "sesame", "text": "x" * 2000})
+        for name, state, code, message in (("draft", "open", "given_up", "TimeoutError: slow"),
+                                           ("label", "failed", "unstored", "a socket"),
+                                           ("hotel", "open", "last_try", None)):
+            job.write_step(name, state=state, error={"code": f"muster.{code}", "message": message})
+
+        def wait(name="answer"):
+            job.snooze_at_step(name, "wait", signals=["approved", "rejected"])
+
+        def wait_again():
+            job.await_next_run()
+            wait("appeal")
+
+        def call():
+            job.await_next_run()
+            origin = job.write_step("ship", "call", "open")["origin"]
+            children.append(SteppedJob(self, "parcel", batch=f"{job.id}/{origin}"))
+            job.snooze_at_step("ship", "call")
+
+        def park():
+            self.muster("signal", job.id, "ship", "[]")
+            job.await_next_run()
+            job.end_run(wire.PARKED, code="E")
+
+        self.run_browser_script("saga.js", job.id, self.tokens["operate"], steps={
+            "wait": wait, "wait again": wait_again, "call": call, "park": park,
+            "park the child": lambda: children[0].end_run(wire.PARKED, code="E",
+                                                          message="no such street")})
 
     def test_a_thousand_steps(self):
         job = SteppedJob(self, "import")
