@@ -22,6 +22,7 @@ OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
+    "step-types.ts": (TOP / "tests/integration/sdk/typescript/step-types.ts").read_text("utf-8"),
     "worker.ts": "".join(f'export * from "./{name}.js";\n'
                          for name in ("jobs", "handlers", "hooks", "import", "video")),
     "reader.ts": """import { putSchedule, syncSchedules, waitFor } from "muster-jobs";

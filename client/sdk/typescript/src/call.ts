@@ -1,16 +1,19 @@
 // A step that calls other jobs. They form a batch, and the collector, which waits for that batch,
 // sends their results to the caller as a signal. Each library's collector serves all the others.
-import { currentBackend, batchResults, getBatch, getJob } from "./client.js";
-import { invalidError, MusterError, Snooze } from "./errors.js";
-import { Job, type Run, storeJobs } from "./job.js";
+import { listJobs } from "./api.js";
+import { currentBackend, batchResults, cancel, getBatch, getJob } from "./client.js";
+import { invalidError, MusterError, Snooze, StepError } from "./errors.js";
+import { hasEnded } from "./info.js";
+import { type AnyJob, Job, type Run, storeJobs } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkOptions, type JobOptions, computeKeyOptions, mergeOptions } from "./options.js";
-import type { StepOutcome, StepRow } from "./steps.js";
+import type { IfFailed, StepOutcome, StepRow } from "./steps.js";
 
-interface Children<Args, Result, Input> {
-  job: Job<Args, Result, Input>;
-  args: Input[];
-  options: JobOptions<Input>;
+/** Children with the same kind and options. */
+export interface Children {
+  job: Job;
+  args: unknown[];
+  options: JobOptions;
 }
 
 /** The collector's args: the caller, its step, and the children in the order of their results. */
@@ -18,22 +21,33 @@ interface Collection {
   id: string;
   name: string;
   ids: string[];
+  if_failed?: IfFailed;
 }
 
+/** Among the results, an object with this key stands for a child that has failed. */
+const ERROR_KEY = "muster.error";
 const HIDDEN = "[hidden]";
 /** A queue's default limits must not end a collector, or its caller would wait forever. */
 const NO_LIMITS = { expiresIn: "3650d", totalTimeout: "3650d", maxAttempts: 1000 };
 /** The errors that keep the results from the caller, whose step then fails. */
 const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invalid_result"];
-/** The errors that say that the caller, or its step, has already ended. */
+/** The errors that say that the job, or its step, has already ended. */
 const UNWANTED_CODES = ["wrong_state", "too_late", "key_conflict", "not_found", "gone"];
 
+function ignoreIfEnded(error: MusterError): undefined {
+  if (!UNWANTED_CODES.includes(error.code)) throw error;
+}
+
+export function childrenOf(job: AnyJob, args: Iterable<unknown>, shared: object, own = {}) {
+  return { job: job as Job, args: [...args], options: mergeOptions(shared, own) };
+}
+
 /** Refuses a child in the caller's ordered group, where it would never start. */
-export async function refuseOwnOrderedGroup<Args, Result, Input>(
+export async function refuseOwnOrderedGroup(
   caller: Run,
-  { job, args, options }: Children<Args, Result, Input>,
+  { job, args, options }: Children,
 ): Promise<void> {
-  const merged = mergeOptions(job.options, options as JobOptions);
+  const merged = mergeOptions(job.options, options);
   if (caller.groupKey === undefined || (merged.queue ?? "default") !== caller.queue) return;
   const keys = computeKeyOptions(job.kind, merged, args) ?? [checkOptions(job.kind, merged)];
   if (!keys.some(({ groupKey }) => groupKey === caller.groupKey)) return;
@@ -50,31 +64,31 @@ export async function refuseOwnOrderedGroup<Args, Result, Input>(
  * Submits the children, and then the collector, which seals the batch. Each job has an idempotency
  * key, so this is safe to repeat.
  */
-export async function submitChildrenAndCollector<Args, Result, Input>(
+export async function submitChildrenAndCollector(
   { id, queue }: Run,
   { name, origin }: StepRow,
-  { job, args, options }: Children<Args, Result, Input>,
+  groups: readonly Children[],
+  ifFailed: IfFailed,
 ): Promise<void> {
   const batch = `${id}/${origin}`;
-  const known = await getBatch(batch).catch((error: MusterError) => {
-    if (error.code !== "not_found") throw error;
-  });
+  const known = await getBatch(batch).catch(ignoreIfEnded);
   if (known && known.state !== "open") return;
-  const sent = await job.submitMany(args, {
-    ...options,
-    batch,
-    keepResult: true,
-    spool: false,
-    idempotencyKey: batch,
-  });
-  const collection: Collection = { id, name, ids: sent.map((child) => child.id) };
+  const { priority } = await getJob(id);
+  const ids: string[] = [];
+  for (const [i, { job, args, options }] of groups.entries()) {
+    const idempotencyKey = i ? `${batch}+${i}` : batch;
+    const all = { ...options, batch, keepResult: true, spool: false, idempotencyKey };
+    for (const child of await job.submitMany(args, all)) ids.push(child.id);
+  }
+  const collection: Collection = { id, name, ids };
+  if (ifFailed !== "wait") collection.if_failed = ifFailed;
   // The collector bypasses submit(), since the application's hooks are for its own jobs.
   await storeJobs({
     definition: collector,
     args: [encode(collection, "args")],
     options: {
-      ...{ queue, after: [batch], expect: sent.length, runIf: "ended", idempotencyKey: batch },
-      ...NO_LIMITS,
+      ...{ queue, after: [batch], expect: ids.length, runIf: "ended", idempotencyKey: batch },
+      ...{ priority, ...NO_LIMITS },
     },
     keys: undefined,
     many: false,
@@ -82,17 +96,55 @@ export async function submitChildrenAndCollector<Args, Result, Input>(
   });
 }
 
+/** A call that has timed out fails, but only once none of its children can do any more work. */
+export async function failIfCallTimedOut(caller: Run, row: StepRow): Promise<StepRow> {
+  if (row.type !== "call" || row.state !== "timeout") return row;
+  const batch = `${caller.id}/${row.origin}`;
+  const known = await getBatch(batch).catch(ignoreIfEnded);
+  if (known?.pending) {
+    for (const { id, state } of await listJobs({ batch, limit: known.members }))
+      if (!hasEnded(state)) await cancel(id).catch(ignoreIfEnded);
+    if ((await getBatch(batch)).pending) throw new Snooze("1s");
+  }
+  const error = { code: "timeout", message: "its jobs have not ended in time" };
+  return { ...row, state: "failed", error };
+}
+
+export function withStepErrors({ name, result }: StepRow): unknown[] {
+  const list = result as ({ [ERROR_KEY]?: StepRow["error"] } | null)[];
+  return list.map((one) => (one?.[ERROR_KEY] ? new StepError(name, one[ERROR_KEY]) : one));
+}
+
+/** Returns why a child has no result, in the form that StepError parses. */
+async function readChildError(id: string): Promise<StepOutcome["error"]> {
+  const job = await getJob(id).catch(ignoreIfEnded);
+  if (job && (!hasEnded(job.state) || job.state === "completed")) throw new Snooze("1s"); // retried
+  const state = job?.state ?? "gone";
+  const why = `${job?.error?.code ?? state}: ${job?.error?.message ?? `it is ${state}`}`;
+  return { code: "child_failed", message: `job ${id} failed with ${why}` };
+}
+
+async function isCallerWaiting(id: string, origin: string): Promise<boolean> {
+  const job = await getJob(id).catch(ignoreIfEnded);
+  if (!job?.steps || (hasEnded(job.state) && job.state !== "parked")) return false;
+  return job.steps.some((step) => Object(step).origin === origin && step.state === "open");
+}
+
 function containsMaskedValue(value: unknown): boolean {
   if (typeof value !== "object" || !value) return value === HIDDEN;
   return Object.values(value).some(containsMaskedValue);
 }
 
-/** Returns the children's results as JSON, in the order of `ids`. Snoozes while one is parked. */
-async function readResultsOrSnooze(batch: string, ids: readonly string[]): Promise<string> {
-  const { state, lost } = await getBatch(batch);
-  if (lost || state === "failed")
+/** Returns the children's results in the order of `ids`, or the error of the first without one. */
+async function readOutcomeOrSnooze(
+  batch: string,
+  { ids, if_failed }: Collection,
+): Promise<StepOutcome> {
+  const { state, lost, pending } = await getBatch(batch);
+  if (!if_failed && (lost || state === "failed"))
     throw new MusterError("batch_failed", `a job of ${batch} was cancelled, expired or deleted`);
-  if (state !== "completed") throw new Snooze("1m"); // somebody may retry a parked child
+  // Somebody may retry a parked child, or has just done so.
+  if (if_failed ? pending : state !== "completed") throw new Snooze("1m");
   const results = new Map<string, unknown>();
   for await (const { id, result } of batchResults(batch)) {
     if (containsMaskedValue(result))
@@ -102,8 +154,13 @@ async function readResultsOrSnooze(batch: string, ids: readonly string[]): Promi
       );
     results.set(id, result);
   }
+  for (const id of if_failed ? ids.filter((id) => !results.has(id)) : []) {
+    const error = await readChildError(id);
+    if (if_failed === "throw") return { error };
+    results.set(id, { [ERROR_KEY]: error });
+  }
   const inOrder = ids.map((id) => results.get(id));
-  return encode(inOrder, "results", FOR_LINE);
+  return { result: encode(inOrder, "results", FOR_LINE) };
 }
 
 /** A broker whose disk was nearly full has dropped the results, so a retry cannot help. */
@@ -111,19 +168,16 @@ function rethrowDropAsBatchFailed(error: MusterError): never {
   throw error.code === "disk_reserve" ? new MusterError("batch_failed", error.message) : error;
 }
 
-async function runCollector(
-  { id, name, ids }: Collection,
-  { after: [batch = ""] }: Run,
-): Promise<void> {
+async function runCollector(call: Collection, { after: [batch = ""] }: Run): Promise<void> {
+  const origin = batch.slice(call.id.length + 1);
   const signal = (outcome: StepOutcome) =>
     currentBackend()
-      .signal(id, name, { ...outcome, origin: batch.slice(id.length + 1) })
-      .catch((error: MusterError) => {
-        if (!UNWANTED_CODES.includes(error.code)) throw error;
-      });
+      .signal(call.id, call.name, { ...outcome, origin })
+      .catch(ignoreIfEnded);
   try {
-    await signal({ result: await readResultsOrSnooze(batch, ids).catch(rethrowDropAsBatchFailed) });
+    await signal(await readOutcomeOrSnooze(batch, call).catch(rethrowDropAsBatchFailed));
   } catch (error) {
+    if (error instanceof Snooze && !(await isCallerWaiting(call.id, origin))) return;
     const { code, message } = error as MusterError;
     if (!UNDELIVERABLE_CODES.includes(code)) throw error;
     await signal({ error: { code, message } });

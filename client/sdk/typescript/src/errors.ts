@@ -72,14 +72,25 @@ export class JobFailedError extends MusterError {
 }
 brandErrorClass(JobFailedError, "JobFailedError");
 
+const CHILD_FAILURE = /^job (\w+) failed with (.*?): (.*)$/s;
+
 /** A step has failed for good, and throws this in every run. `code` is that of its last error. */
 export class StepError extends MusterError {
   /** The step's name. */
   readonly step: string;
+  /** For the code `child_failed`: the job that has failed, and its error. */
+  declare readonly child?: { id: string; code: string; message: string };
 
   constructor(step: string, error: JobInfo["error"]) {
     super(error?.code ?? "Error", `step ${step} has failed: ${error?.message ?? error?.code}`);
     this.step = step;
+    const [, id, code = "", message = ""] = CHILD_FAILURE.exec(error?.message ?? "") ?? [];
+    if (id && this.code === "child_failed") this.child = { id, code, message };
+  }
+
+  /** Throw this to park the job at once, since no retry can change a stored error. */
+  toPark(): Park {
+    return new Park(this.message, { code: this.code, cause: this });
   }
 }
 brandErrorClass(StepError, "StepError");

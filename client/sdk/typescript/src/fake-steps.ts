@@ -1,9 +1,9 @@
 // The steps of one job in the fake. Sleeps end at once, and waits when the fake times them out.
 import { isDeepStrictEqual } from "node:util";
-import { MusterError } from "./errors.js";
+import { invalidError, MusterError } from "./errors.js";
 import { hasEnded, type JobInfo, type StepInfo } from "./info.js";
 import { decode, encode } from "./json.js";
-import type { StepChange, StepOutcome, StepRow } from "./steps.js";
+import { nextTry, type StepChange, type StepOutcome, type StepRow } from "./steps.js";
 
 type Row = StepRow & StepInfo;
 
@@ -15,6 +15,8 @@ const copyRow = (row: Row): Row => ({ ...row, result: decode(encode(row.result, 
 export class FakeSteps {
   readonly #job: JobInfo;
   readonly #rows = new Map<string, Row>();
+  /** The signals that a wait has taken by naming them. */
+  readonly #taken = new Set<string>();
   /** The wait or call with which the last run has ended. */
   #awaited = "";
 
@@ -35,12 +37,17 @@ export class FakeSteps {
     return Array.from(this.#rows.values(), copyRow);
   }
 
-  write({ name, type, state, timeout_ms, ...outcome }: StepChange): Row {
+  write({ name, type, state, timeout_ms, signals, ...outcome }: StepChange): Row {
     let row = this.#rows.get(name) ?? this.#newRow(name, type, timeout_ms);
     if (row.state !== "open") return copyRow(row);
-    if (type === "run") row = { ...row, tries: row.tries + 1 };
+    if (signals?.some((signal) => (this.#rows.get(signal)?.type ?? "wait") !== "wait"))
+      throw invalidError("one of its signals has the name of a run, sleep or call");
+    if (signals?.every((signal) => this.#taken.has(signal)))
+      throw invalidError("earlier waits have taken all of its signals");
+    if (signals) row = { ...row, signals };
+    if (type === "run") row = { ...row, tries: nextTry(row) };
     else this.#awaited = name;
-    row = this.#updateRow(row, type === "sleep" ? "done" : state, outcome);
+    row = this.#takeSignal(this.#updateRow(row, type === "sleep" ? "done" : state, outcome));
     if (row.state !== "open") this.#job.failures = 0; // a closed step resets the count
     return copyRow(row);
   }
@@ -48,6 +55,7 @@ export class FakeSteps {
   signal(name: string, { result = "true", error }: StepOutcome): { duplicate: boolean } {
     const row = this.#rows.get(name) ?? this.#newRow(name, "wait");
     const refuse = (code: string, why: string) => new MusterError(code, `step ${name}: ${why}`);
+    if (row.signals) throw refuse("key_conflict", "it waits for signals with other names");
     const isSame = error
       ? isDeepStrictEqual(row.error, error)
       : row.state === "done" && isDeepStrictEqual(row.result, decode(result));
@@ -58,7 +66,21 @@ export class FakeSteps {
     if (row.type === "run") throw refuse("key_conflict", "it does work, and takes no signal");
     if (row.state !== "open") throw refuse("key_conflict", "it has ended with another value");
     this.#updateRow(row, error ? "failed" : "done", error ? { error } : { result });
+    for (const wait of this.#rows.values()) this.#takeSignal(wait);
     return { duplicate: false };
+  }
+
+  /** Closes an open wait with the earliest of its signals, if one has come. */
+  #takeSignal(wait: Row): Row {
+    if (wait.state !== "open" || !wait.signals) return wait;
+    for (const { name, state, result, error } of this.#rows.values()) {
+      const hasCome = state === "done" || state === "failed";
+      if (!hasCome || !wait.signals.includes(name) || this.#taken.has(name)) continue;
+      this.#taken.add(name);
+      const outcome = { result: encode(result, "result"), error } as StepOutcome;
+      return this.#updateRow({ ...wait, signals: [name] }, state, outcome);
+    }
+    return wait;
   }
 
   timeOutBlockingStep(): void {

@@ -51,4 +51,5 @@ export type { Schema } from "./schema.js";
 export { type SpoolStatus, spoolStatus } from "./spooled.js";
 export type { Sql, SubmittedInSql } from "./sql.js";
 export { type Config, configure } from "./state.js";
-export type { Steps } from "./steps.js";
+export type { StepValue, Unstored } from "./step-value.js";
+export type { CallOptions, Steps } from "./steps.js";

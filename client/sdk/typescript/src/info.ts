@@ -26,7 +26,7 @@ export interface StepInfo {
   type: "run" | "sleep" | "wait" | "call";
   /** Only an open step can change. */
   state: "open" | "done" | "failed" | "timeout";
-  /** For a step of the type `run`: how often its work has returned or thrown. */
+  /** For a step of the type `run`: how often its work was tried. */
   tries: number;
   /** The step's result. It is also null if it is longer than 1 KiB, or no longer kept. */
   result: unknown;
@@ -36,12 +36,15 @@ export interface StepInfo {
   endedAt: string | null;
   /** The deadline of a sleep or wait. */
   until: string | null;
+  /** The signals that a wait has named; once one has ended it, only that one. */
+  signals?: readonly string[] | undefined;
 }
 
 export interface JobInfo<Result = unknown> {
   id: string;
   kind: string;
   queue: string;
+  priority?: number;
   groupKey: string | null;
   ordered?: boolean;
   uniqueKey: string | null;

@@ -13,6 +13,8 @@ export interface Converted {
 export interface EncodeOptions {
   /** Collects the values that JSON converts. Without this array, they are refused. */
   converted?: Converted[] | undefined;
+  /** For steps: instances, and undefined in arrays, are converted as by JSON.stringify(). */
+  lenient?: boolean;
   /** For PostgreSQL, which turns whole floats into integers and has no NUL. */
   jsonb?: boolean;
   /** Longer JSON is refused, before it can fill the memory. */
@@ -113,6 +115,7 @@ export class Encoder {
     if (typeof value === "number") return this.#encodeNumber(value);
     if (typeof value === "bigint") return this.#encodeBigint(value);
     if (typeof value === "boolean" || value === null) return String(value);
+    if (value === undefined && this.#options.lenient) return "null";
     if (value === undefined) return this.#throwInvalid("is undefined; use null");
     if (typeof value !== "object")
       return this.#throwInvalid(`is a ${typeof value}, which JSON lacks`);
@@ -176,6 +179,12 @@ export class Encoder {
     const what = `an instance of ${value.constructor?.name || "a class"}`;
     const text: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined;
     if (text === null) return this.#throwInvalid(`is ${what} without a valid value`);
+    if (this.#options.lenient) {
+      if (text !== undefined && text !== value) return this.encodeValue(text);
+      // A Map or a Response has its content elsewhere than in fields, and would lose it.
+      const isOrdinary = Object.prototype.toString.call(value) === "[object Object]";
+      if (isOrdinary && Object.keys(value).length) return this.#encodeObject(value);
+    }
     if (typeof text !== "string")
       return this.#throwInvalid(`is ${what}; use plain objects and arrays`);
     this.#recordOrRefuseConversion(what, text);

@@ -49,6 +49,8 @@ export interface JobOptions<Input = unknown> {
   onFailure?: string | undefined;
   /** End as cancelled instead of parked. */
   discardFailed?: boolean | undefined;
+  /** Submit `onFailure` also if the job is cancelled or expires. */
+  handleCancelled?: boolean | undefined;
   /** With a spool: use it in an outage (true, the default), "always", or never, to get an ID. */
   spool?: SpoolMode | undefined;
 }
@@ -104,6 +106,7 @@ export const OPTIONS = {
   keepResult: ["keep_result", "boolean"],
   onFailure: ["on_failure", "text"],
   discardFailed: ["discard_failed", "boolean"],
+  handleCancelled: ["handle_cancelled", "boolean"],
 } as const satisfies Record<OptionName, readonly [string, string]>;
 
 /** The options that a definition cannot have. */

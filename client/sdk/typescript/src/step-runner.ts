@@ -1,16 +1,19 @@
 // The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
+import { types } from "node:util";
 import { errorCodeAndMessage } from "./bare-error.js";
-import { refuseOwnOrderedGroup, submitChildrenAndCollector } from "./call.js";
+import * as calls from "./call.js";
 import { currentBackend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { findControlError, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
 import { TOO_OLD_CODES } from "./http.js";
-import type { Job, StoredResult } from "./job.js";
+import type { AnyJob, StoredResult } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkCount, type JobOptions } from "./options.js";
 import type { JobRun } from "./run.js";
-import { checkStepName, type StepChange, type StepRow, type Steps } from "./steps.js";
+import { unstoredValue } from "./step-value.js";
+import type { CallOptions, IfFailed, StepChange, StepRow, Steps } from "./steps.js";
+import { checkSignals, checkStepName, MARKS, nextTry } from "./steps.js";
 
 /** The work of a `run` step while it is being done. */
 interface Work {
@@ -21,18 +24,24 @@ interface Work {
 
 /** Performs a step that is still open. `row` is what earlier runs have stored. */
 type Perform = (row: StepRow | undefined) => Promise<StepRow>;
+type AnyCallOptions = CallOptions<never, IfFailed>;
+type WaitOptions = Parameters<Steps["wait"]>[1];
 
 const STEPS_MAX = 1000;
+/** The row that `muster retry --new-keys` leaves, with the number for the keys. */
+const KEYS_ROW = "muster.keys";
 /** Errors that no retry can cure. */
 const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
 const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
 const currentWork = new AsyncLocalStorage<Work>();
+const { nextTick } = process; // before a test installs fake timers
 
 const neverSettles = () => new Promise<never>(() => {});
 
 /** The time until a deadline is negative when a run computes it again after the wait. */
-function parseDurationNegativeAsZero(time: Duration, what: string): number {
-  if (!/^-\d/.test(time)) return parseDuration(time, what);
+function msUntil(time: Duration | Date | undefined, what: string): number {
+  if (types.isDate(time) && !Number.isNaN(+time)) return Math.max(0, +time - Date.now());
+  if (typeof time !== "string" || !/^-\d/.test(time)) return parseDuration(time, what);
   parseDuration(time.slice(1), what);
   return 0;
 }
@@ -54,11 +63,19 @@ async function parkIfRefused<T>(name: string, action: () => T | Promise<T>): Pro
   }
 }
 
+/** Returns the error as it is stored, with a code that cannot be taken for a mark. */
+function storedError(error: unknown): StepChange["error"] {
+  const { code, message } = errorCodeAndMessage(error);
+  return { code: Object.values(MARKS).includes(code) ? `_${code}` : code, message };
+}
+
 export class StepRunner implements Steps {
   readonly #run: JobRun;
   readonly #names = new Set<string>();
   readonly #pending = new Set<Promise<unknown>>();
   readonly #working = new Set<Work>();
+  /** For each failed step whose StepError is held back: the function that lets it go. */
+  readonly #heldErrors = new Map<string, () => void>();
   #rows: Promise<Map<string, StepRow>> | undefined;
   #newRows = 0;
   /** Whether the step that began last is a sleep, wait or call. */
@@ -76,83 +93,125 @@ export class StepRunner implements Steps {
     return Promise.all(this.#pending);
   }
 
-  run<Value>(
+  async run<Value>(
     name: string,
     work: (step: { key: string }) => Value | PromiseLike<Value>,
     { attempts }: { attempts?: number | undefined } = {},
   ): Promise<StoredResult<Value>> {
-    return this.#performStep(name, "run", async (row) => {
+    const { result } = await this.#performStep(name, "run", async (row) => {
+      if (row?.error?.code === MARKS.givenUp)
+        throw misuseError(name, `an earlier run has given it up after ${row.error.message}`);
       if (typeof work !== "function") throw misuseError(name, "its work is not a function");
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
-      return this.#runAndStoreWork(name, work, (attempts ?? Infinity) - (row?.tries ?? 0));
+      const triesLeft = (attempts ?? Infinity) - nextTry(row) + 1;
+      if (attempts !== undefined) await this.#markTry(name, triesLeft);
+      return this.#runAndStoreWork(name, work, triesLeft);
     });
+    return result as StoredResult<Value>;
   }
 
-  async sleep(name: string, time: Duration): Promise<void> {
-    await this.#sleepOrWaitStep(name, "sleep", () => parseDurationNegativeAsZero(time, "the time"));
+  /** With this mark, the broker counts the try if the work hangs or its process dies. */
+  async #markTry(name: string, triesLeft: number): Promise<void> {
+    const error = { code: triesLeft > 1 ? MARKS.trying : MARKS.lastTry, message: "" };
+    await parkIfRefused(name, () => this.#writeRow({ name, type: "run", state: "open", error }));
   }
 
-  wait<Value>(
-    name: string,
-    { timeout }: { timeout?: Duration | undefined } = {},
-  ): Promise<Value | undefined> {
-    const toMs = () =>
-      timeout === undefined ? undefined : parseDurationNegativeAsZero(timeout, "timeout");
-    return this.#sleepOrWaitStep(name, "wait", toMs);
+  async sleep(name: string, time: Duration | Date): Promise<void> {
+    await this.#performStep(name, "sleep", () => this.#writeOpenRow(name, "sleep", time));
   }
 
-  /** The time is parsed within the step, so that a wrong one parks the job. */
-  #sleepOrWaitStep<Value>(name: string, type: "sleep" | "wait", toMs: () => number | undefined) {
-    const open = () => this.#writeOpenRow(name, type, toMs());
-    return this.#performStep<Value>(name, type, () => parkIfRefused(name, open));
+  async wait<Value>(name: string, { timeout, signal }: WaitOptions = {}) {
+    const signals = signal == null || signal === name ? undefined : [signal];
+    return (await this.#wait<Value, string>(name, timeout, signals))?.value;
   }
 
-  async call<Args, Result, Input>(
-    name: string,
-    job: Job<Args, Result, Input>,
-    args: Input,
-    options?: JobOptions<Input>,
-  ): Promise<StoredResult<Result>> {
-    return (await this.callMany(name, job, [args], options))[0] as StoredResult<Result>;
+  waitAny<Value, Signal>(name: string, signals: readonly string[], options?: WaitOptions) {
+    return this.#wait<Value, Signal>(name, options?.timeout, signals ?? []);
   }
 
-  callMany<Args, Result, Input>(
-    name: string,
-    job: Job<Args, Result, Input>,
-    args: Iterable<Input>,
-    options: JobOptions<Input> = {},
-  ): Promise<StoredResult<Result>[]> {
-    return this.#performStep(name, "call", (stored) =>
-      parkIfRefused(name, async () => {
-        const children = { job, args: [...args], options };
-        if (!stored && !children.args.length)
-          return this.#writeRow({ name, type: "call", state: "done", result: "[]" });
-        await refuseOwnOrderedGroup(this.#run, children);
-        const row = await this.#writeOpenRow(name, "call");
-        if (row.state === "open") await submitChildrenAndCollector(this.#run, row, children);
-        return row;
-      }),
+  async #wait<Value, Signal>(name: string, timeout?: Duration, signals?: readonly string[]) {
+    const open = () => this.#writeOpenRow(name, "wait", timeout, signals);
+    const row = await this.#performStep(name, "wait", open);
+    if (row.state === "timeout") return undefined;
+    return { signal: (row.signals?.[0] ?? name) as Signal, value: row.result as Value };
+  }
+
+  async call<Result>(name: string, job: AnyJob, args: unknown, options?: AnyCallOptions) {
+    return (await this.callMany<[Result]>(name, job, [args], options))[0];
+  }
+
+  callMany<Results>(name: string, job: AnyJob, args: Iterable<unknown>, options?: AnyCallOptions) {
+    return this.#call<Results>(name, options, (shared) => [calls.childrenOf(job, args, shared)]);
+  }
+
+  callAll<Results>(name: string, children: readonly unknown[], options?: AnyCallOptions) {
+    const list = children as [AnyJob, unknown, JobOptions?][];
+    return this.#call<Results>(name, options, (shared) =>
+      list.map(([job, args, own]) => calls.childrenOf(job, [args], shared, own)),
     );
   }
 
-  async #performStep<Value>(name: string, type: StepRow["type"], perform: Perform): Promise<Value> {
+  async #call<Results>(
+    name: string,
+    { timeout, ifFailed = "wait", ...options }: AnyCallOptions = {},
+    listChildren: (options: JobOptions<never>) => calls.Children[],
+  ): Promise<Results> {
+    const submit: Perform = async (stored) => {
+      if (!["wait", "throw", "return"].includes(ifFailed))
+        throw misuseError(name, `ifFailed is "${ifFailed}"; use "wait", "throw" or "return"`);
+      // Nobody may retry a child after the caller has compensated for its failure.
+      if (ifFailed !== "wait") options.discardFailed ??= true;
+      const groups = listChildren(options);
+      if (!stored && !groups[0]?.args.length)
+        return this.#writeRow({ name, type: "call", state: "done", result: "[]" });
+      for (const group of groups) await calls.refuseOwnOrderedGroup(this.#run, group);
+      const row = await this.#writeOpenRow(name, "call", timeout);
+      if (row.state === "open")
+        await calls.submitChildrenAndCollector(this.#run, row, groups, ifFailed);
+      return row;
+    };
+    const row = await this.#performStep(name, "call", (r) => parkIfRefused(name, () => submit(r)));
+    return (ifFailed === "return" ? calls.withStepErrors(row) : row.result) as Results;
+  }
+
+  async #performStep(name: string, type: StepRow["type"], perform: Perform): Promise<StepRow> {
     const outer = currentWork.getStore();
     if (outer && this.#working.has(outer)) {
       outer.misuse = misuseError(name, `it is inside of step ${outer.name}; move it out`);
       throw outer.misuse;
     }
     if (this.#closed || this.#run.ended) return this.#skipLateStep(name);
-    const outcome = this.#replayOrPerform(name, type, perform).catch((error) =>
-      this.#run.end(error),
-    );
+    const outcome = this.#replayOrPerform(name, type, perform)
+      .then((row) => calls.failIfCallTimedOut(this.#run, row))
+      .catch(this.#run.end);
     this.#pending.add(outcome);
     const row = await outcome;
     this.#pending.delete(outcome);
     if (!row) return neverSettles();
-    if (row.state === "failed") throw new StepError(name, row.error);
-    return (row.state === "timeout" ? undefined : row.result) as Value;
+    if (row.state !== "failed") return row;
+    if (type === "run" && row.error?.code === MARKS.unstored)
+      return { ...row, result: unstoredValue(name, row.error.message) };
+    await new Promise<void>((release) => {
+      if (this.#heldErrors.set(name, release).size === 1) void this.#releaseHeldErrors();
+    });
+    throw new StepError(name, row.error);
+  }
+
+  /**
+   * Lets each StepError go when no step runs, so that no compensation overtakes a step. They go in
+   * the order of their names, which does not depend on timing.
+   */
+  async #releaseHeldErrors(): Promise<void> {
+    while (this.#heldErrors.size && !this.#closed) {
+      await Promise.all(this.#pending);
+      await new Promise((resolve) => nextTick(resolve)); // other branches may begin a step
+      if (this.#pending.size || this.#closed) continue;
+      const [first = ""] = [...this.#heldErrors.keys()].sort();
+      this.#heldErrors.get(first)?.();
+      this.#heldErrors.delete(first);
+    }
   }
 
   #skipLateStep(name: string): Promise<never> {
@@ -181,7 +240,8 @@ export class StepRunner implements Steps {
     this.#run.throwIfStopped();
     const row = await perform(stored);
     const waits = row.state === "open" && type !== "run";
-    this.#run.appendToLog(`step ${name}: ${waits ? WAITING[type] : row.state}\n`);
+    const end = row.error?.code === MARKS.unstored ? `done, but ${row.error.message}` : row.state;
+    this.#run.appendToLog(`step ${name}: ${waits ? WAITING[type] : end}\n`);
     if (waits) throw new Snooze(`${row.left_ms}ms`);
     return row;
   }
@@ -204,15 +264,17 @@ export class StepRunner implements Steps {
     triesLeft: number,
   ): Promise<StepRow> {
     const work: Work = { name };
+    const keys = (await this.#rows)?.get(KEYS_ROW);
+    const key = `${this.#run.id}${keys?.type === "run" ? `.${keys.result}` : ""}/${name}`;
     const began = performance.now();
-    const write = (change: () => Omit<StepChange, "name" | "type">) => {
+    const write = (change: Omit<StepChange, "name" | "type">) => {
       const took_ms = Math.round(performance.now() - began);
-      return parkIfRefused(name, () => this.#writeRow({ name, type: "run", took_ms, ...change() }));
+      return parkIfRefused(name, () => this.#writeRow({ name, type: "run", took_ms, ...change }));
     };
     let value: unknown;
     this.#working.add(work);
     try {
-      value = await currentWork.run(work, action, { key: `${this.#run.id}/${name}` });
+      value = await currentWork.run(work, action, { key });
       if (work.misuse) throw work.misuse;
       this.#run.throwIfStoppedAndSignalRead();
     } catch (thrown) {
@@ -222,7 +284,7 @@ export class StepRunner implements Steps {
       if (!isTry) throw error;
       // With `attempts`, the handler deals with a failure for good, which a Park is, too.
       const state = triesLeft <= 1 || (control && triesLeft < Infinity) ? "failed" : "open";
-      const row = await write(() => ({ state, error: errorCodeAndMessage(error) }));
+      const row = await write({ state, error: storedError(error) });
       if (row.state !== "open") return row;
       this.#run.appendToLog(`step ${name}: failed in try ${row.tries}\n`);
       throw error;
@@ -230,12 +292,30 @@ export class StepRunner implements Steps {
       this.#working.delete(work);
       this.#hasWorked = true;
     }
-    return write(() => ({ state: "done", result: encode(value ?? null, "result", FOR_LINE) }));
+    let result: string | undefined;
+    try {
+      result = encode(value ?? null, "result", { ...FOR_LINE, lenient: true });
+      return await write({ state: "done", result });
+    } catch (error) {
+      if (result && !(error instanceof Park)) throw error; // muster has not refused the value
+      const { message } = errorCodeAndMessage(error);
+      return write({ state: "failed", error: { code: MARKS.unstored, message } });
+    }
   }
 
   /** Stores a step as open. Each waiting run must, since a signal ends only the snooze after it. */
-  #writeOpenRow(name: string, type: StepRow["type"], timeout_ms?: number): Promise<StepRow> {
-    return this.#writeRow({ name, type, state: "open", timeout_ms });
+  #writeOpenRow(
+    name: string,
+    type: StepRow["type"],
+    time?: Duration | Date,
+    signals?: readonly string[],
+  ): Promise<StepRow> {
+    return parkIfRefused(name, () => {
+      if (signals !== undefined) checkSignals(name, signals);
+      const what = type === "sleep" ? "the time" : "timeout";
+      const timeout_ms = type !== "sleep" && time === undefined ? undefined : msUntil(time, what);
+      return this.#writeRow({ name, type, state: "open", timeout_ms, signals });
+    });
   }
 
   #writeRow(change: StepChange): Promise<StepRow> {

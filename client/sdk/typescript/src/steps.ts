@@ -1,9 +1,26 @@
 // Durable steps as a handler sees them, and their rows as muster keeps them. See docs/steps.md.
 import type { Duration } from "./duration.js";
-import { invalidError } from "./errors.js";
+import { invalidError, type StepError } from "./errors.js";
 import type { StepInfo } from "./info.js";
-import type { Job, StoredResult } from "./job.js";
+import type { AnyJob, Job, StoredResult } from "./job.js";
 import type { JobOptions } from "./options.js";
+import type { NameIfKnown, StepValue } from "./step-value.js";
+
+export type IfFailed = "wait" | "throw" | "return";
+
+/** The options of a call, and of its jobs. */
+export interface CallOptions<Input = unknown, Mode = "wait" | "throw"> extends JobOptions<Input> {
+  /** If a job fails for good: "wait" for a retry (default), or "throw" or "return" a StepError. */
+  ifFailed?: Mode | undefined;
+  /** After this time, the jobs are cancelled, and the call throws with the code `timeout`. */
+  timeout?: Duration | undefined;
+}
+
+type Work<Value> = (step: { key: string }) => Value | PromiseLike<Value>;
+type RunOptions = { attempts?: number | undefined };
+type Outcome<Result, Mode> = StoredResult<Result> | (Mode extends "return" ? StepError : never);
+type TypesOf<J> = J extends Job<infer _, infer Result, infer Input> ? [Input, Result] : unknown[];
+type Child<J> = readonly [job: J, args: TypesOf<J>[0], options?: JobOptions<TypesOf<J>[0]>];
 
 /**
  * Every run starts the handler from the top, and a step that has ended returns what is stored. So
@@ -12,35 +29,49 @@ import type { JobOptions } from "./options.js";
  */
 export interface Steps {
   /**
-   * Does the work, and stores its value, which must be JSON. Interrupted work is done again, so
-   * give `key` (ID/NAME) to other systems as the idempotency key. If the work throws, the job's
-   * attempt fails; with `attempts`, the last error or a Park is stored, and thrown as a StepError.
+   * Does the work, and stores its value as JSON. Interrupted work is done again, so give `key` to
+   * other systems as the idempotency key. If the work throws, the job's attempt fails; with
+   * `attempts`, the last error or a Park is stored, and thrown as a StepError.
    */
   run<Value>(
-    name: string,
-    work: (step: { key: string }) => Value | PromiseLike<Value>,
-    options?: { attempts?: number | undefined },
-  ): Promise<StoredResult<Value>>;
-  sleep(name: string, time: Duration): Promise<void>;
-  /** The value of the signal with this name, or undefined after the timeout. */
+    name: NameIfKnown<Value>,
+    work: Work<Value>,
+    options?: RunOptions,
+  ): Promise<StepValue<Value>>;
+  /** In generic code, the value keeps its type, which is right only for plain JSON. */
+  run<Value>(name: string, work: Work<Value>, options?: RunOptions): Promise<StoredResult<Value>>;
+  sleep(name: string, time: Duration | Date): Promise<void>;
+  /** The value of `signal` (by default, the wait's name), or undefined after the timeout. */
   wait<Value = unknown>(
     name: string,
-    options?: { timeout?: Duration | undefined },
+    options?: { timeout?: Duration | undefined; signal?: string | undefined },
   ): Promise<Value | undefined>;
+  /** The earliest of these signals that no other wait has taken, or undefined after the timeout. */
+  waitAny<Value = unknown, Signal extends string = string>(
+    name: string,
+    signals: readonly Signal[],
+    options?: { timeout?: Duration | undefined },
+  ): Promise<{ signal: Signal; value: Value } | undefined>;
   /** Submits a job, and returns its result. Throws a StepError if it ends without one. */
-  call<Args, Result, Input, Given extends Input>(
+  call<Args, Result, Input, Given extends Input, Mode extends IfFailed = "wait" | "throw">(
     name: string,
     job: Job<Args, Result, Input>,
     args: Given,
-    options?: JobOptions<Input>,
-  ): Promise<StoredResult<Result>>;
+    options?: CallOptions<Input, Mode>,
+  ): Promise<Outcome<Result, Mode>>;
   /** Submits a job for each element, and returns the results in the order of the list. */
-  callMany<Args, Result, Input, Given extends Input>(
+  callMany<Args, Result, Input, Given extends Input, Mode extends IfFailed = "wait" | "throw">(
     name: string,
     job: Job<Args, Result, Input>,
     args: Iterable<Given>,
-    options?: JobOptions<Input>,
-  ): Promise<StoredResult<Result>[]>;
+    options?: CallOptions<Input, Mode>,
+  ): Promise<Outcome<Result, Mode>[]>;
+  /** As `callMany`, for jobs of different kinds. A job's own options win over the call's. */
+  callAll<Jobs extends readonly AnyJob[], Mode extends IfFailed = "wait">(
+    name: string,
+    children: readonly [...{ [Index in keyof Jobs]: Child<Jobs[Index]> }],
+    options?: CallOptions<unknown, Mode>,
+  ): Promise<{ [Index in keyof Jobs]: Outcome<TypesOf<Jobs[Index]>[1], Mode> }>;
 }
 
 /** What a run reads of a step, with the keys of the HTTP API. */
@@ -63,19 +94,40 @@ export interface StepSignal extends StepOutcome {
 }
 
 /** What a run writes, with the keys of the HTTP API. */
-export interface StepChange extends StepOutcome, Pick<StepRow, "name" | "type"> {
+export interface StepChange extends StepOutcome, Pick<StepRow, "name" | "type" | "signals"> {
   state: "open" | "done" | "failed";
   timeout_ms?: number | undefined;
   took_ms?: number;
 }
 
+/** Error codes by which a row of the type `run` tells later runs what has happened. */
+export const MARKS = {
+  trying: "muster.trying",
+  lastTry: "muster.last_try",
+  unstored: "muster.unstored",
+  givenUp: "muster.given_up",
+};
+
+/** Returns the number of the step's next try. An interrupted try is repeated at no cost. */
+export function nextTry(row: StepRow | undefined): number {
+  const wasInterrupted = [MARKS.trying, MARKS.lastTry].includes(row?.error?.code ?? "");
+  return (row?.tries ?? 0) + (wasInterrupted ? 0 : 1);
+}
+
+const SIGNALS_MAX = 16;
 const NAME_MAX_BYTES = 128;
 // muster also counts as control characters those that change the direction of text.
 const NAME = /^[^\p{Cc}\p{Surrogate}\u202a-\u202e\u2066-\u2069]+$/u;
 
-export function checkStepName(name: unknown): void {
+export function checkSignals(wait: string, names: readonly string[]): void {
+  if (!Array.isArray(names) || !names.length || names.length > SIGNALS_MAX || names.includes(wait))
+    throw invalidError(`name 1 to ${SIGNALS_MAX} signals, and give the wait itself another name`);
+  for (const name of names) checkStepName(name, "signal");
+}
+
+export function checkStepName(name: unknown, what = "step"): void {
   const isText = typeof name === "string" && NAME.test(name);
   if (isText && new TextEncoder().encode(name).length <= NAME_MAX_BYTES) return;
   const rule = `use 1 to ${NAME_MAX_BYTES} bytes without control characters`;
-  throw invalidError(`step ${JSON.stringify(name)}: the name is not valid; ${rule}`);
+  throw invalidError(`${what} ${JSON.stringify(name)}: the name is not valid; ${rule}`);
 }

@@ -77,7 +77,7 @@ function newJob(id: string, kind: string, args: string, options: CheckedOptions)
   const { uniqueKey = null, groupKey = uniqueKey, batch = null } = keys;
   return {
     ...{ groupKey, uniqueKey, batch, after: options.after?.length ? options.after : null },
-    ordered: options.ordered === true,
+    ...{ ordered: options.ordered === true, priority: Number(options.priority ?? 5) },
     ...{ id, kind, options, queue: String(options.queue ?? "default"), args: decode(args) },
     state: options.delay || options.at || options.debounce ? "scheduled" : "ready",
     ...{ result: null, error: null, progress: null, checkpoint: null, failures: 0, attempts: [] },
@@ -260,6 +260,7 @@ class Fake implements FakeBackend {
         job.state = code === "go" ? "ready" : "cancelled";
         if (code === "go") this.#joinOrderedGroup(entry);
         else [job.error, job.finishedAt] = [{ code, message: null }, new Date().toISOString()];
+        if (code === "batch_failed") this.#handleCancelled(entry, code);
       }
     }
   }
@@ -392,6 +393,7 @@ class Fake implements FakeBackend {
       throw new MusterError("wrong_state", `job ${id} is ${job.state}`);
     } else {
       job.state = "cancelled";
+      this.#handleCancelled(entry);
     }
     return { ...job };
   }
@@ -420,13 +422,18 @@ class Fake implements FakeBackend {
     return entry;
   }
 
-  #failForGood(entry: Entry): void {
+  #handleCancelled(entry: Entry, code = "cancelled"): void {
+    if (entry.job.options.handleCancelled && !entry.failureEntry)
+      this.#failForGood(entry, { code, message: "" });
+  }
+
+  #failForGood(entry: Entry, error = entry.job.error): void {
     const { job, args } = entry;
     const { onFailure, discardFailed, queue, priority, traceparent } = job.options;
     if (discardFailed) job.state = "cancelled";
     if (!onFailure || onFailure === "none") return;
     const kind = String(onFailure);
-    const meta = JSON.stringify({ id: job.id, ...job.error });
+    const meta = JSON.stringify({ id: job.id, ...error });
     const own = entry.definition.failureJob;
     entry.failureEntry = {
       job: newJob(this.#nextId, kind, args, { queue, priority, traceparent, meta }),
@@ -467,6 +474,8 @@ class Fake implements FakeBackend {
       const answer = await run.perform(definition, (_, error) => (entry.error = error));
       applyAnswer(job, attempt, entry.running?.cancelled ? ["discard", "true"] : answer);
       if (job.state === "parked") this.#failForGood(entry);
+      else if (job.state === "cancelled")
+        this.#handleCancelled(entry, entry.running?.cancelled ? "cancelled" : "discarded");
       entry.running = undefined;
     });
     job.state = "running";

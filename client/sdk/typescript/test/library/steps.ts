@@ -2,7 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { configure, getJob, job, type Run, Snooze, sendSignal } from "../../src/index.js";
+import {
+  configure,
+  getJob,
+  job,
+  type Run,
+  Snooze,
+  StepError,
+  sendSignal,
+} from "../../src/index.js";
 import { fakeJobs } from "../../src/testing.js";
 
 const defineStepsJob = <Result>(run: (run: Run) => Promise<Result>) =>
@@ -116,4 +124,79 @@ test("a deadline that has passed ends a sleep or wait at once", async () => {
     return (await step.wait("wait", { timeout: "-1s" })) ?? "timeout";
   });
   assert.equal(await (await late.submit()).result(), "timeout");
+});
+
+const resultOf = async <Result>(run: (run: Run) => Promise<Result>) =>
+  (await defineStepsJob(run).submit()).result();
+const decline = () => Promise.reject(new Error("declined"));
+
+test("a step converts times, instances and submits as JSON.stringify() does", async () => {
+  using _ = fakeJobs();
+  class Row {
+    at = new Date(0);
+  }
+  class Model {
+    toJSON = () => ({ rows: [new Row()] });
+  }
+  const values = [new Row(), new Model(), Buffer.from("a"), [undefined], await job("a").submit()];
+  const stored = await resultOf(({ step }) => step.run("all", () => values));
+  assert.deepEqual(stored, JSON.parse(JSON.stringify(values)));
+});
+
+test("a value that would lose its content is a placeholder, which only reading fails", async () => {
+  using jobs = fakeJobs();
+  const circle: unknown[] = [];
+  circle.push(circle, circle);
+  const broken = Object.defineProperty({}, "a", { enumerable: true, get: () => assert.fail() });
+  const values = [new Set([1]), new Response(), new Error(), decline, NaN, 1n, circle, broken];
+  await resultOf(async ({ step, log }) => {
+    for (const [i, value] of values.entries()) {
+      const got = Object(await step.run(`n${i}`, () => value));
+      log("%s %o", got, got, { got }, got instanceof StepError);
+      const reads = [() => got.id, () => `${got}`, () => [...got], () => ({ ...got })];
+      for (const read of [...reads, () => "id" in got, () => JSON.stringify(got)])
+        assert.throws(read, { name: "Park", message: new RegExp(`^step n${i}: `) });
+      await step.run(`again${i}`, () => got);
+    }
+  });
+  assert.equal(jobs.all[0]?.attempts.length, 1);
+});
+
+test("an error with a reserved code is an ordinary error", async () => {
+  using _ = fakeJobs();
+  for (const code of ["muster.unstored", "muster.trying", "muster.given_up"]) {
+    const work = () => Promise.reject({ code });
+    const caught = resultOf(({ step }) => step.run("a", work, { attempts: 2 }).catch(() => true));
+    assert.equal(await caught, true);
+  }
+});
+
+test("each run gets the same StepError, after the steps of other branches", async () => {
+  using _ = fakeJobs();
+  const seen: string[] = [];
+  await resultOf(async ({ step }) => {
+    await Promise.all([
+      step.run("b", decline, { attempts: 1 }),
+      step.run("a", () => setImmediate().then(decline), { attempts: 1 }),
+      step.run("c", () => setImmediate()).then(() => step.run("d", () => seen.push("d"))),
+    ]).catch((error) => seen.push(error.step));
+    await step.wait("replay", { timeout: "1s" });
+  });
+  assert.deepEqual(seen, ["d", "a", "a"]);
+});
+
+test("failed steps may be awaited in turn without an unhandled rejection", async () => {
+  using _ = fakeJobs();
+  await resultOf(async ({ step }) => {
+    const started = ["b", "a"].map((name) => step.run(name, decline, { attempts: 1 }));
+    for (const one of started) await assert.rejects(one, StepError);
+  });
+});
+
+test("a child's own options win over those of callAll()", async () => {
+  using _ = fakeJobs();
+  const child = job("child", { run: (_: number, { meta }) => meta });
+  const children = [[child, 1] as const, [child, 1, { meta: "own" }] as const];
+  const results = await resultOf(({ step }) => step.callAll("all", children, { meta: "shared" }));
+  assert.deepEqual(results, ["shared", "own"]);
 });

@@ -36,6 +36,12 @@ async function awaitFile(file, signal) {
 const [role, value, settings = "{}"] = process.argv.slice(2);
 const met = [];
 
+function stepErrorAsJson(value) {
+  if (!(value instanceof StepError)) return value;
+  const { step, code, message, child } = value;
+  return { step, code, message, child };
+}
+
 /** Performs an action of the kind `steps`. */
 async function performAction(action, file, run) {
   const { step, id } = run;
@@ -49,24 +55,43 @@ async function performAction(action, file, run) {
       note(`end ${id}/${name}`);
       return value;
     },
-    sleep: () => step.sleep(name, action.time),
-    wait: () => step.wait(name, { timeout: action.timeout }),
-    call: () => step.call(name, job(kind), args, camelCaseKeys(options)),
-    call_many: () => step.callMany(name, job(kind), args, camelCaseKeys(options)),
+    sleep: () => step.sleep(name, "until_ms" in action ? new Date(action.until_ms) : action.time),
+    wait: () => step.wait(name, { timeout: action.timeout, signal: action.signal }),
+    wait_any: () => step.waitAny(name, action.signals, { timeout: action.timeout }),
+    call: () => step.call(name, job(kind), args, camelCaseKeys(options)).then(stepErrorAsJson),
+    call_many: async () =>
+      (await step.callMany(name, job(kind), args, camelCaseKeys(options))).map(stepErrorAsJson),
+    async call_all() {
+      const children = action.jobs.map((child) => [job(child.kind), child.args]);
+      return (await step.callAll(name, children, camelCaseKeys(options))).map(stepErrorAsJson);
+    },
+    all: () => handlers.steps({ script: action.actions, file }, run),
     together: () => Promise.all(action.actions.map(inner)),
     try: () =>
-      inner(action.action).catch((error) => {
+      inner(action.action).catch(async (error) => {
         note("caught");
-        const { step, code, message } = error;
-        return error instanceof StepError ? { step, code, message } : "other";
+        if (action.then) await inner(action.then);
+        if (action.park) throw error.toPark();
+        return error instanceof StepError ? stepErrorAsJson(error) : "other";
       }),
+    async note() {
+      const seen = await inner(action.action);
+      note(`saw ${action.label} ${JSON.stringify(seen)}`);
+      return seen;
+    },
     first() {
-      note("first");
-      const count = readFileSync(file, "utf8").match(/^first$/gm).length;
+      const own = action.label ? `first ${action.label}` : "first";
+      note(own);
+      const lines = readFileSync(file, "utf8").split("\n");
+      const count = lines.filter((line) => line === own).length;
       return inner(count <= action.times ? action.then : action.else);
     },
     value: () => action.value,
-    not_json: () => ({ at: new Date() }),
+    date: () => ({ at: new Date("2026-01-02T03:04:05Z") }),
+    not_json: () => ({ at: new Map() }),
+    read: async () => (await inner(action.action)).at,
+    truthy: async () => Boolean(await inner(action.action)),
+    pause: () => sleep(action.ms),
     throw: () => handlers.fail({ times: Infinity }, run),
     park: handlers.park,
     crash: handlers.crash,
