@@ -322,9 +322,9 @@ void web_delete_finished(struct request *r)
 /* Writes the job as a line for `muster submit --file`, without defaults. */
 static void write_export_line(struct slice job, struct buf *map, struct buf *out)
 {
-    static const char *const keys[] = {"priority",    "max_attempts",  "backoff",
-                                       "run_timeout", "total_timeout", "stall",
-                                       "meta",        "on_failure",    "discard_failed"};
+    static const char *const keys[] = {
+        "priority", "max_attempts", "backoff",    "run_timeout",    "total_timeout",
+        "stall",    "meta",         "on_failure", "discard_failed", "handle_cancelled"};
     struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
     struct map_writer line = wire_map_begin(map);

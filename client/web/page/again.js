@@ -11,7 +11,7 @@ import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
  * it gets the current defaults of its kind and queue. */
 const OPTIONS = /** @type {const} */ ([
     "priority", "max_attempts", "backoff", "run_timeout", "stall", "total_timeout", "meta",
-    "on_failure", "discard_failed"
+    "on_failure", "discard_failed", "handle_cancelled"
 ]);
 
 /** These options have no defaults, so a copy inherits each one that the old job has. */

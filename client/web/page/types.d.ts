@@ -63,6 +63,7 @@ interface Job {
     total_timeout: string | null;
     on_failure: string | null;
     discard_failed: boolean;
+    handle_cancelled: boolean;
     expires_at: string | null;
     failures: number;
     losses: number;

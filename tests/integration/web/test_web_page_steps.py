@@ -50,7 +50,7 @@ class Page(TokenCase, PageCase):
         self.assertNotIn("steps", self.get(f"/v1/jobs/{job.id}"))
 
     def test_a_saga(self):
-        job, children = SteppedJob(self, "trip"), []
+        job, children = SteppedJob(self, "trip", on_failure="undo", handle_cancelled=True), []
         job.write_step("a&b +", result={"password": "sesame", "text": "x" * 2000})
         for name, state, code, message in (("draft", "open", "given_up", "TimeoutError: slow"),
                                            ("label", "failed", "unstored", "a socket"),
