@@ -147,6 +147,15 @@ class Rails(Case):
             self.assertEqual(cases.wait(), 0, cases.out() + cases.log())
             self.assertRegex(cases.out(), r"[1-9]\d* runs, .* 0 failures, 0 errors, 0 skips")
 
+    def test_sagas(self) -> None:
+        for newer in (False, True):
+            cases = self.cluster.start(
+                f"sagas-{newer}", ["ruby", "sagas.rb"],
+                rails.ruby_environment_or_skip(*GEMS, newer=newer) | {"RAILS_ENV": "test"},
+                cwd=rails.copy_application(self.cluster.folder / "app"))
+            self.assertEqual(cases.wait(120), 0, cases.out() + cases.log())
+            self.assertRegex(cases.out(), r"[1-9]\d* runs, .* 0 failures, 0 errors, 0 skips")
+
     def check_transactions(self, newer: bool) -> None:
         rule = self.cluster.start("rule", ["ruby", "transactions.rb"],
                                   rails.ruby_environment_or_skip(*GEMS, newer=newer) |

@@ -2,9 +2,11 @@
 
 require "minitest/autorun"
 require "muster"
+require "set"
+require "timeout"
 
-# Durable steps, as far as they are Ruby's own. The conformance suite has what all libraries share.
-class StepsTest < Minitest::Test
+# The helpers of the tests below.
+class StepsCase < Minitest::Test
   # Is called by other jobs.
   class Add
     include Muster::Job
@@ -35,14 +37,16 @@ class StepsTest < Minitest::Test
     assert_equal ["parked", 1, "invalid_step"], [job.state, job.failures, job.error[:code]]
     assert_match pattern, job.error[:message]
   end
+end
 
+# Durable steps, as far as they are Ruby's own. The conformance suite has what all libraries share.
+class StepsTest < StepsCase
   def test_the_first_run_gets_what_a_replay_gets
     run_to_end do |steps|
       @seen << steps.run(:paid) { next { id: [1.0] } }.tap { _1["id"] << 2 }
       steps.sleep("nap", 1)
     end
     assert_equal [{ "id" => [1.0, 2] }] * 2, @seen
-    assert_misuse(/\Astep a: .*value\.state is of class Symbol/) { _1.run("a") { { state: :ok } } }
   end
 
   def test_a_jump_out_of_the_block_parks
@@ -158,5 +162,59 @@ class StepsTest < Minitest::Test
     id = submit { [_1.call("a", Add, 1, 2), _1.wait("b", timeout: 1)] }
     Muster.send_signal(id, :b)
     assert_equal [3, true], Muster.find(id).result!
+  end
+end
+
+# A run never contradicts an earlier one.
+class SagaTest < StepsCase
+  def test_plain_data_is_converted
+    value = { 1 => Struct.new(:state).new(:ok), on: Set[Date.new(2026, 1, 2)], at: Time.utc(2026) }
+    assert_equal({ "1" => { "state" => "ok" }, "on" => ["2026-01-02"],
+                   "at" => "2026-01-01T00:00:00.000Z" },
+                 run_to_end { _1.run("a") { value } }.result)
+    assert_equal run_to_end { _1.run("a") { Add.submit(1, 2) } }.result["id"], @jobs.all.last.id
+  end
+
+  def test_any_other_value_parks_only_when_it_is_read
+    [BasicObject.new, [].tap { _1 << _1 << _1 }, Float::NAN, "\xff", { nil => 1 }].each do |value|
+      job = run_to_end do |steps|
+        unstored = steps.run("a") { value }
+        assert_output(/step a/) { puts unstored, unstored.inspect }
+        steps.run("b") { [unstored] }
+      end
+      assert_equal "completed", job.state
+      [:size, :to_json, -> { _1 != 1 }, -> { _1 in { id: 1 } }].each do |read|
+        assert_misuse(/\Astep a: no value/) { _1.run("a") { value }.then(&read) }
+      end
+    end
+  end
+
+  def test_the_code_of_a_park_is_never_reserved
+    park = Muster::Park.new(code: "muster.unstored")
+    job = run_to_end { _1.run("a", attempts: 1) { raise park } }
+    assert_equal "Muster::StepError", job.error[:code]
+  end
+
+  def test_a_timeout_around_a_step_starts_no_compensation
+    [nil, IOError].each do |type|
+      job = run_to_end do |steps|
+        Timeout.timeout(0.05, type) { steps.run("a") { sleep } }
+      rescue StandardError
+        steps.run("undo") { @seen << 1 }
+      end
+      assert_equal ["parked", []], [job.state, @seen]
+    end
+  end
+
+  def test_the_step_of_a_killed_thread_does_not_run_again
+    assert_misuse(/\Astep a: it was given up/) do |steps|
+      Thread.new do
+        steps.run("a") { (@seen << 1) && Thread.exit }
+      rescue Muster::Halt
+        nil
+      end.join
+      steps.sleep("b", 1)
+    end
+    assert_equal [1], @seen
   end
 end

@@ -8,6 +8,7 @@ module Muster
     # The submissions that are known to share the fate of a transaction, and so can share a request.
     BY_TRANSACTION = ObjectSpace::WeakMap.new
     PQTRANS_INERROR = 3 # of libpq
+    Signal = Class.new(Submission) # waits as a job does; its args are those of `send_signal`
 
     # Active Record's connection pools, of the default handler and of the current one.
     # With legacy_connection_handling, `connected_to(role:)` swaps the handler.
@@ -34,6 +35,21 @@ module Muster
       refusals
     end
 
+    # Returns whether the signal now waits for a commit.
+    def self.defer_signal(args, after_commit)
+      return false if after_commit == false || open_connections.empty?
+      return @warned ? false : warn_of_early_signal(args[1]) if after_commit.nil?
+
+      Muster.client.job_path(args.first) # refuses a wrong ID while a rollback is still possible
+      defer([Signal.new("signal", args, { after_commit: }).tap(&:finalize_options)]) { nil }.empty?
+    end
+
+    def self.warn_of_early_signal(name)
+      @warned = true
+      warn "muster: the signal #{name} is sent before its transaction commits; pass " \
+           "after_commit: true to wait for that, or false. This is said only once."
+    end
+
     def initialize(connection, submissions)
       @connection = connection
       @submissions = submissions.each { _1.await(connection) }
@@ -46,13 +62,28 @@ module Muster
 
     # Sends the submissions, even if another record's callback has raised: the data is committed.
     def committed!(**)
-      Muster.release(@peers.slice!(0..).sort_by(&:number), @connection) unless @aborted
+      return if @aborted
+
+      signals, jobs = @peers.slice!(0..).sort_by(&:number).partition { _1.is_a?(Signal) }
+      Muster.release(jobs, @connection)
+    ensure
+      send_signals(signals.select { _1.release(@connection) }) if signals
     end
 
     def rolledback!(**) = nil
     def trigger_transactional_callbacks? = true
 
     private
+
+    # A signal that is refused must not keep the others from being sent.
+    def send_signals(signals)
+      outcomes = signals.map do |signal|
+        Muster.send_signal(*JSON.parse(signal.json), after_commit: false)
+      rescue Error => e
+        e
+      end
+      raise outcomes.grep(Error).first if outcomes.any?(Error)
+    end
 
     def add_to_transaction_peers
       @peers = (BY_TRANSACTION[@connection.current_transaction] ||= []).concat(@submissions)

@@ -113,6 +113,13 @@ module Muster
       end
     end
 
+    # Checks the ID, since it may come from an end user and must not lead to another route.
+    def job_path(id)
+      return "/v1/jobs/#{id}" if id.to_s.b.match?(/\A[0-9a-z]{13}\z/i)
+
+      raise Error, "#{id.inspect} is not the ID of a job#{id ? ID_FORMAT : WHY_NO_ID}"
+    end
+
     private
 
     def lasting_outbox = @outboxes[false]
@@ -173,13 +180,6 @@ module Muster
       wait = 0 # a retry does not wait again, or the call would time out although muster is back
       retry if e.temporary && (!once || e.unsent?) && deadline.pause_and_retry?(@http.urls.size)
       raise Error.new(e.message, code: e.code), cause: e.cause
-    end
-
-    # Checks the ID, since it may come from an end user and must not lead to another route.
-    def job_path(id)
-      return "/v1/jobs/#{id}" if id.to_s.b.match?(/\A[0-9a-z]{13}\z/i)
-
-      raise Error, "#{id.inspect} is not the ID of a job#{id ? ID_FORMAT : WHY_NO_ID}"
     end
 
     def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"

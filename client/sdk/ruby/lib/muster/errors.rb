@@ -52,12 +52,27 @@ module Muster
 
   # A step has failed for good, and raises this in every run. `code` is that of the stored error.
   class StepError < Error
-    attr_reader :step
+    attr_reader :step, :child
 
     def initialize(step, code:, message:)
       super("step #{step}: #{message}", code:)
       @step = step
+      found = /\Ajob (?<id>\w+) failed with (?<code>.*?): (?<message>.*)/m.match(message)
+      @child = JobFailure.new(found.named_captures) if found && code == "child_failed"
     end
+
+    # Raise this to park the job at once, since each retry would get the same error.
+    def to_park = Park.new(message, code:)
+  end
+
+  # Stands for the value of a step that could not be stored. Reading it parks the job.
+  class Unstored
+    def initialize(row) = @why = "step #{row[:name]}: no value was stored: #{row[:error][:message]}"
+    def to_s = "[#{@why}]"
+    alias inspect to_s
+    def respond_to_missing?(*) = false
+    def method_missing(*) = raise(Park.new(@why, code: "invalid_step"))
+    %i[== to_json as_json try deconstruct_keys].each { alias_method _1, :method_missing }
   end
 
   # Raised by a job to end its attempt in a certain way. A plain `rescue` lets it pass.

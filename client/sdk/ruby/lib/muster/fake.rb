@@ -65,7 +65,7 @@ module Muster
       settle_waiters.fetch(id) { raise Error.new("there is no job #{id}", code: "not_found") }
     end
 
-    def cancel(id) = find(id).tap(&:cancel)
+    def cancel(id) = find(id).tap { |job| job.cancel { submit_one(_1) } }
 
     # Runs the job and those that it waits for, since nobody else would.
     def wait(id, _seconds)
@@ -144,14 +144,15 @@ module Muster
     # Makes ready, or cancels, the jobs whose batches have their outcome. Returns all jobs by ID.
     def settle_waiters
       @lock.synchronize do
-        loop { break unless @jobs.each_value.any? { settle_waiter(_1) } }
+        loop { break unless @jobs.values.any? { settle_waiter(_1) } }
         @jobs
       end
     end
 
     # Returns whether the job has just stopped waiting, which may decide other batches.
     def settle_waiter(job)
-      job.waiting && job.release_or_cancel_waiter(awaited_batches(job).map(&:info))
+      job.waiting &&
+        job.release_or_cancel_waiter(awaited_batches(job).map(&:info)) { submit_one(_1) }
     end
 
     def awaited_batches(job) = job.after.map { @batches[_1] }
@@ -165,7 +166,7 @@ module Muster
       return false if !job.neither_ended_nor_running? || job.waiting || job.waits_at_step?
 
       # A collector would snooze for as long as a child is parked.
-      return awaited_batches(job).first.info.state != "parked" if job.collector?
+      return awaited_batches(job).first.info.state != "parked" if waits_for_parked_children?(job)
 
       first_in_group(job).equal?(job)
     end

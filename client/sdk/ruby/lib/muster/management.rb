@@ -37,11 +37,16 @@ module Muster
       backend.list_jobs(filter.compact, limit)
     end
 
-    # Gives `value` to the job's `wait` of this name, at once even within a transaction. Returns
-    # when the signal is stored: true, or false if the job already had it.
-    def send_signal(id, name, value = true) # rubocop:disable Style/OptionalBooleanParameter
+    # Gives `value` to the job's `wait` for this name. Returns when the signal is stored: true, or
+    # false if the job already had it. Returns nil if it waits for a commit. Other keywords are the
+    # value, as a hash without braces.
+    def send_signal(id, name, value = (bare = true), after_commit: nil, **hash)
+      raise ArgumentError, "unknown keywords: #{hash.keys.join(", ")}" unless bare || hash.empty?
+
       name = Steps.to_name(name)
-      Values.check(value, "step #{name}: the value")
+      value = Values.check(hash.empty? ? value : hash, "step #{name}: the value")
+      return if Muster.after_commit&.defer_signal([id, name, value], after_commit)
+
       !backend.send_signal(id, { name:, value: })
     end
 

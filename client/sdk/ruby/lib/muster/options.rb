@@ -11,7 +11,7 @@ module Muster
       key: %i[idempotency_key group_key unique_key],
       text: %i[backoff meta traceparent unique_until run_if],
       number: %i[priority max_attempts expect],
-      flag: %i[ordered skip_parked keep_result discard_failed after_commit],
+      flag: %i[ordered skip_parked keep_result discard_failed handle_cancelled after_commit],
       duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max],
       spool_mode: %i[spool],
       time: %i[at]

@@ -165,6 +165,9 @@ module Muster
       @steps&.close # may still raise
       @has_result = true
       result
+    rescue Snooze, Hold => e
+      @steps&.reopen_for(e)
+      raise
     ensure
       @steps&.close
       raise_if_interrupted

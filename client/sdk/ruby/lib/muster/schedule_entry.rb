@@ -6,7 +6,7 @@ module Muster
     FIELDS = %i[cron every timezone overlap catch_up catch_up_window jitter start end paused
                 description].freeze
     JOB_OPTIONS = %i[queue priority delay expires_in max_attempts backoff run_timeout stall
-                     total_timeout meta on_failure discard_failed].freeze
+                     total_timeout meta on_failure discard_failed handle_cancelled].freeze
     LIBRARY_OPTIONS = %i[sql after_commit spool].freeze
 
     class << self

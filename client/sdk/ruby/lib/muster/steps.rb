@@ -3,6 +3,7 @@
 require_relative "steps/tracker"
 require_relative "steps/call"
 require_relative "steps/collector"
+require_relative "steps/work"
 
 module Muster
   # The durable steps of a job, as one run sees them. See docs/steps.md.
@@ -10,12 +11,19 @@ module Muster
   # A step that cannot return raises Halt, and the run ends as the step has decided, whatever the
   # handler does next. Threads may share this object, but only `run` may overlap another `run`.
   class Steps
+    include Work
+
     NAME = /\A[^\p{Cc}\u202a-\u202e\u2066-\u2069]+\z/ # as in proto/model/step.h
     MAX_NAME = 128 # bytes
     # The errors that a retry would meet again.
     REFUSALS = %w[invalid too_big key_conflict].freeze
+    # The error codes by which a row tells later runs and the broker what became of a `run`.
+    CODES = %w[muster.given_up muster.unstored muster.trying muster.last_try].freeze
+    GIVEN_UP, UNSTORED, TRYING, LAST_TRY = CODES
 
     class << self
+      def given_up?(row) = row[:state] == "open" && row.dig(:error, :code) == GIVEN_UP
+
       def to_name(name)
         text = Options.to_text(name, "the name of a step").encode(Encoding::UTF_8)
         return text if text.bytesize <= MAX_NAME && text.match?(NAME)
@@ -39,6 +47,7 @@ module Muster
     # a key for other systems. Error number `attempts` is stored too, and raised as StepError.
     def run(name, attempts: nil, &work)
       perform_step(name, "run") do |row|
+        raise_again(row) if Steps.given_up?(row)
         raise Steps.misuse_error(name, "it needs a block") unless work
         unless attempts.nil? || (attempts.is_a?(Integer) && attempts.positive?)
           raise Steps.misuse_error(name, "attempts is #{attempts.inspect}; use 1 or more")
@@ -51,21 +60,34 @@ module Muster
       end
     end
 
-    # Ends this run. The job continues here after `duration`.
+    # Ends this run. The job continues here after `duration`, which may also be a Time.
     def sleep(name, duration)
-      perform_step(name, "sleep") { write_row_with_timeout(_1, duration, "the time to sleep") }
+      duration = duration.to_time - Time.now if duration in Time | DateTime
+      perform_step(name, "sleep") { write_row(_1, **timeout_of(_1, duration, "the time to sleep")) }
       nil
     end
 
-    # Returns the value of the signal of this name, or nil after the timeout.
-    def wait(name, timeout: nil)
-      perform_step(name, "wait") do |row|
-        timeout ? write_row_with_timeout(row, timeout, "timeout") : write_row(row)
+    # Returns the value of the signal, by default that of the step's name, or nil after the timeout.
+    def wait(name, signal: nil, timeout: nil)
+      return wait_any(name, [signal], timeout:)&.last if signal && signal.to_s != name.to_s
+
+      perform_step(name, "wait") { write_row(_1, **timeout_of(_1, timeout)) }
+    end
+
+    # Returns the name and the value of the first of these signals, or nil after the timeout.
+    def wait_any(name, signals, timeout: nil)
+      value = perform_step(name, "wait") do |row|
+        names = park_if_refused(name) { Array(signals).map { Steps.to_name(_1) } }
+        raise Steps.misuse_error(name, "give it 1 to 16 signals") unless names.size in 1..16
+
+        write_row(row, signals: names, **timeout_of(row, timeout))
       end
+      row = @tracker.row(name)
+      [row.dig(:signals, 0) || row[:name], value] if row[:state] == "done"
     end
 
     # Returns the result of a new job, or raises StepError. `job` is a class, or a kind whose args
-    # are the one argument. The options are those of `set`.
+    # are the one argument. The options are `timeout`, `if_failed` and those of `set`.
     def call(name, job, *args, **options)
       args = args.fetch(0, {}) unless job.is_a?(Class) || args.size > 1
       call_many(name, job, [args], **options).first
@@ -73,15 +95,21 @@ module Muster
 
     # As `call`, with a job for each element. Returns the results in the order of the list.
     def call_many(name, job, list, **options)
-      perform_step(name, "call") do |row|
-        call = park_if_refused(name) { Call.new(@run, job, list, options) }
+      call_all(name, list.is_a?(Enumerable) ? list.lazy.map { [job, _1] } : list, **options)
+    end
+
+    # As `call_many`, with elements [job, args] or [job, args, options].
+    def call_all(name, jobs, timeout: nil, if_failed: :wait, **options)
+      results = perform_step(name, "call") do |row|
+        call = park_if_refused(name) { Call.new(@run, jobs, if_failed.to_s, options) }
         # The list of an earlier run may have had jobs.
         next write_row(row, state: "done", result: []) if call.empty? && !row[:origin]
 
-        stored = write_row(row)
+        stored = write_row(row, **timeout_of(row, timeout))
         park_if_refused(name) { call.submit(stored) } if stored[:state] == "open"
         stored
       end
+      if_failed.to_s == "return" ? results.map { Call.outcome(name, _1) } : results
     end
 
     # Run and Active Job call these two when the handler ends. Tracker describes them.
@@ -94,64 +122,46 @@ module Muster
     # step, and returns the row as stored.
     def perform_step(name, type)
       row = @tracker.track_step(name, type) do |known|
-        next known unless known[:state] == "open"
+        if known[:state] == "open"
+          @run.check_stop!
+          give_up_failed_steps
+          known.merge!(@run.interruptibly { yield known })
+        end
+        raise Pause.new(snooze: "#{known[:left_ms]}ms") if known[:state] == "open"
 
-        @run.check_stop!
-        stored = @run.interruptibly { yield known }
-        stored[:state] == "open" ? raise(Pause.new(snooze: "#{stored[:left_ms]}ms")) : stored
+        Call.time_out(@run, known) if known in { type: "call", state: "timeout" }
       end
-      row[:state] == "failed" ? raise(StepError.new(row[:name], **row[:error])) : row[:result]
+      value_of(row)
     end
 
-    def run_and_store_work(row, attempts, &work)
-      start = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond)
-      result, error = call_work(row[:name], &work)
-      took_ms = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond) - start
-      return write_row(row, state: "done", result:, took_ms:) unless error
+    def value_of(row)
+      return row[:result] unless row[:state] == "failed"
+      return Unstored.new(row) if row in { type: "run", error: { code: UNSTORED } }
 
-      last = attempts && (row[:tries] + 1 >= attempts || error.is_a?(Park))
-      stored = write_row(row, state: last ? "failed" : "open",
-                              error: @run.error_code_and_message(error), took_ms:)
-      stored[:state] == "open" ? raise(error) : stored
+      @tracker.hold_back_error(row[:name])
+      raise StepError.new(row[:name], **row[:error])
     end
 
-    # Calls the step's block. Returns its value and nil, or nil and its error.
-    def call_work(name)
-      jumped = true
-      result = yield "#{@run.id}/#{name}"
-      jumped = false
-      [result, nil]
-    rescue Exception => e # rubocop:disable Lint/RescueException
-      jumped = false
-      @run.stop_reason || !@run.failure(e) ? raise : [nil, e]
-    ensure
-      # `return`, `break` and `throw` are refused, since a replay could not repeat them. A thread
-      # that is being killed also leaves the block in this way.
-      if jumped && Thread.current.status != "aborting"
-        raise Steps.misuse_error(name, "return, break or throw has left its block; use next")
-      end
-    end
+    # The field for a row's timeout. A time that is computed again after its deadline is negative.
+    def timeout_of(row, duration, what = "timeout")
+      return {} unless duration || row[:type] == "sleep"
 
-    # Stores a sleep or wait. A time that is computed again after its deadline is negative.
-    def write_row_with_timeout(row, duration, what)
       duration = 0 if duration.is_a?(Numeric) && duration.to_f.negative?
-      timeout_ms = park_if_refused(row[:name]) { Options.to_ms_text(duration, what).to_i }
-      write_row(row, timeout_ms:)
+      { timeout_ms: park_if_refused(row[:name]) { Options.to_ms_text(duration, what).to_i } }
     end
 
     # Returns the stored row, which need not be what was sent.
     def write_row(row, state: "open", **fields)
-      name, type = row.values_at(:name, :type)
-      stored = park_if_refused(name) do
-        @run.check_storable(fields[:result], "the block's value")
-        Muster.backend.write_step(@run, { name:, type:, state:, **fields })
-      end
-      @run.log("step #{name}: #{format_state_for_log(stored, fields[:took_ms])}")
+      fields.merge!(row.slice(:name, :type), state:)
+      stored = park_if_refused(row[:name]) { Muster.backend.write_step(@run, fields) }
+      state_for_log(stored, fields[:took_ms])&.then { @run.log("step #{row[:name]}: #{_1}") }
       stored
     end
 
-    def format_state_for_log(row, took_ms)
+    def state_for_log(row, took_ms)
+      return "done, but not stored: #{row[:error][:message]}" if row.dig(:error, :code) == UNSTORED
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
+      return ("given up" if Steps.given_up?(row)) if row[:type] == "run"
 
       row[:state] == "open" ? "waiting" : row[:state]
     end

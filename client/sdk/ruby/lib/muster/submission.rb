@@ -107,7 +107,7 @@ module Muster
   JobInfo = Struct.new(:id, :kind, :queue, :state, :args, :result, :error, :progress, :checkpoint,
                        :failures, :attempts, :group_key, :unique_key, :batch, :after, :meta,
                        :created_at, :run_at, :started_at, :finished_at, :ordered, :steps,
-                       keyword_init: true) do
+                       :priority, keyword_init: true) do
     # A parked job counts as ended: nothing happens to it until somebody retries it.
     def ended? = !%w[scheduled ready running].include?(state)
 

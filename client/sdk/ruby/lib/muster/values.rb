@@ -19,8 +19,7 @@ module Muster
       def check(value, name, symbol_keys: true)
         return value if plain_json?(value, 0, symbol_keys)
 
-        fault = find_fault(value, 0, symbol_keys)
-        fault ? raise(Error, "#{name}#{fault}") : value
+        (fault = find_fault(value, 0, symbol_keys)) ? raise(Error, "#{name}#{fault}") : value
       end
 
       # A deep copy, as the value would arrive after JSON.
@@ -104,6 +103,7 @@ module Muster
         when Float then " is #{value}, which JSON lacks" unless value.finite?
         when Array, Hash then find_fault_within(value, depth, symbol_keys)
         when nil, true, false then nil
+        when Unstored then " is #{value}"
         else " is of class #{value.class}, which JSON lacks; use a string, number, array or hash"
         end
       end

@@ -71,11 +71,12 @@ class Script
   def do_together(action)
     threads = action["actions"].map do |one|
       Thread.new do
-        Thread.current.report_on_exception = false
-        perform(one)
+        [perform(one), nil]
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        [nil, e] # or it would abort the subject
       end
     end
-    threads.map(&:value)
+    threads.lazy.map(&:value).map { |value, error| error ? raise(error) : value }.to_a
   end
 
   def do_try(action)
@@ -90,8 +91,9 @@ class Script
 
   # Performs `then` the first `times` times that the job gets here, and later `else`.
   def do_first(action)
-    append_note("first")
-    perform(action[File.readlines(@file).count("first\n") <= action["times"] ? "then" : "else"])
+    line = ["first", *action["label"]].join(" ")
+    append_note(line)
+    perform(action[File.readlines(@file).count("#{line}\n") <= action["times"] ? "then" : "else"])
   end
 
   def do_value(action) = action["value"]

@@ -88,6 +88,7 @@ module Muster
         end
         @state = state
         @resume_at = at
+        @retried_error = $! # rubocop:disable Style/SpecialGlobalVars
         nil
       end
 
@@ -95,7 +96,7 @@ module Muster
 
       def checkpoint_and_snooze
         run.save_checkpoint({ "active_job" => @state })
-        raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max
+        raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max, cause: @retried_error
       end
 
       # A job with steps stays where it is, since a new job would repeat them. So does one that

@@ -71,29 +71,29 @@ module Muster
       end
 
       # Makes the job ready, or cancels it, if its batches say so. Returns whether its wait is over.
-      def release_or_cancel_waiter(batches)
+      def release_or_cancel_waiter(batches, &submit)
         code = waiter_verdict(batches) or return false
         self.waiting = false
         self.state = code == "go" ? "ready" : "cancelled"
         self.error = { code:, message: nil } unless code == "go"
+        handle_cancel(code, &submit) if code == "batch_failed"
         true
       end
 
-      def cancel
+      def cancel(&submit)
         raise Error.new("job #{id} is completed", code: "wrong_state") if state == "completed"
 
         self.waiting = false
         return @run.stop("cancel") if @run
 
+        handle_cancel("cancelled", &submit) unless ended?
         self.state = "cancelled"
       end
 
       # Runs one attempt, and returns its error or nil. If the job has failed for good, the block
       # gets the Submission of its failure handler.
       def run_attempt(&submit)
-        unless collector? || Muster.handlers.key?(kind)
-          raise Error, "there is no job #{kind}; load its class"
-        end
+        raise Error, "there is no job #{kind}; load its class" unless handled?
 
         awaited&.merge!(state: "done", ended_at: Time.now) if awaited in { type: "sleep" }
         self.state = "running"
@@ -103,15 +103,21 @@ module Muster
         answer = @run.perform
         answer = { discard: true } if @run.stop_reason && !answer.key?(:ok)
         apply_answer(*answer.first)
+        handle_cancel(&submit) if answer[:discard]
         fail_for_good(&submit) if state == "parked"
         @run.error.tap { @run = nil }
       end
 
       private
 
+      def handled? = collector? || Muster.handlers.key?(kind)
       def grouped_by_unique_key? = unique_key && !options[:group_key]
 
-      def fail_for_good
+      def handle_cancel(code = @run.stop_reason ? "cancelled" : "discarded", &submit)
+        fail_for_good({ code:, message: "" }, &submit) if options[:handle_cancelled]
+      end
+
+      def fail_for_good(error = self.error)
         self.state = "cancelled" if options[:discard_failed]
         return if options[:on_failure] in nil | "none"
 

@@ -9,8 +9,10 @@ module Muster
       def write_step(run, fields)
         job = find(run.id)
         @lock.synchronize do
+          check_signals(job, fields) if fields[:signals]
           row = job.step(fields[:name]) || job.add_step(fields[:name], fields[:type])
           update_row(row, fields) if row[:state] == "open"
+          take_signal(job, row)
           job.awaited = row if row[:state] == "open" && row[:type] != "run"
           copy_row(row)
         end
@@ -22,10 +24,11 @@ module Muster
         closed = { state: fields[:error] ? "failed" : "done", error: fields[:error],
                    result: Values.copy(fields[:value]) }
         row = job.step(name)
-        return true if row && row[:type] != "run" && row >= closed
+        return true if row && row[:type] != "run" && !row[:signals] && row >= closed
 
         check_step_accepts_signal(job, name, row)
         (row || job.add_step(name, "wait")).merge!(closed, ended_at: Time.now)
+        job.steps.each { take_signal(job, _1) }
         run_inline if inline && !Muster.current_run
         false
       end
@@ -34,10 +37,37 @@ module Muster
 
       def copy_row(row) = { **row, result: Values.copy(row[:result]), left_ms: 0 }
 
+      def waits_for_parked_children?(job)
+        job.collector? && !job.args["if_failed"] &&
+          Muster::Steps::Collector.awaited?(job.args, job.after.first)
+      end
+
+      def untaken(job, names)
+        names - job.steps.flat_map { _1[:signals] if _1 in { state: "done" | "failed" } }
+      end
+
+      def check_signals(job, fields)
+        name, names = fields.values_at(:name, :signals)
+        steps = job.steps.reject { _1[:type] == "wait" }.map { _1[:name] }
+        raise Error, "a signal has the name of a step; rename it" if names.intersect?(steps << name)
+        raise Error, "other waits have taken all of its signals" if untaken(job, names).empty?
+      end
+
+      # Closes a wait with the first of its signals that has come.
+      def take_signal(job, row)
+        return unless row in { state: "open", signals: }
+
+        names = untaken(job, signals)
+        sent = job.steps.find { names.include?(_1[:name]) && (_1 in { state: "done" | "failed" }) }
+        row.merge!(sent.slice(:state, :result, :error, :ended_at), signals: [sent[:name]]) if sent
+      end
+
       def update_row(row, fields)
+        counted = fields.dig(:error, :code) == Muster::Steps::GIVEN_UP ||
+                  Muster::Steps::CODES.include?(row.dig(:error, :code))
         row.merge!(state: fields[:state], result: Values.copy(fields[:result]),
-                   error: fields[:error])
-        row[:tries] += 1 if row[:type] == "run"
+                   error: fields[:error], **fields.slice(:signals))
+        row[:tries] += 1 if row[:type] == "run" && !counted
         row[:until] ||= Time.now + (fields[:timeout_ms] / 1000r) if fields[:timeout_ms]
         row[:ended_at] = Time.now unless row[:state] == "open"
       end
@@ -47,7 +77,7 @@ module Muster
           if job.ended? && job.state != "parked" then ["wrong_state", "the job is #{job.state}"]
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
             ["too_late", "its time is over"]
-          elsif row in { type: "run" } | { state: "done" | "failed" }
+          elsif row in { type: "run" } | { signals: Array } | { state: "done" | "failed" }
             ["key_conflict", "it has another value, or is of the type run"]
           end
         raise Error.new("step #{name}: #{problem}", code:) if code

@@ -4,11 +4,36 @@ module Muster
   class Steps
     # The jobs of a `call`: the children in a batch, and a Collector that waits for that batch.
     class Call
-      def initialize(run, job, list, options)
+      MODES = %w[wait throw return].freeze
+
+      # Cancels the children of a call that has timed out, and fails its row once they have ended.
+      def self.time_out(run, row)
+        children = Muster.list_jobs(batch: "#{run.id}/#{row[:origin]}", limit: 1 << 30)
+        stopping = children.reject do |child|
+          child.ended? || Muster.cancel(child.id).ended?
+        rescue Error => e
+          Collector::OBSOLETE.include?(e.code) || raise
+        end
+        raise Pause.new(snooze: "500ms") if stopping.any?
+
+        row.merge!(state: "failed", error: { code: "timeout", message: "the call has timed out" })
+      end
+
+      # Returns a child's result, or the StepError for which it stands.
+      def self.outcome(name, result)
+        error = result[Collector::ERROR] if result.is_a?(Hash) && (result.values in [Hash])
+        error ? StepError.new(name.to_s, code: error["code"], message: error["message"]) : result
+      end
+
+      def initialize(run, list, if_failed, options)
         raise Error, "the list is of class #{list.class}; use an array" unless list in Enumerable
+        raise Error, "if_failed must be one of #{MODES.join(", ")}" unless MODES.include?(if_failed)
 
         @run = run
-        @children = list.map { build_submission(job, _1, options) }.to_a
+        @if_failed = if_failed unless if_failed == "wait"
+        # A parked child could be retried after its caller has compensated for it.
+        options = { discard_failed: true, **options } if @if_failed
+        @children = list.map { build_submission(options, *_1) }.to_a
         return unless @children.any? { in_callers_group?(_1.options) } && ordered_caller?
 
         raise Error, "it would wait forever for a job in its own ordered group; use another group"
@@ -27,13 +52,14 @@ module Muster
                                sql: nil)
         end
         ids = SubmitManyError.raise_if_any(Muster.submit_all(@children)).map(&:id)
-        Collector.submit({ id: @run.id, name: row[:name], ids: }, @run.queue, batch)
+        args = { id: @run.id, name: row[:name], ids:, if_failed: @if_failed }.compact
+        Collector.submit(args, batch, queue: @run.queue, priority: Muster.find(@run.id).priority)
       end
 
       private
 
-      def build_submission(job, args, options)
-        options = options.transform_keys(Job::Submitter::ALIASES)
+      def build_submission(shared, job, args = {}, own = {})
+        options = shared.merge(own).transform_keys(Job::Submitter::ALIASES)
         return job.muster_submission(args, **options) if job.respond_to?(:muster_submission)
         raise Error, "#{job} is no job; use a job's class or a kind" unless job in String | Symbol
 

@@ -7,6 +7,7 @@ module Muster
     module Collector
       KIND = "muster.collect"
       HIDDEN = "[hidden]"
+      ERROR = "muster.error" # the key that marks a failed child among the results
       # A queue's default limits must not end a collector, or the caller would wait forever.
       OPTIONS = { run_if: :ended, expires_in: "3650d", total_timeout: "3650d",
                   max_attempts: 1000 }.freeze
@@ -16,29 +17,56 @@ module Muster
       OBSOLETE = %w[wrong_state too_late key_conflict not_found gone].freeze
 
       class << self
-        def submit(args, queue, batch)
-          job = Submission.new(KIND, args, { queue:, after: batch, expect: args[:ids].size,
-                                             idempotency_key: batch, **OPTIONS })
+        def submit(args, batch, **options)
+          job = Submission.new(KIND, args, { after: batch, expect: args[:ids].size,
+                                             idempotency_key: batch, **options, **OPTIONS })
           SubmitManyError.raise_if_any(Muster.backend.submit([job.tap(&:finalize_options)]))
         end
 
         def perform(run)
-          id, name, ids = run.args.values_at("id", "name", "ids")
+          id, name, ids, if_failed = run.args.values_at("id", "name", "ids", "if_failed")
           batch = run.after.first
           origin = batch.delete_prefix("#{id}/")
-          signal_caller(id, name:, origin:, value: read_results(batch, ids))
+          signal_caller(id, name:, origin:, **read_outcome(batch, ids, if_failed))
+        rescue Snooze
+          raise if awaited?(run.args, batch)
         rescue Error => e
           raise unless FAILURES.include?(e.code)
 
           signal_caller(id, name:, origin:, error: { code: e.code, message: e.message })
         end
 
+        # Whether the caller still waits for this call, as a parked one does.
+        def awaited?(args, batch)
+          job = find_job(args["id"])
+          (!job.ended? || job.state == "parked") &&
+            job.steps.any? { _1[:state] == "open" && batch == "#{job.id}/#{_1[:origin]}" }
+        end
+
         private
 
-        def read_results(batch, ids)
-          fail_or_snooze_unless_completed(Muster.batch(batch))
+        def find_job(id)
+          Muster.find(id)
+        rescue Error => e
+          (e.code in "not_found" | "gone") ? JobInfo.new(state: "gone") : raise
+        end
+
+        def error_of_child(id)
+          job = find_job(id)
+          raise Snooze, "1s" if !job.ended? || job.state == "completed" # it was retried meanwhile
+
+          why = "#{job.dig(:error, :code) || job.state}: #{job.dig(:error, :message)}"
+          { code: "child_failed", message: "job #{id} failed with #{why}" }
+        end
+
+        def read_outcome(batch, ids, if_failed)
+          fail_or_snooze_unless_completed(Muster.batch(batch)) unless if_failed
           kept = Muster.batch_results(batch).to_h { [_1.id, _1] }
-          ids.map { |id| kept[id]&.result.tap { check_not_masked(_1, id) } }
+          errors = (if_failed ? ids - kept.keys : []).to_h { [_1, error_of_child(_1)] }
+          return { error: errors.values.first } if errors.any? && if_failed == "throw"
+
+          ids.each { check_not_masked(kept[_1]&.result, _1) }
+          { value: ids.map { errors[_1] ? { ERROR => errors[_1] } : kept[_1]&.result } }
         rescue Error => e
           # A broker whose disk was nearly full has dropped the results, so a retry cannot help.
           e.code == "disk_reserve" ? raise(Error.new(e.message, code: "batch_failed")) : raise

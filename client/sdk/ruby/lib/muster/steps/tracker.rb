@@ -6,6 +6,8 @@ module Muster
     # with which the run has to end. It enforces the rules on where a step may stand.
     class Tracker
       MAX_STEPS = 1000
+      TURN = 0.05 # seconds in which another thread may begin its next step
+      JUMPED = "return, break, throw or a Timeout around it has left its block; use next"
 
       def initialize(run)
         @run = run
@@ -13,30 +15,54 @@ module Muster
         @idle = ConditionVariable.new
         @used = {}
         @active = {} # the rows of the steps in progress, by fiber
+        @held = [] # the names of the steps whose StepError is held back
+        @received = {}.compare_by_identity
       end
 
-      # Yields the step's row, and returns the block's value. Raises Halt instead if the run has to
-      # end: because the block has raised, or another step has.
+      def row(name) = @rows[Steps.to_name(name)]
+      def key(name) = "#{[@run.id, *@rows.dig("muster.keys", :result)].join(".")}/#{name}"
+      # The rows of the steps whose errors have reached the handler, by those errors.
+      def received = @lock.synchronize { @received.dup }
+
+      # Yields the step's row, and returns it. Raises Halt instead if the run has to end:
+      # because the block has raised, or another step has.
       def track_step(name, type)
+        @threaded = true unless Muster.current_run
         begin
           row = @lock.synchronize { begin_step(name, type) }
-          value = yield row if row
+          @lock.synchronize { await_given_up_steps(row) } if row in { state: "open" }
+          yield row if row && !@ending
+          finished = true
         rescue Exception => e # rubocop:disable Lint/RescueException
-          @lock.synchronize { @ending ||= e }
+          finished = true
         ensure
-          ending = @lock.synchronize { end_step(row) }
+          ending = @lock.synchronize { end_step(row, finished || !row ? e : error_for_jump(row)) }
+          halt(name, ending) if ending && Thread.current.status != "aborting"
         end
-        return value if row && !ending
+        row && !ending ? row : halt(name, ending)
+      end
 
-        raise Halt, "the run ends at step #{Values.to_utf8(name)}", cause: ending
+      # Returns once no step runs, so that the handler may compensate. Several return in the order
+      # of their names, which is the same in each run.
+      def hold_back_error(name)
+        @lock.synchronize do
+          @held << name
+          nil until @ending || (quiet_for_a_turn? && @held.min == name)
+          halt(name, @ending) if @ending
+        ensure
+          @held.delete(name)
+          @idle.broadcast
+        end
       end
 
       # Waits for the steps in other threads, and raises the exception with which the run has to
       # end, if any. An error is raised only once, since `retry_on` may handle it.
       def join_and_raise_ending
         @lock.synchronize do
-          @idle.wait(@lock) until @active.empty?
+          @idle.wait(@lock) until @active.empty? && @held.empty?
           ending = @ending or return
+          @lock.sleep(TURN) if @threaded && !ending.is_a?(Pause) # halts threads between two steps
+          @received[ending] = @ending_row
           @ending = nil unless ending.is_a?(Pause)
           raise ending, cause: ending.cause
         end
@@ -49,6 +75,32 @@ module Muster
       end
 
       private
+
+      def halt(name, cause) = raise(Halt, "the run ends at step #{Values.to_utf8(name)}", cause:)
+
+      def quiet_for_a_turn?
+        @idle.wait(@lock) until @active.empty?
+        before = [@used.size, @held.size]
+        @lock.sleep(@threaded ? TURN : 0)
+        before == [@used.size, @held.size]
+      end
+
+      # A step that was given up halts its siblings in each run, so they let it go first. The wait
+      # is limited, since a deploy may have removed that step.
+      def await_given_up_steps(row)
+        ahead = @rows.values.select { Steps.given_up?(_1) } - @received.values
+        return if ahead.empty? || ahead.include?(row)
+
+        @lock.sleep(TURN) until @ending || (@patience ||= HTTP::Deadline.new(1)).over?
+      end
+
+      # A replay could not repeat a jump out of a step. A killed thread only gives up its step.
+      def error_for_jump(row)
+        return Steps.misuse_error(row[:name], JUMPED) unless Thread.current.status == "aborting"
+
+        @received[Halt.new("its thread was killed")] = row
+        nil
+      end
 
       # Returns the step's row, or nil if it must not begin.
       def begin_step(name, type)
@@ -65,7 +117,9 @@ module Muster
         @used[name] = row
       end
 
-      def end_step(row)
+      def end_step(row, error)
+        @ending_row = row unless @ending
+        @ending ||= error
         @idle.broadcast if row && @active.delete(Fiber.current)
         @ending
       end

@@ -174,7 +174,7 @@ module Shop
       steps = Muster.current_run.steps
       case how
       when "transaction" then User.transaction { steps.run(name) { 1 } }
-      when "record" then steps.run(name) { User.new }
+      when "record" then steps.run(name) { User.new }.name
       when "attempts" then steps.run(name, attempts: 1) { raise KeyError }
       else steps.run(name) { raise how.constantize, name }
       end
