@@ -1,23 +1,62 @@
 """The jobs of a step that calls others: its children, and the collector of their results."""
 from __future__ import annotations
 
+import re
+import sys
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from ._client import Submission, _submit_to_fake, batch_results, get_batch, submit_many
+from ._api import list_jobs
+from ._client import (
+    Submission, _submit_to_fake, batch_results, cancel, get_batch, get_job, submit_many,
+)
 from ._config import config
-from ._errors import InvalidError, MusterError, Snooze
+from ._errors import InvalidError, MusterError, Snooze, StepError
 from ._http import request
+from ._info import JobFailure, JobInfo
 from ._job import Job
 from ._rows import send_signal_body
 from ._run import COLLECTOR_KIND, Run, current
-from ._values import to_json
+from ._values import load_result, to_json
 
 # A queue's default limits must not end a collector, or its caller would wait forever.
 _NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
 _TEMPORARY_CODES = "unreachable", "no_broker", "shard_away", "shutting_down", "busy", "timeout"
-_NO_RESULTS = "batch_failed", "hidden_result", "invalid", "invalid_result", "too_big"
+_NO_RESULTS = ("batch_failed", "child_failed", "hidden_result", "invalid", "invalid_result",
+               "too_big")
 _NO_LONGER_WAITING = "not_found", "gone", "wrong_state", "too_late", "key_conflict"
+_ERROR_KEY = "muster.error"  # marks a child's error in the list of results
+_CHILD_FAILED = re.compile(r"job (\w+) failed with (.*?): (.*)", re.DOTALL)
+
+
+def to_step_error(name: str, error: dict[str, str]) -> StepError:
+    code, message = error["code"], error["message"]
+    child = _CHILD_FAILED.match(message) if code == "child_failed" else None
+    return StepError(name, code, message, JobFailure(*child.groups()) if child else None)
+
+
+def load_outcome(name: str, if_failed: str, data: Any, child: Submission[Any] | None) -> Any:
+    if if_failed == "return" and isinstance(data, dict) and _ERROR_KEY in data:
+        return to_step_error(name, data[_ERROR_KEY])
+    return load_result(data, child.result_type, f"the result of {child.kind}") if child else data
+
+
+def _unless_gone(ask: Callable[[str], JobInfo], id: str) -> JobInfo | None:
+    try:
+        return ask(id)
+    except MusterError as error:
+        if error.code not in _NO_LONGER_WAITING:
+            raise
+        return None
+
+
+def cancel_children(batch: str) -> None:
+    """Snoozes until they have stopped, so that none works on beside the caller's compensation."""
+    jobs = [_unless_gone(cancel, job.id) for job in list_jobs(batch=batch, limit=sys.maxsize)
+            if not job.ended]
+    if any(job and not job.ended for job in jobs):
+        raise Snooze("1s")
 
 
 def check_child(child: object) -> Submission[Any]:
@@ -45,7 +84,8 @@ def _is_job_ordered(id: str) -> bool:
     return request("GET", f"/v1/jobs/{id}", lambda job: bool(job.get("ordered")))
 
 
-def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission[Any]]) -> None:
+def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission[Any]],
+                     if_failed: str) -> None:
     """Submits the children and the collector, unless an earlier run has.
 
     It retries while muster is unreachable.
@@ -55,7 +95,8 @@ def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission
         try:
             if not _is_batch_sealed(batch):
                 _refuse_own_ordered_group(run, children)
-                _submit_collector(run, name, batch, _submit_children(batch, children))
+                ids = _submit_children(batch, children, if_failed)
+                _submit_collector(run, name, batch, ids, if_failed)
             return
         except MusterError as error:
             if error.code == "key_conflict":
@@ -76,8 +117,10 @@ def _is_batch_sealed(batch: str) -> bool:
         return False
 
 
-def _submit_children(batch: str, children: list[Submission[Any]]) -> list[str]:
-    members = [replace(child, options=child.options | {
+def _submit_children(batch: str, children: list[Submission[Any]], if_failed: str) -> list[str]:
+    # Once the caller has handled a failure, nobody must retry the child.
+    defaults = {} if if_failed == "wait" else {"discard_failed": True}
+    members = [replace(child, options=defaults | child.options | {
         "batch": batch, "keep_result": True, "idempotency_key": f"{batch}/{number}"})
         for number, child in enumerate(children, 1)]
     # An inline fake must not run them here, where their errors would become the caller's.
@@ -88,24 +131,32 @@ def _submit_children(batch: str, children: list[Submission[Any]]) -> list[str]:
     return [each.id for each in sent]
 
 
-def _submit_collector(run: Run, name: str, batch: str, ids: list[str]) -> None:
+def _submit_collector(run: Run, name: str, batch: str, ids: list[str], if_failed: str) -> None:
     """Submits the collector without the application's hooks, which might change its queue."""
-    job = {"kind": COLLECTOR_KIND, "args": {"id": run.id, "name": name, "ids": ids},
+    mode = {} if if_failed == "wait" else {"if_failed": if_failed}
+    job = {"kind": COLLECTOR_KIND, "args": {"id": run.id, "name": name, "ids": ids, **mode},
            "queue": run.queue, "after": [batch], "expect": len(ids), "run_if": "ended",
-           "idempotency_key": batch, **_NO_LIMITS}
+           "idempotency_key": batch, "priority": get_job(run.id).priority, **_NO_LIMITS}
     if config.fake:
         config.fake._store_jobs([job])
     else:
         request("POST", "/v1/jobs", dict, body=job)
 
 
-def _read_child_results(batch: str, ids: list[str]) -> list[Any]:
+def _describe_failure(id: str) -> dict[str, str]:
+    job = _unless_gone(get_job, id)
+    error = job and job.error or {"code": job.state if job else "gone"}
+    message = f"job {id} failed with {error['code']}: {error.get('message') or 'it has no result'}"
+    return {"code": "child_failed", "message": message}
+
+
+def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]:
     """Returns the children's results in the order of `ids`. Snoozes while one is parked."""
     info = get_batch(batch)
-    if info.lost or info.state == "failed":
+    if if_failed == "wait" and (info.lost or info.state == "failed"):
         raise MusterError(f"a job of batch {batch} was cancelled, expired or deleted",
                           "batch_failed")
-    if info.state != "completed":
+    if info.pending or if_failed == "wait" and info.state != "completed":
         raise Snooze("1m")  # somebody may retry the parked job
     try:
         results = dict(batch_results(batch))
@@ -113,6 +164,10 @@ def _read_child_results(batch: str, ids: list[str]) -> list[Any]:
         if error.code == "disk_reserve":  # the results were dropped for good
             error.code = "batch_failed"
         raise
+    for id in (id for id in ids if id not in results):
+        if if_failed != "return":
+            raise MusterError(**_describe_failure(id))
+        results[id] = {_ERROR_KEY: _describe_failure(id)}
     if hidden := next((id for id in ids if '"[hidden]"' in to_json(results[id])), None):
         raise MusterError(f"`muster web --hide` masks a key in the result of job {hidden}; "
                           "rename that key", "hidden_result")
@@ -128,10 +183,17 @@ def _signal_caller(id: str, name: str, **outcome: object) -> None:
             raise
 
 
-def _run_collector(id: str, name: str, ids: list[str], **newer: object) -> None:
+def _run_collector(id: str, name: str, ids: list[str], if_failed: str = "wait",
+                   **newer: object) -> None:
     """Closes the step `name` of the job `id` with the results of its children."""
     try:
-        _signal_caller(id, name, value=_read_child_results(current().after[0], ids))
+        _signal_caller(id, name, value=_read_child_results(current().after[0], ids, if_failed))
+    except Snooze:
+        caller = _unless_gone(get_job, id)
+        steps = caller.steps if caller and (caller.state == "parked" or not caller.ended) else []
+        if any(step.state == "open" and [f"{id}/{step.origin}"] == current().after
+               for step in steps):
+            raise
     except MusterError as error:
         if error.code not in _NO_RESULTS:
             raise

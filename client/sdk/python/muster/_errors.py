@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 if TYPE_CHECKING:
     from ._client import Submitted
-    from ._info import JobInfo
+    from ._info import JobFailure, JobInfo
     from ._options import Duration
 
 
@@ -61,12 +61,18 @@ class JobFailedError(MusterError):
 class StepError(MusterError):
     """The step named `step` has failed for good, and raises this in every run.
 
-    `code` is that of its last error, such as the name of the class.
+    `code` is that of its last error, such as the name of the class. `child` is a call's failed job.
     """
 
-    def __init__(self, step: str, code: str, message: str) -> None:
+    def __init__(self, step: str, code: str, message: str, child: JobFailure | None = None) -> None:
         super().__init__(f"step {step}: {message}", code)
-        self.step = step
+        self.step, self.child = step, child
+
+    def to_park(self) -> Park:
+        """Returns a Park to raise in its place, since a retry would only replay this error."""
+        park = Park(str(self), self.code)
+        park.__cause__ = self
+        return park
 
 
 class Park(Exception):

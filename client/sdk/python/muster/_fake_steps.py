@@ -8,7 +8,7 @@ from typing import Any
 
 from ._errors import MusterError
 from ._info import JobInfo, StepInfo
-from ._journal import Row
+from ._journal import GIVEN_UP, LAST_TRY, TRYING, Row, run_error_code
 
 
 class FakeSteps:
@@ -25,11 +25,16 @@ class FakeSteps:
             raise MusterError(f"step {step.name}: it was stored as {step.type}; rename it")
         if step.state != "open":
             return _as_row(step)
-        if step.type == "run":
+        is_counted = run_error_code(vars(step)) in (TRYING, LAST_TRY, GIVEN_UP)
+        if step.type == "run" and not is_counted:
             step.tries += 1
         if step.type == "run" or change["state"] != "open":
             _set_outcome(step, change["state"], change.get("result"), change.get("error"))
-        else:
+        elif "signals" in change:
+            step.signals = change["signals"]
+            self._check_signals(id, step.name, change["signals"])
+            self._take_signal(id, step)
+        if step.type != "run" and step.state == "open":
             self.awaited[id] = step
         if "timeout_ms" in change and not step.until:
             step.until = datetime.now(timezone.utc) + timedelta(milliseconds=change["timeout_ms"])
@@ -43,18 +48,36 @@ class FakeSteps:
         job, name = self._find_job(id), signal["name"]
         outcome = signal.get("value"), signal.get("error")
         if any(step.name == name and step.type != "run" and step.state in ("done", "failed")
-               and (step.result, step.error) == outcome for step in job.steps):
+               and not step.signals and (step.result, step.error) == outcome for step in job.steps):
             return True
         if job.ended and job.state != "parked":
             raise MusterError(f"step {name}: job {id} is {job.state}", "wrong_state")
         step = self._find_or_add_step(id, name, "wait")
         if step.state == "timeout":
             raise MusterError(f"step {name}: it has timed out", "too_late")
-        if step.state != "open" or step.type == "run":
+        if step.state != "open" or step.type == "run" or step.signals:
             raise MusterError(f"step {name}: it has another value", "key_conflict")
         _set_outcome(step, "failed" if "error" in signal else "done", *outcome)
+        for wait in job.steps:
+            self._take_signal(id, wait)
         self.wake_if_step_closed(id)
         return False
+
+    def _taken_signals(self, id: str) -> set[str]:
+        return {step.signals[0] for step in self._find_job(id).steps
+                if step.signals and step.state in ("done", "failed")}
+
+    def _check_signals(self, id: str, name: str, signals: list[str]) -> None:
+        steps = {step.name for step in self._find_job(id).steps if step.type != "wait"} | {name}
+        if steps.intersection(signals) or self._taken_signals(id).issuperset(signals):
+            raise MusterError(f"step {name}: its signals name a step, or are all taken")
+
+    def _take_signal(self, id: str, wait: StepInfo) -> None:
+        for step in self._find_job(id).steps if wait.state == "open" else ():
+            if (step.name in (wait.signals or ()) and step.state in ("done", "failed")
+                    and step.name not in self._taken_signals(id)):
+                wait.signals = [step.name]
+                _set_outcome(wait, step.state, step.result, step.error)
 
     def wake_if_step_closed(self, id: str) -> None:
         """Makes the job ready if it has snoozed for a step that is now closed."""

@@ -34,6 +34,7 @@ class StepInfo:
     started_at: datetime | None = None
     ended_at: datetime | None = None
     until: datetime | None = None
+    signals: list[str] | None = None  # those that a wait takes, or the one that it took
 
 
 @dataclass

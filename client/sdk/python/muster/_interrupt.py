@@ -38,14 +38,18 @@ def _call_for_run(run: Run, future: list[Any], func: Callable[..., Any], *args: 
 _HANDLER_CALLS = Run._call_handler.__code__, Run._await_handler.__code__, _call_for_run.__code__
 
 
-def _list_awaiting_frames(run: Run) -> list[FrameType]:
-    """The stack of the run's task from the innermost frame, if it has one that is suspended."""
-    frames: list[FrameType] = []
-    awaited: Any = (task := run._task) and task.get_coro()
+def list_awaiting_coroutines(task: Any) -> list[Any]:
+    """The stack of a suspended task, from the innermost coroutine."""
+    coroutines: list[Any] = []
+    awaited = task and task.get_coro()
     while getattr(awaited, "cr_frame", None) and not awaited.cr_running:
-        frames.insert(0, awaited.cr_frame)
+        coroutines.insert(0, awaited)
         awaited = awaited.cr_await
-    return frames
+    return coroutines
+
+
+def _list_awaiting_frames(run: Run) -> list[FrameType]:
+    return [frame for one in list_awaiting_coroutines(run._task) if (frame := one.cr_frame)]
 
 
 def _list_thread_frames(thread: Any) -> list[FrameType]:

@@ -1,8 +1,10 @@
 """What one run knows of its job's steps: their rows, which are running, and how the run ends."""
 from __future__ import annotations
 
+import asyncio
 import threading
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
 from typing import Any
@@ -10,6 +12,30 @@ from typing import Any
 from ._errors import InvalidError, Snooze
 
 Row = dict[str, Any]  # a step, as muster's JSON has it
+
+# Error codes by which a row remembers more than its state.
+TRYING, LAST_TRY = "muster.trying", "muster.last_try"
+GIVEN_UP, UNSTORED = "muster.given_up", "muster.unstored"
+
+
+def run_error_code(row: Row | None) -> str | None:
+    return row["error"]["code"] if row and row["type"] == "run" and row.get("error") else None
+
+
+def current_task() -> Any:
+    return asyncio._get_running_loop() and asyncio.current_task()
+
+
+class StepTask:
+    """The task that is in a step. `cancel` has arrived while the step could not give way."""
+
+    def __init__(self) -> None:
+        self.cancel: BaseException | None = None
+        self._count_cancels = getattr(current_task(), "cancelling", int)  # from Python 3.11 on
+        self._earlier_cancels = self._count_cancels()
+
+    def is_cancelled(self) -> bool:
+        return bool(self.cancel or self._count_cancels() > self._earlier_cancels)
 
 
 class Journal:
@@ -24,6 +50,12 @@ class Journal:
         self.ending: Exception | None = None  # replaces whatever the handler returns or raises
         self.has_worked = False
         self.is_closed = False  # the handler has ended
+        self.began = time.monotonic()
+        self.tasks: dict[Any, StepTask] = {}
+        # Steps whose exception went to the handler: its text, and whether a task can have got it.
+        self.aborted: dict[str, tuple[str, Callable[[Any], bool]]] = {}
+        self.cancels: dict[BaseException, str] = {}  # the step that each has ended
+        self.held: set[str] = set()  # steps whose StepError waits for the other steps
         self._names: set[str] = set()
         self._running: dict[str, str] = {}  # the type, by name
         self._lock = threading.Lock()

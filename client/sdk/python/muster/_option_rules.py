@@ -22,7 +22,8 @@ _RANGES = {**dict.fromkeys(DURATIONS, (1, _TEN_YEARS)), "delay": (0, _TEN_YEARS)
            "run_timeout": (1, 2**32 - 2), "stall": (1, 2**32 - 2), "priority": (0, 9),
            "max_attempts": (1, 10**6), "expect": (0, 10**12)}
 _PATTERNS = {
-    **dict.fromkeys(("ordered", "skip_parked", "keep_result", "discard_failed"), "true|false"),
+    **dict.fromkeys(("ordered", "skip_parked", "keep_result", "discard_failed", "handle_cancelled"),
+                    "true|false"),
     "unique_until": "started|ended", "run_if": "completed|ended|failed", "on_failure": NAME.pattern,
     "backoff": "(exponential|linear|fixed)(:[^:]{1,31}){1,2}",
     "traceparent": r"(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}",

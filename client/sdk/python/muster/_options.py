@@ -38,6 +38,7 @@ class JobOptions(TypedDict, total=False):
     debounce_max: Duration
     on_failure: str | None
     discard_failed: bool | None
+    handle_cancelled: bool | None
     spool: SpoolMode | None
     sql: bool | None
 

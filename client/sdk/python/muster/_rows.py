@@ -2,19 +2,20 @@
 from __future__ import annotations
 
 import json
+import logging
 import re
+import sys
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from functools import cache, partial
+from typing import Any
 
 from ._client import _job_path, make_async_twin
 from ._config import config
 from ._errors import InvalidError, MusterError
 from ._http import Call, Failure, request
 from ._journal import Row
+from ._run import Run, running
 from ._values import dump, to_json
-
-if TYPE_CHECKING:
-    from ._run import Run
 
 _NAME_MAX = 128  # bytes
 _NAME = re.compile("[^\0-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]+")
@@ -26,6 +27,17 @@ class Signalled:
     """A signal that muster has stored. It is a `duplicate` if the job already had it."""
 
     duplicate: bool
+
+
+def list_atomic_blocks(run: Run | None = None) -> list[Any]:
+    """Django's open atomic blocks in this thread, except a TestCase's and those around `run`."""
+    db = sys.modules.get("django.db")
+    if not db or sys.modules["django"].VERSION < (4, 1) or not (
+            sys.modules["django.conf"].settings.configured):
+        return []
+    return [block for connection in db.connections.all(initialized_only=True)
+            for block in connection.atomic_blocks
+            if not block._from_testcase and not (run and block in run._outer_blocks)]
 
 
 def check_step_name(name: object) -> str:
@@ -68,15 +80,30 @@ def _post_with_run_token(run: Run, route: str, body: dict[str, Any]) -> dict[str
             call = Call()
 
 
-def send_signal(id: str, name: str, value: object = True) -> Signalled:
+@cache
+def _warn_once_of_transaction() -> None:
+    logging.getLogger("muster").warning(
+        "send_signal() was called in a transaction, so the job may go on before the commit, or "
+        "despite a rollback; pass after_commit=True to wait for the commit, or after_commit=False")
+
+
+def send_signal(id: str, name: str, value: object = True, *,
+                after_commit: bool | None = None) -> Signalled:
     """Gives `value` to the job's `steps.wait(name)`, also before the job has got there.
 
     Returns when the signal is on disk, and is safe to repeat. Raises MusterError with the code
     `too_late` after the wait's timeout, `key_conflict` if the step has another value, and
-    `wrong_state` if the job has ended.
+    `wrong_state` if the job has ended. With `after_commit`, it waits for Django's transactions.
     """
-    return send_signal_body(id, {"name": check_step_name(name),
-                                 "value": dump(value, f"signal {name}: value")})
+    signal = {"name": check_step_name(name), "value": dump(value, f"signal {name}: value")}
+    if after_commit and "django.db" in sys.modules:
+        from .django._commit import defer_signal
+        _job_path(id)  # a wrong ID must raise before the commit
+        if defer_signal(partial(send_signal_body, id, signal)):
+            return Signalled(duplicate=False)
+    elif after_commit is None and list_atomic_blocks(running.get(None)):
+        _warn_once_of_transaction()
+    return send_signal_body(id, signal)
 
 
 def send_signal_body(id: str, signal: dict[str, Any]) -> Signalled:
@@ -87,4 +114,8 @@ def send_signal_body(id: str, signal: dict[str, Any]) -> Signalled:
                    lambda answer: Signalled(answer["duplicate"]), body=signal)
 
 
-asend_signal = make_async_twin(send_signal)
+async def asend_signal(id: str, name: str, value: object = True, *,
+                       after_commit: bool | None = None) -> Signalled:
+    to_async: Any = config.sync_to_async if after_commit else make_async_twin  # the ORM's thread
+    sent: Signalled = await to_async(send_signal)(id, name, value, after_commit=after_commit)
+    return sent

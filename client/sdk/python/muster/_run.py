@@ -20,7 +20,7 @@ from ._config import config
 from ._errors import (
     ArgsError, Discard, Hold, InvalidError, Park, Release, Snooze, Stopped, unwrap_control_error,
 )
-from ._journal import Journal
+from ._journal import Journal, current_task
 from ._options import to_milliseconds
 from ._process import get_thread
 from ._sentry import copy_context_with_span
@@ -118,8 +118,7 @@ class Run:
     def raise_if_stopped(self) -> None:
         """Raises Stopped at a time limit, after a cancel, and when the worker stops."""
         if self.stopping:
-            task = asyncio._get_running_loop() and asyncio.current_task()
-            if (task, get_thread()) == (self._task, self._thread):
+            if (current_task(), get_thread()) == (self._task, self._thread):
                 self._is_unwinding = True
             raise Stopped(self._stop_reason)
 
@@ -149,7 +148,7 @@ class Run:
         """Waits until the running steps are stored. If one has ended the run, raises its reason."""
         journal.is_closed = True
         # On an event loop, _await_handler() has waited.
-        if not self._stop_reason and not asyncio._get_running_loop():
+        if not asyncio._get_running_loop():
             journal.idle.result()
         if (ending := journal.ending) is not None:
             context = ending.__context__
@@ -217,10 +216,13 @@ class Run:
             async with config.around_coroutine():
                 try:
                     return await coroutine
+                except Snooze as snooze:
+                    if self._journal:
+                        await self.asteps._reopen_handled_step(snooze)
+                    raise
                 finally:
-                    if self._journal and not self._stop_reason:  # running steps need this loop
-                        self._journal.is_closed = True
-                        await asyncio.wrap_future(self._journal.idle)
+                    if self._journal:
+                        await self.asteps._finish_steps()
                     # A cancel does not end threads, and the next attempt must not overlap them.
                     while self._stop_reason and self._executor_threads:
                         with suppress(asyncio.CancelledError):
@@ -322,9 +324,11 @@ class Run:
         if error is raised:
             self._log_traceback(error)
         self._failure = raised if self._is_failure(error) else None
+        return {"park" if self._is_parked_by(error) else "error": error_code_and_message(error)}
+
+    def _is_parked_by(self, error: BaseException) -> bool:
         is_retried = self._stop_reason or isinstance(error, (ArgsError, self._retry_only))
-        outcome = "error" if is_retried and not isinstance(error, Park) else "park"
-        return {outcome: error_code_and_message(error)}
+        return isinstance(error, Park) or not is_retried
 
     def _log_traceback(self, error: BaseException) -> None:
         trace = traceback.TracebackException.from_exception(error)

@@ -16,8 +16,8 @@ from ._fake_steps import FakeSteps
 from ._info import Attempt, BatchInfo, JobInfo, State
 from ._job import Job, index_by_kind, registry
 from ._outbox import Entry
+from ._rows import list_atomic_blocks
 from ._run import Line, Run
-from ._steps import list_atomic_blocks
 from ._values import to_json
 
 __all__ = ["Fake", "FakeJob"]
@@ -273,17 +273,26 @@ class Fake:
         self._steps.wake_if_step_closed(job.id)
         if job.state == "parked":
             self._fail_for_good(job)
+        elif job.state == "cancelled":
+            self._handle_cancel(job, "cancelled" if run._stop_reason else "discarded")
         self._settle_waiters()
         return job
 
     def _fail_for_good(self, job: FakeJob) -> None:
         if job.options.get("discard_failed"):
             job.state = "cancelled"
+        self._submit_failure_handler(job, job.error or {})
+
+    def _handle_cancel(self, job: FakeJob, code: str = "cancelled") -> None:
+        if job.options.get("handle_cancelled") and code != "not_needed":
+            self._submit_failure_handler(job, {"code": code, "message": ""})
+
+    def _submit_failure_handler(self, job: FakeJob, error: Line) -> None:
         if (kind := job.options.get("on_failure", "none")) != "none":
             kept = job.options.keys() & {"queue", "priority", "traceparent"}
             self._store_jobs([{"kind": kind, "args": job.args,
                                **{key: job.options[key] for key in kept},
-                               "meta": to_json({"id": job.id, **(job.error or {})})}])
+                               "meta": to_json({"id": job.id, **error})}])
 
     def _store_jobs(self, lines: list[Line]) -> list[Entry]:
         entries = [Entry(line, line.get("idempotency_key", "")) for line in lines]
@@ -349,12 +358,14 @@ class Fake:
         for job in list(self._waiters.values()):
             batches = [self._get_batch(name) for name in job.after or ()]
             code = _waiter_verdict(job.options.get("run_if"), batches)
-            if job.kind == collector.kind and batches[0].state == "parked":
+            if job.kind == collector.kind and batches[0].state == "parked" and (
+                    "if_failed" not in job.args):
                 code = "wait"  # the collector would only snooze again and again
             if code == "wait" or not self._waiters.pop(job.id, None):
                 continue
             if code != "go":
                 job.state, job.error = "cancelled", {"code": code, "message": None}
+                self._handle_cancel(job, code)
                 self._settle_waiters()
             else:
                 job.state = "ready"
@@ -376,6 +387,8 @@ class Fake:
         if id in self._runs:
             self._runs[id]._request_stop("cancel")
         else:
+            if not job.ended:
+                self._handle_cancel(job)
             job.state = "cancelled"
             self._waiters.pop(id, None)
             self._steps.awaited.pop(id, None)

@@ -3,7 +3,7 @@ import asyncio
 import contextlib
 import dataclasses
 import sys
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 
 import pytest
 
@@ -102,8 +102,11 @@ def test_every_run_gets_the_same_values():
 
 
 @pytest.mark.parametrize("function, why", [
-    (lambda: steps().run("x", lambda key: date.min), "would arrive changed"),
-    (lambda: steps().run("x", lambda key: make_receipt(key)), "would arrive changed"),
+    (lambda: steps().run("x", lambda key: object()).id, "was not stored"),
+    (lambda: steps().run("x", lambda key: b"a") == b"a", "was not stored"),
+    (lambda: steps().sleep("x", datetime(2030, 1, 1)), "no time zone"),
+    (lambda: steps().wait_any("x", "approved"), "list 1 to 16"),
+    (lambda: steps().call("x", child.prepare(1), if_failed="raise"), "if_failed is"),
     (lambda: steps().run("x", slow_work), "use `await asteps.run"),
     (lambda: steps().run("x", 7), "not a function"),
     (lambda: steps().run("x", str, attempts=0), "attempts is 0"),
@@ -165,12 +168,26 @@ def test_the_last_try_raises_step_error_in_every_run():
     assert (done.failures, done.steps[0].tries) == (1, 2)
 
 
-def test_a_cancelled_step_is_not_stored():
-    async def job():
-        with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(asteps().run("stuck", lambda key: asyncio.Event().wait()), 0.01)
-        return await asteps().run("next", lambda key: 1)
-    assert step_states(run_to_end(job)) == {"next": "done"}
+def test_a_value_is_converted_or_replaced_in_every_run():
+    def mistyped(key) -> int:
+        return "text"
+
+    def job():
+        lost = steps().run("mistyped", mistyped)
+        runs.append([steps().run("class", lambda key: make_receipt(key)), "mistyped" in str(lost),
+                     bool(steps().run("again", lambda key: [lost])),
+                     sorted(steps().run("submit", lambda key: child.submit(key)))])
+        steps().sleep("nap", "1d")
+        return lost
+    runs = []
+    assert run_to_end(job, child).state == "completed"
+    assert runs == [[{"day": "2030-01-31"}, True, True, ["duplicate", "id"]]] * 2
+
+
+def test_the_keywords_of_a_call_reach_the_child():
+    echo = muster.Job(lambda timeout, if_failed: [timeout, if_failed], "echo")
+    job = run_to_end(lambda: steps().call("x", echo, timeout=1, if_failed=2), echo)
+    assert job.result == [1, 2]
 
 
 def test_a_step_after_its_run_only_warns(caplog):

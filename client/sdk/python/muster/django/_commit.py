@@ -1,5 +1,6 @@
-"""Submits that wait until every transaction around them has committed."""
+"""Submits and signals that wait until every transaction around them has committed."""
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from itertools import count, pairwise
 from typing import Any
@@ -8,8 +9,8 @@ from django.db import connections
 
 from .. import MusterError, Submission, SubmitManyError, Submitted
 from .._client import submit_now
+from .._rows import list_atomic_blocks
 from .._run import running
-from .._steps import list_atomic_blocks
 from ._database import try_insert, wants_sql
 from ._precheck import check_options_and_size
 
@@ -24,7 +25,7 @@ def connections_in_atomic() -> list[Any]:
 
 @dataclass
 class _PendingSubmit:
-    submission: Submission[Any]
+    submission: Any  # or the function that sends a signal
     on_stored: Callable[[Submitted[Any]], None]
     uncommitted: set[str]  # aliases of databases
     made_at: int
@@ -53,13 +54,23 @@ def _record_commit_and_send(callbacks: Iterable[_Callback], earlier: Sequence[An
 
     An error also has the `earlier` results, from the error of this commit that it replaces.
     """
-    due = []
+    due, signals = [], []
     for callback in callbacks:
         submit = callback.submit
         submit.uncommitted.discard(callback.connection.alias)
         if submit.is_waiting and not submit.uncommitted:
             submit.is_waiting = False
-            due.append(submit)
+            if callable(submit.submission):
+                signals.append(submit.submission)
+            else:
+                due.append(submit)
+    with ExitStack() as afterwards:  # sends each signal, even if something before it is refused
+        for send in reversed(signals):
+            afterwards.callback(send)
+        _send_submits(due, earlier)
+
+
+def _send_submits(due: list[_PendingSubmit], earlier: Sequence[Any]) -> None:
     results: Sequence[Any] = ()
     try:
         if submissions := [submit.submission for submit in due]:
@@ -131,7 +142,7 @@ class _ConnectionWatcher:
             _record_commit_and_send(ours, earlier)
 
 
-def submit_after_commit(transactions: list[Any], submission: Submission[Any],
+def submit_after_commit(transactions: list[Any], submission: Submission[Any] | Callable[[], object],
                         on_stored: Callable[[Submitted[Any]], None]) -> None:
     """Submits when all the transactions have committed, and then calls `on_stored`."""
     aliases = {one.alias for one in transactions}
@@ -169,10 +180,20 @@ def join_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]
     return try_insert(submissions, connections_in_atomic()) or _defer_in_transaction(submissions)
 
 
+def _transactions_to_wait_for() -> list[Any]:
+    run = running.get(None)  # a job ignores those of its test
+    return [] if run and not list_atomic_blocks(run) else connections_in_atomic()
+
+
+def defer_signal(send: Callable[[], object]) -> bool:
+    """Calls `send` after the commit. Outside of a transaction, it only returns False."""
+    submit_after_commit(transactions := _transactions_to_wait_for(), send, lambda sent: None)
+    return bool(transactions)
+
+
 def _defer_in_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
     """Makes the jobs wait for the commit. Outside of a transaction, it returns an empty list."""
-    transactions, run = connections_in_atomic(), running.get(None)
-    if not transactions or run and not list_atomic_blocks(run):  # a job ignores those of its test
+    if not (transactions := _transactions_to_wait_for()):
         return []
     for each in submissions:
         check_options_and_size(each)

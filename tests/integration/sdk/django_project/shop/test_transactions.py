@@ -10,6 +10,7 @@ from asgiref.sync import async_to_sync
 from django.db import DatabaseError, connections, transaction
 from django.test import TestCase, TransactionTestCase
 
+import muster
 from muster.testing import Fake
 from shop import tasks
 from shop.models import Order
@@ -126,6 +127,30 @@ class Transactions(TransactionTestCase):
             transaction.on_commit(lambda: 1 / 0)
             tasks.echo.enqueue(4)
         self.assertEqual(sent_echo_args(fake), [1, 2, 3, 4])
+
+    def test_signals_wait_for_the_commit_if_they_ask_to(self):
+        with Fake() as fake, self.assertLogs("muster") as logs:
+            id = tasks.echo.enqueue(1).id
+            with self.assertRaisesRegex(muster.MusterError, "another value"), transaction.atomic():
+                muster.send_signal(id, "now", after_commit=False)
+                self.assertEqual(logs.output, [])
+                for _ in range(2):
+                    muster.send_signal(id, "unsaid")
+                muster.send_signal(id, "now", "refused", after_commit=True)
+                async_to_sync(muster.asend_signal)(id, "later", after_commit=True)
+                tasks.echo.enqueue(2)
+                with transaction.atomic():
+                    muster.send_signal(id, "never", after_commit=True)
+                    transaction.set_rollback(True)
+                self.assertEqual(len(fake.all[0].steps), 2)
+        self.assertEqual([step.name for step in fake.all[0].steps], ["now", "unsaid", "later"])
+        self.assertEqual((len(logs.output), sent_echo_args(fake)), (1, [1, 2]))
+
+    def test_a_step_stores_only_the_id_of_a_record(self):
+        job = muster.Job(lambda: muster.current().steps.run(
+            "create", lambda key: {"orders": [Order.objects.create(item="secret")]}), "create")
+        with Fake([job]):
+            self.assertEqual(job.submit().result(), {"orders": [Order.objects.get().pk]})
 
     def test_a_task_can_ask_not_to_wait(self):
         with Fake() as fake, transaction.atomic():
