@@ -343,6 +343,7 @@ static void cmd_submit(struct trace *t, const struct command *c)
     s.spec.total_timeout_ms = command_duration_option(t, c, "total", 0);
     s.spec.on_failure = slice_str(command_option(c, "on_failure"));
     s.spec.discard_failed = command_has_word(c, "discard_failed");
+    s.spec.handle_cancelled = command_has_word(c, "handle_cancelled");
     if (backoff && backoff_parse(backoff, &s.spec.backoff) != 0)
         trace_fail(t, "%s is no backoff", backoff);
     parse_batch_options(t, c, &s);
