@@ -99,6 +99,20 @@ class Saga(WebCase):
         self.post(f"{self.path}/cancel")
         self.expect_end("cancelled", "charge ask stop refund apologize")
 
+    def test_cancelled_while_the_shipment_is_pending(self):
+        def find_failed_shipments():
+            return [job for job in self.get("/v1/jobs?kind=order.ship")["jobs"] if job["failures"]]
+
+        self.place_order(refuse="ship", backoff="fixed:1h")
+        self.signal("approved")
+        shipment, = wait_for(find_failed_shipments, "the shipment waits for its retry")
+        self.post(f"{self.path}/cancel")
+        handler, = self.get("/v1/jobs?kind=order.fulfil:failed")["jobs"]
+        wait_for(lambda: self.get(f"/v1/jobs/{handler['id']}")["attempts"], "the handler has run")
+        self.refuse("")
+        self.post(f"/v1/jobs/{shipment['id']}/run-now")
+        self.expect_end("cancelled", "charge ask ship stop refund apologize")
+
 
 if __name__ == "__main__":
     main()
