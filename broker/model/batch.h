@@ -12,6 +12,7 @@
 #include "broker/model/job_batch.h"
 #include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
+#include "broker/model/queue_info.h"
 #include "broker/model/step.h"
 #include "broker/model/verdict.h"
 #include "proto/model/access.h"
@@ -96,32 +97,6 @@ struct job_view {
 };
 
 enum order_effect { ORDER_NONE, ORDER_CHANGED, ORDER_UNCHANGED };
-
-struct queue_counters {
-    /* totals since the queue was created, committed together with what they count */
-    uint64_t submitted, completed, cancelled, expired; /* jobs */
-    uint64_t failed, lost;                             /* attempts */
-    uint64_t parked_total;                             /* jobs ever parked */
-    uint64_t trimmed; /* parked jobs deleted to save space or because of their age */
-    /* current numbers */
-    uint64_t ready; /* stored as ready: includes the running ones */
-    uint64_t scheduled, parked;
-    uint64_t blocked; /* not included in `scheduled` */
-    uint64_t failing; /* those of the ready, scheduled and blocked jobs that have failed before */
-};
-
-/* What counts against max_waiting. */
-static inline uint64_t queue_waiting(const struct queue_counters *c)
-{
-    return c->ready + c->scheduled + c->blocked;
-}
-
-struct queue_info {
-    struct slice name;
-    bool paused;
-    bool parked_full; /* it refuses new jobs, because its parked ones have used up their space */
-    struct queue_counters counters;
-};
 
 /* A finished job in OP_END. For the frequent case, a plain completion, nothing but this row is
  * created. */
