@@ -160,6 +160,9 @@ struct progress {
     struct progress_mark first; /* of this run; not stored */
 };
 
+/* The message of an attempt that the broker has timed out by itself. Its handler may still run. */
+#define RUN_UNREPORTED_TEXT "the worker did not report before the run timeout expired"
+
 /* A recorded run of a job. Slices are borrowed. */
 struct attempt {
     uint32_t number; /* 1, 2, ... in the order of recording */

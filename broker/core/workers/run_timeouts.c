@@ -7,10 +7,8 @@ static void time_out_run(struct core *core, struct job *job)
     struct session *s = job->session;
     uint64_t id = job->head.id, after = 0;
     uint32_t run = job->head.run;
-    struct run_end end = {.code = slice_str("timeout"),
-                          .message =
-                              slice_str("the worker did not report before the run timeout expired"),
-                          .exit_status = -1};
+    struct run_end end = {
+        .code = slice_str("timeout"), .message = slice_str(RUN_UNREPORTED_TEXT), .exit_status = -1};
     if (job->place == PLACE_STOPPING) {
         job_stopped(core, job, NULL);
     } else {

@@ -31,11 +31,12 @@ static int sleep_unless_signalled(struct store *s, struct op *op, struct job_hea
 }
 
 /* Whether the run has hung or crashed. A worker reports that only once the handler or its process
- * has ended. A run that was lost may still be working, so its tries do not count. */
+ * has ended. A run that was lost, or that the broker has timed out, may still be working, so its
+ * tries do not count. */
 static bool has_hung_or_crashed(const struct attempt *a)
 {
     if (a->outcome == ATTEMPT_TIMEOUT)
-        return !slice_is(a->code, "total_timeout");
+        return !slice_is(a->code, "total_timeout") && !slice_is(a->message, RUN_UNREPORTED_TEXT);
     return a->outcome == ATTEMPT_FAILED && slice_is(a->code, "process_died");
 }
 

@@ -19,7 +19,8 @@ struct step_edit {
     struct lane *lane;
     bool has_row;
     struct step_totals totals;
-    struct step *step; /* allocated in `page`; its number is 0 if it is not stored yet */
+    struct step *step;  /* allocated in `page`; its number is 0 if it is not stored yet */
+    bool copies_signal; /* its value has been admitted already, in the row of a signal */
 };
 
 /* Answers the request with an error. That is not an error of the store, so this returns 0. */
@@ -189,7 +190,7 @@ static int save_step(struct step_edit *x)
         return refuse_step_request(
             x, MUSTER_ETOOBIG,
             "a job can have at most 1,000 steps; give the rest of the work to other jobs");
-    bool has_new_value = x->step->value.len > 0 && !x->step->signals.len; /* not a signal's copy */
+    bool has_new_value = x->step->value.len > 0 && !x->copies_signal;
     if (has_new_value && totals->value_bytes + x->step->value.len > x->request->max_bytes)
         return refuse_step_request(
             x, MUSTER_ETOOBIG,
@@ -249,7 +250,14 @@ static const char *choose_signal(const struct step_list *list, struct slice name
                      : NULL;
 }
 
-/* Closes the wait if one of its signals has come before it. */
+/* A deadline is by the clock for delays, so this compares how long ago both were. */
+static bool came_before_deadline(const struct step_edit *x, const struct step *signal)
+{
+    return signal->ended_ms + x->s->smooth_ms < x->step->deadline_ms + x->s->now_ms;
+}
+
+/* Closes the wait if one of its signals has come before it, or while the job waited for another
+ * step. */
 static int take_earliest_signal(struct step_edit *x)
 {
     struct step_list list;
@@ -259,10 +267,12 @@ static int take_earliest_signal(struct step_edit *x)
     if (error)
         return error;
     const char *wrong = choose_signal(&list, wait->signals, &signal);
-    if (wrong)
+    bool is_late = wait->number > 0 && has_timed_out(x);
+    if (wrong && !is_late)
         return refuse_step_request(x, MUSTER_EINVAL, wrong);
-    if (!signal)
+    if (wrong || !signal || (is_late && !came_before_deadline(x, signal)))
         return 0;
+    x->copies_signal = true;
     set_outcome(x, signal->state, signal->value, signal->code, signal->message);
     wait->signals = signal->name;
     wait->signal_hash = signal->signal_hash;
@@ -307,8 +317,7 @@ static int write_step_for_run(struct step_edit *x)
         step->tries++;
     step->last_run = x->request->run;
     step->signals = x->request->signals;
-    bool is_late = step->number > 0 && has_timed_out(x);
-    if (step->signals.len && !is_late)
+    if (step->signals.len)
         error = take_earliest_signal(x);
     if (error || x->op->result)
         return error;
@@ -333,10 +342,12 @@ static int hash_signal(struct step_edit *x, uint64_t *ret)
     return 0;
 }
 
-/* Answers a signal for a step that cannot change. */
-static int answer_signal_for_closed_step(struct step_edit *x, const struct step *step,
-                                         uint64_t hash)
+/* Answers a signal for a step that it cannot change. */
+static int answer_signal_without_change(struct step_edit *x, const struct step *step, uint64_t hash)
 {
+    if (step->signals.len && slice_eq(step->name, x->request->name))
+        return refuse_step_request(x, MUSTER_ECONFLICT,
+                                   "it takes signals of other names; send one of those");
     x->op->step.duplicate = step->signal_hash == hash;
     if (x->op->step.duplicate)
         return 0;
@@ -369,7 +380,7 @@ static int answer_signal_for_ended_job(struct step_edit *x, uint64_t hash)
     const struct step *taker = find_wait_that_took(&list, x->request->name);
     const struct step *step = taker ? taker : find_step(&list, x->request->name);
     if (!error && step && step->state != STEP_OPEN)
-        return answer_signal_for_closed_step(x, step, hash);
+        return answer_signal_without_change(x, step, hash);
     return error ? error
                  : refuse_step_request(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
 }
@@ -379,6 +390,16 @@ static bool is_array(struct slice value)
     struct wire_reader reader = {value};
     struct wire_token token;
     return wire_read(&reader, &token) == 0 && token.kind == WIRE_ARRAY;
+}
+
+static int close_step_by_signal(struct step_edit *x, uint64_t hash)
+{
+    if (x->s->refuse)
+        return refuse_step_request(x, x->s->refuse,
+                                   "the broker's disk is nearly full; send the signal later");
+    copy_outcome_to_step(x);
+    x->step->signal_hash = hash;
+    return save_step(x);
 }
 
 /* Gives the signal to the job's wait, if that names it and has time left. */
@@ -392,10 +413,8 @@ static int pass_signal_to_wait(struct step_edit *x, uint64_t hash, bool *ret_pas
     if (!*ret_passed)
         return error;
     *x->step = *awaited;
-    copy_outcome_to_step(x);
     x->step->signals = x->request->name;
-    x->step->signal_hash = hash;
-    return save_step(x);
+    return close_step_by_signal(x, hash);
 }
 
 /* The wait with the signal's own name has timed out. But newer code of the job may name the signal
@@ -408,16 +427,14 @@ static int apply_late_signal(struct step_edit *x, uint64_t hash)
     const struct step *taker = find_wait_that_took(&list, x->request->name);
     if (!error && !taker)
         error = pass_signal_to_wait(x, hash, &passed);
-    return error || passed ? error
-                           : answer_signal_for_closed_step(x, taker ? taker : x->step, hash);
+    return error || passed ? error : answer_signal_without_change(x, taker ? taker : x->step, hash);
 }
 
 static int store_signal(struct step_edit *x, uint64_t hash)
 {
     bool passed;
-    copy_outcome_to_step(x);
-    x->step->signal_hash = hash;
-    int error = save_step(x);
+    int error = close_step_by_signal(x, hash);
+    x->copies_signal = true;
     return error || x->op->result ? error : pass_signal_to_wait(x, hash, &passed);
 }
 
@@ -435,27 +452,23 @@ static int apply_signal(struct step_edit *x)
     if (!error && x->request->origin.len && !step_has_origin(x->step, x->request->origin))
         return refuse_step_request(x, MUSTER_ECONFLICT,
                                    "the job has no step of this name with that origin");
+    if (!error && x->step->signals.len)
+        return answer_signal_without_change(x, x->step, hash);
     if (!error && has_timed_out(x)) {
         close_timed_out_step(x);
         error = save_step(x);
     }
     if (error)
         return error;
-    if (x->step->signals.len)
-        return refuse_step_request(x, MUSTER_ECONFLICT,
-                                   "it takes signals of other names; send one of those");
     if (x->step->state == STEP_TIMEOUT)
         return apply_late_signal(x, hash);
     if (!step_is_open_wait(x->step))
-        return answer_signal_for_closed_step(x, x->step, hash);
+        return answer_signal_without_change(x, x->step, hash);
     if (x->step->type == STEP_CALL && x->request->state == STEP_DONE &&
         !is_array(x->request->value))
         return refuse_step_request(
             x, MUSTER_ECONFLICT,
             "it waits for other jobs, and takes only the list of their results");
-    if (x->s->refuse)
-        return refuse_step_request(x, x->s->refuse,
-                                   "the broker's disk is nearly full; send the signal later");
     return store_signal(x, hash);
 }
 

@@ -368,6 +368,17 @@ struct op *fx_step_wait(struct fixture *fx, uint64_t id, uint32_t run, const cha
                                               .timeout_ms = timeout_ms});
 }
 
+struct op *fx_step_wait_any(struct fixture *fx, uint64_t id, const char *name, const char *signals,
+                            uint64_t timeout_ms)
+{
+    return fx_step(fx, &(struct step_request){.id = id,
+                                              .run = 1,
+                                              .name = slice_str(name),
+                                              .type = STEP_WAIT,
+                                              .timeout_ms = timeout_ms,
+                                              .signals = slice_str(signals)});
+}
+
 struct op *fx_signal(struct fixture *fx, uint64_t id, const char *name, const char *value)
 {
     return fx_step_done(fx, id, 0, name, value);

@@ -60,6 +60,9 @@ void fx_commit(struct fixture *fx);
 int fx_try_commit(struct fixture *fx);
 uint64_t fx_draw(struct fixture *fx, uint32_t count); /* ids; returns the first */
 
+/* A wait of run 1. `signals` has one name per line, and is not copied. */
+struct op *fx_step_wait_any(struct fixture *fx, uint64_t id, const char *name, const char *signals,
+                            uint64_t timeout_ms);
 /* `value` is one msgpack value without zero bytes. */
 void fx_checkpoint(struct fixture *fx, uint64_t id, uint32_t run, uint32_t number,
                    const char *value);

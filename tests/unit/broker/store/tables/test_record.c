@@ -226,6 +226,24 @@ static void format_9_stays(void **state)
                "00000000026130");
 }
 
+/* What format 10 adds to steps: a wait with its signals, before and after it has taken one. */
+static void format_10_stays(void **state)
+{
+    struct fixture *fx = *state;
+    struct key k;
+    fx_lane(fx, 1, "q", "k");
+    uint64_t id = fx_submit(fx, 1, 1, "a")->submit.first_id;
+    fx_step_wait_any(fx, id, "w", "r\ns", 1000);
+    fx_commit(fx);
+    expect_row(fx, TABLE_STEP, key_step(&k, id, slice_str("w")),
+               "01a7fe5fe782000101010080d095ffbc3100e8d795ffbc31000000000003720a73");
+    fx_signal(fx, id, "s", "\xa1v");
+    fx_commit(fx);
+    expect_row(fx, TABLE_STEP, key_step(&k, id, slice_str("w")),
+               "01ba05953182010101010080d095ffbc3180d095ffbc31e8d795ffbc318184c5a9dcba81bced0102"
+               "02a17600000173");
+}
+
 static void every_field_comes_back(void **state)
 {
     (void)state;
@@ -402,6 +420,7 @@ int main(void)
         cmocka_unit_test(format_1_stays),
         cmocka_unit_test(format_2_stays),
         cmocka_unit_test_setup_teardown(format_9_stays, fixture_memory, fixture_down),
+        cmocka_unit_test_setup_teardown(format_10_stays, fixture_memory, fixture_down),
         cmocka_unit_test(a_worker_of_before_is_not_drained),
         cmocka_unit_test(every_field_comes_back),
         cmocka_unit_test(each_option_is_kept),

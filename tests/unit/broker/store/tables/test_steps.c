@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/store/tables/steps.h"
+#include "proto/base/text/text.h"
 
 #define HOUR_MS 3600000
 
@@ -361,6 +362,10 @@ static void the_first_step_raises_the_format(void **state)
     assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "a", "1")), 0);
     fx_reopen(fx);
     assert_int_equal(fx->store->format, 9);
+    fx_step_wait_any(fx, id, "b", "a", STEP_NO_TIMEOUT);
+    fx_commit(fx);
+    fx_reopen(fx);
+    assert_int_equal(fx->store->format, 10);
 }
 
 /* If the store went on without the row, the step would run again. */
@@ -378,6 +383,107 @@ static void a_missing_row_stops_the_store(void **state)
     fx_step(fx, &(struct step_request){.id = id, .run = 1})->type = OP_STEPS;
     assert_int_equal(fx_try_commit(fx), MUSTER_EDAMAGED);
     assert_non_null(strstr(fx->why, "table step"));
+}
+
+static void a_wait_takes_a_timely_signal_even_after_its_deadline(void **state)
+{
+    struct fixture *fx = *state;
+    for (uint64_t early_ms = 0; early_ms < 2; early_ms++) {
+        uint64_t id = submit_and_commit(fx);
+        fx_step_wait_any(fx, id, "answer", "yes\nno", HOUR_MS);
+        fx_step_wait(fx, id, 1, "added by newer code", STEP_NO_TIMEOUT);
+        fx_commit(fx);
+        fx->wall_ms += HOUR_MS - early_ms;
+        assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "no", "1")), 0);
+        fx->wall_ms += HOUR_MS;
+        assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "answer", "1")),
+                         MUSTER_ECONFLICT);
+        fx_step_wait_any(fx, id, "answer", "yes\nno", HOUR_MS);
+        assert_int_equal(read_job_view(fx, id)->steps.steps->state,
+                         early_ms ? STEP_DONE : STEP_TIMEOUT);
+    }
+}
+
+static void a_late_signal_for_another_wait_needs_room(void **state)
+{
+    struct fixture *fx = *state;
+    fx->rehearsals = INT32_MAX / 2;
+    uint64_t id = submit_and_commit(fx);
+    fx_step_done(fx, id, 1, "large", value_of_size(STEPS_MAX_BYTES - 1));
+    fx_step_wait(fx, id, 1, "yes", 0);
+    fx_step_wait_any(fx, id, "again", "yes", STEP_NO_TIMEOUT);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "yes", "\xa1v")), MUSTER_ETOOBIG);
+    engine_fault(fx->engine, FAULT_COMMIT, 1, 1, MUSTER_ENOSPACE);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "yes", "1")), MUSTER_ENOSPACE);
+    fx_reopen(fx);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "yes", "1")), 0);
+    fx_verify(fx);
+}
+
+static void a_signal_that_just_fits_reaches_its_wait(void **state)
+{
+    struct fixture *fx = *state;
+    fx->rehearsals = INT32_MAX / 2;
+    uint64_t id = submit_and_commit(fx);
+    fx_step_done(fx, id, 1, "large", value_of_size(STEPS_MAX_BYTES - 1));
+    fx_step_wait_any(fx, id, "answer", "yes", STEP_NO_TIMEOUT);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "yes", "1")), 0);
+    assert_true(text_is(read_job_view(fx, id)->steps.steps[1].value, "1"));
+    fx_verify(fx);
+}
+
+static void a_wait_refuses_its_own_name_after_the_end(void **state)
+{
+    struct fixture *fx = *state;
+    uint64_t id = submit_and_commit(fx);
+    fx_step_wait_any(fx, id, "answer", "yes", STEP_NO_TIMEOUT);
+    fx_signal(fx, id, "yes", "1");
+    end_job_and_verify(fx, id, JOB_COMPLETED);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "answer", "1")), MUSTER_ECONFLICT);
+    assert_int_equal(commit_and_get_result(fx, fx_signal(fx, id, "yes", "1")), 0);
+}
+
+static void a_last_try_fails_only_if_its_worker_reports_the_timeout(void **state)
+{
+    struct fixture *fx = *state;
+    for (int reported = 0; reported < 2; reported++) {
+        uint64_t id = submit_and_commit(fx);
+        struct job_head head = fx_failed_head(fx, id, JOB_SCHEDULED);
+        const struct attempt timeout = {.number = 1,
+                                        .run = 1,
+                                        .outcome = ATTEMPT_TIMEOUT,
+                                        .code = slice_str("timeout"),
+                                        .message =
+                                            slice_str(reported ? "killed" : RUN_UNREPORTED_TEXT)};
+        fx_step(fx, &(struct step_request){.id = id,
+                                           .run = 1,
+                                           .name = slice_str("charge"),
+                                           .code = slice_str(STEP_CODE_LAST_TRY)});
+        fx_update(fx, &head)->update.attempt = &timeout;
+        assert_int_equal(read_job_view(fx, id)->steps.steps->state,
+                         reported ? STEP_FAILED : STEP_OPEN);
+    }
+}
+
+static void the_jobs_of_a_call_exceed_max_waiting_up_to_a_bound(void **state)
+{
+    struct fixture *fx = *state;
+    char batch[JOB_ID_TEXT_BYTES + STEP_ORIGIN_BYTES];
+    uint64_t id = submit_and_commit(fx);
+    job_id_format(id, batch);
+    memcpy(batch + strlen(batch), "/1.1", sizeof "/1.1");
+    fx_step(fx, &(struct step_request){.id = id,
+                                       .run = 1,
+                                       .name = slice_str("parts"),
+                                       .type = STEP_CALL,
+                                       .timeout_ms = STEP_NO_TIMEOUT});
+    struct op *op = fx_submit(fx, 1, 4, "child");
+    op->submit.spec->batch = slice_str(batch);
+    op->submit.max_waiting = 1;
+    op->submit.call_room = 3;
+    fx_commit(fx);
+    assert_int_equal(op->submit.outcomes[2], SUBMIT_NEW);
+    assert_int_equal(op->submit.outcomes[3], SUBMIT_QUEUE_FULL);
 }
 
 int main(void)
@@ -400,6 +506,12 @@ int main(void)
         BOTH(a_full_disk_still_recognizes_a_repeated_signal),
         BOTH(the_first_step_raises_the_format),
         BOTH(a_missing_row_stops_the_store),
+        BOTH(a_wait_takes_a_timely_signal_even_after_its_deadline),
+        BOTH(a_late_signal_for_another_wait_needs_room),
+        BOTH(a_signal_that_just_fits_reaches_its_wait),
+        BOTH(a_wait_refuses_its_own_name_after_the_end),
+        BOTH(a_last_try_fails_only_if_its_worker_reports_the_timeout),
+        BOTH(the_jobs_of_a_call_exceed_max_waiting_up_to_a_bound),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
