@@ -70,6 +70,7 @@ static void on_ack(void *user, const struct muster_ack *ack)
     ORACLE(on_submit_answer, world.running->number, buf_slice(&s->args), ack->error ? 0 : ack->id);
     bool is_new = !ack->error && !ack->duplicate;
     tally_used_features(is_new ? s->features & ~merging : ack->id ? s->features & merging : 0);
+    world.tally.features[FEATURE_max_waiting] += ack->error == MUSTER_EQUEUE_FULL;
     world.tally.jobs += is_new;
     if (is_new)
         submits_on_ack(ack->id, s->batch);

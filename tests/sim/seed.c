@@ -94,6 +94,8 @@ static void choose_plan(struct seed_plan *p)
     if (chance(60)) /* mostly no clock jumps: they turn off the checks of times */
         p->faults &= ~FAULT_BIT(broker_clock);
     choose_timing(p);
+    if (p->features & FEATURE_BIT(schedules)) /* the model knows no runs that a full queue misses */
+        p->features &= ~FEATURE_BIT(max_waiting);
     choose_cluster_and_buffer_sizes(p);
 }
 
@@ -120,6 +122,7 @@ static const struct happening {
     {5, FEATURE_BIT(drains), false, send_random_pause_or_drain},
     {3, FEATURE_BIT(drains), true, worker_drain},
     {12, FEATURE_BIT(limits) | FEATURE_BIT(group_limits), false, send_random_limit},
+    {4, FEATURE_BIT(max_waiting), false, send_random_max_waiting},
     {17, FEATURE_BIT(schedules), false, send_random_schedule_request},
     {20, FEATURE_BIT(steps), false, send_random_signal},
 };

@@ -7,12 +7,14 @@
 #include "tests/sim/replay.h"
 #include "tests/sim/world.h"
 
-#define PADDING_BYTES    4000
-#define BATCH_NAME_BYTES 4
+#define PADDING_BYTES 4000
 
 /* work_submits.c */
 void submits_init(void);
 void submit_random_jobs(struct process *client);
+/* Submits the children and the collector of the call with this origin, mostly to `queue`. Call it
+ * in the turn of a client. */
+void submit_jobs_of_call(uint64_t id, struct slice origin, const char *queue);
 /* Notes that a new job is stored. `batch` is the number of the job's batch, or NO_NAME. */
 void submits_on_ack(uint64_t id, int batch);
 /* Returns the ID of a recently stored job, or 0 if there is none. */
@@ -27,6 +29,7 @@ void send_random_question(struct process *client);
 void send_random_order(struct process *client);
 void send_random_pause_or_drain(struct process *client);
 void send_random_limit(struct process *client);
+void send_random_max_waiting(struct process *client);
 /* In the calm: ends pauses, drains and limits of 0, retries or deletes parked jobs that may hold up
  * others, and asks what is left. */
 void requests_unblock_jobs(struct process *client);

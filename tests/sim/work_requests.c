@@ -8,6 +8,7 @@
 
 #define IDS_MOST     3
 #define HOLD_MOST_MS 4000
+#define WAITING_MOST 10
 #define WAIT_MS      1500
 #define SCOPES       (LIMIT_OF_GROUP + 1)
 
@@ -94,6 +95,8 @@ void send_random_order(struct process *client)
 {
     static const uint8_t actions[] = {PARKED_RETRY, PARKED_DELETE, PARKED_RUN_NOW,
                                       PARKED_RUN_DELAYED};
+    static const uint8_t restarts[] = {PARKED_FROM_START, PARKED_RETRY_FROM_START, PARKED_NEW_KEYS,
+                                       PARKED_RETRY_NEW_KEYS};
     struct msg m = {.type = chance(55) ? MSG_CANCEL : MSG_PARKED};
     bool by_filter = chance(USES(batches) ? 25 : 10);
     uint8_t ids[8 * IDS_MOST];
@@ -109,8 +112,8 @@ void send_random_order(struct process *client)
     else
         m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions))],
                                        .ids = random_job_id_column(ids)};
-    if (m.type == MSG_PARKED && USES(steps) && chance(25))
-        m.parked.action = chance(50) ? PARKED_FROM_START : PARKED_RETRY_FROM_START;
+    if (m.type == MSG_PARKED && USES(steps) && chance(40))
+        m.parked.action = restarts[random_index(COUNT_OF(restarts))];
     client_send_request(client, &m, FEATURE_BIT(orders),
                         m.type == MSG_CANCEL && by_filter ? remember_cancel_cursor : NULL);
 }
@@ -200,6 +203,16 @@ void send_random_limit(struct process *client)
     client_send_request(client, &m, features, NULL);
 }
 
+void send_random_max_waiting(struct process *client)
+{
+    struct msg m = make_limit_request(LIMIT_OF_QUEUE, random_index(world.plan.names), 0);
+    if (chance(30))
+        m.limit_set.unset = MSG_BIT(limit_set, max_waiting);
+    else
+        m.limit_set.max_waiting = 1 + random_below(WAITING_MOST);
+    client_send_request(client, &m, 0, NULL);
+}
+
 /* ---- the calm ---- */
 
 static void unset_zero_limits(struct process *client)
@@ -217,7 +230,7 @@ static void unset_zero_limits(struct process *client)
 
 static bool parked_jobs_can_block(void)
 {
-    return USES(ordered) || USES(unique) || USES(batches);
+    return USES(ordered) || USES(unique) || USES(batches) || USES(cancel_handlers);
 }
 
 static void record_whether_jobs_remain(const muster_reply_t *reply)

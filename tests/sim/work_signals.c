@@ -31,7 +31,7 @@ static void send_signal_with_random_value(uint64_t id, struct coded_step step, u
                   delay_ms + 2 * random_round_trip_ms(), NULL, NULL);
 }
 
-void signals_schedule_for_step(uint64_t id, struct coded_step step)
+static void schedule_signals_of_name(uint64_t id, struct coded_step step)
 {
     bool must_come = !step.timeout_ms; /* or the job would wait for ever */
     if (!must_come && !chance(step.type == STEP_SLEEP ? 30 : 70))
@@ -43,6 +43,17 @@ void signals_schedule_for_step(uint64_t id, struct coded_step step)
     } while (chance(20));
 }
 
+void signals_schedule_for_step(uint64_t id, struct coded_step step)
+{
+    if (!step.signals)
+        schedule_signals_of_name(id, step);
+    for (unsigned i = 0; i < STEP_NAMES; i++) {
+        step.name = slice_str(step_names[i]);
+        if (step.signals >> i & 1)
+            schedule_signals_of_name(id, step);
+    }
+}
+
 /* Mostly for a step that waits. Its job may be in any state, and may have no steps at all. */
 void send_random_signal(struct process *client)
 {
@@ -51,6 +62,8 @@ void send_random_signal(struct process *client)
     uint64_t id = running ? running : submits_random_job_id();
     struct coded_step step = replay_step_definition(id, random_index(JOB_STEPS_MOST));
     (void)client;
+    if (step.signals && chance(70))
+        step.name = slice_str(step_names[JOB_STEPS_MOST + random_index(SIGNAL_NAMES)]);
     if (id && (step.type == STEP_WAIT || step.type == STEP_CALL || chance(20)))
         send_signal_with_random_value(id, step, 0);
 }

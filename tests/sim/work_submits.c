@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/base/text/text.h"
 #include "tests/sim/client.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/work.h"
@@ -13,7 +14,7 @@
 #define KEYS           12
 #define RECENT_BATCHES 4
 #define AFTER_MOST     3
-#define TEXT_BYTES     40
+#define TEXT_BYTES     (AFTER_MOST * (size_t)BATCH_NAME_BYTES)
 
 static struct {
     uint64_t ids[IDS_KEPT];
@@ -35,6 +36,8 @@ struct draft {
 void submits_init(void)
 {
     memset(&known, 0, sizeof known);
+    for (int n = 0; n < JOB_BATCHES; n++)
+        snprintf(batch_names[n], BATCH_NAME_BYTES, "b%02d", n);
 }
 
 void submits_on_ack(uint64_t id, int batch)
@@ -153,7 +156,7 @@ static int pick_batch_of_running_job(void)
 {
     struct slice name;
     (void)workers_random_running_job(&name);
-    return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : pick_batch_with_members();
+    return name.len ? batch_name_index(name) : pick_batch_with_members();
 }
 
 struct slice submits_random_batch_filter(void)
@@ -161,16 +164,16 @@ struct slice submits_random_batch_filter(void)
     static char name[BATCH_NAME_BYTES];
     if (!USES(batches) || chance(30))
         return SLICE_EMPTY;
-    snprintf(name, sizeof name, "b%02u", (unsigned)pick_batch_with_members() % JOB_BATCHES);
+    memcpy(name, batch_names[pick_batch_with_members()], sizeof name);
     if (chance(10))
-        name[2] = '*';
+        name[strlen(name) - 1] = '*';
     return slice_str(name);
 }
 
 static void join_batch(struct draft *d, int batch)
 {
     d->batch = batch;
-    SET(d, batch, "b%02d", batch);
+    SET(d, batch, "%s", batch_names[batch]);
     if (chance(30))
         SET(d, keep_result, "true");
 }
@@ -180,9 +183,8 @@ static void join_batch(struct draft *d, int batch)
 static void add_awaited_batch(struct draft *d, int batch)
 {
     static const char *const conditions[] = {"completed", "ended", "failed"};
-    char *names = d->texts[JOB_OPTION_after], name[BATCH_NAME_BYTES];
+    char *names = d->texts[JOB_OPTION_after], *name = batch_names[batch];
     size_t used = strlen(names);
-    snprintf(name, sizeof name, "b%02u", (unsigned)batch % JOB_BATCHES);
     if (batch == d->batch || strstr(names, name))
         return;
     snprintf(names + used, TEXT_BYTES - used, "%s%s", used ? "," : "", name);
@@ -261,10 +263,39 @@ static void choose_options(struct draft *d)
             choose_batch_options(d);
     }
     choose_timing_and_retry_options(d);
-    if (USES(failures) && chance(50))
+    if (USES(cancel_handlers) && chance(60))
+        SET(d, handle_cancelled, "true");
+    if ((USES(failures) || USES(cancel_handlers)) && chance(50))
         SET(d, on_failure, "%s", kind_names[random_index(world.plan.names)]);
     if (USES(failures) && chance(30))
         SET(d, discard_failed, "true");
+}
+
+/* Returns NO_NAME once half of the batches are used, which leaves the rest to other jobs. */
+static int find_or_name_batch_of_call(uint64_t id, struct slice origin)
+{
+    char job[JOB_ID_TEXT_BYTES], name[BATCH_NAME_BYTES] = "";
+    job_id_format(id, job);
+    snprintf(name, sizeof name, "%s/%.*s", job, SLICE_FMT(origin));
+    if (batch_name_index(slice_str(name)) == NO_NAME && known.newest_batch < JOB_BATCHES / 2)
+        memcpy(batch_names[allocate_batch_number()], name, sizeof name);
+    return batch_name_index(slice_str(name));
+}
+
+void submit_jobs_of_call(uint64_t id, struct slice origin, const char *queue)
+{
+    int batch = find_or_name_batch_of_call(id, origin);
+    for (unsigned left = batch == NO_NAME ? 0 : 2 + random_index(2); left > 0; left--) {
+        struct draft d = {.job.options = job_options_none, .batch = NO_NAME};
+        d.job.kind = kind_names[random_index(world.plan.names)];
+        SET(&d, queue, "%s", chance(70) ? queue : queue_names[random_index(world.plan.names)]);
+        choose_timing_and_retry_options(&d);
+        if (left > 1)
+            join_batch(&d, batch);
+        else
+            add_awaited_batch(&d, batch);
+        (void)client_submit_job(world.running, &d.job, d.features, d.batch);
+    }
 }
 
 void submit_random_jobs(struct process *client)

@@ -108,6 +108,8 @@ static bool use_outcome_of_unfinished_steps(const struct replay *r, struct job *
     job->decided = true;
     job->outcome = (uint8_t)r->outcome;
     job_note(job)->delay_ms = r->delay_ms;
+    if (r->died)
+        set_unsuccessful_outcome(job, OUTCOME_FAILED, "process_died");
     return true;
 }
 
@@ -122,6 +124,11 @@ static void store_checkpoint_and_progress(struct job *job)
         fail_seed("simulator", "out of memory");
 }
 
+static bool meta_contains(const struct job *job, const char *text)
+{
+    return job->meta.len > 0 && memmem(job->meta.data, job->meta.len, text, strlen(text));
+}
+
 static void tally_run_and_features(const struct host *h, const struct job *job)
 {
     uint64_t *seen = world.tally.features, nominal_ms;
@@ -131,6 +138,8 @@ static void tally_run_and_features(const struct host *h, const struct job *job)
     seen[FEATURE_groups] += job_group(job).len > 0;
     seen[FEATURE_batches] += job_after(job).len > 0;
     seen[FEATURE_failures] += job->meta.len > 0 && job->meta.data[0] == '{';
+    seen[FEATURE_cancel_handlers] +=
+        meta_contains(job, "\"cancelled\"") || meta_contains(job, "\"expired\"");
     seen[FEATURE_checkpoints] += job_checkpoint(job).len > 0;
     seen[FEATURE_schedules] += job_schedule(job, &nominal_ms).len > 0;
 }
@@ -139,7 +148,7 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
 {
     bool lasts = !world.calm && chance(5);
     uint64_t ms = random_ms(lasts ? 2 * world.plan.lease_ms : world.plan.job_ms);
-    struct replay *replay = replay_begin(&h->process, job->id, job->run);
+    struct replay *replay = replay_begin(&h->process, job->id, job->run, job->lane->queue);
     *slot = (struct slot){job, replay ? NEVER : now_ms + ms, NEVER, replay};
     if (USES(checkpoints) && chance(50))
         slot->checkpoint_ms = now_ms + random_below(ms);

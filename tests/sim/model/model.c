@@ -114,6 +114,7 @@ void model_on_crash(struct model *m)
         j->sealed_end = j->ended;
         j->sealed_run = j->run;
         j->overdue_ms = 0;
+        j->reset_due = false;
     }
     known_limits_on_crash(&m->limits, m->now_ms);
     model_batches_on_crash(m);
@@ -149,7 +150,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     if (idmap_put(&m->jobs, id, j) != 0)
         model_fail("out of memory");
     model_batches_init_job(j, op->submit.spec);
-    model_failures_init_job(j, op->submit.spec);
+    model_failures_init_job(j, op);
     model_flow_add_job(m, j, op, at);
     m->submitted++;
     return j;
@@ -177,14 +178,19 @@ static void on_submit_committed(struct model *m, const struct op *op)
     s->committed = true;
     s->first_id = op->submit.first_id;
     s->count = op->submit.count;
+    uint64_t room = model_queue_room(m, op);
     for (uint32_t i = 0; i < op->submit.count; i++) {
         size_t len = slice_u32_at(op->submit.arg_lengths, i);
         s->outcomes[i] = op->submit.outcomes ? op->submit.outcomes[i] : SUBMIT_NEW;
         s->ids[i] = op->submit.ids ? op->submit.ids[i] : s->first_id + 256 * (uint64_t)i;
+        if (s->outcomes[i] == (room ? SUBMIT_QUEUE_FULL : SUBMIT_NEW))
+            model_fail("job %u of SUBMIT %llu is %s", i, ull(op->submit.number),
+                       room ? "refused, and its queue has room for it" : "beyond max_waiting");
+        room -= s->outcomes[i] == SUBMIT_NEW;
         model_batches_on_submit(m, op, i, s->outcomes[i], s->ids[i]);
         if (s->outcomes[i] == SUBMIT_NEW)
             add_job(m, op, i, slice_of(args, len));
-        else
+        else if (s->outcomes[i] != SUBMIT_QUEUE_FULL)
             model_flow_on_merge(m, model_find_job(m, s->ids[i]), op, i, slice_of(args, len));
         args += len;
     }
@@ -281,7 +287,8 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
 {
     m->batch = b->number;
     m->batch_wall_ms = b->wall_ms;
-    m->disk_full = b->refuse != 0;
+    m->batch_smooth_ms = b->wall_ms + (uint64_t)b->smooth_ahead_ms;
+    m->disk_full = b->refuse;
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         model_update_stopping_and_releasable(m, op);

@@ -13,14 +13,31 @@
 #define MODEL_LANES   64
 #define MODEL_PEERS   512 /* processes in a run */
 #define MODEL_BATCHES 8   /* the most batches on their way to the store */
-#define JOB_BATCHES   64
-#define NO_NAME       (-1)
+
+struct known_outcome {
+    uint8_t state;
+    uint64_t value, code; /* their hashes; 0: none */
+};
+
+/* As struct step. All zeros: the job has no such step. */
+struct known_step {
+    uint32_t number, first_run, last_run, tries;
+    uint8_t type;
+    unsigned signals; /* a bit for each of step_names */
+    uint64_t deadline_ms;
+    uint64_t signalled_ms; /* Unix ms; 0: no signal has closed it */
+    struct known_outcome outcome;
+};
+
+static inline bool model_step_is_open(const struct known_step *s)
+{
+    return s->outcome.state == STEP_OPEN;
+}
 
 /* The step for which a job has last waited. */
 struct known_wait {
     uint32_t run; /* the run that waits; 0: none has waited */
-    int step;     /* the number in its name */
-    enum { STILL_OPEN, CLOSED_BY_TIME, CLOSED_BY_SIGNAL } closed;
+    struct known_step *step;
     bool snoozes; /* the job's last change is that run's snooze */
 };
 
@@ -73,8 +90,15 @@ struct known_job {
     int handler;   /* the number of the failure handler's kind, or NO_NAME */
     bool discards; /* on its last failure, the job is discarded instead of parked */
     bool handled;  /* its failure handler is stored, so its failure must follow in the batch */
-    /* model_steps.c */
-    bool has_steps;
+    bool handles_cancel;
+    uint64_t handler_id,
+        cancel_handler; /* the IDs of its last handler, and of that for its cancel */
+    bool own_group;     /* it is a handler, in a group of which the model knows nothing else */
+    /* model_steps.c and model_step_rows.c */
+    struct known_step steps[STEP_NAMES];
+    uint32_t step_count;
+    bool steps_changed; /* in this transaction */
+    bool reset_due;     /* it has begun a call, and still has its failures */
     struct known_wait wait;
     /* batches of jobs: model_batches.c */
     int batch;      /* or NO_NAME */
@@ -138,7 +162,7 @@ struct model {
     uint8_t sessions[MODEL_PEERS][SESSION_ID_BYTES];
     struct list unanswered;
     /* model_flow.c */
-    uint64_t batch, batch_wall_ms;
+    uint64_t batch, batch_wall_ms, batch_smooth_ms;
     struct list alive; /* jobs that have not ended */
     struct {
         int queue, kind;
@@ -156,7 +180,7 @@ struct model {
     /* model_batches.c */
     struct known_batch batches[JOB_BATCHES];
     uint64_t batches_begun, moment;
-    bool disk_full;       /* in this transaction */
+    int disk_full;        /* the error for new work in this transaction, or 0 */
     bool batches_may_go;  /* set by the simulator: the batches may now be deleted */
     struct list stopping; /* members that were cancelled, and may still run */
 };

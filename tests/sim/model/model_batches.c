@@ -16,16 +16,11 @@ static int lowest_bit(uint64_t set)
     return __builtin_ctzll(set);
 }
 
-static int parse_batch_number(struct slice name)
-{
-    return name.len ? (name.data[1] - '0') * 10 + name.data[2] - '0' : NO_NAME;
-}
-
 static uint64_t parse_batch_set(struct slice names)
 {
     uint64_t set = 0;
     while (names.len)
-        set |= 1ull << (unsigned)parse_batch_number(job_batch_names_shift(&names)) % JOB_BATCHES;
+        set |= 1ull << (unsigned)batch_name_index(job_batch_names_shift(&names)) % JOB_BATCHES;
     return set;
 }
 
@@ -128,7 +123,7 @@ static int batch_number_of_import(const struct job_spec *spec)
 static unsigned required_refusals(const struct model *m, const struct op *op)
 {
     uint64_t after = parse_batch_set(op->submit.spec->after);
-    int own = parse_batch_number(op->submit.spec->batch);
+    int own = batch_name_index(op->submit.spec->batch);
     unsigned must = 0;
     for (uint64_t rest = after; rest; rest &= rest - 1)
         if (m->batches[lowest_bit(rest)].members < op->submit.terms.expect)
@@ -145,7 +140,7 @@ static unsigned allowed_outcomes(const struct model *m, const struct op *op, uin
 {
     const struct job_spec *spec = op->submit.spec;
     uint64_t source = op->submit.terms.source;
-    int own = parse_batch_number(spec->batch);
+    int own = batch_name_index(spec->batch);
     unsigned must = required_refusals(m, op), may = 0;
     if (source) {
         const struct known_batch *b = &m->batches[batch_number_of_import(spec)];
@@ -172,7 +167,7 @@ static void record_new_member_or_waiter(struct model *m, const struct op *op)
     const struct job_spec *spec = op->submit.spec;
     uint64_t after = parse_batch_set(spec->after);
     if (spec->batch.len) {
-        struct known_batch *own = get_or_begin_batch(m, parse_batch_number(spec->batch));
+        struct known_batch *own = get_or_begin_batch(m, batch_name_index(spec->batch));
         own->members++;
         own->ever_awaited |= after;
     }
@@ -190,6 +185,8 @@ void model_batches_on_submit(struct model *m, const struct op *op, uint32_t at, 
     const struct job_spec *spec = op->submit.spec;
     if (!spec->batch.len && !spec->after.len && outcome <= SUBMIT_CONFLICT)
         return;
+    if (outcome == SUBMIT_QUEUE_FULL)
+        return;
     if (id && (outcome == SUBMIT_DUPLICATE || outcome == SUBMIT_CONFLICT))
         return;
     recount_live_members(m);
@@ -205,12 +202,12 @@ void model_batches_on_submit(struct model *m, const struct op *op, uint32_t at, 
     bool accepted =
         outcome == SUBMIT_NEW || (outcome == SUBMIT_DUPLICATE && !required_refusals(m, op));
     if (accepted && spec->batch.len && op->submit.terms.seal && at + 1 == op->submit.count)
-        m->batches[parse_batch_number(spec->batch)].sealed = true;
+        m->batches[batch_name_index(spec->batch)].sealed = true;
 }
 
 void model_batches_init_job(struct known_job *j, const struct job_spec *spec)
 {
-    j->batch = parse_batch_number(spec->batch);
+    j->batch = batch_name_index(spec->batch);
     j->after = parse_batch_set(spec->after);
     j->awaits = j->after != 0;
     j->run_if = (uint8_t)spec->run_if;
@@ -277,7 +274,8 @@ void model_batches_on_cancel(struct model *m, struct slice pattern)
     bool prefix = pattern.data[pattern.len - 1] == '*';
     for (int n = 0; n < JOB_BATCHES; n++) {
         struct known_batch *b = &m->batches[n];
-        bool named = prefix ? n / 10 == pattern.data[1] - '0' : n == parse_batch_number(pattern);
+        bool named = prefix ? memcmp(batch_names[n], pattern.data, pattern.len - 1) == 0
+                            : n == batch_name_index(pattern);
         if (named && b->age && !(prefix ? batch_has_ended(b) : batch_is_completed(b)))
             b->cancelled = b->sealed = true;
     }
@@ -350,7 +348,7 @@ static void check_batch_row_matches_model(int n, const struct known_batch *b,
                   {"position", row->position, b->position}};
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
         if (counts[i].stored != counts[i].counted)
-            model_fail("batch b%02d is stored with %s %llu, and a recount gives %llu", n,
+            model_fail("batch %s is stored with %s %llu, and a recount gives %llu", batch_names[n],
                        counts[i].name, ull(counts[i].stored), ull(counts[i].counted));
 }
 
@@ -366,7 +364,7 @@ static uint64_t count_rows_and_decode_batches(struct engine *e, enum table table
         model_fail("out of memory");
     for (int error = cursor_seek(&c, SLICE_EMPTY); !error; error = cursor_next(&c), count++)
         if (rows && (!frame_open(table, c.key, c.value, &d) ||
-                     !job_batch_decode(&d, &rows[parse_batch_number(c.key)])))
+                     !job_batch_decode(&d, &rows[batch_name_index(c.key)])))
             model_fail("the row of batch %.*s is damaged", SLICE_FMT(c.key));
     cursor_close(&c);
     return count;

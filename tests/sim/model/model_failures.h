@@ -4,7 +4,7 @@
 
 #include "tests/sim/model/model.h"
 
-void model_failures_init_job(struct known_job *j, const struct job_spec *spec);
+void model_failures_init_job(struct known_job *j, const struct op *op);
 void model_check_and_record_handler(struct model *m, const struct op *op,
                                     struct known_job *handler);
 /* Call it before the change is applied to `j`. */

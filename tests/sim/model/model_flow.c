@@ -90,7 +90,7 @@ static void check_and_record_job_state(struct model *m, struct known_job *j, uin
         m->holders[j->queue][j->kind][j->unique] = j;
     model_batches_set_state(m, j, state, flags);
     j->blocked = flags & JOB_BLOCKED && !j->awaits;
-    if (j->blocked && (state != JOB_SCHEDULED || j->group == NO_NAME))
+    if (j->blocked && (state != JOB_SCHEDULED || (j->group == NO_NAME && !j->own_group)))
         model_fail("job %s is blocked, and %s", j->args, job_state_name(state));
 }
 
@@ -176,6 +176,8 @@ void model_flow_on_merge(struct model *m, struct known_job *j, const struct op *
 static void apply_snooze_hold_to_scope(struct model *m, const struct known_job *j)
 {
     struct known_scope *scope = &m->limits.kinds[j->kind];
+    if (j->hold.scope == HOLD_GROUP && j->own_group)
+        return;
     if (j->hold.scope == HOLD_QUEUE)
         scope = &m->limits.queues[j->queue];
     else if (j->hold.scope == HOLD_GROUP && j->group != NO_NAME && j->group < NAMES)
@@ -291,6 +293,11 @@ static struct counts *counts_of_group(struct counts all[NAMES][GROUP_NAMES], str
     return &all[q][g];
 }
 
+static bool is_group_of_handler(struct slice key)
+{
+    return memmem(key.data, key.len, HANDLER_GROUP_PREFIX, strlen(HANDLER_GROUP_PREFIX));
+}
+
 static void tally_stopping_job(struct counts *c, const struct known_job *j)
 {
     if (!j || !j->ended)
@@ -313,10 +320,11 @@ static uint32_t read_and_count_group_rows(const struct model *m, struct engine *
         struct stopping_record stopping;
         struct dec d;
         bool good = frame_open(table, c.key, c.value, &d);
-        if (table == TABLE_GROUP && (good = good && group_decode(&d, &group)))
+        if (table == TABLE_GROUP && (good = good && group_decode(&d, &group)) &&
+            !is_group_of_handler(c.key))
             counts_of_group(all, c.key)->stored = group.state;
         if (table == TABLE_STOPPING && (good = good && stopping_decode(&d, &stopping)) &&
-            stopping.group.len)
+            stopping.group.len && !is_group_of_handler(stopping.group))
             tally_stopping_job(counts_of_group(all, stopping.group),
                                model_find_job(m, key_u64_at(c.key, 0)));
         if (!good)

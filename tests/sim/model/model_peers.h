@@ -7,13 +7,29 @@
 #include <stdint.h>
 
 #include "proto/base/limits.h"
+#include "proto/base/slice.h"
 
 #define MODEL_WORKERS 4
 #define NAMES         3           /* queues q0.. and kinds k0.. */
 #define GROUP_NAMES   (2 * NAMES) /* in each queue: g0.., and u0.. for unique keys */
+#define NO_NAME       (-1)
+
+#define JOB_STEPS_MOST 4 /* s0..: the steps of a handler */
+#define SIGNAL_NAMES   3 /* n4..: signals that waits name */
+#define KEYS_STEP      (JOB_STEPS_MOST + SIGNAL_NAMES)
+#define STEP_NAMES     (KEYS_STEP + 1)
+
+#define JOB_BATCHES      64
+#define BATCH_NAME_BYTES 40
 
 extern const char *const queue_names[NAMES], *const kind_names[NAMES];
-extern const char *const group_names[GROUP_NAMES];
+extern const char *const group_names[GROUP_NAMES], *const step_names[STEP_NAMES];
+/* b00.., except that a call renames an unused batch to ID/ORIGIN. */
+extern char batch_names[JOB_BATCHES][BATCH_NAME_BYTES];
+
+unsigned step_name_index(struct slice name);
+/* Returns NO_NAME if no batch has the name. */
+int batch_name_index(struct slice name);
 
 struct known_worker {
     bool runs;

@@ -81,6 +81,8 @@ static void count_and_check_concurrent_run(struct known_job *other, void *ctx)
         b->model->now_ms >= other->timeout_ms || (other->total_timeout && b->model->clock_set);
     if (other == b->job || other->lease_over || overdue)
         return;
+    if (other->cancel_handler == b->job->id)
+        model_fail("the handler of job %s starts beside the cancelled run", other->args);
     b->in_queue += other->queue == b->job->queue;
     b->of_kind += other->kind == b->job->kind;
     b->in_group += model_same_group(other, b->job);

@@ -82,12 +82,20 @@ static bool claim_unacked_origin(struct oracle *o, const struct job_view *v)
     return false;
 }
 
+/* A job that waits for a failure may be cancelled as not needed, which gets no handler. */
+static bool surely_handles_cancel(const struct seen_job *j)
+{
+    const struct msg_submit *m = j->origin ? j->origin->options : NULL;
+    return m && m->handle_cancelled && m->on_failure.len && m->run_if != RUN_IF_FAILED;
+}
+
 static void check_final_stored_job(struct oracle *o, const struct job_view *v)
 {
     struct seen_job *j = find_or_add_job(o, v->id);
     uint8_t state = v->head.state;
     bool own = mark_failed_job_handled(o, v->spec.meta) || v->spec.nominal_ms;
-    j->needs_handler = state == JOB_PARKED && v->spec.on_failure.len;
+    j->needs_handler = state == JOB_PARKED ? v->spec.on_failure.len > 0
+                                           : state != JOB_COMPLETED && surely_handles_cancel(j);
     if (!j->origin && !own && !claim_unacked_origin(o, v))
         fail_promise(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
     if (j->in_store)
@@ -168,7 +176,8 @@ void oracle_check_final_state(struct oracle *o, struct store *store)
         if (!j->in_store && !may_be_missing_from_store(o, j))
             fail_promise(o, PROMISE_ENDS_ONCE, j->id, "is lost: the store does not have it");
         if (j->needs_handler && !j->handled && !o->options.forgets)
-            fail_promise(o, PROMISE_HANDLERS, j->id, "is parked, and has none");
+            fail_promise(o, PROMISE_HANDLERS, j->id,
+                         "is parked, cancelled or expired, and has none");
     }
     at = 0;
     for (const struct call *c; (c = strmap_next(&o->calls, &at));)

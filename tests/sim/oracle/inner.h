@@ -19,7 +19,7 @@ enum promise {
 };
 
 /* The orders that were sent for a job, whether or not they were carried out. */
-enum order { CANCEL = 1, DELETE = 2, RETRY = 4, HURRY = 8, FROM_START = 16 };
+enum order { CANCEL = 1, DELETE = 2, RETRY = 4, HURRY = 8, FROM_START = 16, NEW_KEYS = 32 };
 
 struct seen_session {
     uint64_t connection, hello; /* the current ones */
@@ -78,7 +78,8 @@ struct seen_run {
     uint64_t results_number, reported_ms;
     struct slice args, result;
     struct msg_detail detail;
-    bool advanced;          /* it has written a step, and not only a failed try */
+    bool advanced; /* it has written a step, other than an open try or a repeated call */
+    bool began_last_try;
     struct seen_step *wait; /* the last sleep, wait or call that it has written; NULL: none */
     bool wait_is_open;      /* the broker has answered that `wait` is open */
 };
@@ -92,14 +93,15 @@ struct seen_job {
     struct seen_run *run; /* the newest; NULL: none */
     struct seen_checkpoint *checkpoint;
     struct seen_step *steps;
+    uint64_t keys, keys_run;   /* the number in its keys, and the run that has last read it */
     bool never_expires;        /* a run's write of a step was acknowledged */
     uint64_t acked_checkpoint; /* the rank of the newest acknowledged checkpoint */
     uint64_t done_number;      /* 0: no DONE has named it */
     uint8_t done_state;
     unsigned orders; /* a bit of enum order for each sort of order that named the job's ID */
     bool told, in_store;
-    /* handled: a failure handler for the job was seen. needs_handler: the job is parked at the end,
-     * and has asked for one. */
+    /* handled: a failure handler for the job was seen. needs_handler: the job is parked, cancelled
+     * or expired at the end, and has asked for one. */
     bool handled, needs_handler;
 };
 

@@ -1,5 +1,7 @@
 /* steps.c: durable steps, by what runs and senders of signals ask and are answered. An order to
  * begin from the start drops the rows at a time that cannot be seen, and so ends most rules. */
+#include <stdio.h>
+
 #include "client/lib/reply_fields.h"
 #include "proto/model/step.h"
 #include "tests/sim/oracle/inner.h"
@@ -22,6 +24,8 @@ struct seen_step {
     const struct seen_job *job;
     struct slice name;
     struct offer *offers;
+    struct slice signals;            /* that a wait names, one per line */
+    const struct seen_step *taker;   /* the wait that has returned this signal */
     struct slice row;                /* the newest that was answered; empty: none */
     uint64_t stored_at, closed_at;   /* the `step_frames` at which that was known; 0: it is not */
     uint64_t earliest_end_ms;        /* by the timeouts that runs have asked for */
@@ -93,11 +97,41 @@ static bool is_closed_by_time(struct slice row)
             field_time_ms(row, "ended_at") >= field_time_ms(row, "until"));
 }
 
+static struct slice error_code(struct slice row)
+{
+    return field_text(field_value(row, "error"), "code");
+}
+
+/* Returns the name of the signal that the wait has taken, or an empty slice. */
+static struct slice taken_signal(struct slice row)
+{
+    struct field_list names = field_entries_of(field_value(row, "signals"));
+    struct wire_reader reader;
+    struct wire_token name;
+    bool has_taken = is_closed(row) && !is_closed_by_time(row) && names.count == 1 &&
+                     field_list_next(&names, &reader.left) && wire_read(&reader, &name) == 0;
+    return has_taken ? name.bytes : SLICE_EMPTY;
+}
+
+/* Whether a signal that comes too late for this step may go to another wait. */
+static bool may_pass_late_signal(const struct seen_step *s)
+{
+    for (const struct seen_step *wait = s->job->steps; wait; wait = wait->next)
+        if (step_signals_include(wait->signals, s->name))
+            return s->earliest_end_ms != NO_DEADLINE;
+    return false;
+}
+
+/* Whether the step's row alone decides what becomes of its signals. */
+static bool are_signals_judged(const struct seen_step *s)
+{
+    return !may_have_received_order(s->job, FROM_START) && !may_pass_late_signal(s);
+}
+
 /* The value of a sleep does not matter: any signal skips it. */
 static bool row_matches_offer(struct slice row, const struct offer *offer)
 {
-    struct slice bytes = offer->state == STEP_DONE ? field_value(row, "result")
-                                                   : field_text(field_value(row, "error"), "code");
+    struct slice bytes = offer->state == STEP_DONE ? field_value(row, "result") : error_code(row);
     if (has_type(row, STEP_SLEEP))
         return offer->by_signal;
     return has_state(row, offer->state) && slice_eq(bytes, offer->bytes);
@@ -122,6 +156,15 @@ static bool has_later_run_granted_before(const struct seen_job *j, uint32_t run,
     return false;
 }
 
+static bool surely_has_earlier_origin(const struct seen_step *s, uint32_t run)
+{
+    char prefix[STEP_ORIGIN_BYTES];
+    struct slice origin = field_text(s->row, "origin");
+    size_t length = (size_t)snprintf(prefix, sizeof prefix, "%" PRIu32 ".", run);
+    return origin.len >= length && memcmp(origin.data, prefix, length) != 0 &&
+           !may_have_received_order(s->job, FROM_START);
+}
+
 static void record_step_write(struct oracle *o, struct seen_request *q, const struct msg_step *m)
 {
     struct seen_step *s = q->step = find_or_add_step(o, q->job, m->name);
@@ -132,7 +175,10 @@ static void record_step_write(struct oracle *o, struct seen_request *q, const st
             o, s, (struct offer){.state = (uint8_t)m->state, .bytes = bytes});
     if (q->outdated)
         return;
-    r->advanced |= m->type != STEP_RUN || m->state != STEP_OPEN;
+    r->advanced |= m->type == STEP_CALL ? !surely_has_earlier_origin(s, q->run)
+                                        : m->type != STEP_RUN || m->state != STEP_OPEN;
+    r->began_last_try |= slice_is(m->code, STEP_CODE_LAST_TRY);
+    s->signals = copy_to_arena(o, m->signals);
     if (m->type == STEP_RUN)
         return;
     if (m->timeout_ms)
@@ -183,21 +229,47 @@ void on_step_request(struct oracle *o, uint64_t connection, const struct msg *m)
 
 /* ---- answers ---- */
 
+/* Whether a run that had begun a last try has reported the error of this row. */
+static bool has_error_of_run(const struct seen_step *s)
+{
+    for (const struct seen_run *r = s->job->run; r; r = r->older)
+        if (r->began_last_try && r->detail.code.len && slice_eq(r->detail.code, error_code(s->row)))
+            return true;
+    return false;
+}
+
+static void check_and_record_taken_signal(const struct oracle *o, const struct seen_step *wait,
+                                          struct seen_step *signal)
+{
+    bool sent = false;
+    for (const struct offer *offer = signal->offers; offer; offer = offer->next)
+        sent |= offer->by_signal && offer->chances && row_matches_offer(wait->row, offer);
+    if (!sent || !step_signals_include(wait->signals, signal->name))
+        fail_step_promise(o, PROMISE_SIGNAL, wait, "returns a signal that was not sent to it");
+    if (signal->taker && signal->taker != wait && !may_have_received_order(wait->job, FROM_START))
+        fail_step_promise(o, PROMISE_SIGNAL, wait, "returns a signal that another wait has taken");
+    signal->taker = wait;
+}
+
 /* The offers and the closed row agree, whichever was answered first. */
 static void check_offers_match_row(const struct oracle *o, const struct seen_step *s)
 {
     bool closed = is_closed(s->row), sleeps = has_type(s->row, STEP_SLEEP);
-    bool explained = !closed || is_closed_by_time(s->row) || (sleeps && o->clock_set);
+    bool has_taken = taken_signal(s->row).len > 0;
+    bool explained = !closed || has_taken || has_error_of_run(s) || is_closed_by_time(s->row) ||
+                     (sleeps && o->clock_set);
     for (const struct offer *offer = s->offers; offer; offer = offer->next) {
-        bool returned = closed && row_matches_offer(s->row, offer);
+        bool returned = closed && !has_taken && row_matches_offer(s->row, offer);
         explained |= returned && offer->chances;
-        if (may_have_received_order(s->job, FROM_START))
+        if (!are_signals_judged(s))
             continue;
         if (offer->accepted && closed && !returned)
             fail_step_promise(o, PROMISE_SIGNAL, s, "does not return a signal that was accepted");
         if (offer->denied && returned && !sleeps)
             fail_step_promise(o, PROMISE_SIGNAL, s, "returns a signal that was refused");
     }
+    if (!explained && slice_is(error_code(s->row), "timeout"))
+        fail_step_promise(o, PROMISE_TRIES, s, "has a timeout that no worker has reported");
     if (!explained)
         fail_step_promise(o, PROMISE_FENCING, s,
                           "is closed by a request that was refused, or had to be");
@@ -243,6 +315,8 @@ static void check_and_record_row(struct oracle *o, const struct seen_request *q,
         s->closed_at = o->step_frames;
     if (is_closed_by_time(row) && !o->clock_set)
         check_deadline_passed(o, s);
+    if (taken_signal(row).len)
+        check_and_record_taken_signal(o, s, find_or_add_step(o, q->job, taken_signal(row)));
     check_offers_match_row(o, s);
 }
 
@@ -256,9 +330,24 @@ static struct slice find_step_row_by_name(struct slice array, struct slice name)
     return SLICE_EMPTY;
 }
 
+static void check_and_record_keys(const struct oracle *o, const struct seen_request *q,
+                                  uint64_t keys)
+{
+    struct seen_job *j = q->job;
+    if (q->run < j->keys_run)
+        return;
+    if (keys < j->keys || (keys > j->keys && !may_have_received_order(j, NEW_KEYS)))
+        fail_promise(o, PROMISE_KEYS, j->id, "has the keys %" PRIu64 " after %" PRIu64, keys,
+                     j->keys);
+    j->keys = keys;
+    j->keys_run = q->run;
+}
+
 static void check_and_record_rows(struct oracle *o, const struct seen_request *q, struct slice body)
 {
-    uint32_t known = 0;
+    struct slice keys = find_step_row_by_name(body, slice_str(STEP_KEYS_NAME));
+    uint32_t known = keys.len > 0;
+    check_and_record_keys(o, q, field_number(keys, "result"));
     for (struct seen_step *s = q->job->steps; s; s = s->next) {
         struct slice row = find_step_row_by_name(body, s->name);
         known += row.len > 0;
@@ -292,7 +381,7 @@ static void check_step_refusal_is_justified(const struct oracle *o, const struct
     if (error == MUSTER_ESTATE && j->run->number == q->run && is_running(o, j) &&
         !may_have_received_order(j, CANCEL))
         fail_promise(o, PROMISE_LEASE, j->id, "refuses the steps of run %u", q->run);
-    if (error == MUSTER_EINVAL && !(q->step && q->step->signalled))
+    if (error == MUSTER_EINVAL && !(q->step && (q->step->signalled || q->step->signals.len)))
         fail_promise(o, PROMISE_STEP_STAYS, j->id, "has a step of a type that nobody gave it");
 }
 
@@ -300,7 +389,7 @@ static void on_signal_accepted(struct oracle *o, const struct seen_request *q, b
 {
     struct seen_step *s = q->step;
     uint64_t until_ms = field_time_ms(s->row, "until");
-    bool judged = is_new && !may_have_received_order(q->job, FROM_START);
+    bool judged = is_new && are_signals_judged(s);
     if (judged && s->signal_accepted)
         fail_step_promise(o, PROMISE_SIGNAL, s, "accepts a second signal as new");
     if (judged && until_ms && until_ms < q->arrived_wall_ms && !o->clock_set)
@@ -336,8 +425,7 @@ void on_step_reply(struct oracle *o, uint64_t connection, const struct msg *m)
         on_signal_refused(o, q, error);
     else
         on_signal_accepted(o, q, !field_bool(m->reply.body, "duplicate", false));
-    if (q->offer && q->offer->accepted && q->offer->denied &&
-        !may_have_received_order(q->job, FROM_START))
+    if (q->offer && q->offer->accepted && q->offer->denied && are_signals_judged(q->step))
         fail_step_promise(o, PROMISE_SIGNAL, q->step,
                           "has both accepted and refused the same signal");
     if (q->offer)
@@ -353,13 +441,21 @@ static const struct seen_step *awaited_step(const struct seen_job *j)
     return snoozed && j->run->wait_is_open ? j->run->wait : NULL;
 }
 
+static bool has_signal_arrived(const struct seen_step *wait)
+{
+    for (const struct seen_step *s = wait->job->steps; s; s = s->next)
+        if (s->signalled && (s == wait || step_signals_include(wait->signals, s->name)))
+            return true;
+    return false;
+}
+
 bool may_be_woken(const struct oracle *o, const struct seen_job *j)
 {
     const struct seen_step *s = j->run->wait;
     if (!s || j->run->outcome != OUTCOME_SNOOZED)
         return false;
     /* Without an answer that it is open, an earlier step of this run may be the one. */
-    return !j->run->wait_is_open || s->signalled || now_ms(o) >= s->earliest_end_ms;
+    return !j->run->wait_is_open || has_signal_arrived(s) || now_ms(o) >= s->earliest_end_ms;
 }
 
 void check_shown_jobs_awake(const struct oracle *o, struct slice body)
@@ -379,6 +475,6 @@ void check_shown_jobs_awake(const struct oracle *o, struct slice body)
 void check_no_missed_signal(const struct oracle *o, const struct seen_job *j)
 {
     const struct seen_step *s = awaited_step(j);
-    if (s && s->signalled)
+    if (s && has_signal_arrived(s))
         fail_step_promise(o, PROMISE_WAKES, s, "was signalled, and the job is still asleep");
 }

@@ -175,7 +175,9 @@ void on_parked_order(struct oracle *o, const struct msg_parked *m)
                                       [PARKED_RUN_NOW] = RETRY | HURRY,
                                       [PARKED_FROM_START] = RETRY | HURRY | FROM_START,
                                       [PARKED_RETRY_FROM_START] = RETRY | FROM_START,
-                                      [PARKED_RUN_DELAYED] = HURRY};
+                                      [PARKED_RUN_DELAYED] = HURRY,
+                                      [PARKED_NEW_KEYS] = RETRY | HURRY | FROM_START | NEW_KEYS,
+                                      [PARKED_RETRY_NEW_KEYS] = RETRY | FROM_START | NEW_KEYS};
     struct msg_cancel filter = {
         .queue = m->queue, .kind = m->kind, .group_key = m->group_key, .batch = m->batch};
     record_order_by_ids(o, m->ids, orders[m->action]);
