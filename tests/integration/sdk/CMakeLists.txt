@@ -2,7 +2,8 @@ muster_integration(conformance conformance_apps django nextjs python rails readm
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
 muster_integration(conformance_outage conformance_spool conformance_spool_bad_input
                    conformance_spool_kills)
-muster_integration(hung_jobs python_spool python_worker queue_counts web_servers)
+muster_integration(conformance_random_sagas conformance_sagas)
+muster_integration(hung_jobs python_spool python_worker queue_counts saga_page web_servers)
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 if(PQ_FOUND)

@@ -34,11 +34,12 @@ class StepChecks(Checks):
         self.files: dict[str, pathlib.Path] = {}
         self.started = 0
 
-    def submit_script(self, client: peers.Client, *script: Action, **options: Any) -> str:
+    def submit_script(self, client: peers.Client, *script: Action, kind: str = "steps",
+                      **options: Any) -> str:
         self.started += 1
         file = self.cluster.folder / f"notes{self.started}"
         file.touch()
-        job = client.submit("steps", {"script": script, "file": str(file)}, **SOON, **options)
+        job = client.submit(kind, {"script": script, "file": str(file)}, **SOON, **options)
         self.files[job] = file
         return job
 
@@ -50,6 +51,14 @@ class StepChecks(Checks):
     def begun_steps(self, job: str) -> list[str]:
         return [line[6:] for line in self.read_notes(job) if line.startswith("begin ")]
 
+    def assert_runs_agree(self, job: str) -> None:
+        """Asserts that all runs have noted the same outcome for each label."""
+        notes = self.read_notes(job)
+        seen: dict[str, str] = {}
+        for line in notes:
+            if line.startswith(("saw ", "gave_up ")):
+                self.assertEqual(seen.setdefault(line.split()[1], line), line, notes)
+
     def check_cases(self, client: peers.Client, table: dict[str, scripts.Case]) -> None:
         jobs = [self.submit_script(client, *case.script, **case.options) for case in table.values()]
         for job, case in zip(jobs, table.values()):
@@ -60,6 +69,7 @@ class StepChecks(Checks):
             with self.subTest(name):
                 self.assertFits(self.wait_ended(client, job), case.job)
                 self.assertEqual(self.begun_steps(job), case.begun)
+                self.assert_runs_agree(job)
                 if case.caught is not None:
                     self.assertEqual("caught" in self.read_notes(job), case.caught)
 
@@ -86,7 +96,7 @@ class StepChecks(Checks):
         self.assertEqual(send("go"), "not_found")
 
 
-class Fake(StepChecks, Case):
+class FakeCase(StepChecks, Case):
     broker_first = False
 
     def wait_asleep(self, job: str) -> None:
@@ -96,6 +106,8 @@ class Fake(StepChecks, Case):
     def wait_ended(self, client: peers.Client, job: str) -> Job:
         return client.ask("wait", id=job)
 
+
+class Fake(FakeCase):
     def test_fake(self) -> None:
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
@@ -129,6 +141,11 @@ class RealCase(StepChecks, WebCase):
         self.worker = self.cluster.start_worker(app, *flags, slots=20,
                                                 environment={"MUSTER_URL": url or self.url})
         return self.worker
+
+    def start_workers(self, *flags: str) -> list[Program]:
+        """Starts a worker for each language, which serves the queue of that name."""
+        return [self.start_worker(subject, f"--queue={language}", *flags)
+                for language, subject in SUBJECTS.items()]
 
     def start_client(self, subject: pathlib.Path) -> peers.Client:
         return peers.Client(self.cluster, [subject, "client", "60s"], MUSTER_URL=self.url)
@@ -364,8 +381,10 @@ class Real(RealCase):
         # The proxy enlarges the value, because args cannot carry one that is too large.
         proxy.replaced[b"small value"] = b"x" * 300_000
         proxy.trouble = None
-        large = self.submit_script(client, run("large", value("small value")))
-        self.assertFits(self.wait_ended(client, large), misuse_outcome("large"))
+        large = self.submit_script(client, run("large", value("small value")), nap("replay"))
+        self.assertFits(self.wait_ended(client, large), {"state": "completed", "steps": [
+            {"error": {"code": "muster.unstored"}}, {}]})
+        self.assertEqual(self.begun_steps(large), ["large"])
         self.assertEqual(self.worker.stop(), 0)
         return ended
 

@@ -5,6 +5,7 @@ from conformance.cases import VALUES, Has
 
 Action = dict[str, Any]
 THROW, PARK, NOT_JSON = {"do": "throw"}, {"do": "park"}, {"do": "not_json"}
+HANG = {"do": "hold", "file": "a file that never exists"}
 
 
 def value(what: Any) -> Action:
@@ -37,12 +38,28 @@ def together(*actions: Action) -> Action:
     return {"do": "together", "actions": list(actions)}
 
 
-def catch(action: Action, **more: bool) -> Action:
+def in_turn(*actions: Action) -> Action:
+    return {"do": "all", "actions": list(actions)}
+
+
+def note(label: str, action: Action | None = None) -> Action:
+    return {"do": "note", "label": label, "action": action or value(None)}
+
+
+def pause(ms: int) -> Action:
+    return {"do": "pause", "ms": ms}
+
+
+def give_up(name: str, work: Action, then: Action) -> Action:
+    return {"do": "give_up", "name": name, "work": work, "then": then}
+
+
+def catch(action: Action, **more: Any) -> Action:
     return {"do": "try", "action": action, **more}
 
 
-def first_times(times: int, then: Action, otherwise: Action | None = None) -> Action:
-    return {"do": "first", "times": times, "then": then, "else": otherwise or value(None)}
+def first_times(times: int, then: Action, otherwise: Action | None = None, **more: str) -> Action:
+    return {"do": "first", "times": times, "then": then, "else": otherwise or value(None), **more}
 
 
 def await_file(file: object) -> Action:
@@ -168,9 +185,6 @@ CASES = {
     "a changed type": Case(
         [first_times(1, run("charge"), nap("charge")), first_times(2, THROW)],
         misuse_outcome("charge"), ["charge"]),
-    "a value that is not JSON": Case(
-        [run("kept"), catch(run("charge", NOT_JSON))], misuse_outcome("charge"),
-        ["kept", "charge"]),
     "a time that is none": Case([nap("cool-off", "soon")], misuse_outcome("cool-off"), []),
     **{f"the name {name!r}": Case([run(name)], misuse_outcome("name"), [])
        for name in ("", "a\nb", LONGEST + "x")},

@@ -1,0 +1,159 @@
+"""A property test of sagas. Their steps fail, hang, are cancelled and run side by side, while
+processes are killed. No step may run after its compensation has begun, and each run must see the
+outcomes that earlier runs saw. MUSTER_SEED is the first seed, and MUSTER_SEEDS is their number."""
+import itertools
+import json
+import os
+import random
+import signal
+from typing import Any
+
+from conformance.sagas import can_give_up, truthy
+from conformance.scripts import (HANG, NOT_JSON, PARK, THROW, Action, call, catch,
+                                 first_times, give_up, in_turn, nap, note, pause, run, together,
+                                 value, wait)
+from lib.kills import Kills
+from lib.main import main
+from lib.programs import wait_for
+from test_conformance_steps import SUBJECTS, RealCase, setUpModule
+
+__all__ = ["setUpModule"]
+SAGAS = 12  # for each seed and language
+RUN_TIMEOUT_MS = 700
+
+
+class Saga:
+    """A random script. It has stages such as `a`, whose steps are `a.1`, `a.2` and so on. If one of
+    them fails for good, the step `undo-a` compensates for the stage."""
+
+    def __init__(self, chance: random.Random, language: str) -> None:
+        self.chance, self.numbers = chance, itertools.count(1)
+        self.options: dict[str, Any] = {"queue": language, "max_attempts": 15}
+        gives_up = can_give_up(language) and chance.random() < 0.4
+        # A short run_timeout would race with the handler that gives up.
+        self.may_hang = not gives_up
+        self.script = [self.make_stage(stage) for stage in "abc"[:chance.randint(1, 3)]]
+        if gives_up:
+            work = self.at_first(THROW, note("z.1.works"))
+            self.script.append(give_up("z.1", work, in_turn(run("undo-z"), self.make_wait())))
+
+    def new_name(self, prefix: str) -> str:
+        return f"{prefix}.{next(self.numbers)}"
+
+    def at_first(self, action: Action, later: Action | None = None) -> Action:
+        return first_times(self.chance.randint(1, 2), action, later, label=self.new_name("count"))
+
+    def make_stage(self, stage: str) -> Action:
+        branches = [in_turn(*(self.make_step(stage) for _ in range(self.chance.randint(1, 2))))
+                    for _ in range(self.chance.randint(1, 3))]
+        body = together(*branches) if len(branches) > 1 else branches[0]
+        undo = run(f"undo-{stage}", self.chance.choice([None, self.at_first(THROW)]))
+        compensation = in_turn(self.make_interruption(), undo, self.make_interruption())
+        return in_turn(note(stage, catch(body, then=compensation)), self.make_interruption())
+
+    def make_step(self, stage: str) -> Action:
+        name, attempts = self.new_name(stage), self.chance.choice([None, 1, 1, 2])
+        outcome = self.choose_outcome(attempts)
+        sign_of_life = note(f"{name}.works")
+        work = in_turn(pause(self.chance.choice([0, 5, 60])), sign_of_life, outcome, sign_of_life)
+        step = run(name, work, attempts=attempts) if attempts else run(name, work)
+        return note(name, truthy(step) if outcome == NOT_JSON else step)
+
+    def choose_outcome(self, attempts: int | None) -> Action:
+        """Most outcomes change when the work is repeated, so that a repetition shows."""
+        if self.may_hang and self.chance.random() < 0.15:
+            self.may_hang = False  # One is enough, since each takes time.
+            self.options["run_timeout"] = f"{RUN_TIMEOUT_MS}ms"
+            hang = self.chance.choice([HANG, pause(RUN_TIMEOUT_MS + 100)])
+            return hang if attempts else self.at_first(hang)
+        outcomes = [self.at_first(value("early"), value("late")), self.at_first(THROW)] * 3
+        return self.chance.choice([*outcomes, NOT_JSON, *([THROW, PARK] if attempts else [])])
+
+    def make_wait(self) -> Action:
+        name = self.new_name("wait")
+        return self.chance.choice([nap(name), wait(name, timeout="5ms"),
+                                   call(name, "echo", 1, queue=self.options["queue"])])
+
+    def make_interruption(self) -> Action:
+        return self.chance.choice([value(None), self.make_wait(), self.at_first(THROW)])
+
+
+def find_contradiction(notes: list[str]) -> str | None:
+    compensated: set[str] = set()
+    for line in notes:
+        what, name, rest, *_ = *line.split(" ", 2), "", ""
+        stage = name.partition(".")[0]
+        if what == "begin" or name.endswith(".works"):
+            if stage in compensated:
+                return f"step {name.removesuffix('.works')} ran after its compensation had begun"
+            if name.startswith("undo-"):
+                compensated.add(name.removeprefix("undo-"))
+        elif what == "saw" and name in compensated and not isinstance(json.loads(rest), dict):
+            return f"stage {name} was compensated, but a run saw no StepError"
+        elif line == "end z.1" and stage in compensated:
+            return f"step {name} returned after the handler had given up on it"
+    return None
+
+
+class RandomSagas(RealCase):
+    settings = Kills.settings
+
+    def interrupt(self, how: str) -> None:
+        if how == "handlers":
+            self.kill_handlers()
+        elif how == "reload":
+            for worker in self.workers:
+                worker.signal(signal.SIGHUP)
+        elif how == "workers":
+            for worker in self.workers:
+                worker.kill()
+            self.workers = self.start_workers()
+        elif how == "web":
+            self.web.kill()
+            self.connection.close()
+            self.start_web(*self.flags)
+        else:
+            self.cluster.restart_broker()
+
+    def run_sagas(self, chance: random.Random) -> dict[str, Saga]:
+        """Submits the sagas in waves, so that each interruption hits both young and old ones."""
+        jobs: dict[str, Saga] = {}
+        waves = ["handlers", *chance.sample(["handlers", "reload", "workers", "web", "broker"], 2)]
+        chance.shuffle(waves)
+        for how in waves:
+            sagas = [Saga(chance, language) for language in [*SUBJECTS] * (SAGAS // len(waves))]
+            new = [self.submit_script(self.client, *saga.script, **saga.options) for saga in sagas]
+            jobs.update(zip(new, sagas))
+            self.wait_for_notes(new, chance.randrange(1, 30 * len(new)))
+            self.interrupt(how)
+        return jobs
+
+    def wait_for_notes(self, jobs: list[str], count: int) -> None:
+        wait_for(lambda: sum(len(self.read_notes(job)) for job in jobs) >= count
+                 or all(self.show(job)["state"] in ("completed", "parked") for job in jobs),
+                 f"the jobs {jobs} have noted {count} lines, or have ended")
+
+    def check_saga(self, job: str, saga: Saga) -> None:
+        self.wait_state(job, "completed", "parked")
+        ended, notes = self.show(job), self.read_notes(job)
+        story = f"{ended['error']}\nscript: {json.dumps(saga.script)}\nnotes: {notes}"
+        self.assertIsNone(find_contradiction(notes), story)
+        self.assert_runs_agree(job)
+        self.assert_no_step_repeated(job)
+        self.assertEqual(ended["state"], "completed", story)
+
+    def test_no_run_contradicts_an_earlier_one(self) -> None:
+        for language in SUBJECTS:  # This is for the children and the collectors.
+            self.muster("defaults", "set", f"--queue={language}", "--backoff=fixed:1ms")
+        self.workers = self.start_workers()
+        self.client = self.start_client(next(iter(SUBJECTS.values())))
+        first = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
+        for seed in range(first, first + int(os.environ.get("MUSTER_SEEDS") or 1)):
+            print(f"MUSTER_SEED={seed}", flush=True)
+            for job, saga in self.run_sagas(random.Random(seed)).items():
+                with self.subTest(saga.options["queue"], seed=seed, job=job):
+                    self.check_saga(job, saga)
+
+
+if __name__ == "__main__":
+    main()
