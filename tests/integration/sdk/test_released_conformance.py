@@ -17,6 +17,12 @@ SUPERVISION = "test_conformance.Real.test_a_job_harms_no_neighbour"
 SCRIPTED = "test_conformance.Scripted"
 STEPS = "test_conformance_steps.Real.test_cases"
 FAKE_STEPS = "test_conformance_steps.Fake"
+# The fourth release parked a job after a step had returned a time or an object, and a retry
+# repeated the work. The current libraries store that step, so its case expects another outcome.
+STORED_STEP = """
+CASES["a value that is not JSON"] = CASES["a value that is not JSON"]._replace(
+    job={"state": "completed"})
+"""
 
 
 class Conformance(unittest.TestCase):
@@ -50,6 +56,11 @@ class OldLibraries(Conformance):
 
 
 class NewLibraries(Conformance):
+    @classmethod
+    def setUpClass(cls) -> None:
+        scripts = copy_library_tests(FOURTH, True) / "tests/integration/sdk/conformance/scripts.py"
+        scripts.write_text(scripts.read_text(encoding="utf-8") + STORED_STEP, encoding="utf-8")
+
     def test_new_libraries_with_old_programs(self) -> None:
         self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS]},
                                  todays_libraries=True)

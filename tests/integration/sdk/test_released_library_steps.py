@@ -1,12 +1,14 @@
 """The current libraries try to use steps with one program of the third release, which has no
-steps, and finish jobs that have gone to sleep under the fourth."""
+steps. They also work with the programs of the fourth, and finish jobs that it has begun."""
 import subprocess
 import unittest
 
 from postgres.test_postgres import Shared
 
+from conformance import sagas
 from conformance.cases import Has
-from conformance.scripts import await_file, call, completed, nap, run, wait
+from conformance.scripts import (DECLINED, NOT_JSON, THROW, await_file, call, catch, completed, nap,
+                                 run, wait)
 from lib.main import main
 from lib.programs import wait_for
 from lib.released import FOURTH, THIRD, Mixed, copy_library_tests, prepare_subject
@@ -58,14 +60,44 @@ class OldBroker(WithOld):
         self.check_steps_demand_upgrade()
 
 
-class Asleep(RealCase):
-    """The fourth release's programs and libraries begin three jobs in each language, in a queue of
-    that name: one sleeps for a week, one waits for a signal, and one sleeps for a moment."""
+class OldLibraries(RealCase):
+    def test_a_placeholder_fails_the_job(self) -> None:
+        """A released library must not take a value that was not stored for null."""
+        for language, subject in SUBJECTS.items():
+            self.start_worker(subject)
+            client = self.start_client(subject)
+            job = self.submit_script(client, run("charge", NOT_JSON), wait("go"), run("ship"),
+                                     max_attempts=1)
+            self.wait_asleep(job)
+            self.assertEqual(self.worker.stop(), 0)
+            self.start_worker(prepare_subject(copy_library_tests(FOURTH, False), language))
+            client.ask("signal", id=job, name="go")
+            self.assertFits(self.wait_ended(client, job),
+                            {"state": "parked", "error": {"message": Has("charge")}})
+            self.assertEqual(self.read_notes(job), ["begin charge", "end charge"])
+            self.assertEqual(self.worker.stop(), 0)
 
+
+class WithFourth(RealCase):
     def make_cluster(self) -> Mixed:
         cluster = Mixed(FOURTH)
         cluster.old = frozenset(["musterd", "muster", "worker", "web"])
         return cluster
+
+
+class OldPrograms(WithFourth):
+    def test_unchanged_handlers_need_no_upgrade(self) -> None:
+        for language, subject in SUBJECTS.items():
+            with self.subTest(language):
+                self.start_worker(subject)
+                self.check_cases(self.start_client(subject), sagas.without_new_options(language))
+            self.assertEqual(self.worker.stop(), 0)
+
+
+class Asleep(WithFourth):
+    """The fourth release's programs and libraries begin four jobs in each language, in a queue of
+    that name: one sleeps for a week, one waits for a signal, one sleeps for a moment, and one
+    compensates for a failed step with a call."""
 
     def setUp(self) -> None:
         super().setUp()
@@ -80,6 +112,10 @@ class Asleep(RealCase):
             self.submit_script(client, run("charge"), *middle, run("ship"), queue=language)
             for middle in ([nap("week", "7d")], [wait("approved")],
                            [await_file(gate), nap("moment", "2s")])]
+        refund = call("refund", "echo", 1, queue=language, delay="1h")
+        caller = self.submit_script(client, catch(run("charge", THROW, attempts=2)), refund,
+                                    queue=language)
+        self.wait_asleep(caller, "call")
         self.wait_asleep(week, "sleep")
         self.wait_asleep(waiting)
         wait_for(lambda: self.begun_steps(moment), "the third job runs")
@@ -88,7 +124,7 @@ class Asleep(RealCase):
         self.wait_until_job_matches(moment, lambda found: found["attempts"])
         self.assertEqual(worker.stop(), 0)
         self.assertEqual([self.begun_steps(job) for job in jobs], [["charge"]] * 3)
-        return jobs
+        return [*jobs, caller]
 
     def kill_release(self) -> None:
         self.connection.close()
@@ -103,7 +139,7 @@ class Asleep(RealCase):
     def finish_jobs(self) -> None:
         self.cluster.start_broker()
         self.start_web(*self.flags)
-        for language, (week, waiting, moment) in self.jobs.items():
+        for language, (week, waiting, moment, caller) in self.jobs.items():
             self.start_worker(SUBJECTS[language], f"--queue={language}")
             client = self.start_client(SUBJECTS[language])
             self.muster("resume", language)
@@ -119,6 +155,9 @@ class Asleep(RealCase):
                                 completed("charge", value, "ship", failures=0))
             for job in week, waiting, moment:
                 self.assertEqual(self.begun_steps(job), ["charge", "ship"])
+            self.muster("run-now", self.child_jobs(caller)[0]["id"])
+            self.assertFits(self.wait_ended(client, caller), completed(DECLINED, 1))
+            self.assertEqual(self.begun_steps(caller), ["charge", "charge"])
 
 
 class AsleepInFiles(Asleep):
