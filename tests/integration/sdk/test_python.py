@@ -53,6 +53,25 @@ def meet():
     while len([*pathlib.Path().glob("met-*")]) < 2: muster.current().sleep(0.01)
     return os.getpid()
 """,
+    "slow_stop.py": """import pathlib, threading, muster
+@muster.job("ship")
+def ship(caller):
+    pathlib.Path("started").touch()
+    try: muster.current().sleep(600)
+    finally:  # it works on until the run that has cancelled it is over
+        while sum(bool(run.outcome) for run in muster.get_job(caller).attempts) < 2:
+            threading.Event().wait(0.01)
+        pathlib.Path("stopped").touch()
+@muster.job("pack")
+def pack(caller): muster.current().steps.call("ship", ship, caller)
+@muster.job("order")
+def order():
+    run = muster.current()
+    while muster.list_jobs(pack) and not pathlib.Path("started").exists(): run.sleep(0.01)
+    try: run.steps.call("pack", pack.prepare(run.id), timeout="500ms")
+    except muster.StepError as error: return error.code, pathlib.Path("stopped").exists()
+if __name__ == "__main__": print(*order.submit().result())
+""",
     "trap.py": "open('imported', 'w')\ndef run(): pass\n",
     "reader.py": """import asyncio, pathlib, muster, hooks, flow, images, jobs, orders, ours, users
 import deploy, refunds, videos
@@ -323,6 +342,11 @@ class Installed(Case):
         wait_for(poll_for_all_server_pids, "three processes have submitted")
         self.assertEqual(len({job for _, job in answers}), len(answers))
         server.stop()
+        dev.stop()
+
+    def test_the_timeout_of_a_call_waits_until_a_grandchild_has_stopped(self):
+        dev = self.start_dev(self.full, "slow_stop", "--slots=3")
+        self.assertEqual(self.run_python("slow_stop.py"), "timeout True\n")
         dev.stop()
 
     def test_submits_leave_the_loop_alone_and_share_requests(self):

@@ -5,7 +5,7 @@ import re
 import sys
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeVar
 
 from ._api import list_jobs
 from ._client import (
@@ -14,11 +14,14 @@ from ._client import (
 from ._config import config
 from ._errors import InvalidError, MusterError, Snooze, StepError
 from ._http import request
-from ._info import JobFailure, JobInfo
+from ._info import JobFailure
 from ._job import Job
+from ._journal import Row
 from ._rows import send_signal_body
 from ._run import COLLECTOR_KIND, Run, current
 from ._values import load_result, to_json
+
+T = TypeVar("T")
 
 # A queue's default limits must not end a collector, or its caller would wait forever.
 _NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
@@ -36,13 +39,22 @@ def to_step_error(name: str, error: dict[str, str]) -> StepError:
     return StepError(name, code, message, JobFailure(*child.groups()) if child else None)
 
 
-def load_outcome(name: str, if_failed: str, data: Any, child: Submission[Any] | None) -> Any:
-    if if_failed == "return" and isinstance(data, dict) and _ERROR_KEY in data:
-        return to_step_error(name, data[_ERROR_KEY])
-    return load_result(data, child.result_type, f"the result of {child.kind}") if child else data
+def load_outcomes(children: list[Submission[Any]], if_failed: str, row: Row) -> list[object]:
+    """Returns each child's result or StepError from the row of their call."""
+    if not isinstance(results := row["result"], list):
+        raise InvalidError("a signal has closed it with a value that is not a list")
+
+    def load_outcome(index: int, data: object) -> object:
+        if if_failed == "return" and isinstance(data, dict) and _ERROR_KEY in data:
+            return to_step_error(row["name"], data[_ERROR_KEY])
+        if len(results) != len(children):  # an earlier run had other jobs, whose types are lost
+            return data
+        child = children[index]
+        return load_result(data, child.result_type, f"the result of {child.kind}")
+    return [load_outcome(index, data) for index, data in enumerate(results)]
 
 
-def _unless_gone(ask: Callable[[str], JobInfo], id: str) -> JobInfo | None:
+def _unless_gone(ask: Callable[[str], T], id: str) -> T | None:
     try:
         return ask(id)
     except MusterError as error:
@@ -52,11 +64,28 @@ def _unless_gone(ask: Callable[[str], JobInfo], id: str) -> JobInfo | None:
 
 
 def cancel_children(batch: str) -> None:
-    """Snoozes until they have stopped, so that none works on beside the caller's compensation."""
-    jobs = [_unless_gone(cancel, job.id) for job in list_jobs(batch=batch, limit=sys.maxsize)
-            if not job.ended]
-    if any(job and not job.ended for job in jobs):
+    """Cancels a call's descendants. Snoozes until none can work beside a compensation."""
+    batches, is_pending = [batch], False
+    while batches:
+        # A cancelled job is pending until its handler has ended, and may make a call until then.
+        members = list_jobs(batch=(name := batches.pop()), limit=sys.maxsize)
+        for job in members:
+            if not job.ended:
+                _unless_gone(cancel, job.id)
+        info = _unless_gone(get_batch, name)
+        is_pending |= bool(info and info.pending)
+        for job in members:
+            if job.state != "completed":
+                batches += _list_unfinished_calls(job.id)
+    if is_pending:
         raise Snooze("1s")
+
+
+def _list_unfinished_calls(id: str) -> list[str]:
+    """Returns the batches of the job's calls whose children may still be at work."""
+    job = _unless_gone(get_job, id)
+    return [f"{id}/{step.origin}" for step in (job.steps if job else [])
+            if step.type == "call" and step.state in ("open", "timeout")]
 
 
 def check_child(child: object) -> Submission[Any]:
@@ -93,7 +122,8 @@ def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission
     batch = f"{run.id}/{origin}"
     while True:
         try:
-            if not _is_batch_sealed(batch):
+            info = _unless_gone(get_batch, batch)
+            if not info or info.state == "open":  # the collector comes last, and seals the batch
                 _refuse_own_ordered_group(run, children)
                 ids = _submit_children(batch, children, if_failed)
                 _submit_collector(run, name, batch, ids, if_failed)
@@ -105,16 +135,6 @@ def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission
             if error.code not in _TEMPORARY_CODES:
                 raise
         run.raise_if_stopped()
-
-
-def _is_batch_sealed(batch: str) -> bool:
-    """Whether all jobs of the call are submitted. The collector comes last, and seals the batch."""
-    try:
-        return get_batch(batch).state != "open"
-    except MusterError as error:
-        if error.code != "not_found":
-            raise
-        return False
 
 
 def _submit_children(batch: str, children: list[Submission[Any]], if_failed: str) -> list[str]:
@@ -164,10 +184,14 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
         if error.code == "disk_reserve":  # the results were dropped for good
             error.code = "batch_failed"
         raise
-    for id in (id for id in ids if id not in results):
+    if missing := [id for id in ids if id not in results]:
+        errors = [*map(_describe_failure, missing if if_failed == "return" else missing[:1])]
+        latest = get_batch(batch)
+        if latest.pending or latest.completed != info.completed:  # a child was retried meanwhile
+            raise Snooze("1s")
         if if_failed != "return":
-            raise MusterError(**_describe_failure(id))
-        results[id] = {_ERROR_KEY: _describe_failure(id)}
+            raise MusterError(**errors[0])
+        results |= {id: {_ERROR_KEY: error} for id, error in zip(missing, errors)}
     if hidden := next((id for id in ids if '"[hidden]"' in to_json(results[id])), None):
         raise MusterError(f"`muster web --hide` masks a key in the result of job {hidden}; "
                           "rename that key", "hidden_result")
@@ -183,16 +207,20 @@ def _signal_caller(id: str, name: str, **outcome: object) -> None:
             raise
 
 
+def _is_caller_waiting(id: str, batch: str) -> bool:
+    caller = _unless_gone(get_job, id)
+    if not caller or (caller.ended and caller.state != "parked"):
+        return False
+    return any(step.state == "open" and f"{id}/{step.origin}" == batch for step in caller.steps)
+
+
 def _run_collector(id: str, name: str, ids: list[str], if_failed: str = "wait",
                    **newer: object) -> None:
     """Closes the step `name` of the job `id` with the results of its children."""
     try:
         _signal_caller(id, name, value=_read_child_results(current().after[0], ids, if_failed))
     except Snooze:
-        caller = _unless_gone(get_job, id)
-        steps = caller.steps if caller and (caller.state == "parked" or not caller.ended) else []
-        if any(step.state == "open" and [f"{id}/{step.origin}"] == current().after
-               for step in steps):
+        if _is_caller_waiting(id, current().after[0]):
             raise
     except MusterError as error:
         if error.code not in _NO_RESULTS:

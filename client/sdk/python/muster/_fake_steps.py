@@ -73,8 +73,11 @@ class FakeSteps:
             raise MusterError(f"step {name}: its signals name a step, or are all taken")
 
     def _take_signal(self, id: str, wait: StepInfo) -> None:
-        for step in self._find_job(id).steps if wait.state == "open" else ():
-            if (step.name in (wait.signals or ()) and step.state in ("done", "failed")
+        """Closes an open wait with the earliest of its signals that no other wait has taken."""
+        if wait.state != "open" or not wait.signals:
+            return
+        for step in self._find_job(id).steps:
+            if (step.name in wait.signals and step.state in ("done", "failed")
                     and step.name not in self._taken_signals(id)):
                 wait.signals = [step.name]
                 _set_outcome(wait, step.state, step.result, step.error)

@@ -47,6 +47,7 @@ class Journal:
         self.loading = threading.Lock()
         self.idle: Future[None] = Future()  # done while no step is running
         self.idle.set_result(None)
+        self.idle_pauses = 0  # how often held errors have paused since a step last ran
         self.ending: Exception | None = None  # replaces whatever the handler returns or raises
         self.has_worked = False
         self.is_closed = False  # the handler has ended
@@ -79,7 +80,7 @@ class Journal:
                 raise InvalidError("the name is used twice; in a loop, put a number into it")
             other, other_type = next(iter(self._running.items()), (None, None))
             if other is None:
-                self.idle = Future()
+                self.idle, self.idle_pauses = Future(), 0
                 self.idle.set_running_or_notify_cancel()  # a waiter cannot cancel it now
             elif type != "run" or other_type != "run":
                 raise InvalidError(f"it overlaps step {other}; only run() may overlap run()")

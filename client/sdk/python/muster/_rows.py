@@ -5,8 +5,9 @@ import json
 import logging
 import re
 import sys
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import cache
 from typing import Any
 
 from ._client import _job_path, make_async_twin
@@ -87,6 +88,11 @@ def _warn_once_of_transaction() -> None:
         "despite a rollback; pass after_commit=True to wait for the commit, or after_commit=False")
 
 
+def _warn_if_in_transaction(run: Run | None) -> None:
+    if list_atomic_blocks(run):
+        _warn_once_of_transaction()
+
+
 def send_signal(id: str, name: str, value: object = True, *,
                 after_commit: bool | None = None) -> Signalled:
     """Gives `value` to the job's `steps.wait(name)`, also before the job has got there.
@@ -99,10 +105,10 @@ def send_signal(id: str, name: str, value: object = True, *,
     if after_commit and "django.db" in sys.modules:
         from .django._commit import defer_signal
         _job_path(id)  # a wrong ID must raise before the commit
-        if defer_signal(partial(send_signal_body, id, signal)):
+        if defer_signal(id, signal):
             return Signalled(duplicate=False)
-    elif after_commit is None and list_atomic_blocks(running.get(None)):
-        _warn_once_of_transaction()
+    elif after_commit is None:
+        _warn_if_in_transaction(running.get(None))
     return send_signal_body(id, signal)
 
 
@@ -116,6 +122,12 @@ def send_signal_body(id: str, signal: dict[str, Any]) -> Signalled:
 
 async def asend_signal(id: str, name: str, value: object = True, *,
                        after_commit: bool | None = None) -> Signalled:
-    to_async: Any = config.sync_to_async if after_commit else make_async_twin  # the ORM's thread
+    asgiref = sys.modules.get("asgiref.sync")  # Django imports it
+    if asgiref and after_commit is None:
+        # A transaction would be in the thread that has called async_to_sync(). That thread may
+        # be missing, finished or blocked, so the signal does not wait for this check.
+        with suppress(AttributeError, RuntimeError):
+            asgiref.AsyncToSync.executors.current.submit(_warn_if_in_transaction, running.get(None))
+    to_async = asgiref.sync_to_async if asgiref and after_commit else make_async_twin
     sent: Signalled = await to_async(send_signal)(id, name, value, after_commit=after_commit)
     return sent

@@ -32,16 +32,17 @@ class Unstored:
 
     __getitem__ = __iter__ = __len__ = __call__ = __index__ = __eq__ = __lt__ = __le__ = _park
     __gt__ = __ge__ = __add__ = __radd__ = __sub__ = __rsub__ = __mul__ = __rmul__ = _park
+    __str__ = __format__ = _park  # or its description could end up in a mail
 
 
-def dump_step_value(value: Any, hint: Any, keep_unset: bool) -> Any:
+def dump_step_value(value: object, hint: object, keep_unset: bool) -> object:
     """Returns JSON that fits the annotation, or raises InvalidError."""
     where = "the value"
     try:
-        with suppress(InvalidError):
+        with suppress(InvalidError):  # a value keeps its type if the annotation can restore it
             return _check_fits_channel(dump_lossless(value, hint, where, 0, keep_unset), where)
         data = _check_fits_channel(dump(_replace_records(value), where), where)
-        load(data, hint, where)
+        load(data, hint, where)  # what no replay could load must not be stored
         return data
     except Exception as error:  # a validator or a property may raise anything
         raise InvalidError(_error_message(error, type(error).__name__)) from error

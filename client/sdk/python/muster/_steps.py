@@ -10,14 +10,15 @@ import contextvars
 import inspect
 import logging
 import re
+import threading
 import time
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Sequence
 from contextlib import ExitStack, suppress
 from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any, Literal, NamedTuple, ParamSpec, TypeVar, cast, overload
 
-from ._calls import cancel_children, check_child, load_outcome, submit_call_jobs, to_step_error
+from ._calls import cancel_children, check_child, load_outcomes, submit_call_jobs, to_step_error
 from ._client import Submission
 from ._config import config
 from ._errors import (
@@ -42,6 +43,7 @@ T = TypeVar("T")
 Begin = Callable[[Row | None], Awaitable[Row]]  # gets the step's open row, and returns the new one
 
 _STEPS_MAX, _SIGNALS_MAX = 1000, 16
+_THREAD_PAUSES = 5  # on a busy machine, a thread may need that many to reach its next step
 _CANCEL_MARGIN = 5  # seconds by which a replay may cancel a step later than the first run did
 _CANCELLED = re.compile(r"\w+: cancelled within (\d+) s(?: by time limit (\d+))?")
 _CALL_TIMEOUT = {"code": "timeout", "message": "its jobs have not ended in time"}
@@ -165,9 +167,14 @@ class _StepsBase:
             return
         is_handler = (current_task(), get_thread()) == (self._run._task, self._run._thread)
         journal.held.add(name)
-        while journal.ending is None and (idle is not journal.idle or name != min([*journal.held])):
+        pauses = 1 if is_handler or isinstance(self, AsyncSteps) else _THREAD_PAUSES
+        while journal.ending is None:
             idle = journal.idle if journal.idle.done() and name == min([*journal.held]) else None
             await self._pause(0 if idle and is_handler else 2 * POLL_PAUSE)
+            if idle is journal.idle and name == min([*journal.held]):
+                journal.idle_pauses += 1
+                if journal.idle_pauses >= pauses:
+                    break
         journal.held.remove(name)
 
     async def _give_up_aborted_steps(self, type: str) -> None:
@@ -305,6 +312,9 @@ class _StepsBase:
     async def _sleep_or_wait_step(
             self, name: str, type: str, duration: Duration | datetime, signals: Any = None,
             convert: Callable[[Row], Any] = lambda row: row["result"]) -> Any:
+        if isinstance(signals, Collection) and name in list(signals):
+            name = f"{name} (wait)"  # the signal needs the plain name for its own row
+
         async def write_open_row(row: Row | None) -> Row:
             more = {} if duration is None and type == "wait" else _timeout_field(duration)
             if signals is not None:
@@ -343,14 +353,8 @@ class _StepsBase:
                 await self._call_blocking(submit_call_jobs, self._run, name, row["origin"],
                                           children, if_failed)
             return row
-
-        def load_results(row: Row) -> list[Any]:
-            if not isinstance(results := row["result"], list):
-                raise InvalidError("a signal has closed it with a value that is not a list")
-            if len(results) != len(children):  # an earlier run had other jobs, whose types are lost
-                return [load_outcome(name, if_failed, result, None) for result in results]
-            return [load_outcome(name, if_failed, *pair) for pair in zip(results, children)]
-        return await self._perform_step(name, "call", open_row_and_submit_jobs, load_results)
+        return await self._perform_step(name, "call", open_row_and_submit_jobs,
+                                        partial(load_outcomes, children, if_failed))
 
 
 def _misuse_to_park(name: str, error: Exception) -> Exception:
@@ -391,7 +395,7 @@ class Steps(_StepsBase):
 
     def wait(self, name: str, *, signal: str | None = None, timeout: Duration = None) -> Any:
         """Returns the JSON value of `signal` (by default `name`), or None after the timeout."""
-        signals = None if signal in (None, name) else [signal]
+        signals = None if signal is None else [signal]
         return _run_sync(self._sleep_or_wait_step(name, "wait", timeout, signals))
 
     def wait_any(self, name: str, signals: Sequence[str], *,
@@ -423,6 +427,12 @@ class Steps(_StepsBase):
         return _run_sync(self._call_step(name, jobs, **options))
 
 
+def _sleep(seconds: float) -> Awaitable[object]:
+    if config.fake and seconds:  # a test may have frozen the event loop's clock
+        return asyncio.to_thread(threading.Event().wait, seconds)
+    return asyncio.sleep(seconds)
+
+
 class AsyncSteps(_StepsBase):
     """`muster.current().asteps`: the same for coroutines. A step's function may be async."""
 
@@ -441,7 +451,7 @@ class AsyncSteps(_StepsBase):
         await self._sleep_or_wait_step(name, "sleep", duration)
 
     async def wait(self, name: str, *, signal: str | None = None, timeout: Duration = None) -> Any:
-        signals = None if signal in (None, name) else [signal]
+        signals = None if signal is None else [signal]
         return await self._sleep_or_wait_step(name, "wait", timeout, signals)
 
     async def wait_any(self, name: str, signals: Sequence[str], *,
@@ -476,7 +486,7 @@ class AsyncSteps(_StepsBase):
 
     async def _pause(self, seconds: float) -> None:
         self._run.raise_if_stopped()
-        await self._defer_cancel(asyncio.sleep(seconds))
+        await self._defer_cancel(_sleep(seconds))
 
     async def _defer_cancel(self, awaitable: Awaitable[T]) -> T:
         """Gives way only to a stop, since the step must know what is stored before it ends."""
@@ -529,8 +539,9 @@ class AsyncSteps(_StepsBase):
         if not (match := _CANCELLED.fullmatch(reason)):
             return
         journal, own, limit = self._journal, self._step_task(), int(match[2] or 0)
-        deadline = time.monotonic() + int(match[1]) + _CANCEL_MARGIN
-        while not own.cancel and time.monotonic() < deadline:
+        for _ in range(round((int(match[1]) + _CANCEL_MARGIN) / POLL_PAUSE)):
+            if own.cancel:
+                break
             if journal.is_closed or journal.ending is not None:
                 await self._await_parallel_steps()
                 raise EndOfRun(name)
@@ -562,7 +573,7 @@ class AsyncSteps(_StepsBase):
                     step.cancel = asyncio.CancelledError()
                     task.get_loop().call_soon_threadsafe(task.cancel)
             with suppress(asyncio.CancelledError):
-                await asyncio.sleep(POLL_PAUSE)
+                await _sleep(POLL_PAUSE)
 
     async def _await_parallel_steps(self) -> None:
         """Waits for the other steps, which a TaskGroup would cancel as soon as this one raises."""

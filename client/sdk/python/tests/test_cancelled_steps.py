@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import sys
 import threading
+import time
 
 import pytest
 from test_steps import asteps, fail, in_task_group, run_to_end, slow_work
@@ -184,3 +185,26 @@ def test_a_stop_gives_nothing_up_and_waits_for_the_function():
             await asteps().run("small", str)
     answers = []
     assert (error_codes(run_to_end(job)), answers) == ({}, [{}])
+
+
+@pytest.mark.parametrize("cancels, state", [(2, "completed"), (1, "parked")])
+def test_the_fake_works_with_a_frozen_clock(cancels, state, monkeypatch):
+    async def job():
+        async def start_and_hang(key):
+            started.set()
+            await asyncio.Event().wait()
+        started = asyncio.Event()
+        await asyncio.gather(*(asteps().run(name, fail, attempts=1) for name in "ab"),
+                             return_exceptions=True)
+        tasks.append(asyncio.create_task(asteps().run("large", start_and_hang)))
+        await (started.wait() if len(tasks) == 1 else asyncio.sleep(0))
+        if len(tasks) <= cancels:
+            tasks[-1].cancel()
+        await asyncio.gather(tasks[-1], return_exceptions=True)
+        await asteps().sleep("nap", "1d")
+        tasks.append(asyncio.create_task(asteps().run("left running", str)))
+        await asyncio.sleep(0)
+    tasks = []
+    monkeypatch.setattr(time, "monotonic", lambda: 1000.0)
+    monkeypatch.setattr(_steps, "_CANCEL_MARGIN", -0.9)
+    assert run_to_end(job).state == state

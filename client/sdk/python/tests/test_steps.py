@@ -8,6 +8,7 @@ from datetime import date, datetime, timedelta
 import pytest
 
 import muster
+from muster import _calls
 from muster._config import config
 from muster.testing import Fake
 
@@ -104,6 +105,8 @@ def test_every_run_gets_the_same_values():
 @pytest.mark.parametrize("function, why", [
     (lambda: steps().run("x", lambda key: object()).id, "was not stored"),
     (lambda: steps().run("x", lambda key: b"a") == b"a", "was not stored"),
+    (lambda: str(steps().run("x", lambda key: b"a")), "was not stored"),
+    (lambda: format(steps().run("x", lambda key: b"a"), ">9"), "was not stored"),
     (lambda: steps().sleep("x", datetime(2030, 1, 1)), "no time zone"),
     (lambda: steps().wait_any("x", "approved"), "list 1 to 16"),
     (lambda: steps().call("x", child.prepare(1), if_failed="raise"), "if_failed is"),
@@ -174,7 +177,7 @@ def test_a_value_is_converted_or_replaced_in_every_run():
 
     def job():
         lost = steps().run("mistyped", mistyped)
-        runs.append([steps().run("class", lambda key: make_receipt(key)), "mistyped" in str(lost),
+        runs.append([steps().run("class", lambda key: make_receipt(key)), "mistyped" in repr(lost),
                      bool(steps().run("again", lambda key: [lost])),
                      sorted(steps().run("submit", lambda key: child.submit(key)))])
         steps().sleep("nap", "1d")
@@ -188,6 +191,49 @@ def test_the_keywords_of_a_call_reach_the_child():
     echo = muster.Job(lambda timeout, if_failed: [timeout, if_failed], "echo")
     job = run_to_end(lambda: steps().call("x", echo, timeout=1, if_failed=2), echo)
     assert job.result == [1, 2]
+
+
+def test_a_wait_may_list_its_own_name():
+    def job():
+        for name in "yes", "paid":
+            asyncio.run(muster.asend_signal(muster.current().id, name, 7, after_commit=True))
+        return [*steps().wait_any("yes", ["yes", "no"]), steps().wait("paid", signal="paid")]
+    done = run_to_end(job)
+    assert done.result == ["yes", 7, 7]
+    assert [*step_states(done)] == ["yes", "paid", "yes (wait)", "paid (wait)"]
+
+
+@pytest.mark.parametrize("if_failed", ["throw", "return"])
+@pytest.mark.parametrize("completes", [False, True])
+def test_a_child_that_is_retried_beside_the_collector(if_failed, completes, monkeypatch):
+    def read_and_retry(batch):
+        results = [*muster.batch_results(batch)]
+        for parked in muster.list_jobs(state="parked"):
+            config.fake._find_job(parked.id).state = "ready"
+            if completes:
+                muster.wait_for(parked.id)
+        return results
+    divisors = [0, 1]
+    flaky = muster.Job(lambda: 7 // divisors.pop(0), "flaky")
+    prepared = flaky.using(max_attempts=1, discard_failed=False).prepare()
+    monkeypatch.setattr(_calls, "batch_results", read_and_retry)
+    caller = muster.Job(lambda: steps().call("x", prepared, if_failed=if_failed), "caller")
+    with Fake([caller, flaky]) as fake:
+        sent = caller.submit()
+        fake.run()
+        assert sent.result() == 7
+
+
+def test_the_timeout_of_a_call_cancels_all_descendants():
+    def descend(depth):
+        if depth == 3:
+            return steps().wait("never")
+        with contextlib.suppress(muster.StepError):
+            steps().call("x", job.prepare(depth + 1), timeout=None if depth else "1h")
+        return [each.state for each in muster.list_jobs(job)]
+    job = muster.Job(descend, "descend")
+    with Fake([job]):
+        assert job.submit(0).result() == ["cancelled"] * 3 + ["running"]
 
 
 def test_a_step_after_its_run_only_warns(caplog):

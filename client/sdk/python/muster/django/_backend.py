@@ -119,8 +119,8 @@ class Backend(BaseTaskBackend):
         submission.options["meta"] = f"{early_id} {note}" if note else early_id
         check_options_and_size(submission)
         _results.set_fields(result, id=early_id)
-        _commit.submit_after_commit(transactions, submission,
-                                    lambda _: self._send_enqueued_signal(result))
+        _commit.send_after_commit(transactions, submission,
+                                  lambda _: self._send_enqueued_signal(result))
 
     def _send_enqueued_signal(self, result: TaskResult) -> None:
         _results.set_fields(result, enqueued_at=timezone.now())

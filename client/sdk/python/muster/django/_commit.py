@@ -9,7 +9,7 @@ from django.db import connections
 
 from .. import MusterError, Submission, SubmitManyError, Submitted
 from .._client import submit_now
-from .._rows import list_atomic_blocks
+from .._rows import list_atomic_blocks, send_signal_body
 from .._run import running
 from ._database import try_insert, wants_sql
 from ._precheck import check_options_and_size
@@ -24,8 +24,14 @@ def connections_in_atomic() -> list[Any]:
 
 
 @dataclass
-class _PendingSubmit:
-    submission: Any  # or the function that sends a signal
+class _Signal:
+    job_id: str
+    body: dict[str, Any]
+
+
+@dataclass
+class _Pending:
+    request: Submission[Any] | _Signal
     on_stored: Callable[[Submitted[Any]], None]
     uncommitted: set[str]  # aliases of databases
     made_at: int
@@ -33,55 +39,53 @@ class _PendingSubmit:
 
 
 class _Callback:
-    """The on_commit() callback of one submit and one database.
+    """The on_commit() callback of one submit or signal, and one database.
 
     Django drops it if its atomic block is rolled back.
     """
 
-    def __init__(self, submit: _PendingSubmit, connection: Any) -> None:
-        self.submit, self.connection = submit, connection
+    def __init__(self, pending: _Pending, connection: Any) -> None:
+        self.pending, self.connection = pending, connection
         self.group = [self]  # neighbours within the same savepoints share a request
 
     def __call__(self) -> None:
         if self.connection.in_atomic_block:  # a TestCase simulates the commit, for all databases
-            self.submit.uncommitted.clear()
+            self.pending.uncommitted.clear()
         group, self.group[:] = self.group[:], []
         _record_commit_and_send(group)
 
 
 def _record_commit_and_send(callbacks: Iterable[_Callback], earlier: Sequence[Any] = ()) -> None:
-    """Records a commit, and sends the submits that wait for no other database.
+    """Records a commit, and sends what waits for no other database.
 
     An error also has the `earlier` results, from the error of this commit that it replaces.
     """
-    due, signals = [], []
+    due = []
     for callback in callbacks:
-        submit = callback.submit
-        submit.uncommitted.discard(callback.connection.alias)
-        if submit.is_waiting and not submit.uncommitted:
-            submit.is_waiting = False
-            if callable(submit.submission):
-                signals.append(submit.submission)
-            else:
-                due.append(submit)
+        pending = callback.pending
+        pending.uncommitted.discard(callback.connection.alias)
+        if pending.is_waiting and not pending.uncommitted:
+            pending.is_waiting = False
+            due.append(pending)
     with ExitStack() as afterwards:  # sends each signal, even if something before it is refused
-        for send in reversed(signals):
-            afterwards.callback(send)
+        for signal in reversed([each.request for each in due if isinstance(each.request, _Signal)]):
+            afterwards.callback(send_signal_body, signal.job_id, signal.body)
         _send_submits(due, earlier)
 
 
-def _send_submits(due: list[_PendingSubmit], earlier: Sequence[Any]) -> None:
+def _send_submits(due: list[_Pending], earlier: Sequence[Any]) -> None:
+    jobs = [(each.request, each.on_stored) for each in due if isinstance(each.request, Submission)]
     results: Sequence[Any] = ()
     try:
-        if submissions := [submit.submission for submit in due]:
+        if submissions := [submission for submission, _ in jobs]:
             results = try_insert(submissions, []) or submit_now(submissions)
     except SubmitManyError as error:
         results = error.results
         raise SubmitManyError([*earlier, *results]) from None
     finally:
-        for submit, sent in zip(due, results):
+        for (_, on_stored), sent in zip(jobs, results):
             if isinstance(sent, Submitted):
-                submit.on_stored(sent)
+                on_stored(sent)
 
 
 class _ConnectionWatcher:
@@ -95,13 +99,13 @@ class _ConnectionWatcher:
             self._wrapped[name] = getattr(connection, name)
             setattr(connection, name, getattr(self, name))
 
-    def _pending_submit_callbacks(self) -> list[_Callback]:
+    def _pending_callbacks(self) -> list[_Callback]:
         return [one for _, one, *_ in self._connection.run_on_commit if isinstance(one, _Callback)]
 
-    def _drop_submits(self, since: int) -> None:
-        for callback in self._pending_submit_callbacks():
-            if callback.submit.made_at > since:
-                callback.submit.is_waiting = False
+    def _drop_pending(self, since: int) -> None:
+        for callback in self._pending_callbacks():
+            if callback.pending.made_at > since:
+                callback.pending.is_waiting = False
 
     def savepoint(self) -> Any:
         name = self._wrapped["savepoint"]()
@@ -109,8 +113,8 @@ class _ConnectionWatcher:
         return name
 
     def savepoint_rollback(self, name: str) -> None:
-        """Drops later submits. Django does that only for the savepoint of an atomic block."""
-        self._drop_submits(since=self._savepoints.get(name, 0))
+        """Drops later requests. Django does that only for the savepoint of an atomic block."""
+        self._drop_pending(since=self._savepoints.get(name, 0))
         self._wrapped["savepoint_rollback"](name)
 
     def commit(self) -> None:
@@ -120,15 +124,15 @@ class _ConnectionWatcher:
         """
         info = getattr(self._connection.connection, "info", None)
         if getattr(info, "transaction_status", None) == _IN_ERROR:
-            self._drop_submits(since=0)
+            self._drop_pending(since=0)
         self._wrapped["commit"]()
         self._savepoints.clear()
         if not self._connection.commit_on_exit:
-            _record_commit_and_send(self._pending_submit_callbacks())
+            _record_commit_and_send(self._pending_callbacks())
 
     def run_and_clear_commit_hooks(self) -> None:
         """Runs Django's callbacks. Ours run even if another raises, when Django drops the rest."""
-        ours, earlier = self._pending_submit_callbacks(), []
+        ours, earlier = self._pending_callbacks(), []
         for (place, first, *_), (other, second, *_) in pairwise(self._connection.run_on_commit):
             if isinstance(first, _Callback) and isinstance(second, _Callback) and place == other:
                 second.group = first.group
@@ -142,15 +146,14 @@ class _ConnectionWatcher:
             _record_commit_and_send(ours, earlier)
 
 
-def submit_after_commit(transactions: list[Any], submission: Submission[Any] | Callable[[], object],
-                        on_stored: Callable[[Submitted[Any]], None]) -> None:
-    """Submits when all the transactions have committed, and then calls `on_stored`."""
-    aliases = {one.alias for one in transactions}
-    submit = _PendingSubmit(submission, on_stored, aliases, next(_clock))
+def send_after_commit(transactions: list[Any], request: Submission[Any] | _Signal,
+                      on_stored: Callable[[Submitted[Any]], None] = lambda sent: None) -> None:
+    """Sends when all the transactions have committed. For a job, it then calls `on_stored`."""
+    pending = _Pending(request, on_stored, {one.alias for one in transactions}, next(_clock))
     for connection in transactions:
         if not hasattr(connection, "muster_watcher"):
             connection.muster_watcher = _ConnectionWatcher(connection)
-        connection.on_commit(_Callback(submit, connection))
+        connection.on_commit(_Callback(pending, connection))
 
 
 class _Deferred(Submitted[Any]):
@@ -185,9 +188,10 @@ def _transactions_to_wait_for() -> list[Any]:
     return [] if run and not list_atomic_blocks(run) else connections_in_atomic()
 
 
-def defer_signal(send: Callable[[], object]) -> bool:
-    """Calls `send` after the commit. Outside of a transaction, it only returns False."""
-    submit_after_commit(transactions := _transactions_to_wait_for(), send, lambda sent: None)
+def defer_signal(job_id: str, body: dict[str, Any]) -> bool:
+    """Makes the signal wait for the commit. Outside of a transaction, it only returns False."""
+    if transactions := _transactions_to_wait_for():
+        send_after_commit(transactions, _Signal(job_id, body))
     return bool(transactions)
 
 
@@ -199,5 +203,5 @@ def _defer_in_transaction(submissions: list[Submission[Any]]) -> list[Submitted[
         check_options_and_size(each)
     deferred = [_Deferred() for _ in submissions]
     for each, sent in zip(submissions, deferred):
-        submit_after_commit(transactions, replace(each, options=dict(each.options)), sent._fill)
+        send_after_commit(transactions, replace(each, options=dict(each.options)), sent._fill)
     return [*deferred]

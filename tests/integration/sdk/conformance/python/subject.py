@@ -256,11 +256,13 @@ class Script:
         self.append_note(f"saw {label} {json.dumps(value)}")
         return value
 
-    def do_together(self, actions, **_):
+    def do_together(self, actions, join=False, **_):
         # There is no `with` here, because the library itself has to wait for the steps.
         pool = ThreadPoolExecutor(len(actions))
         futures = [pool.submit(contextvars.copy_context().run, self.perform, action)
                    for action in actions]
+        if join:
+            pool.shutdown()
         return [future.result() for future in futures]
 
     def do_try(self, action, everything=False, then=None, park=False, **_):

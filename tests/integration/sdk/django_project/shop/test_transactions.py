@@ -11,6 +11,7 @@ from django.db import DatabaseError, connections, transaction
 from django.test import TestCase, TransactionTestCase
 
 import muster
+from muster._rows import _warn_once_of_transaction
 from muster.testing import Fake
 from shop import tasks
 from shop.models import Order
@@ -151,6 +152,27 @@ class Transactions(TransactionTestCase):
             "create", lambda key: {"orders": [Order.objects.create(item="secret")]}), "create")
         with Fake([job]):
             self.assertEqual(job.submit().result(), {"orders": [Order.objects.get().pk]})
+
+    def test_a_step_that_is_annotated_with_a_model_gives_the_id(self):
+        def create(key) -> Order:
+            return Order.objects.create(item="secret")
+
+        def find(key) -> list[Order | None]:
+            return [Order.objects.get(), None]
+        job = muster.Job(lambda: [muster.current().steps.run(work.__name__, work)
+                                  for work in (create, find)], "create")
+        with Fake([job]):
+            self.assertEqual(job.submit().result(), [id := Order.objects.get().pk, [id, None]])
+
+    def test_an_async_signal_warns_in_a_transaction(self):
+        _warn_once_of_transaction.cache_clear()
+        self.addCleanup(_warn_once_of_transaction.cache_clear)
+        with Fake():
+            id = tasks.echo.enqueue(1).id
+            with self.assertNoLogs("muster"):
+                async_to_sync(muster.asend_signal)(id, "outside")
+            with self.assertLogs("muster"), transaction.atomic():
+                async_to_sync(muster.asend_signal)(id, "inside")
 
     def test_a_task_can_ask_not_to_wait(self):
         with Fake() as fake, transaction.atomic():
