@@ -179,14 +179,35 @@ class SagaTest < StepsCase
     [BasicObject.new, [].tap { _1 << _1 << _1 }, Float::NAN, "\xff", { nil => 1 }].each do |value|
       job = run_to_end do |steps|
         unstored = steps.run("a") { value }
-        assert_output(/step a/) { puts unstored, unstored.inspect }
+        assert_output(/step a/) { p unstored }
         steps.run("b") { [unstored] }
       end
       assert_equal "completed", job.state
-      [:size, :to_json, -> { _1 != 1 }, -> { _1 in { id: 1 } }].each do |read|
+      [:size, :to_json, -> { "at #{_1}" }, -> { JSON.parse(_1) },
+       -> { _1 != 1 }, -> { _1 in { id: 1 } }].each do |read|
         assert_misuse(/\Astep a: no value/) { _1.run("a") { value }.then(&read) }
       end
     end
+  end
+
+  def test_bytes_that_are_utf8_become_text
+    assert_equal({ "é" => ["ü"] }, run_to_end { _1.run("a") { { "é".b => ["ü".b] } } }.result)
+    assert_misuse(/not valid UTF-8/) { _1.run("a") { "\xff".b }.size }
+  end
+
+  def test_a_wait_may_name_itself_among_its_signals
+    id = submit { [_1.wait(:a, signal: "a", timeout: 1), _1.wait_any("b", %i[a b])] }
+    2.times { @jobs.run }
+    Muster.send_signal(id, "a", 1)
+    assert_equal [nil, ["a", 1]], Muster.result(id)
+    assert_equal ["a (wait)", "b (wait)", "a"], Muster.find(id).steps.map { _1[:name] }
+  end
+
+  def test_only_an_exception_is_restored
+    id = submit { _1.run("a") { flunk } }
+    Muster.find(id).add_step("a", "run")[:error] = { code: "muster.given_up", message: "Set: x" }
+    Set.stub(:allocate, -> { @seen << 1 }) { Muster.wait(id) }
+    assert_equal ["invalid_step", []], [Muster.find(id).error[:code], @seen]
   end
 
   def test_the_code_of_a_park_is_never_reserved
@@ -216,5 +237,35 @@ class SagaTest < StepsCase
       steps.sleep("b", 1)
     end
     assert_equal [1], @seen
+  end
+end
+
+# A call that times out raises only when all jobs below it have stopped.
+class CallTimeoutTest < StepsCase
+  # Returns a caller that is about to time out, and the chain of three jobs below it.
+  def start_chain
+    Muster.register("chain") do |left, run|
+      left.zero? ? run.steps.wait("never") : run.steps.call("next", "chain", left - 1)
+    end
+    submit { _1.call("a", "chain", 2, timeout: 1) }
+    @jobs.run
+    @jobs.all.reject(&:collector?)
+  end
+
+  def test_the_calls_of_children_are_cancelled_too
+    caller, *chain = start_chain
+    assert_match "timed out", Muster.wait(caller.id).error[:message]
+    assert_equal %w[cancelled] * 3, chain.map(&:state)
+  end
+
+  # In muster, a job is cancelled at once, but stays pending in its batch while its handler runs.
+  def test_a_cancelled_job_that_still_runs_is_awaited
+    3.times do |depth|
+      @jobs.clear
+      caller, *chain = start_chain
+      chain[depth].stub(:batch_category, :pending) { 3.times { @jobs.run } }
+      assert_equal "scheduled", caller.state
+      assert_match "timed out", Muster.wait(caller.id).error[:message]
+    end
   end
 end

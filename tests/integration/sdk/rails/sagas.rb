@@ -44,12 +44,16 @@ class SagaTest < Minitest::Test
   def setup = @jobs = Muster.fake
   def teardown = @jobs.restore
 
+  def define_job(&body)
+    job = Object.const_set("Saga#{SecureRandom.hex}", Class.new(SagaJob, &body))
+    Muster.register(job.name) { |_, run| Muster::ActiveJob::Attempt.new(run).perform }
+    job
+  end
+
   # Returns the final state and the notes of a SagaJob with the block as its body.
   def saga(&body)
     SagaJob.notes = []
-    job = Object.const_set("Saga#{SecureRandom.hex}", Class.new(SagaJob, &body))
-    Muster.register(job.name) { |_, run| Muster::ActiveJob::Attempt.new(run).perform }
-    @job = Muster.wait(job.perform_later.provider_job_id)
+    @job = Muster.wait(define_job(&body).perform_later.provider_job_id)
     [@job.state, *SagaJob.notes]
   end
 end
@@ -100,6 +104,24 @@ class GivingUpTest < SagaTest
     assert_equal([*REFUNDED, "ship"], saga { rescue_from(IOError) { [refund, retry_job] } })
     assert_equal([*REFUNDED, "ship"], saga { rescue_from(IOError) { [retry_job, refund] } })
     assert_equal 2, @job.steps.first[:tries]
+  end
+
+  def test_only_the_handlers_own_retry_opens_the_step
+    outcome = saga do
+      retry_on IOError
+      around_perform do |_, perform|
+        perform.call
+      rescue IOError
+        refund
+        raise
+      end
+    end
+    assert_equal %w[parked ship refund refund], outcome
+    [proc { rescue_from(IOError) { [refund, retry_job(error: _1)] } },
+     proc { rescue_from(IOError) { refund || raise(Muster::Snooze) } },
+     proc { retry_on(IOError, attempts: 1) { |job, _| [job.refund, job.retry_job] } }].each do |own|
+      assert_equal [*REFUNDED, "ship"], saga(&own)
+    end
   end
 
   def test_a_snooze_of_the_compensation_opens_nothing
@@ -157,8 +179,67 @@ class GivingUpTest < SagaTest
   end
 end
 
+# What `retry_on` and `discard_on` decide does not keep a failure from `perform`.
+class StepErrorTest < SagaTest
+  def saga_with_attempts(&handlers)
+    saga do
+      class_exec(&handlers)
+      define_method(:perform) do
+        steps.run("ship", attempts: 3) { (notes << "ship") && fail_shipping }
+      rescue Muster::StepError => e
+        notes << e.code
+      end
+    end
+  end
+
+  def test_the_error_that_would_end_the_job_is_the_last_try
+    { proc { discard_on IOError } => 1, proc { retry_on StandardError, attempts: 2 } => 2,
+      proc { retry_on(IOError, attempts: 2) { nil } } => 2,
+      proc { retry_on(IOError, attempts: 1) { |job, _| job.retry_job } } => 3 }
+      .each do |body, tries|
+      assert_equal ["completed", *["ship"] * tries, "IOError"], saga_with_attempts(&body)
+      assert_equal [tries, 0], [@job.steps.first[:tries], @job.failures]
+    end
+  end
+
+  def test_a_handler_may_match_the_cause_of_the_last_try
+    outcome = saga_with_attempts do
+      define_method(:fail_shipping) { raise KeyError, "wrapped", cause: IOError.new }
+      discard_on IOError
+    end
+    assert_equal %w[completed ship KeyError], outcome
+  end
+
+  def test_a_step_that_is_given_up_or_has_no_attempts_ends_the_job
+    assert_equal(%w[cancelled ship], saga { discard_on IOError })
+    outcome = saga_with_attempts { discard_on(IOError) { |job, _| job.steps.run("undo") { 1 } } }
+    assert_equal %w[cancelled ship], outcome
+  end
+
+  def test_a_child_stays_the_same_job_when_its_retry_moves
+    [{ priority: 8 }, { queue: "slow" }].each do |move|
+      child = define_job do
+        retry_on IOError, attempts: 2, **move
+        alias_method :perform, :fail_shipping
+      end
+      outcome = saga do
+        define_method(:perform) { notes << steps.call("ship", child, if_failed: :return)&.code }
+      end
+      assert_equal [%w[completed child_failed], 1], [outcome, @jobs.of(child).size]
+    end
+  end
+end
+
 # Steps and signals with Active Record.
 class RecordTest < SagaTest
+  def test_a_placeholder_is_neither_present_nor_blank
+    { present?: "parked", blank?: "parked", presence: "parked",
+      inspect: "completed", itself: "completed" }.each do |read, state|
+      outcome = saga { define_method(:perform) { steps.run("a") { Order.none }.send(read) } }
+      assert_equal [state], outcome
+    end
+  end
+
   def test_a_record_becomes_its_id
     value = { orders: [Order.create!], at: Time.utc(2026).in_time_zone("Berlin"), sum: 1.5.to_d }
     stored = { "orders" => [Order.last.id], "at" => value[:at].as_json, "sum" => "1.5" }

@@ -36,12 +36,16 @@ module Muster
     end
 
     # Returns whether the signal now waits for a commit.
-    def self.defer_signal(args, after_commit)
-      return false if after_commit == false || open_connections.empty?
-      return @warned ? false : warn_of_early_signal(args[1]) if after_commit.nil?
+    def self.defer_signal(id, name, value, after_commit)
+      return false if open_connections.empty?
 
-      Muster.client.job_path(args.first) # refuses a wrong ID while a rollback is still possible
-      defer([Signal.new("signal", args, { after_commit: }).tap(&:finalize_options)]) { nil }.empty?
+      warn_of_early_signal(name) if after_commit.nil? && !@warned
+      return false unless after_commit
+
+      Muster.client.job_path(id) # refuses a wrong ID while a rollback is still possible
+      signal = Signal.new("signal", [id, name, value], { after_commit: }).tap(&:finalize_options)
+      open_connections.each { new(_1, [signal]) }
+      true
     end
 
     def self.warn_of_early_signal(name)

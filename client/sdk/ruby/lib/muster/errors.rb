@@ -68,11 +68,11 @@ module Muster
   # Stands for the value of a step that could not be stored. Reading it parks the job.
   class Unstored
     def initialize(row) = @why = "step #{row[:name]}: no value was stored: #{row[:error][:message]}"
-    def to_s = "[#{@why}]"
-    alias inspect to_s
+    def inspect = "[#{@why}]"
     def respond_to_missing?(*) = false
     def method_missing(*) = raise(Park.new(@why, code: "invalid_step"))
-    %i[== to_json as_json try deconstruct_keys].each { alias_method _1, :method_missing }
+    %i[== to_s to_str to_json as_json present? blank? presence try deconstruct_keys]
+      .each { alias_method _1, :method_missing }
   end
 
   # Raised by a job to end its attempt in a certain way. A plain `rescue` lets it pass.

@@ -45,7 +45,7 @@ module Muster
 
       name = Steps.to_name(name)
       value = Values.check(hash.empty? ? value : hash, "step #{name}: the value")
-      return if Muster.after_commit&.defer_signal([id, name, value], after_commit)
+      return if Muster.after_commit&.defer_signal(id, name, value, after_commit)
 
       !backend.send_signal(id, { name:, value: })
     end

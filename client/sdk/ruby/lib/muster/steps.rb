@@ -3,7 +3,9 @@
 require_relative "steps/tracker"
 require_relative "steps/call"
 require_relative "steps/collector"
-require_relative "steps/work"
+require_relative "steps/conversion"
+require_relative "steps/giving_up"
+require_relative "steps/tries"
 
 module Muster
   # The durable steps of a job, as one run sees them. See docs/steps.md.
@@ -11,7 +13,8 @@ module Muster
   # A step that cannot return raises Halt, and the run ends as the step has decided, whatever the
   # handler does next. Threads may share this object, but only `run` may overlap another `run`.
   class Steps
-    include Work
+    include GivingUp
+    include Tries
 
     NAME = /\A[^\p{Cc}\u202a-\u202e\u2066-\u2069]+\z/ # as in proto/model/step.h
     MAX_NAME = 128 # bytes
@@ -20,6 +23,7 @@ module Muster
     # The error codes by which a row tells later runs and the broker what became of a `run`.
     CODES = %w[muster.given_up muster.unstored muster.trying muster.last_try].freeze
     GIVEN_UP, UNSTORED, TRYING, LAST_TRY = CODES
+    TRY_CODES = [TRYING, LAST_TRY].freeze
 
     class << self
       def given_up?(row) = row[:state] == "open" && row.dig(:error, :code) == GIVEN_UP
@@ -35,6 +39,12 @@ module Muster
       def misuse_error(name, problem)
         prefix = "step #{Values.to_utf8(name)}: "
         Park.new(prefix + problem.delete_prefix(prefix), code: "invalid_step")
+      end
+
+      def park_if_refused(name)
+        yield
+      rescue Error => e
+        REFUSALS.include?(e.code) ? raise(misuse_error(name, e.message)) : raise
       end
     end
 
@@ -69,15 +79,17 @@ module Muster
 
     # Returns the value of the signal, by default that of the step's name, or nil after the timeout.
     def wait(name, signal: nil, timeout: nil)
-      return wait_any(name, [signal], timeout:)&.last if signal && signal.to_s != name.to_s
+      return wait_any(name, [signal], timeout:)&.last if signal
 
       perform_step(name, "wait") { write_row(_1, **timeout_of(_1, timeout)) }
     end
 
     # Returns the name and the value of the first of these signals, or nil after the timeout.
     def wait_any(name, signals, timeout: nil)
+      # A signal is stored as a step, so it cannot share its name with the wait.
+      name = "#{name} (wait)" if Array(signals).map(&:to_s).include?(name.to_s)
       value = perform_step(name, "wait") do |row|
-        names = park_if_refused(name) { Array(signals).map { Steps.to_name(_1) } }
+        names = Steps.park_if_refused(name) { Array(signals).map { Steps.to_name(_1) } }
         raise Steps.misuse_error(name, "give it 1 to 16 signals") unless names.size in 1..16
 
         write_row(row, signals: names, **timeout_of(row, timeout))
@@ -101,12 +113,12 @@ module Muster
     # As `call_many`, with elements [job, args] or [job, args, options].
     def call_all(name, jobs, timeout: nil, if_failed: :wait, **options)
       results = perform_step(name, "call") do |row|
-        call = park_if_refused(name) { Call.new(@run, jobs, if_failed.to_s, options) }
+        call = Steps.park_if_refused(name) { Call.new(@run, jobs, if_failed.to_s, options) }
         # The list of an earlier run may have had jobs.
         next write_row(row, state: "done", result: []) if call.empty? && !row[:origin]
 
         stored = write_row(row, **timeout_of(row, timeout))
-        park_if_refused(name) { call.submit(stored) } if stored[:state] == "open"
+        Steps.park_if_refused(name) { call.submit(stored) } if stored[:state] == "open"
         stored
       end
       if_failed.to_s == "return" ? results.map { Call.outcome(name, _1) } : results
@@ -147,13 +159,13 @@ module Muster
       return {} unless duration || row[:type] == "sleep"
 
       duration = 0 if duration.is_a?(Numeric) && duration.to_f.negative?
-      { timeout_ms: park_if_refused(row[:name]) { Options.to_ms_text(duration, what).to_i } }
+      { timeout_ms: Steps.park_if_refused(row[:name]) { Options.to_ms_text(duration, what).to_i } }
     end
 
     # Returns the stored row, which need not be what was sent.
     def write_row(row, state: "open", **fields)
       fields.merge!(row.slice(:name, :type), state:)
-      stored = park_if_refused(row[:name]) { Muster.backend.write_step(@run, fields) }
+      stored = Steps.park_if_refused(row[:name]) { Muster.backend.write_step(@run, fields) }
       state_for_log(stored, fields[:took_ms])&.then { @run.log("step #{row[:name]}: #{_1}") }
       stored
     end
@@ -161,15 +173,9 @@ module Muster
     def state_for_log(row, took_ms)
       return "done, but not stored: #{row[:error][:message]}" if row.dig(:error, :code) == UNSTORED
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
-      return ("given up" if Steps.given_up?(row)) if row[:type] == "run"
+      return ("given up" if Steps.given_up?(row)) if row in { type: "run", state: "open" }
 
       row[:state] == "open" ? "waiting" : row[:state]
-    end
-
-    def park_if_refused(name)
-      yield
-    rescue Error => e
-      REFUSALS.include?(e.code) ? raise(Steps.misuse_error(name, e.message)) : raise
     end
   end
 end

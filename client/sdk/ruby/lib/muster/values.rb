@@ -103,7 +103,7 @@ module Muster
         when Float then " is #{value}, which JSON lacks" unless value.finite?
         when Array, Hash then find_fault_within(value, depth, symbol_keys)
         when nil, true, false then nil
-        when Unstored then " is #{value}"
+        when Unstored then " is #{value.inspect}"
         else " is of class #{value.class}, which JSON lacks; use a string, number, array or hash"
         end
       end

@@ -62,6 +62,7 @@ module Muster
         Thread.current.thread_variable_set(:muster_attempt, self)
         execute_or_park
         checkpoint_and_snooze if @state
+        run.steps.make_last_try(@final_error) if @final_error
         raise Discard if @decision == "discard"
       ensure
         Thread.current.thread_variable_set(:muster_attempt, outer)
@@ -69,6 +70,7 @@ module Muster
 
       def record_decision(decision, error)
         @decision = decision
+        @final_error = error if decision in "discard" | "retry_stopped"
         return unless error
 
         # The message is put on one line, since `muster dev` shows the last line of the log.
@@ -88,21 +90,25 @@ module Muster
         end
         @state = state
         @resume_at = at
+        @counted_by_retry_on = changes.key?("exception_executions")
         @retried_error = $! # rubocop:disable Style/SpecialGlobalVars
         nil
       end
 
       private
 
+      # A Snooze opens the given-up step whose error is its cause. `retry_on` must not do that.
       def checkpoint_and_snooze
         run.save_checkpoint({ "active_job" => @state })
-        raise Snooze, [@resume_at.to_f - Time.now.to_f, 0].max, cause: @retried_error
+        cause = @retried_error unless @counted_by_retry_on && @decision == "enqueue_retry"
+        raise Snooze.new([@resume_at.to_f - Time.now.to_f, 0].max), cause:
       end
 
-      # A job with steps stays where it is, since a new job would repeat them. So does one that
-      # has seen its stop: it cannot complete, so a new job would be a second one.
+      # A job with steps stays where it is, since a new job would repeat them. So does the child
+      # of a call, whose caller would take its end for success, and a job that has seen its stop:
+      # it cannot complete, so a new job would be a second one.
       def needs_new_job?(changes, state)
-        return false if run.seen_stop?
+        return false if run.seen_stop? || Steps::Call::BATCH.match?(run.batch)
 
         moved = changes.key?("queue_name") || changes["priority"]
         (moved || JSON.generate(state).bytesize > MAX_STATE) && Muster.find(run.id).steps.empty?
@@ -115,6 +121,7 @@ module Muster
       rescue Exception => e # rubocop:disable Lint/RescueException
         raise unless @decision == "retry_stopped" || continuation_error?(e)
 
+        run.steps.make_last_try(e)
         raise GivenUp.new(e.message, code: e.class.name)
       end
 

@@ -63,11 +63,10 @@ module Muster
       end
 
       def update_row(row, fields)
-        counted = fields.dig(:error, :code) == Muster::Steps::GIVEN_UP ||
-                  Muster::Steps::CODES.include?(row.dig(:error, :code))
+        tried = fields[:took_ms] || Muster::Steps::TRY_CODES.include?(fields.dig(:error, :code))
+        row[:tries] += 1 if tried && !Muster::Steps::CODES.include?(row.dig(:error, :code))
         row.merge!(state: fields[:state], result: Values.copy(fields[:result]),
                    error: fields[:error], **fields.slice(:signals))
-        row[:tries] += 1 if row[:type] == "run" && !counted
         row[:until] ||= Time.now + (fields[:timeout_ms] / 1000r) if fields[:timeout_ms]
         row[:ended_at] = Time.now unless row[:state] == "open"
       end

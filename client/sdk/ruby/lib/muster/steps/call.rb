@@ -5,18 +5,30 @@ module Muster
     # The jobs of a `call`: the children in a batch, and a Collector that waits for that batch.
     class Call
       MODES = %w[wait throw return].freeze
+      BATCH = %r{\A[0-9a-z]{13}/\d+\.\d+\z} # the caller's ID, and the origin of its step
 
-      # Cancels the children of a call that has timed out, and fails its row once they have ended.
+      # Fails the row of a call that has timed out, once all of its jobs have stopped.
       def self.time_out(run, row)
-        children = Muster.list_jobs(batch: "#{run.id}/#{row[:origin]}", limit: 1 << 30)
-        stopping = children.reject do |child|
-          child.ended? || Muster.cancel(child.id).ended?
-        rescue Error => e
-          Collector::OBSOLETE.include?(e.code) || raise
-        end
-        raise Pause.new(snooze: "500ms") if stopping.any?
+        raise Pause.new(snooze: "500ms") if cancel_children(run, row).positive?
 
         row.merge!(state: "failed", error: { code: "timeout", message: "the call has timed out" })
+      end
+
+      # Cancels the children of a call, and theirs. Returns how many of them have not yet stopped.
+      def self.cancel_children(parent, row)
+        batch = "#{parent.id}/#{row[:origin]}"
+        children = Muster.list_jobs(batch:, limit: 1 << 30).filter_map do |child|
+          child.ended? ? child : Collector.unless_obsolete { Muster.cancel(child.id) }
+        end
+        # A cancelled job is pending while it runs. It may still submit jobs, so this is read first.
+        pending = Collector.unless_obsolete { Muster.batch(batch).pending } || 0
+        pending + children.select { _1.state == "cancelled" }.sum { cancel_calls_of(_1) }
+      end
+
+      def self.cancel_calls_of(job)
+        rows = Collector.unless_obsolete { Muster.find(job.id).steps } || []
+        rows.select { _1 in { type: "call", state: "open" | "timeout" } }
+            .sum { cancel_children(job, _1) }
       end
 
       # Returns a child's result, or the StepError for which it stands.
@@ -45,7 +57,7 @@ module Muster
       # so this is safe to repeat.
       def submit(row)
         batch = "#{@run.id}/#{row[:origin]}"
-        return if batch_sealed?(batch)
+        return if Collector.unless_obsolete { Muster.batch(batch).state != "open" } # it is sealed
 
         @children.each.with_index(1) do |child, number|
           child.options.merge!(batch:, keep_result: true, idempotency_key: "#{batch}/#{number}",
@@ -75,12 +87,6 @@ module Muster
       def ordered_caller?
         job = Muster.find(@run.id)
         job.ordered || job.unique_key == job.group_key
-      end
-
-      def batch_sealed?(batch)
-        Muster.batch(batch).state != "open"
-      rescue Error => e
-        e.code == "not_found" ? false : raise
       end
     end
   end

@@ -13,7 +13,7 @@ module Muster
                   max_attempts: 1000 }.freeze
       # The errors that keep the results from the caller, whose step then fails.
       FAILURES = %w[batch_failed hidden_result invalid_result too_big].freeze
-      # The errors that say that the caller no longer waits.
+      # The errors that say that a job or a batch has moved on, or does not exist.
       OBSOLETE = %w[wrong_state too_late key_conflict not_found gone].freeze
 
       class << self
@@ -43,13 +43,15 @@ module Muster
             job.steps.any? { _1[:state] == "open" && batch == "#{job.id}/#{_1[:origin]}" }
         end
 
+        def unless_obsolete
+          yield
+        rescue Error => e
+          raise unless OBSOLETE.include?(e.code)
+        end
+
         private
 
-        def find_job(id)
-          Muster.find(id)
-        rescue Error => e
-          (e.code in "not_found" | "gone") ? JobInfo.new(state: "gone") : raise
-        end
+        def find_job(id) = unless_obsolete { Muster.find(id) } || JobInfo.new(state: "gone")
 
         def error_of_child(id)
           job = find_job(id)
@@ -91,10 +93,8 @@ module Muster
         end
 
         def signal_caller(id, **fields)
-          Muster.backend.send_signal(id, fields)
+          unless_obsolete { Muster.backend.send_signal(id, fields) }
           nil
-        rescue Error => e
-          raise unless OBSOLETE.include?(e.code)
         end
       end
     end

@@ -28,18 +28,15 @@ module Muster
       # because the block has raised, or another step has.
       def track_step(name, type)
         @threaded = true unless Muster.current_run
-        begin
-          row = @lock.synchronize { begin_step(name, type) }
-          @lock.synchronize { await_given_up_steps(row) } if row in { state: "open" }
-          yield row if row && !@ending
-          finished = true
-        rescue Exception => e # rubocop:disable Lint/RescueException
-          finished = true
-        ensure
-          ending = @lock.synchronize { end_step(row, finished || !row ? e : error_for_jump(row)) }
-          halt(name, ending) if ending && Thread.current.status != "aborting"
-        end
-        row && !ending ? row : halt(name, ending)
+        row = @lock.synchronize { begin_step(name, type) || halt(name, @ending) }
+        @lock.synchronize { await_given_up_steps(row) } if row[:state] == "open"
+        yield row unless @ending
+        returned = true
+        row
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        raise unless row
+      ensure
+        @lock.synchronize { end_step(row, returned ? nil : e || error_for_jump(row)) } if row
       end
 
       # Returns once no step runs, so that the handler may compensate. Several return in the order
@@ -63,7 +60,7 @@ module Muster
           ending = @ending or return
           @lock.sleep(TURN) if @threaded && !ending.is_a?(Pause) # halts threads between two steps
           @received[ending] = @ending_row
-          @ending = nil unless ending.is_a?(Pause)
+          @ending = @ending_row = nil unless ending.is_a?(Pause)
           raise ending, cause: ending.cause
         end
       end
@@ -77,6 +74,7 @@ module Muster
       private
 
       def halt(name, cause) = raise(Halt, "the run ends at step #{Values.to_utf8(name)}", cause:)
+      def thread_killed? = Thread.current.status == "aborting"
 
       def quiet_for_a_turn?
         @idle.wait(@lock) until @active.empty?
@@ -96,7 +94,7 @@ module Muster
 
       # A replay could not repeat a jump out of a step. A killed thread only gives up its step.
       def error_for_jump(row)
-        return Steps.misuse_error(row[:name], JUMPED) unless Thread.current.status == "aborting"
+        return Steps.misuse_error(row[:name], JUMPED) unless thread_killed?
 
         @received[Halt.new("its thread was killed")] = row
         nil
@@ -107,7 +105,7 @@ module Muster
         warn "muster: job #{@run.id}: step #{name} was skipped: the run has ended" if @closed
         return if @closed || @ending
 
-        name = check_name(name)
+        name = Steps.park_if_refused(name) { Steps.to_name(name) }
         @rows ||= Muster.backend.read_step_rows(@run).to_h { [_1[:name], _1] }
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
         problem = nesting_problem(type) || row_problem(row, type)
@@ -115,19 +113,16 @@ module Muster
 
         @active[Fiber.current] = row
         @used[name] = row
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        @ending ||= e
+        nil
       end
 
       def end_step(row, error)
-        @ending_row = row unless @ending
+        @ending_row = row if error && !@ending
         @ending ||= error
-        @idle.broadcast if row && @active.delete(Fiber.current)
-        @ending
-      end
-
-      def check_name(name)
-        Steps.to_name(name)
-      rescue Error => e
-        raise Steps.misuse_error(name, e.message)
+        @idle.broadcast if @active.delete(Fiber.current)
+        halt(row[:name], @ending) if @ending && !thread_killed?
       end
 
       def nesting_problem(type)
