@@ -76,6 +76,7 @@ class Script
         [nil, e] # or it would abort the subject
       end
     end
+    threads.each(&:join) if action["join"]
     threads.lazy.map(&:value).map { |value, error| error ? raise(error) : value }.to_a
   end
 
