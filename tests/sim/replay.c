@@ -68,6 +68,8 @@ static void end_replay(struct replay *r, enum outcome outcome, uint64_t delay_ms
         free(r);
         return;
     }
+    if (outcome == OUTCOME_FAILED && USES(orders) && chance_unless_calm(r->has_new_keys ? 60 : 15))
+        requests_schedule_restart(r->id);
     r->ended = true;
     r->outcome = outcome;
     r->delay_ms = delay_ms;
@@ -230,6 +232,7 @@ static void read_row(struct replay *r, struct slice row)
     bool interrupted = has_code(row, STEP_CODE_TRYING) || has_code(row, STEP_CODE_LAST_TRY);
     bool by_store =
         has_code(row, "timeout") || has_code(row, "stalled") || has_code(row, "process_died");
+    r->has_new_keys |= index == KEYS_STEP;
     COUNT_CASE(new_keys, index == KEYS_STEP);
     if (index >= JOB_STEPS_MOST)
         return;

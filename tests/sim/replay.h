@@ -33,7 +33,8 @@ struct replay {
     unsigned at; /* the index of its step */
     bool closed[JOB_STEPS_MOST];
     uint64_t tries[JOB_STEPS_MOST]; /* that have ended */
-    bool trying;                    /* its request is the mark before a try */
+    bool has_new_keys;
+    bool trying; /* its request is the mark before a try */
 };
 
 /* NULL: the job has no steps. The caller owns it until replay_detach_from_worker(). */

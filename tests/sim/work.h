@@ -27,9 +27,13 @@ struct slice submits_random_batch_filter(void);
 void requests_init(void);
 void send_random_question(struct process *client);
 void send_random_order(struct process *client);
+/* Soon asks to retry the job from the start, with or without new keys. */
+void requests_schedule_restart(uint64_t id);
 void send_random_pause_or_drain(struct process *client);
 void send_random_limit(struct process *client);
 void send_random_max_waiting(struct process *client);
+/* 0 removes the limit. */
+void send_max_waiting(struct process *client, const char *queue, uint64_t max);
 /* In the calm: ends pauses, drains and limits of 0, retries or deletes parked jobs that may hold up
  * others, and asks what is left. */
 void requests_unblock_jobs(struct process *client);

@@ -1,6 +1,7 @@
 /* work_requests.c: sends random questions and orders, and sets random pauses and limits. */
 #include "client/lib/reply_fields.h"
 #include "tests/sim/client.h"
+#include "tests/sim/http.h"
 #include "tests/sim/library.h"
 #include "tests/sim/model/model_limits.h"
 #include "tests/sim/work.h"
@@ -91,12 +92,26 @@ static void choose_cancel_filter(struct msg_cancel *m)
         m->group_key = random_name(group_names);
 }
 
+static enum parked_action random_restart_action(void)
+{
+    static const enum parked_action actions[] = {PARKED_FROM_START, PARKED_RETRY_FROM_START,
+                                                 PARKED_NEW_KEYS, PARKED_RETRY_NEW_KEYS};
+    return actions[random_index(COUNT_OF(actions))];
+}
+
+void requests_schedule_restart(uint64_t id)
+{
+    uint8_t ids[8];
+    struct msg m = {.type = MSG_PARKED, .parked = {.action = random_restart_action()}};
+    column_put_u64(ids, 0, id);
+    m.parked.ids = slice_of(ids, sizeof ids);
+    http_send(&m, random_below(world.plan.pace_ms), NULL, NULL);
+}
+
 void send_random_order(struct process *client)
 {
     static const uint8_t actions[] = {PARKED_RETRY, PARKED_DELETE, PARKED_RUN_NOW,
                                       PARKED_RUN_DELAYED};
-    static const uint8_t restarts[] = {PARKED_FROM_START, PARKED_RETRY_FROM_START, PARKED_NEW_KEYS,
-                                       PARKED_RETRY_NEW_KEYS};
     struct msg m = {.type = chance(55) ? MSG_CANCEL : MSG_PARKED};
     bool by_filter = chance(USES(batches) ? 25 : 10);
     uint8_t ids[8 * IDS_MOST];
@@ -112,8 +127,8 @@ void send_random_order(struct process *client)
     else
         m.parked = (struct msg_parked){.action = actions[random_index(COUNT_OF(actions))],
                                        .ids = random_job_id_column(ids)};
-    if (m.type == MSG_PARKED && USES(steps) && chance(40))
-        m.parked.action = restarts[random_index(COUNT_OF(restarts))];
+    if (m.type == MSG_PARKED && USES(steps) && chance(25))
+        m.parked.action = random_restart_action();
     client_send_request(client, &m, FEATURE_BIT(orders),
                         m.type == MSG_CANCEL && by_filter ? remember_cancel_cursor : NULL);
 }
@@ -203,14 +218,18 @@ void send_random_limit(struct process *client)
     client_send_request(client, &m, features, NULL);
 }
 
+void send_max_waiting(struct process *client, const char *queue, uint64_t max)
+{
+    struct msg m = {.type = MSG_LIMIT_SET, .limit_set = {.queue = slice_str(queue)}};
+    m.limit_set.max_waiting = max;
+    m.limit_set.unset = max ? 0 : MSG_BIT(limit_set, max_waiting);
+    client_send_request(client, &m, 0, NULL);
+}
+
 void send_random_max_waiting(struct process *client)
 {
-    struct msg m = make_limit_request(LIMIT_OF_QUEUE, random_index(world.plan.names), 0);
-    if (chance(30))
-        m.limit_set.unset = MSG_BIT(limit_set, max_waiting);
-    else
-        m.limit_set.max_waiting = 1 + random_below(WAITING_MOST);
-    client_send_request(client, &m, 0, NULL);
+    uint64_t max = chance(30) ? 0 : 1 + random_below(WAITING_MOST);
+    send_max_waiting(client, queue_names[random_index(world.plan.names)], max);
 }
 
 /* ---- the calm ---- */

@@ -285,10 +285,14 @@ static int find_or_name_batch_of_call(uint64_t id, struct slice origin)
 void submit_jobs_of_call(uint64_t id, struct slice origin, const char *queue)
 {
     int batch = find_or_name_batch_of_call(id, origin);
+    if (chance(50))
+        queue = queue_names[random_index(world.plan.names)];
+    if (USES(max_waiting) && chance(50)) /* or few calls would meet a full queue */
+        send_max_waiting(world.running, queue, 1);
     for (unsigned left = batch == NO_NAME ? 0 : 2 + random_index(2); left > 0; left--) {
         struct draft d = {.job.options = job_options_none, .batch = NO_NAME};
         d.job.kind = kind_names[random_index(world.plan.names)];
-        SET(&d, queue, "%s", chance(70) ? queue : queue_names[random_index(world.plan.names)]);
+        SET(&d, queue, "%s", queue);
         choose_timing_and_retry_options(&d);
         if (left > 1)
             join_batch(&d, batch);
