@@ -67,6 +67,9 @@ void core_on_step(struct core *core, const struct event *e)
     struct job *job = job_find(core, e->step.request.id);
     if (!request_require_session(core, e) || !check_run_is_current(core, e, job))
         return;
+    /* The run may end before the write is stored, and the job must not expire in between. */
+    if (job && (job->place == PLACE_OUT || job->place == PLACE_DOUBT))
+        job_set_expiry(core, job, 0);
     if (job && !leaves_open(&e->step.request, STEP_RUN) &&
         !leaves_open(&e->step.request, STEP_CALL))
         change_forgive(core, job);
