@@ -391,6 +391,14 @@ void core_on_worker_heartbeat(struct core *core, const struct event *e)
     core_emit(core, ACT_WORKER_HEARTBEAT, e->route, e->request);
 }
 
+/* The job keeps its run, which no worker has seen. The store may be blocking this very start. */
+static void withdraw_unsent_job(struct core *core, struct job *job)
+{
+    (void)job_move(core, job, JOB_EV_RELEASE);
+    job_undo_total(&job->head);
+    change_requeue(core, job);
+}
+
 void core_on_worker_goodbye(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
@@ -400,7 +408,9 @@ void core_on_worker_goodbye(struct core *core, const struct event *e)
     }
     while (!list_empty(&s->jobs)) {
         struct job *job = CONTAINER_OF(s->jobs.next, struct job, link);
-        if (job->place == PLACE_OUT)
+        if (job->unsent)
+            withdraw_unsent_job(core, job);
+        else if (job->place == PLACE_OUT)
             change_release(core, job, NULL);
         else
             job_stopped(core, job, NULL);
