@@ -18,6 +18,7 @@
 #define OWN_MOST      2 /* slots of one queue */
 #define SLOTS_MOST    (SHARED_MOST + (NAMES - 1) * OWN_MOST)
 #define DELAY_MOST_MS 3000  /* the longest delay that a handler asks for */
+#define BACKOFFS_MOST 6     /* after more attempts, the default backoff would outlast the seed */
 #define GIVE_UP_MS    30000 /* how long a drain goes on after the last handler has ended */
 
 struct slot {
@@ -77,7 +78,8 @@ static void set_unsuccessful_outcome(struct job *job, enum outcome outcome, cons
     struct job_note *note = job_note(job);
     job->outcome = (uint8_t)outcome;
     snprintf(note->code, sizeof note->code, "%s", code);
-    note->delay_ms = chance(70) ? 1 + random_below(DELAY_MOST_MS) : 0;
+    note->delay_ms =
+        chance(70) || job->attempt > BACKOFFS_MOST ? 1 + random_below(DELAY_MOST_MS) : 0;
     if (outcome == OUTCOME_SNOOZED && note->delay_ms && USES(holds))
         note->hold =
             (uint8_t)(chance(50) ? MUSTER_HOLD_GROUP : random_index(MUSTER_HOLD_QUEUE + 1));
