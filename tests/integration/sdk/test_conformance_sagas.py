@@ -8,10 +8,11 @@ from collections.abc import Callable
 from conformance import peers, sagas
 from conformance.cases import Has
 from conformance.sagas import FAILS_ONCE, REPLAY, sleep_until, wait_any
-from conformance.scripts import (DECLINED, HANG, PARK, THROW, call, call_many, catch, completed,
-                                 first_times, give_up, in_turn, misuse_outcome, note, pause, run,
-                                 together, value, wait)
+from conformance.scripts import (DECLINED, HANG, PARK, THROW, await_file, call, call_many, catch,
+                                 completed, first_times, give_up, in_turn, joined, misuse_outcome,
+                                 note, pause, run, together, value, wait)
 from lib.main import main
+from lib.programs import wait_for
 from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule
 
 __all__ = ["setUpModule"]
@@ -23,23 +24,36 @@ class SagaChecks(StepChecks):
     def run_checks(self, client: peers.Client, *more: Callable[[peers.Client], None]) -> None:
         for check in (self.check_failure_beside_slower_steps, self.check_two_failures,
                       self.check_failed_child, self.check_earliest_signal_wins,
-                      self.check_handle_cancelled, *more):
+                      self.check_error_waits_for_running_step, self.check_handle_cancelled, *more):
             with self.subTest(check=check.__name__):
                 check(client)
 
     def check_failure_beside_slower_steps(self, client: peers.Client) -> None:
-        steps = together(run("charge", in_turn(pause(20), THROW), attempts=1),
-                         in_turn(run("slow", pause(100)), run("next", pause(20))))
+        steps = joined(run("charge", in_turn(pause(20), THROW), attempts=1),
+                       in_turn(run("slow", pause(100)), run("next", pause(20))))
         job = self.submit_script(client, catch(steps, then=call("refund", "echo", 1)))
         self.assertFits(self.wait_ended(client, job), completed(DECLINED))
         notes = self.read_notes(job)
         self.assertLess(notes.index("begin next"), notes.index("caught"), notes)
         self.assertCountEqual(self.begun_steps(job), ["charge", "slow", "next"])
 
+    def check_error_waits_for_running_step(self, client: peers.Client) -> None:
+        """The library holds the error back even if the handler does not join its threads."""
+        gate = self.cluster.folder / f"gate{self.started}"
+        job = self.submit_script(client, catch(together(
+            run("charge", in_turn(await_file(gate), THROW), attempts=1),
+            run("slow", in_turn(await_file(gate), note("work", pause(300)))))))
+        ended = client.send_command("wait", id=job)
+        wait_for(lambda: len(self.begun_steps(job)) == 2, "both steps have begun")
+        gate.touch()
+        self.assertFits(client.await_answer(ended), completed(DECLINED))
+        notes = self.read_notes(job)
+        self.assertLess(notes.index("saw work null"), notes.index("caught"), notes)
+
     def check_two_failures(self, client: peers.Client) -> None:
         """The step that fails first in time is not the first that a replay reaches."""
-        steps = together(run("slow", in_turn(pause(50), THROW), attempts=1),
-                         run("quick", THROW, attempts=1))
+        steps = joined(run("slow", in_turn(pause(50), THROW), attempts=1),
+                       run("quick", THROW, attempts=1))
         job = self.submit_script(client, note("error", catch(steps)), REPLAY)
         self.assertFits(self.wait_ended(client, job), {"state": "completed"})
         self.assert_runs_agree(job)

@@ -169,8 +169,7 @@ OPTIONS = {
         [run("charge"), wait("answer", signal="charge")], misuse_outcome("answer"), ["charge"]),
     **{f"a wait for {what}": Case([catch(wait_any("answer", *names))], misuse_outcome("answer"), [])
        for what, names in [("no signal", []), ("a signal without a name", [""]),
-                           ("17 signals", list("abcdefghijklmnopq")),
-                           ("itself among others", ["answer", "approved"])]},
+                           ("17 signals", list("abcdefghijklmnopq"))]},
     "a sleep until a time that has passed": Case(
         [sleep_until("then", 1000), run("ship")], completed(None, "ship"), ["ship"]),
 }

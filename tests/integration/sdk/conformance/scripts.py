@@ -38,6 +38,11 @@ def together(*actions: Action) -> Action:
     return {"do": "together", "actions": list(actions)}
 
 
+def joined(*actions: Action) -> Action:
+    """No library can see a thread that has yet to reach its step, so a saga joins its threads."""
+    return {**together(*actions), "join": True}
+
+
 def in_turn(*actions: Action) -> Action:
     return {"do": "all", "actions": list(actions)}
 
