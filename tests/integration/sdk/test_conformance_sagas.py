@@ -207,6 +207,18 @@ class OwnQueues(RealCase):
             f"{language}: {name}": case._replace(options={**case.options, "queue": language})
             for language in SUBJECTS for name, case in sagas.TIME_LIMITS.items()})
 
+    def test_a_timeout_cancels_grandchildren(self) -> None:
+        self.start_workers()
+        child = {"script": [call("pack", "echo", 1, delay="1h")], "file": str(self.gate)}
+        jobs = [self.submit_script(self.client,
+                                   catch(call("ship", "steps", child, queue=language,
+                                              timeout="1s")), queue=language)
+                for language in SUBJECTS]
+        for job in jobs:
+            self.assertFits(self.wait_ended(self.client, job), completed({"code": "timeout"}))
+            for grandchild in self.child_jobs(self.child_jobs(job)[0]["id"]):
+                self.assertFits(grandchild, {"state": "cancelled"})
+
     def test_a_drain_costs_no_try(self) -> None:
         workers = self.start_workers("--drain-timeout=10ms")
         jobs = [self.submit_script(self.client, run("charge", first_times(1, HANG, value(7)),

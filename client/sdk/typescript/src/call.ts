@@ -3,7 +3,7 @@
 import { listJobs } from "./api.js";
 import { currentBackend, batchResults, cancel, getBatch, getJob } from "./client.js";
 import { invalidError, MusterError, Snooze, StepError } from "./errors.js";
-import { hasEnded } from "./info.js";
+import { hasEnded, type JobInfo } from "./info.js";
 import { type AnyJob, Job, type Run, storeJobs } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkOptions, type JobOptions, computeKeyOptions, mergeOptions } from "./options.js";
@@ -96,16 +96,31 @@ export async function submitChildrenAndCollector(
   });
 }
 
+/** Returns the batches of those calls of a job that are in one of these states. */
+function batchesOfCalls({ id, steps = [] }: JobInfo, ...states: StepRow["state"][]): string[] {
+  const calls = steps.filter((step) => step.type === "call" && states.includes(step.state));
+  return calls.map((call) => `${id}/${call.origin}`);
+}
+
+/** Cancels a call's children, and theirs in turn. Returns whether all of them have stopped. */
+async function cancelChildren(batch: string): Promise<boolean> {
+  const known = await getBatch(batch).catch(ignoreIfEnded);
+  if (!known?.members) return true;
+  const children = await listJobs({ batch, limit: known.members });
+  for (const { id, state } of children) if (!hasEnded(state)) await cancel(id).catch(ignoreIfEnded);
+  let haveStopped = !(await getBatch(batch)).pending;
+  for (const { id } of children.filter(({ state }) => state !== "completed")) {
+    const child = await getJob(id).catch(ignoreIfEnded);
+    for (const inner of child ? batchesOfCalls(child, "open", "timeout") : [])
+      if (!(await cancelChildren(inner))) haveStopped = false;
+  }
+  return haveStopped;
+}
+
 /** A call that has timed out fails, but only once none of its children can do any more work. */
 export async function failIfCallTimedOut(caller: Run, row: StepRow): Promise<StepRow> {
   if (row.type !== "call" || row.state !== "timeout") return row;
-  const batch = `${caller.id}/${row.origin}`;
-  const known = await getBatch(batch).catch(ignoreIfEnded);
-  if (known?.pending) {
-    for (const { id, state } of await listJobs({ batch, limit: known.members }))
-      if (!hasEnded(state)) await cancel(id).catch(ignoreIfEnded);
-    if ((await getBatch(batch)).pending) throw new Snooze("1s");
-  }
+  if (!(await cancelChildren(`${caller.id}/${row.origin}`))) throw new Snooze("1s");
   const error = { code: "timeout", message: "its jobs have not ended in time" };
   return { ...row, state: "failed", error };
 }
@@ -124,10 +139,10 @@ async function readChildError(id: string): Promise<StepOutcome["error"]> {
   return { code: "child_failed", message: `job ${id} failed with ${why}` };
 }
 
-async function isCallerWaiting(id: string, origin: string): Promise<boolean> {
+async function isCallerWaiting(id: string, batch: string): Promise<boolean> {
   const job = await getJob(id).catch(ignoreIfEnded);
-  if (!job?.steps || (hasEnded(job.state) && job.state !== "parked")) return false;
-  return job.steps.some((step) => Object(step).origin === origin && step.state === "open");
+  if (!job || (hasEnded(job.state) && job.state !== "parked")) return false;
+  return batchesOfCalls(job, "open").includes(batch);
 }
 
 function containsMaskedValue(value: unknown): boolean {
@@ -177,7 +192,7 @@ async function runCollector(call: Collection, { after: [batch = ""] }: Run): Pro
   try {
     await signal(await readOutcomeOrSnooze(batch, call).catch(rethrowDropAsBatchFailed));
   } catch (error) {
-    if (error instanceof Snooze && !(await isCallerWaiting(call.id, origin))) return;
+    if (error instanceof Snooze && !(await isCallerWaiting(call.id, batch))) return;
     const { code, message } = error as MusterError;
     if (!UNDELIVERABLE_CODES.includes(code)) throw error;
     await signal({ error: { code, message } });

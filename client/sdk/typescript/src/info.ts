@@ -36,6 +36,8 @@ export interface StepInfo {
   endedAt: string | null;
   /** The deadline of a sleep or wait. */
   until: string | null;
+  /** The children of a call are the batch ID/ORIGIN. */
+  origin?: string;
   /** The signals that a wait has named; once one has ended it, only that one. */
   signals?: readonly string[] | undefined;
 }

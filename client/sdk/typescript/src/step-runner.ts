@@ -123,7 +123,7 @@ export class StepRunner implements Steps {
   }
 
   async wait<Value>(name: string, { timeout, signal }: WaitOptions = {}) {
-    const signals = signal == null || signal === name ? undefined : [signal];
+    const signals = signal == null ? undefined : [signal];
     return (await this.#wait<Value, string>(name, timeout, signals))?.value;
   }
 
@@ -132,8 +132,10 @@ export class StepRunner implements Steps {
   }
 
   async #wait<Value, Signal>(name: string, timeout?: Duration, signals?: readonly string[]) {
-    const open = () => this.#writeOpenRow(name, "wait", timeout, signals);
-    const row = await this.#performStep(name, "wait", open);
+    // A signal has the row of its name, which must stay free after this wait's timeout.
+    const rowName = Array.isArray(signals) && signals.includes(name) ? `${name} (wait)` : name;
+    const open = () => this.#writeOpenRow(rowName, "wait", timeout, signals);
+    const row = await this.#performStep(rowName, "wait", open);
     if (row.state === "timeout") return undefined;
     return { signal: (row.signals?.[0] ?? name) as Signal, value: row.result as Value };
   }
@@ -311,7 +313,7 @@ export class StepRunner implements Steps {
     signals?: readonly string[],
   ): Promise<StepRow> {
     return parkIfRefused(name, () => {
-      if (signals !== undefined) checkSignals(name, signals);
+      if (signals !== undefined) checkSignals(signals);
       const what = type === "sleep" ? "the time" : "timeout";
       const timeout_ms = type !== "sleep" && time === undefined ? undefined : msUntil(time, what);
       return this.#writeRow({ name, type, state: "open", timeout_ms, signals });

@@ -119,9 +119,9 @@ const NAME_MAX_BYTES = 128;
 // muster also counts as control characters those that change the direction of text.
 const NAME = /^[^\p{Cc}\p{Surrogate}\u202a-\u202e\u2066-\u2069]+$/u;
 
-export function checkSignals(wait: string, names: readonly string[]): void {
-  if (!Array.isArray(names) || !names.length || names.length > SIGNALS_MAX || names.includes(wait))
-    throw invalidError(`name 1 to ${SIGNALS_MAX} signals, and give the wait itself another name`);
+export function checkSignals(names: readonly string[]): void {
+  if (!Array.isArray(names) || !names.length || names.length > SIGNALS_MAX)
+    throw invalidError(`name 1 to ${SIGNALS_MAX} signals`);
   for (const name of names) checkStepName(name, "signal");
 }
 

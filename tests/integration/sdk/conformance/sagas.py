@@ -157,6 +157,9 @@ OPTIONS = {
         [note("first", wait("first", signal="approved")), REPLAY], completed(ADA, None), [], YES),
     "a wait's signal may be its own name": Case(
         [wait("approved", signal="approved")], completed(ADA), [], YES),
+    "a wait for its own name among others": Case(
+        [wait_any("approved", "rejected", "approved")],
+        completed({"signal": "approved", "value": ADA}), [], YES),
     "a wait for one of several signals": Case(
         [note("answer", wait_any("answer", "rejected", "approved")), REPLAY],
         completed({"signal": "approved", "value": ADA}, None), [], YES),
