@@ -7,31 +7,40 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._errors import InvalidError, Snooze
 
 Row = dict[str, Any]  # a step, as muster's JSON has it
+Task = asyncio.Task[Any]
 
-# Error codes by which a row remembers more than its state.
-TRYING, LAST_TRY = "muster.trying", "muster.last_try"
-GIVEN_UP, UNSTORED = "muster.given_up", "muster.unstored"
+# Marks: reserved error codes by which the row of a run() remembers more than its state.
+TRYING, LAST_TRY = "muster.trying", "muster.last_try"  # its function has been called
+GIVEN_UP = "muster.given_up"  # the handler has gone on without it
+UNSTORED = "muster.unstored"  # its function has returned a value that cannot be stored
 
 
 def run_error_code(row: Row | None) -> str | None:
     return row["error"]["code"] if row and row["type"] == "run" and row.get("error") else None
 
 
-def current_task() -> Any:
-    return asyncio._get_running_loop() and asyncio.current_task()
+def current_task() -> Task | None:
+    return asyncio.current_task() if asyncio._get_running_loop() else None
+
+
+class Abort(NamedTuple):
+    """A BaseException, such as a cancel, that went from a step's function to the handler."""
+
+    reason: str
+    may_have_reached: Callable[[Task | None], bool]  # whether that task may know of it
 
 
 class StepTask:
-    """The task that is in a step. `cancel` has arrived while the step could not give way."""
+    """Tracks whether the current task is cancelled while it is in a step."""
 
     def __init__(self) -> None:
-        self.cancel: BaseException | None = None
-        self._count_cancels = getattr(current_task(), "cancelling", int)  # from Python 3.11 on
+        self.cancel: asyncio.CancelledError | None = None  # once it has arrived
+        self._count_cancels = getattr(current_task(), "cancelling", lambda: 0)  # new in Python 3.11
         self._earlier_cancels = self._count_cancels()
 
     def is_cancelled(self) -> bool:
@@ -52,14 +61,20 @@ class Journal:
         self.has_worked = False
         self.is_closed = False  # the handler has ended
         self.began = time.monotonic()
-        self.tasks: dict[Any, StepTask] = {}
-        # Steps whose exception went to the handler: its text, and whether a task can have got it.
-        self.aborted: dict[str, tuple[str, Callable[[Any], bool]]] = {}
-        self.cancels: dict[BaseException, str] = {}  # the step that each has ended
-        self.held: set[str] = set()  # steps whose StepError waits for the other steps
+        self.tasks: dict[Task | None, StepTask] = {}  # those that are in a step
+        self.aborts: dict[str, Abort] = {}  # by step, until it is stored as given up
+        self.cancels: dict[asyncio.CancelledError, str] = {}  # the step that each has ended
+        self.held_errors: set[str] = set()  # steps whose StepError waits for the other steps
         self._names: set[str] = set()
         self._running: dict[str, str] = {}  # the type, by name
         self._lock = threading.Lock()
+
+    def current_step_task(self) -> StepTask:
+        return self.tasks.get(current_task()) or StepTask()
+
+    def is_error_due(self, name: str) -> bool:
+        """Held errors are raised in the order of their names, which is the same in every run."""
+        return self.idle.done() and name == min(self.held_errors.copy())
 
     def set_ending_exception(self, ending: Exception) -> None:
         """Sets the exception that ends the run.

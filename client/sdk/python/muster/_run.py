@@ -118,7 +118,7 @@ class Run:
     def raise_if_stopped(self) -> None:
         """Raises Stopped at a time limit, after a cancel, and when the worker stops."""
         if self.stopping:
-            if (current_task(), get_thread()) == (self._task, self._thread):
+            if self._is_in_handler():
                 self._is_unwinding = True
             raise Stopped(self._stop_reason)
 
@@ -140,6 +140,10 @@ class Run:
         """The job's durable steps, for coroutines."""
         from ._steps import AsyncSteps
         return AsyncSteps(self, self._get_or_create_journal())
+
+    def _is_in_handler(self) -> bool:
+        """Whether this is the handler's own thread and task, and not one that it has started."""
+        return (current_task(), get_thread()) == (self._task, self._thread)
 
     def _get_or_create_journal(self) -> Journal:
         return self._journal or vars(self).setdefault("_journal", Journal())  # threads may race
@@ -218,11 +222,11 @@ class Run:
                     return await coroutine
                 except Snooze as snooze:
                     if self._journal:
-                        await self.asteps._reopen_handled_step(snooze)
+                        await self.asteps._runner.reopen_handled_step(snooze)
                     raise
                 finally:
                     if self._journal:
-                        await self.asteps._finish_steps()
+                        await self.asteps._runner.join_steps()
                     # A cancel does not end threads, and the next attempt must not overlap them.
                     while self._stop_reason and self._executor_threads:
                         with suppress(asyncio.CancelledError):

@@ -8,9 +8,15 @@ import gc
 from collections.abc import Callable, Iterator
 from functools import partial
 from types import MethodType
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._interrupt import list_awaiting_coroutines
+from ._journal import Task
+
+
+class TimeLimit(NamedTuple):
+    is_expiring: bool
+    expire: Callable[[], None]
 
 
 def _old_wait_for_locals(coroutine: Any) -> dict[str, Any]:
@@ -19,23 +25,25 @@ def _old_wait_for_locals(coroutine: Any) -> dict[str, Any]:
     return dict(names) if "timeout_handle" in names else {}
 
 
-def list_owners(task: Any) -> list[Any]:
+def list_owners(task: Task | None) -> list[Task]:
     """Returns the task, the one whose wait_for() has made it, and so on."""
+    if task is None:
+        return []
     owners = (other for other in asyncio.all_tasks() for one in list_awaiting_coroutines(other)
               if _old_wait_for_locals(one).get("fut") is task)
-    return [task, *list_owners(owner)] if (owner := next(owners, None)) else [task]
+    return [task, *list_owners(next(owners, None))]
 
 
-def _find_limits(coroutine: Any) -> Iterator[tuple[bool, Callable[[], None]]]:
+def _find_limits(coroutine: Any) -> Iterator[TimeLimit]:
     if waiter := _old_wait_for_locals(coroutine).get("waiter"):
-        yield waiter.done() and not waiter.cancelled(), partial(waiter.set_result, None)
+        yield TimeLimit(waiter.done() and not waiter.cancelled(), partial(waiter.set_result, None))
     for held in gc.get_referents(coroutine):  # `async with` holds the manager or its __aexit__
         limit: Any = held.__self__ if type(held) is MethodType else held
         if type(limit) is getattr(asyncio, "Timeout", None):
-            yield "expiring" in repr(limit), partial(limit.reschedule, 0)
+            yield TimeLimit("expiring" in repr(limit), partial(limit.reschedule, 0))
 
 
-async def list_limits(task: Any, handler: Any) -> list[tuple[bool, Callable[[], None]]]:
-    """Whether each limit is expiring, and how to make it. Only another task can see them."""
+async def list_limits(task: Task | None, handler: Task | None) -> list[TimeLimit]:
+    """Returns the limits around a suspended task, and then those in the handler's own task."""
     return [limit for each in dict.fromkeys([*list_owners(task), handler])
             for one in list_awaiting_coroutines(each) for limit in _find_limits(one)]
