@@ -40,13 +40,13 @@ static uint64_t needs(const struct msg *request)
 {
     switch (request->type) {
     case MSG_PARKED:
-        return parked_renews_keys(request->parked.action)           ? CAN_SAGAS
-               : request->parked.action == PARKED_RUN_DELAYED       ? CAN_FAILING
-               : request->parked.batch.len                          ? CAN_BATCHES
-               : request->parked.group_key.len                      ? CAN_FLOW
-               : request->parked.action >= MUSTER_PARKED_FROM_START ? CAN_REPORTS
-               : request->parked.action == MUSTER_PARKED_RUN_NOW    ? CAN_RUN_NOW
-                                                                    : 0;
+        return parked_renews_keys((enum parked_action)request->parked.action) ? CAN_SAGAS
+               : request->parked.action == PARKED_RUN_DELAYED                 ? CAN_FAILING
+               : request->parked.batch.len                                    ? CAN_BATCHES
+               : request->parked.group_key.len                                ? CAN_FLOW
+               : request->parked.action >= MUSTER_PARKED_FROM_START           ? CAN_REPORTS
+               : request->parked.action == MUSTER_PARKED_RUN_NOW              ? CAN_RUN_NOW
+                                                                              : 0;
     case MSG_LIST:
         return (request->list.before ? CAN_NEWEST : 0) | (searches(&request->list) ? CAN_FIND : 0) |
                (request->list.key.len ? CAN_KEYED : 0) | (request->list.failing ? CAN_FAILING : 0) |
