@@ -10,7 +10,7 @@ await runInBrowser(`${address}/job?id=${job}`, async page => {
     const button = name => page.getByRole("button", { name, exact: true });
     const row = name => page.getByRole("row", { name }).waitFor();
 
-    await page.getByText("runs undo, also if it expires").waitFor();
+    await page.getByText("runs undo, as it does on expiry").waitFor();
     await row(/^running hotel run .* last try$/);
     await row(/^given up draft run .* TimeoutError: slow$/);
     await row(/^done label run .* value not stored: a socket$/);

@@ -206,7 +206,7 @@ function JobFacts({ job }) {
         ["If it fails", [job.on_failure && `runs ${job.on_failure}`,
             job.discard_failed && "is discarded"].filter(Boolean).join(", ")],
         ["If cancelled", job.handle_cancelled && job.on_failure &&
-            `runs ${job.on_failure}, also if it expires`],
+            `runs ${job.on_failure}, as it does on expiry`],
         ["Timeout", `${job.run_timeout} per attempt${
             job.stall ? `, ${job.stall} without progress or output` : ""}${
             job.total_timeout ? `, ${job.total_timeout} in all` : ""}`],

@@ -49,7 +49,7 @@ export interface JobOptions<Input = unknown> {
   onFailure?: string | undefined;
   /** End as cancelled instead of parked. */
   discardFailed?: boolean | undefined;
-  /** Submit `onFailure` also if the job is cancelled or expires. */
+  /** Also submit `onFailure` when the job is cancelled or expires. */
   handleCancelled?: boolean | undefined;
   /** With a spool: use it in an outage (true, the default), "always", or never, to get an ID. */
   spool?: SpoolMode | undefined;

@@ -63,7 +63,7 @@ GIVING_UP = {
 }
 
 VALUES = {
-    "a time becomes text, also in the first run": Case(
+    "a time becomes text, even in the first run": Case(
         [note("row", run("row", DATE)), REPLAY],
         completed({"at": Has("2026-01-02T03:04:05")}, None), ["row"]),
     "a placeholder is truthy, and its step is not repeated": Case(
@@ -146,7 +146,7 @@ OPTIONS = {
         options=ONCE),
     "an unknown if_failed": Case(
         [catch(call("ship", "echo", 1, if_failed="ignore"))], misuse_outcome("ship"), []),
-    "a call's timeout that is no time": Case(
+    "a call with an invalid timeout": Case(
         [catch(call("ship", "echo", 1, timeout="soon"))], misuse_outcome("ship"), []),
     "children of different kinds": Case(
         [{"do": "call_all", "name": "all",
