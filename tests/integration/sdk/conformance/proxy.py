@@ -31,6 +31,8 @@ class Proxy(peers.Web):
         self.target, self.trouble = (host, port), trouble
         self.writes: collections.Counter[str] = collections.Counter()
         self.replaced: dict[bytes, bytes] = {}  # replacements to make in the bodies of requests
+        # A write can wake another job, which must get no answer until the trouble is over.
+        self.one_at_a_time = threading.Lock()
         super().__init__(["forward"], Forwarded)
 
 
@@ -45,9 +47,8 @@ class Forwarded(peers.Request):
         line = json.loads(body.splitlines()[0])
         route = self.path.rpartition("/")[2]
         write = f"submit {line['kind']}" if "kind" in line else f"{route} {line['name']}"
-        with self.server.lock:
-            self.server.writes[write] += 1
-            return self.server.writes[write]
+        self.server.writes[write] += 1
+        return self.server.writes[write]
 
     def cause_trouble_and_hang_up(self, is_due: bool) -> bool:
         if not (is_due and self.server.trouble):
@@ -56,8 +57,7 @@ class Forwarded(peers.Request):
         self.hang_up()
         return True
 
-    def forward(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+    def forward(self, body: bytes) -> None:
         count = self.count_same_write(body)
         if self.cause_trouble_and_hang_up(count == 1):
             return
@@ -67,7 +67,12 @@ class Forwarded(peers.Request):
         if not self.cause_trouble_and_hang_up(count == 2):
             self.write_response(status, answer)
 
-    do_GET = do_POST = forward
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        with self.server.one_at_a_time:
+            self.forward(body)
+
+    do_GET = do_POST
 
 
 class RetryProxy(peers.Web):
