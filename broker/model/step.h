@@ -8,10 +8,8 @@
 #define STEP_NOT_RUNNING_TEXT                                                                      \
     "this run is not going on: the job has ended, waits, or has a later run"
 
-/* The jobs of calls may exceed their queue's max_waiting by this many times that limit, plus
- * this many jobs. */
-#define CALL_ROOM_FACTOR 10
-#define CALL_ROOM_JOBS   10000
+/* By how many jobs calls may exceed their queue's max_waiting. */
+#define CALL_ROOM(max_waiting) (10000 + 10 * (uint64_t)(max_waiting))
 
 struct step {
     struct slice name;

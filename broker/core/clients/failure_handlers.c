@@ -51,21 +51,10 @@ static struct slice format_failure_meta(uint64_t id, struct slice code, struct s
     return slice_of(out, used);
 }
 
-/* Returns the handler's group as the columns of a submit, in memory of the open batch. */
-static struct job_keys handler_group_keys(struct core *core, uint64_t id)
-{
-    char text[HANDLER_GROUP_BYTES];
-    uint8_t length[4];
-    struct slice name = handler_group_name(id, text);
-    column_put_u32(length, 0, (uint32_t)name.len);
-    return (struct job_keys){.group_lengths = core_keep(core, slice_of(length, sizeof length)),
-                             .group_keys = core_keep(core, name)};
-}
-
 bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
                             struct slice message, bool stopping)
 {
-    char meta[META_MAX_BYTES + 1];
+    char meta[META_MAX_BYTES + 1], group[HANDLER_GROUP_BYTES];
     struct slice queue = lane_at(core, failed->head.lane)->queue->name;
     struct lane *lane = lane_find_or_create(core, queue, failed->spec->on_failure);
     if (!lane) {
@@ -89,7 +78,7 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
                           .spec = spec_take(core, &asked.spec),
                           .failed = &failed->head};
     if (stopping)
-        job.keys = handler_group_keys(core, failed->head.id);
+        job.group = core_keep(core, handler_group_name(failed->head.id, group));
     if (job.spec)
         submit_own(core, &job);
     return true;

@@ -51,7 +51,7 @@ struct own_job {
     struct blob *blob;
     const struct verdict_op *verdict; /* for a run, in memory of the open batch */
     const struct job_head *failed;    /* for a handler, instead of args and verdict */
-    struct job_keys keys;             /* for a handler that waits for a cancelled run */
+    struct slice group;               /* may be empty; in memory of the open batch */
 };
 void submit_own(struct core *core, const struct own_job *job);
 /* Sends DONE to the client session that asked to be notified of the job's end. */

@@ -146,12 +146,6 @@ static uint64_t max_waiting(const struct queue *q)
     return max ? (uint64_t)max + q->out : 0;
 }
 
-static uint64_t call_room(const struct queue *q)
-{
-    uint64_t max = q->limiter ? q->limiter->row.limit.max_waiting : 0;
-    return CALL_ROOM_JOBS + CALL_ROOM_FACTOR * max;
-}
-
 static void fill_op(struct core *core, struct op *op, const struct client *c, const struct event *e,
                     const struct lane *lane, struct submit_note *note)
 {
@@ -170,7 +164,8 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
     op->submit.in_order = e->submit.in_order;
     op->submit.terms = e->submit.terms;
     op->submit.max_waiting = max_waiting(lane->queue);
-    op->submit.call_room = call_room(lane->queue);
+    if (op->submit.max_waiting)
+        op->submit.call_room = CALL_ROOM(lane->queue->limiter->row.limit.max_waiting);
     op->access = job_has_batches(note->spec) ? access_for_store(core, e->access) : NULL;
     op->submit.temporary_keys = e->submit.temporary_keys;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;
@@ -226,16 +221,17 @@ static void take_in(struct core *core, struct client *c, const struct event *e, 
 void submit_own(struct core *core, const struct own_job *job)
 {
     struct submit_note *note = batch_alloc(core_batch(core), sizeof *note);
-    uint8_t *length = batch_alloc(core_batch(core), 4);
+    uint8_t *lengths = batch_alloc(core_batch(core), 8);
     struct band *band = band_get(core, job->lane, job->priority);
     struct op *op = core_op(core, OP_SUBMIT);
-    if (!note || !length || core->failed ||
+    if (!note || !lengths || core->failed ||
         (job->blob && batch_hold(core_batch(core), job->blob) != 0)) {
         spec_release(job->spec);
         core_fail(core, "out of memory for a job");
         return;
     }
-    column_put_u32(length, 0, (uint32_t)job->args.len);
+    column_put_u32(lengths, 0, (uint32_t)job->args.len);
+    column_put_u32(lengths, 1, (uint32_t)job->group.len);
     note->frame = job->blob;
     note->spec = job->spec;
     op->submit.spec = job->spec;
@@ -251,10 +247,11 @@ void submit_own(struct core *core, const struct own_job *job)
         op->submit.due_ms = job->due_ms;
         op->submit.flags |= JOB_AT;
     }
-    op->submit.arg_lengths = slice_of(length, 4);
+    op->submit.arg_lengths = slice_of(lengths, 4);
     op->submit.args = job->args;
     op->submit.verdict = job->verdict;
-    op->submit.job_keys = job->keys;
+    op->submit.job_keys.group_lengths = slice_of(lengths + 4, job->group.len ? 4 : 0);
+    op->submit.job_keys.group_keys = job->group;
     if (job->failed)
         op->submit.failed =
             (struct failed_job){job->failed->id, job->failed->seq, job->failed->lane};

@@ -18,6 +18,23 @@ static int check_run_number(struct translation *r, uint64_t run)
     return run > 0 ? 0 : record_refusal(r, MUSTER_EINVAL, "run: the number of a run is at least 1");
 }
 
+/* Returns what is wrong with the step's outcome or signals, or NULL. */
+static const char *find_problem(const struct step_request *step)
+{
+    bool has_error = step->code.len || step->message.len;
+    if (step->value.len && wire_value_check(step->value))
+        return "its value is not exactly one msgpack value";
+    if (step->state == STEP_DONE ? has_error : step->value.len > 0)
+        return "a step that is done has no error, and others have no value";
+    if (step->signals.len && (step->type != STEP_WAIT || step->state != STEP_OPEN))
+        return "only an open wait has signals";
+    if (step->signals.len && !step_signals_valid(step->signals))
+        return "signals must be " STEP_SIGNALS_RULE;
+    if (step_signals_include(step->signals, step->name))
+        return "it has the name of its signal; give the wait another name";
+    return NULL;
+}
+
 static int check_step_content(struct translation *r, const struct step_request *step)
 {
     uint32_t max = r->translator->max_payload;
@@ -30,28 +47,7 @@ static int check_step_content(struct translation *r, const struct step_request *
         return record_refusal(r, MUSTER_ETOOBIG,
                               "step %.*s: its value has %zu bytes; the limit is %u (max-payload)",
                               SLICE_FMT(step->name), step->value.len, max);
-    if (step->value.len && wire_value_check(step->value))
-        return record_refusal(r, MUSTER_EINVAL,
-                              "step %.*s: its value is not exactly one msgpack value",
-                              SLICE_FMT(step->name));
-    bool has_error = step->code.len || step->message.len;
-    if (step->state == STEP_DONE ? has_error : step->value.len > 0)
-        return record_refusal(
-            r, MUSTER_EINVAL,
-            "step %.*s: a step that is done has no error, and others have no value",
-            SLICE_FMT(step->name));
-    return 0;
-}
-
-static int check_signals(struct translation *r, const struct step_request *step)
-{
-    const char *why = NULL;
-    if (step->type != STEP_WAIT || step->state != STEP_OPEN)
-        why = "only an open wait has signals";
-    else if (!step_signals_valid(step->signals))
-        why = "signals must be " STEP_SIGNALS_RULE;
-    else if (step_signals_include(step->signals, step->name))
-        why = "it has the name of its signal; give the wait another name";
+    const char *why = find_problem(step);
     return why ? record_refusal(r, MUSTER_EINVAL, "step %.*s: %s", SLICE_FMT(step->name), why) : 0;
 }
 
@@ -78,9 +74,7 @@ int translate_step(struct translation *r)
                                       .signals = m->signals};
     fill_step_event(r, &step, &m->queues);
     int error = check_run_number(r, m->run);
-    if (!error)
-        error = check_step_content(r, &step);
-    return error || !step.signals.len ? error : check_signals(r, &step);
+    return error ? error : check_step_content(r, &step);
 }
 
 int translate_signal(struct translation *r)

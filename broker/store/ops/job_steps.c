@@ -63,8 +63,7 @@ static int fail_begun_tries(struct store *s, const struct attempt *a, const stru
 
 /* ---- a retry from the start ---- */
 
-/* Stores STEP_KEYS_NAME as the job's only step. Its value is `run`, the first run with these keys.
- */
+/* Stores STEP_KEYS_NAME as the job's only step. Its value is the first run with these keys. */
 static int put_keys_step(struct store *s, struct job_head *head, uint32_t run)
 {
     const uint8_t msgpack[] = {0xce, (uint8_t)(run >> 24), (uint8_t)(run >> 16),

@@ -38,8 +38,8 @@ static int add(struct matching *m, const struct record *r)
         op->match.records = page_alloc(m->page, op->match.limit * sizeof(*r));
     if (!op->match.records)
         return store_nomem(m->s);
-    if (r->spec.handle_cancelled) /* its handler gets a copy of the args, and commits must stay
-                                     small */
+    /* A failure handler gets a copy of the args, and commits must stay small. */
+    if (r->spec.handle_cancelled)
         m->looks += (uint32_t)(r->args.len / 1024);
     struct record *to = &op->match.records[op->match.count++];
     *to = *r;

@@ -250,7 +250,7 @@ static const char *choose_signal(const struct step_list *list, struct slice name
                      : NULL;
 }
 
-/* A deadline is by the clock for delays, so this compares how long ago both were. */
+/* deadline_ms is on the smooth clock and ended_ms on the wall clock, so compare their ages. */
 static bool came_before_deadline(const struct step_edit *x, const struct step *signal)
 {
     return signal->ended_ms + x->s->smooth_ms < x->step->deadline_ms + x->s->now_ms;
@@ -288,8 +288,7 @@ static bool is_step_type_compatible(const struct step *step, enum step_type type
     return step->type == type || skips;
 }
 
-/* A run that repeats an interrupted try, or opens a step that was given up, counts no further try.
- */
+/* Repeating an interrupted try, or reopening a step that was given up, is not a new try. */
 static bool is_new_try(const struct step *step, uint32_t run)
 {
     return step->type == STEP_RUN && step->last_run != run && !step_is_trying(step) &&
@@ -402,40 +401,30 @@ static int close_step_by_signal(struct step_edit *x, uint64_t hash)
     return save_step(x);
 }
 
-/* Gives the signal to the job's wait, if that names it and has time left. */
-static int pass_signal_to_wait(struct step_edit *x, uint64_t hash, bool *ret_passed)
+/* Gives the signal to the job's wait, if that names it and has time left. It becomes x->step. */
+static int pass_signal_to_wait(struct step_edit *x, uint64_t hash)
 {
     const struct step *awaited;
     int error = step_read_awaited(x->s, &x->job.head, x->page, &awaited);
-    *ret_passed = !error && awaited && awaited->state == STEP_OPEN &&
-                  step_signals_include(awaited->signals, x->request->name) &&
-                  step_left_ms(x->s, awaited) > 0;
-    if (!*ret_passed)
+    if (error || !awaited || awaited->state != STEP_OPEN || step_left_ms(x->s, awaited) == 0 ||
+        !step_signals_include(awaited->signals, x->request->name))
         return error;
     *x->step = *awaited;
     x->step->signals = x->request->name;
     return close_step_by_signal(x, hash);
 }
 
-/* The wait with the signal's own name has timed out. But newer code of the job may name the signal
- * in another wait, which then is the only step that has it. */
+/* The wait with the signal's own name has timed out. But a later wait may name that signal, and
+ * then is the only step that has it. */
 static int apply_late_signal(struct step_edit *x, uint64_t hash)
 {
     struct step_list list;
-    bool passed = false;
     int error = steps_read(x->s, &x->job.head, 0, x->page, &list);
     const struct step *taker = find_wait_that_took(&list, x->request->name);
     if (!error && !taker)
-        error = pass_signal_to_wait(x, hash, &passed);
+        error = pass_signal_to_wait(x, hash);
+    bool passed = x->step->signals.len > 0;
     return error || passed ? error : answer_signal_without_change(x, taker ? taker : x->step, hash);
-}
-
-static int store_signal(struct step_edit *x, uint64_t hash)
-{
-    bool passed;
-    int error = close_step_by_signal(x, hash);
-    x->copies_signal = true;
-    return error || x->op->result ? error : pass_signal_to_wait(x, hash, &passed);
 }
 
 static int apply_signal(struct step_edit *x)
@@ -469,7 +458,9 @@ static int apply_signal(struct step_edit *x)
         return refuse_step_request(
             x, MUSTER_ECONFLICT,
             "it waits for other jobs, and takes only the list of their results");
-    return store_signal(x, hash);
+    error = close_step_by_signal(x, hash);
+    x->copies_signal = true;
+    return error || x->op->result ? error : pass_signal_to_wait(x, hash);
 }
 
 /* ---- the operations ---- */

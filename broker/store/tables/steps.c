@@ -3,11 +3,10 @@
 
 #include "proto/base/compare.h"
 
-#define STEP_NUMBERS_BYTES_MAX 128 /* upper bound for a step's encoded numbers and lengths */
-#define PACKED_MESSAGES_BYTES                                                                      \
-    8192 /* of errors and signal names that the history keeps for one job */
-#define TOTALS_BOUND (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
-#define HAS_SIGNALS  0x80 /* in the byte of the type: the record ends with them */
+#define STEP_NUMBERS_BYTES_MAX 128  /* upper bound for a step's encoded numbers and lengths */
+#define PACKED_TEXT_BYTES      8192 /* of errors and signal names in the history of one job */
+#define TOTALS_BOUND           (2 * VAR_BYTES_MAX + STEP_NAME_MAX_BYTES)
+#define HAS_SIGNALS            0x80 /* in the byte of the type: the record ends with them */
 
 /* ---- records ---- */
 
@@ -246,7 +245,7 @@ static void keep_slice_if_fits(struct slice *bytes, size_t *room)
 
 static int pack_step_list(struct store *s, const struct step_list *list, size_t values_max)
 {
-    size_t bound = VAR_BYTES_MAX, messages_max = PACKED_MESSAGES_BYTES;
+    size_t bound = VAR_BYTES_MAX, messages_max = PACKED_TEXT_BYTES;
     for (uint32_t i = 0; i < list->count; i++) {
         struct step *step = &list->steps[i];
         keep_slice_if_fits(&step->value, &values_max);

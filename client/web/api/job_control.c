@@ -76,21 +76,25 @@ static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
                            "it has not failed, or it has expired");
 }
 
-/* Chooses the action by ?from_start= and ?new_keys=. Returns false after answering with an error.
- */
+/* Chooses the action of a retry. With state=parked, jobs that wait for their next attempt stay as
+ * they are. Returns false after answering with an error. */
 static bool parse_retry_params(struct request *r, enum muster_parked_action *ret)
 {
+    static const enum muster_parked_action actions[2][3] = {
+        {MUSTER_PARKED_RUN_NOW, MUSTER_PARKED_FROM_START, MUSTER_PARKED_NEW_KEYS},
+        {MUSTER_PARKED_RETRY, MUSTER_PARKED_RETRY_FROM_START, MUSTER_PARKED_RETRY_NEW_KEYS}};
+    const char *state = http_param(r, "state");
     bool from_start = false, new_keys = false;
     if (!param_flag(r, "from_start", &from_start) || !param_flag(r, "new_keys", &new_keys))
         return false;
-    if (new_keys && !from_start) {
+    *ret = actions[state != NULL][from_start + new_keys];
+    if (new_keys && !from_start)
         answer_problem(r, MUSTER_EINVAL, "new_keys needs from_start=true");
-        return false;
-    }
-    *ret = new_keys     ? MUSTER_PARKED_NEW_KEYS
-           : from_start ? MUSTER_PARKED_FROM_START
-                        : MUSTER_PARKED_RUN_NOW;
-    return true;
+    else if (state && strcmp(state, "parked") != 0)
+        answer_problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
+    else
+        return true;
+    return false;
 }
 
 void web_retry(struct request *r)
@@ -260,26 +264,10 @@ void web_cancel_all(struct request *r)
     order_by_ids_or_filter(r, 0);
 }
 
-/* With state=parked, jobs that wait for their next attempt stay as they are. Returns false after
- * answering. */
-static bool apply_parked_only_param(struct request *r, enum muster_parked_action *action)
-{
-    const char *state = http_param(r, "state");
-    if (!state)
-        return true;
-    *action = *action == MUSTER_PARKED_NEW_KEYS     ? MUSTER_PARKED_RETRY_NEW_KEYS
-              : *action == MUSTER_PARKED_FROM_START ? MUSTER_PARKED_RETRY_FROM_START
-                                                    : MUSTER_PARKED_RETRY;
-    if (strcmp(state, "parked") == 0)
-        return true;
-    answer_problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
-    return false;
-}
-
 void web_retry_all(struct request *r)
 {
     enum muster_parked_action action;
-    if (parse_retry_params(r, &action) && apply_parked_only_param(r, &action))
+    if (parse_retry_params(r, &action))
         order_by_ids_or_filter(r, action);
 }
 
