@@ -53,9 +53,12 @@ class FakeSteps:
         if job.ended and job.state != "parked":
             raise MusterError(f"step {name}: job {id} is {job.state}", "wrong_state")
         step = self._find_or_add_step(id, name, "wait")
-        if step.state == "timeout":
+        later = self.awaited.get(id, step)
+        if step.state == "timeout" and later.state == "open" and name in (later.signals or ()):
+            step, later.signals = later, [name]
+        elif step.state == "timeout":
             raise MusterError(f"step {name}: it has timed out", "too_late")
-        if step.state != "open" or step.type == "run" or step.signals:
+        elif step.state != "open" or step.type == "run" or step.signals:
             raise MusterError(f"step {name}: it has another value", "key_conflict")
         _set_outcome(step, "failed" if "error" in signal else "done", *outcome)
         for wait in job.steps:
@@ -68,7 +71,7 @@ class FakeSteps:
                 if step.signals and step.state in ("done", "failed")}
 
     def _check_signals(self, id: str, name: str, signals: list[str]) -> None:
-        steps = {step.name for step in self._find_job(id).steps if step.type != "wait"} | {name}
+        steps = {step.name for step in self._find_job(id).steps if step.type != "wait"}
         if steps.intersection(signals) or self._taken_signals(id).issuperset(signals):
             raise MusterError(f"step {name}: its signals name a step, or are all taken")
 

@@ -16,7 +16,7 @@ export class FakeSteps {
   readonly #job: JobInfo;
   readonly #rows = new Map<string, Row>();
   /** The signals that a wait has taken by naming them. */
-  readonly #taken = new Set<string>();
+  readonly #taken = new Set<string | undefined>();
   /** The wait or call with which the last run has ended. */
   #awaited = "";
 
@@ -53,9 +53,11 @@ export class FakeSteps {
   }
 
   signal(name: string, { result = "true", error }: StepOutcome): { duplicate: boolean } {
-    const row = this.#rows.get(name) ?? this.#newRow(name, "wait");
+    let row = this.#rows.get(name) ?? this.#newRow(name, "wait");
     const refuse = (code: string, why: string) => new MusterError(code, `step ${name}: ${why}`);
     if (row.signals) throw refuse("key_conflict", "it waits for signals with other names");
+    if (row.state === "timeout" && this.blockingStep?.signals?.includes(name))
+      row = { ...this.blockingStep, signals: [name] };
     const isSame = error
       ? isDeepStrictEqual(row.error, error)
       : row.state === "done" && isDeepStrictEqual(row.result, decode(result));
@@ -76,7 +78,6 @@ export class FakeSteps {
     for (const { name, state, result, error } of this.#rows.values()) {
       const hasCome = state === "done" || state === "failed";
       if (!hasCome || !wait.signals.includes(name) || this.#taken.has(name)) continue;
-      this.#taken.add(name);
       const outcome = { result: encode(result, "result"), error } as StepOutcome;
       return this.#updateRow({ ...wait, signals: [name] }, state, outcome);
     }
@@ -99,6 +100,7 @@ export class FakeSteps {
   #updateRow(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
     const endedAt = state === "open" ? null : isoTimeAfter(0);
     const row = { ...old, state, endedAt, result: decode(result), error: error ?? null };
+    if (state === "done" || state === "failed") this.#taken.add(row.signals?.[0]);
     this.#rows.set(row.name, row);
     this.#job.steps = [...this.#rows.values()];
     return row;

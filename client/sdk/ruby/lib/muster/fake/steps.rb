@@ -9,7 +9,7 @@ module Muster
       def write_step(run, fields)
         job = find(run.id)
         @lock.synchronize do
-          check_signals(job, fields) if fields[:signals]
+          check_signals(job, fields[:signals]) if fields[:signals]
           row = job.step(fields[:name]) || job.add_step(fields[:name], fields[:type])
           update_row(row, fields) if row[:state] == "open"
           take_signal(job, row)
@@ -26,8 +26,7 @@ module Muster
         row = job.step(name)
         return true if row && row[:type] != "run" && !row[:signals] && row >= closed
 
-        check_step_accepts_signal(job, name, row)
-        (row || job.add_step(name, "wait")).merge!(closed, ended_at: Time.now)
+        row_for_signal(job, name, row).merge!(closed, ended_at: Time.now)
         job.steps.each { take_signal(job, _1) }
         run_inline if inline && !Muster.current_run
         false
@@ -46,10 +45,9 @@ module Muster
         names - job.steps.flat_map { _1[:signals] if _1 in { state: "done" | "failed" } }
       end
 
-      def check_signals(job, fields)
-        name, names = fields.values_at(:name, :signals)
+      def check_signals(job, names)
         steps = job.steps.reject { _1[:type] == "wait" }.map { _1[:name] }
-        raise Error, "a signal has the name of a step; rename it" if names.intersect?(steps << name)
+        raise Error, "a signal has the name of a step; rename it" if names.intersect?(steps)
         raise Error, "other waits have taken all of its signals" if untaken(job, names).empty?
       end
 
@@ -71,7 +69,10 @@ module Muster
         row[:ended_at] = Time.now unless row[:state] == "open"
       end
 
-      def check_step_accepts_signal(job, name, row)
+      def row_for_signal(job, name, row)
+        is_awaited = (job.awaited in { state: "open", signals: }) && signals.include?(name)
+        return job.awaited.merge!(signals: [name]) if is_awaited && (row in { state: "timeout" })
+
         code, problem =
           if job.ended? && job.state != "parked" then ["wrong_state", "the job is #{job.state}"]
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
@@ -80,6 +81,8 @@ module Muster
             ["key_conflict", "it has another value, or is of the type run"]
           end
         raise Error.new("step #{name}: #{problem}", code:) if code
+
+        row || job.add_step(name, "wait")
       end
 
       # Lets the wait with the first deadline time out. Returns its job, or nil if there is none.
