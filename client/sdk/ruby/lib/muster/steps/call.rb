@@ -22,7 +22,7 @@ module Muster
         end
         # A cancelled job is pending while it runs. It may still submit jobs, so this is read first.
         pending = Collector.unless_obsolete { Muster.batch(batch).pending } || 0
-        pending + children.select { _1.state == "cancelled" }.sum { cancel_calls_of(_1) }
+        pending + children.reject { _1.state == "completed" }.sum { cancel_calls_of(_1) }
       end
 
       def self.cancel_calls_of(job)
