@@ -12,11 +12,11 @@ import { encode, FOR_LINE } from "./json.js";
 import { checkCount, type JobOptions } from "./options.js";
 import type { JobRun } from "./run.js";
 import { unstoredValue } from "./step-value.js";
-import type { CallOptions, IfFailed, StepChange, StepRow, Steps } from "./steps.js";
-import { checkSignals, checkStepName, MARKS, nextTry } from "./steps.js";
+import type { CallOptions, IfFailed, RunOptions, StepChange, StepRow, Steps } from "./steps.js";
+import { checkSignals, checkStepName, MARKS, nextTry, type Work } from "./steps.js";
 
 /** The work of a `run` step while it is being done. */
-interface Work {
+interface RunningWork {
   name: string;
   /** Set if the work has begun another step, which fails it even if it catches the error. */
   misuse?: Park;
@@ -33,7 +33,7 @@ const KEYS_ROW = "muster.keys";
 /** Errors that no retry can cure. */
 const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
 const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
-const currentWork = new AsyncLocalStorage<Work>();
+const currentWork = new AsyncLocalStorage<RunningWork>();
 const { nextTick } = process; // before a test installs fake timers
 
 const neverSettles = () => new Promise<never>(() => {});
@@ -73,7 +73,7 @@ export class StepRunner implements Steps {
   readonly #run: JobRun;
   readonly #names = new Set<string>();
   readonly #pending = new Set<Promise<unknown>>();
-  readonly #working = new Set<Work>();
+  readonly #working = new Set<RunningWork>();
   /** For each failed step whose StepError is held back: the function that lets it go. */
   readonly #heldErrors = new Map<string, () => void>();
   #rows: Promise<Map<string, StepRow>> | undefined;
@@ -93,11 +93,7 @@ export class StepRunner implements Steps {
     return Promise.all(this.#pending);
   }
 
-  async run<Value>(
-    name: string,
-    work: (step: { key: string }) => Value | PromiseLike<Value>,
-    { attempts }: { attempts?: number | undefined } = {},
-  ): Promise<StoredResult<Value>> {
+  async run<Value>(name: string, work: Work<Value>, { attempts }: RunOptions = {}) {
     const { result } = await this.#performStep(name, "run", async (row) => {
       if (row?.error?.code === MARKS.givenUp)
         throw misuseError(name, `an earlier run has given it up after ${row.error.message}`);
@@ -106,16 +102,12 @@ export class StepRunner implements Steps {
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
       const triesLeft = (attempts ?? Infinity) - nextTry(row) + 1;
-      if (attempts !== undefined) await this.#markTry(name, triesLeft);
+      // With this mark, the broker counts the try if the work hangs or its process dies.
+      const error = { code: triesLeft > 1 ? MARKS.trying : MARKS.lastTry, message: "" };
+      if (attempts !== undefined) await this.#writeRow({ name, type: "run", state: "open", error });
       return this.#runAndStoreWork(name, work, triesLeft);
     });
     return result as StoredResult<Value>;
-  }
-
-  /** With this mark, the broker counts the try if the work hangs or its process dies. */
-  async #markTry(name: string, triesLeft: number): Promise<void> {
-    const error = { code: triesLeft > 1 ? MARKS.trying : MARKS.lastTry, message: "" };
-    await parkIfRefused(name, () => this.#writeRow({ name, type: "run", state: "open", error }));
   }
 
   async sleep(name: string, time: Duration | Date): Promise<void> {
@@ -260,18 +252,14 @@ export class StepRunner implements Steps {
   /**
    * Does a step's work, and returns the row if it is closed. Otherwise it throws the work's error.
    */
-  async #runAndStoreWork(
-    name: string,
-    action: (step: { key: string }) => unknown,
-    triesLeft: number,
-  ): Promise<StepRow> {
-    const work: Work = { name };
+  async #runAndStoreWork(name: string, action: Work<unknown>, triesLeft: number): Promise<StepRow> {
+    const work: RunningWork = { name };
     const keys = (await this.#rows)?.get(KEYS_ROW);
     const key = `${this.#run.id}${keys?.type === "run" ? `.${keys.result}` : ""}/${name}`;
     const began = performance.now();
     const write = (change: Omit<StepChange, "name" | "type">) => {
       const took_ms = Math.round(performance.now() - began);
-      return parkIfRefused(name, () => this.#writeRow({ name, type: "run", took_ms, ...change }));
+      return this.#writeRow({ name, type: "run", took_ms, ...change });
     };
     let value: unknown;
     this.#working.add(work);
@@ -321,7 +309,8 @@ export class StepRunner implements Steps {
   }
 
   #writeRow(change: StepChange): Promise<StepRow> {
-    return currentBackend().writeStep(this.#run, change).catch(this.#stopIfOutdated);
+    const write = () => currentBackend().writeStep(this.#run, change).catch(this.#stopIfOutdated);
+    return parkIfRefused(change.name, write);
   }
 
   async #loadRows(): Promise<Map<string, StepRow>> {

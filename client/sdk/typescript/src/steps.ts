@@ -16,8 +16,8 @@ export interface CallOptions<Input = unknown, Mode = "wait" | "throw"> extends J
   timeout?: Duration | undefined;
 }
 
-type Work<Value> = (step: { key: string }) => Value | PromiseLike<Value>;
-type RunOptions = { attempts?: number | undefined };
+export type Work<Value> = (step: { key: string }) => Value | PromiseLike<Value>;
+export type RunOptions = { attempts?: number | undefined };
 type Outcome<Result, Mode> = StoredResult<Result> | (Mode extends "return" ? StepError : never);
 type TypesOf<J> = J extends Job<infer _, infer Result, infer Input> ? [Input, Result] : unknown[];
 type Child<J> = readonly [job: J, args: TypesOf<J>[0], options?: JobOptions<TypesOf<J>[0]>];
