@@ -10,7 +10,7 @@ from typing import Any
 
 from conformance.sagas import can_give_up, truthy
 from conformance.scripts import (HANG, NOT_JSON, PARK, THROW, Action, call, catch, first_times,
-                                 give_up, in_turn, joined, nap, note, pause, run, value, wait)
+                                 give_up, in_turn, nap, note, pause, run, together, value, wait)
 from lib.kills import Kills
 from lib.main import main
 from lib.programs import wait_for
@@ -45,7 +45,7 @@ class Saga:
     def make_stage(self, stage: str) -> Action:
         branches = [in_turn(*(self.make_step(stage) for _ in range(self.chance.randint(1, 2))))
                     for _ in range(self.chance.randint(1, 3))]
-        body = joined(*branches) if len(branches) > 1 else branches[0]
+        body = together(*branches) if len(branches) > 1 else branches[0]
         undo = run(f"undo-{stage}", self.chance.choice([None, self.at_first(THROW)]))
         compensation = in_turn(self.make_interruption(), undo, self.make_interruption())
         return in_turn(note(stage, catch(body, then=compensation)), self.make_interruption())

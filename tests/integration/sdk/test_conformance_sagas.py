@@ -16,6 +16,7 @@ from lib.programs import wait_for
 from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule
 
 __all__ = ["setUpModule"]
+THREADED = "ruby", "python"
 
 
 class SagaChecks(StepChecks):
@@ -24,6 +25,7 @@ class SagaChecks(StepChecks):
     def run_checks(self, client: peers.Client, *more: Callable[[peers.Client], None]) -> None:
         for check in (self.check_failure_beside_slower_steps, self.check_two_failures,
                       self.check_failed_child, self.check_earliest_signal_wins,
+                      self.check_waiting_again_after_a_plain_wait,
                       self.check_error_waits_for_running_step, self.check_handle_cancelled, *more):
             with self.subTest(check=check.__name__):
                 check(client)
@@ -49,6 +51,21 @@ class SagaChecks(StepChecks):
         self.assertFits(client.await_answer(ended), completed(DECLINED))
         notes = self.read_notes(job)
         self.assertLess(notes.index("saw work null"), notes.index("caught"), notes)
+
+    def check_compensation_waits_for_threads(self, client: peers.Client) -> None:
+        """A thread that the handler has not joined may be before its step, or between two."""
+        steps = together(run("charge", THROW, attempts=1),
+                         in_turn(pause(200), run("pack"), pause(200), run("ship")))
+        job = self.submit_script(client, catch(steps, then=in_turn(run("refund"), REPLAY)))
+        self.assertFits(self.wait_ended(client, job), completed(DECLINED))
+        self.assertEqual(self.begun_steps(job), ["charge", "pack", "ship", "refund"])
+
+    def check_waiting_again_after_a_plain_wait(self, client: peers.Client) -> None:
+        job = self.submit_script(client, wait("approved", timeout="1ms"),
+                                 wait("again", signal="approved"))
+        self.run_until_second_wait(client, job)
+        self.assertEqual(client.ask("signal", id=job, name="approved"), {"duplicate": False})
+        self.assertFits(self.wait_ended(client, job), completed(None, True))
 
     def check_two_failures(self, client: peers.Client) -> None:
         """The step that fails first in time is not the first that a replay reaches."""
@@ -92,20 +109,30 @@ class SagaChecks(StepChecks):
 
 
 class Fake(SagaChecks, FakeCase):
+    def run_until_second_wait(self, client: peers.Client, job: str) -> None:
+        self.assertIn("thrown", self.wait_ended(client, job))
+
     def test_fake(self) -> None:
         for language, subject in SUBJECTS.items():
             with self.subTest(language=language):
                 client = peers.Client(self.cluster, [subject, "fake"])
                 self.check_cases(client, sagas.without_new_options(language) | sagas.OPTIONS)
                 self.run_checks(client)
+                if language in THREADED:
+                    self.check_compensation_waits_for_threads(client)
 
 
 class Real(SagaChecks, RealCase):
+    def run_until_second_wait(self, client: peers.Client, job: str) -> None:
+        self.wait_until_job_matches(job, lambda found: len(found.get("steps") or []) == 2)
+
     def test_cases(self) -> None:
         for language, subject in SUBJECTS.items():
             with self.subTest(language=language):
                 self.start_worker(subject)
                 client = self.start_client(subject)
+                if language in THREADED:
+                    self.check_compensation_waits_for_threads(client)
                 self.check_cases(client, sagas.without_new_options(language) | sagas.OPTIONS)
                 self.run_checks(
                     client, self.check_cancel_is_no_try, self.check_new_keys, self.check_reminder,
@@ -209,11 +236,12 @@ class OwnQueues(RealCase):
 
     def test_a_timeout_cancels_grandchildren(self) -> None:
         self.start_workers()
-        child = {"script": [call("pack", "echo", 1, delay="1h")], "file": str(self.gate)}
+        pack = {"script": [call("pack", "echo", 1, delay="1h")], "file": str(self.gate)}
+        parked_meanwhile = {"total_timeout": "500ms"}
         jobs = [self.submit_script(self.client,
-                                   catch(call("ship", "steps", child, queue=language,
-                                              timeout="1s")), queue=language)
-                for language in SUBJECTS]
+                                   catch(call("ship", "steps", pack, queue=language,
+                                              timeout="1s", **options)), queue=language)
+                for language in SUBJECTS for options in ({}, parked_meanwhile)]
         for job in jobs:
             self.assertFits(self.wait_ended(self.client, job), completed({"code": "timeout"}))
             for grandchild in self.child_jobs(self.child_jobs(job)[0]["id"]):

@@ -54,36 +54,31 @@ def load_outcomes(children: list[Submission[Any]], if_failed: str, row: Row) -> 
     return [load_outcome(index, data) for index, data in enumerate(results)]
 
 
-def _unless_gone(ask: Callable[[str], T], id: str) -> T | None:
+def _unless_obsolete(ask: Callable[..., T], *args: object) -> T | None:
     try:
-        return ask(id)
+        return ask(*args)
     except MusterError as error:
         if error.code not in _NO_LONGER_WAITING:
             raise
         return None
 
 
-def cancel_children(batch: str) -> None:
-    """Cancels a call's descendants. Snoozes until none can work beside a compensation."""
-    batches, is_pending = [batch], False
-    while batches:
-        # A cancelled job is pending until its handler has ended, and may make a call until then.
-        members = list_jobs(batch=(name := batches.pop()), limit=sys.maxsize)
-        for job in members:
-            if not job.ended:
-                _unless_gone(cancel, job.id)
-        info = _unless_gone(get_batch, name)
-        is_pending |= bool(info and info.pending)
-        for job in members:
-            if job.state != "completed":
-                batches += _list_unfinished_calls(job.id)
-    if is_pending:
-        raise Snooze("1s")
+def cancel_children(batch: str) -> int:
+    """Cancels a call's children, and theirs. Returns how many of them have not yet stopped."""
+    members = list_jobs(batch=batch, limit=sys.maxsize)
+    for job in members:
+        if not job.ended:
+            _unless_obsolete(cancel, job.id)
+    # A cancelled job is pending until its handler has ended, and may make a call until then.
+    info = _unless_obsolete(get_batch, batch)
+    calls = [call for job in members if job.state != "completed"
+             for call in _list_unfinished_calls(job.id)]
+    return (info.pending if info else 0) + sum(map(cancel_children, calls))
 
 
 def _list_unfinished_calls(id: str) -> list[str]:
     """Returns the batches of the job's calls whose children may still be at work."""
-    job = _unless_gone(get_job, id)
+    job = _unless_obsolete(get_job, id)
     return [f"{id}/{step.origin}" for step in (job.steps if job else [])
             if step.type == "call" and step.state in ("open", "timeout")]
 
@@ -122,7 +117,7 @@ def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission
     batch = f"{run.id}/{origin}"
     while True:
         try:
-            info = _unless_gone(get_batch, batch)
+            info = _unless_obsolete(get_batch, batch)
             if not info or info.state == "open":  # the collector comes last, and seals the batch
                 _refuse_own_ordered_group(run, children)
                 ids = _submit_children(batch, children, if_failed)
@@ -164,7 +159,9 @@ def _submit_collector(run: Run, name: str, batch: str, ids: list[str], if_failed
 
 
 def _describe_failure(id: str) -> dict[str, str]:
-    job = _unless_gone(get_job, id)
+    job = _unless_obsolete(get_job, id)
+    if job and (not job.ended or job.state == "completed"):
+        raise Snooze("1s")  # it was retried meanwhile
     error = job and job.error or {"code": job.state if job else "gone"}
     message = f"job {id} failed with {error['code']}: {error.get('message') or 'it has no result'}"
     return {"code": "child_failed", "message": message}
@@ -184,14 +181,10 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
         if error.code == "disk_reserve":  # the results were dropped for good
             error.code = "batch_failed"
         raise
-    if missing := [id for id in ids if id not in results]:
-        errors = [*map(_describe_failure, missing if if_failed == "return" else missing[:1])]
-        latest = get_batch(batch)
-        if latest.pending or latest.completed != info.completed:  # a child was retried meanwhile
-            raise Snooze("1s")
+    for id in [id for id in ids if id not in results]:
         if if_failed != "return":
-            raise MusterError(**errors[0])
-        results |= {id: {_ERROR_KEY: error} for id, error in zip(missing, errors)}
+            raise MusterError(**_describe_failure(id))
+        results[id] = {_ERROR_KEY: _describe_failure(id)}
     if hidden := next((id for id in ids if '"[hidden]"' in to_json(results[id])), None):
         raise MusterError(f"`muster web --hide` masks a key in the result of job {hidden}; "
                           "rename that key", "hidden_result")
@@ -200,15 +193,11 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
 
 def _signal_caller(id: str, name: str, **outcome: object) -> None:
     origin = current().after[0].removeprefix(f"{id}/")
-    try:
-        send_signal_body(id, {"name": name, "origin": origin, **outcome})
-    except MusterError as error:
-        if error.code not in _NO_LONGER_WAITING:
-            raise
+    _unless_obsolete(send_signal_body, id, dict(outcome, name=name, origin=origin))
 
 
 def _is_caller_waiting(id: str, batch: str) -> bool:
-    caller = _unless_gone(get_job, id)
+    caller = _unless_obsolete(get_job, id)
     if not caller or (caller.ended and caller.state != "parked"):
         return False
     return any(step.state == "open" and f"{id}/{step.origin}" == batch for step in caller.steps)

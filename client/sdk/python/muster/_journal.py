@@ -50,13 +50,12 @@ class StepTask:
 class Journal:
     """The state of a run's steps, which all its threads and tasks share."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_in_handler: bool) -> None:
         # The stored rows by name, once they are loaded. A new step's row is None.
         self.rows: dict[str, Row | None] | None = None
         self.loading = threading.Lock()
         self.idle: Future[None] = Future()  # done while no step is running
         self.idle.set_result(None)
-        self.idle_pauses = 0  # how often held errors have paused since a step last ran
         self.ending: Exception | None = None  # replaces whatever the handler returns or raises
         self.has_worked = False
         self.is_closed = False  # the handler has ended
@@ -65,6 +64,8 @@ class Journal:
         self.aborts: dict[str, Abort] = {}  # by step, until it is stored as given up
         self.cancels: dict[asyncio.CancelledError, str] = {}  # the step that each has ended
         self.held_errors: set[str] = set()  # steps whose StepError waits for the other steps
+        self.has_failed_in_thread = False  # since the handler last waited for its threads
+        self._unrelated_threads = {*threading.enumerate()} if is_in_handler else set()
         self._names: set[str] = set()
         self._running: dict[str, str] = {}  # the type, by name
         self._lock = threading.Lock()
@@ -75,6 +76,11 @@ class Journal:
     def is_error_due(self, name: str) -> bool:
         """Held errors are raised in the order of their names, which is the same in every run."""
         return self.idle.done() and name == min(self.held_errors.copy())
+
+    def has_other_threads(self) -> bool:
+        """Whether a thread is alive that has been in a step, or that the run may have started."""
+        others = {*threading.enumerate()} - {threading.current_thread(), threading.main_thread()}
+        return any(not one.name.startswith("muster-") for one in others - self._unrelated_threads)
 
     def set_ending_exception(self, ending: Exception) -> None:
         """Sets the exception that ends the run.
@@ -95,11 +101,12 @@ class Journal:
                 raise InvalidError("the name is used twice; in a loop, put a number into it")
             other, other_type = next(iter(self._running.items()), (None, None))
             if other is None:
-                self.idle, self.idle_pauses = Future(), 0
+                self.idle = Future()
                 self.idle.set_running_or_notify_cancel()  # a waiter cannot cancel it now
             elif type != "run" or other_type != "run":
                 raise InvalidError(f"it overlaps step {other}; only run() may overlap run()")
             self._names.add(name)
+            self._unrelated_threads.discard(threading.current_thread())
             self._running[name] = type
         try:
             yield

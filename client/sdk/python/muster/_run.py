@@ -146,7 +146,8 @@ class Run:
         return (current_task(), get_thread()) == (self._task, self._thread)
 
     def _get_or_create_journal(self) -> Journal:
-        return self._journal or vars(self).setdefault("_journal", Journal())  # threads may race
+        """Threads may race for the first one."""
+        return self._journal or vars(self).setdefault("_journal", Journal(self._is_in_handler()))
 
     def _join_steps_and_raise_ending(self, journal: Journal) -> None:
         """Waits until the running steps are stored. If one has ended the run, raises its reason."""

@@ -29,7 +29,7 @@ Begin = Callable[[Row | None], Awaitable[Row]]  # gets the step's open row, and 
 Convert = Callable[[Row], object]  # turns a row that is done into the handler's value
 
 _STEPS_MAX, _SIGNALS_MAX = 1000, 16
-_THREAD_PAUSES = 5  # on a busy machine, a thread may need that many to reach its next step
+_THREAD_PATIENCE = 1  # seconds without a step, after which a thread counts as idle, as in a pool
 _CALL_TIMEOUT = {"code": "timeout", "message": "its jobs have not ended in time"}
 _current_step = contextvars.ContextVar[tuple[Journal | None, str]](
     "muster.step", default=(None, ""))
@@ -179,6 +179,7 @@ class StepRunner:
             try:
                 if self._journal.ending is None:
                     self._check_name_and_nesting(name)
+                    await self._await_other_threads(name)
                     running.enter_context(self._journal.track_step(name, type))
                     row = await self._replay_or_perform(name, type, begin)
                     return await self._finish_step(row, convert)
@@ -224,7 +225,8 @@ class StepRunner:
     async def _finish_step(self, row: Row, convert: Convert) -> Row:
         """Converts the row's result. A call that has timed out stops its children, and fails."""
         if row["type"] == "call" and row["state"] == "timeout":
-            await self._call_blocking(cancel_children, f"{self._run.id}/{row['origin']}")
+            if await self._call_blocking(cancel_children, f"{self._run.id}/{row['origin']}"):
+                raise Snooze("1s")  # no child may work beside a compensation
             return row | {"state": "failed", "error": _CALL_TIMEOUT}
         return row | {"result": convert(row)} if row["state"] == "done" else row
 
@@ -233,27 +235,39 @@ class StepRunner:
             await self._await_parallel_steps()
         raise EndOfRun(name)
 
+    def _would_block_loop(self) -> bool:
+        return bool(current_task()) and not self._is_async
+
     async def _hold_error(self, name: str) -> None:
-        """Delays a StepError, so that the handler does not compensate beside a running step."""
-        if current_task() and not self._is_async:  # waiting would block the other steps' loop
-            return
-        self._journal.held_errors.add(name)
-        is_due = False
-        while not is_due and self._journal.ending is None:
-            is_due = await self._pause_and_check_error_due(name)
-        self._journal.held_errors.remove(name)
-        if self._journal.ending is not None:
+        """Delays a StepError, so that the handler does not compensate beside a running step.
+
+        The error must be due throughout a pause, since a branch may be between two steps.
+        """
+        journal, is_handler = self._journal, self._run._is_in_handler()
+        journal.held_errors.add(name)
+        while journal.ending is None and not self._would_block_loop():
+            idle, was_due = journal.idle, journal.is_error_due(name)
+            await self._pause(0 if was_due and is_handler else 2 * POLL_PAUSE)
+            if was_due and idle is journal.idle and journal.is_error_due(name):
+                break
+        journal.held_errors.remove(name)
+        journal.has_failed_in_thread |= not (is_handler or current_task())
+        if journal.ending is not None:
             await self._end_run(name)
 
-    async def _pause_and_check_error_due(self, name: str) -> bool:
-        """The error must be due throughout a pause, since a branch may be between two steps."""
-        journal, is_handler = self._journal, self._run._is_in_handler()
-        idle, was_due = journal.idle, journal.is_error_due(name)
-        await self._pause(0 if was_due and is_handler else 2 * POLL_PAUSE)
-        if not (was_due and idle is journal.idle and journal.is_error_due(name)):
-            return False
-        journal.idle_pauses += 1
-        return is_handler or self._is_async or journal.idle_pauses >= _THREAD_PAUSES
+    async def _await_other_threads(self, name: str) -> None:
+        """The handler may have got one thread's StepError without joining the other threads."""
+        journal, quiet = self._journal, 0.0
+        if not (journal.has_failed_in_thread and self._run._is_in_handler()):
+            return
+        row = self._load_rows().get(name)
+        if self._would_block_loop() or (row and row["type"] == "run" and row["state"] != "open"):
+            return
+        while quiet < _THREAD_PATIENCE and journal.has_other_threads():
+            idle = journal.idle
+            await self._pause(POLL_PAUSE)
+            quiet = quiet + POLL_PAUSE if idle.done() and idle is journal.idle else 0
+        journal.has_failed_in_thread = False
 
     async def _note_abort(self, name: str, error: BaseException) -> None:
         self._journal.aborts[name] = Abort(f"{type(error).__name__}: {error}", lambda task: True)
@@ -287,10 +301,7 @@ class StepRunner:
         if run_error_code(row) not in (TRYING, LAST_TRY):  # an interrupted try is repeated for free
             tries += 1
         if attempts:  # if the function never returns, the broker fails this try
-            row = await self._write_mark(name, "open", TRYING if tries < attempts else LAST_TRY,
-                                         f"try {tries} of {attempts}")
-            if row["state"] != "open":
-                return row
+            await self._write_mark(name, "open", TRYING if tries < attempts else LAST_TRY, "")
         began = time.monotonic()
         value, error = await self._call_work(name, work)
         took_ms = round(1000 * (time.monotonic() - began))

@@ -39,7 +39,7 @@ def together(*actions: Action) -> Action:
 
 
 def joined(*actions: Action) -> Action:
-    """No library can see a thread that has yet to reach its step, so a saga joins its threads."""
+    """As together(), but an error is thrown only once all threads have ended."""
     return {**together(*actions), "join": True}
 
 

@@ -136,6 +136,8 @@ module Muster
     def perform
       outer = Muster.current_run
       Thread.current.thread_variable_set(:muster_run, self)
+      # Threads inherit their group, so the steps can find those that the handler starts.
+      ThreadGroup.new.add(Thread.current) unless outer || Thread.current.group.enclosed?
       result = collector? ? Steps::Collector.perform(self) : with_hooks { call_handler }
       check_stop! if seen_stop? && !@has_result # a hook has swallowed Stopped
       forked? ? exit : answer_for_result(result)

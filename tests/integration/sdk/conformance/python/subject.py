@@ -261,8 +261,7 @@ class Script:
         pool = ThreadPoolExecutor(len(actions))
         futures = [pool.submit(contextvars.copy_context().run, self.perform, action)
                    for action in actions]
-        if join:
-            pool.shutdown()
+        pool.shutdown(wait=join)
         return [future.result() for future in futures]
 
     def do_try(self, action, everything=False, then=None, park=False, **_):

@@ -7,6 +7,7 @@ module Muster
     class Tracker
       MAX_STEPS = 1000
       TURN = 0.05 # seconds in which another thread may begin its next step
+      PATIENCE = 1 # seconds without a step, after which a thread counts as idle, as in a pool
       JUMPED = "return, break, throw or a Timeout around it has left its block; use next"
 
       def initialize(run)
@@ -17,6 +18,7 @@ module Muster
         @active = {} # the rows of the steps in progress, by fiber
         @held = [] # the names of the steps whose StepError is held back
         @received = {}.compare_by_identity
+        @threads = [] # those that have been in a step, except for the handler's
       end
 
       def row(name) = @rows[Steps.to_name(name)]
@@ -27,7 +29,6 @@ module Muster
       # Yields the step's row, and returns it. Raises Halt instead if the run has to end:
       # because the block has raised, or another step has.
       def track_step(name, type)
-        @threaded = true unless Muster.current_run
         row = @lock.synchronize { begin_step(name, type) || halt(name, @ending) }
         @lock.synchronize { await_given_up_steps(row) } if row[:state] == "open"
         yield row unless @ending
@@ -47,6 +48,7 @@ module Muster
           nil until @ending || (quiet_for_a_turn? && @held.min == name)
           halt(name, @ending) if @ending
         ensure
+          @failed_in_thread = true unless Muster.current_run
           @held.delete(name)
           @idle.broadcast
         end
@@ -58,7 +60,7 @@ module Muster
         @lock.synchronize do
           @idle.wait(@lock) until @active.empty? && @held.empty?
           ending = @ending or return
-          @lock.sleep(TURN) if @threaded && !ending.is_a?(Pause) # halts threads between two steps
+          await_other_threads unless ending.is_a?(Pause) || @closed # their next step halts them
           @received[ending] = @ending_row
           @ending = @ending_row = nil unless ending.is_a?(Pause)
           raise ending, cause: ending.cause
@@ -79,17 +81,33 @@ module Muster
       def quiet_for_a_turn?
         @idle.wait(@lock) until @active.empty?
         before = [@used.size, @held.size]
-        @lock.sleep(@threaded ? TURN : 0)
+        @lock.sleep(@threads.any? ? TURN : 0)
         before == [@used.size, @held.size]
+      end
+
+      # The handler may have got one thread's error without joining the other threads.
+      def await_other_threads
+        quiet = 0
+        quiet = quiet_for_a_turn? ? quiet + TURN : 0 while quiet < PATIENCE && other_threads?
+        @failed_in_thread = false
+      end
+
+      def other_threads?
+        @threads.any? && (@threads + Thread.current.group.list - [Thread.current]).any?(&:alive?)
+      end
+
+      def may_compensate?(row)
+        is_replay = row[:type] == "run" && row[:state] != "open"
+        @failed_in_thread && Muster.current_run && !is_replay && !@active[Fiber.current]
       end
 
       # A step that was given up halts its siblings in each run, so they let it go first. The wait
       # is limited, since a deploy may have removed that step.
       def await_given_up_steps(row)
-        ahead = @rows.values.select { Steps.given_up?(_1) } - @received.values
+        ahead = (@given_up ||= @rows.values.select { Steps.given_up?(_1) }) - @received.values
         return if ahead.empty? || ahead.include?(row)
 
-        @lock.sleep(TURN) until @ending || (@patience ||= HTTP::Deadline.new(1)).over?
+        @lock.sleep(TURN) until @ending || (@patience ||= HTTP::Deadline.new(PATIENCE)).over?
       end
 
       # A replay could not repeat a jump out of a step. A killed thread only gives up its step.
@@ -108,6 +126,8 @@ module Muster
         name = Steps.park_if_refused(name) { Steps.to_name(name) }
         @rows ||= Muster.backend.read_step_rows(@run).to_h { [_1[:name], _1] }
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
+        @threads |= [Thread.current] unless Muster.current_run
+        await_other_threads if may_compensate?(row)
         problem = nesting_problem(type) || row_problem(row, type)
         raise Steps.misuse_error(name, problem) if problem
 

@@ -35,7 +35,7 @@ module Muster
       def announce_try(row, attempts)
         number = row[:tries] + (TRY_CODES.include?(row.dig(:error, :code)) ? 0 : 1)
         code = number >= attempts ? LAST_TRY : TRYING
-        write_row(row, error: { code:, message: "try #{number} of #{attempts}" })
+        write_row(row, error: { code:, message: "" })
         code == LAST_TRY
       end
 
