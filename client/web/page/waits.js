@@ -42,7 +42,8 @@ export const awaitedStep = job => hasEnded(job) ? undefined
 /** Returns the names of the signals that can end an open step. One that has come already was taken
  * by an earlier wait. @param {Job} job @param {Step} step */
 export const awaitedSignals = (job, { name, signals = [name] }) =>
-    signals.filter(signal => !job.steps?.some(one => one.name === signal && one.state !== "open"));
+    signals.filter(signal => !job.steps?.some(one =>
+        ["done", "failed"].includes(one.state) && (one.signals?.[0] ?? one.name) === signal));
 
 /** Returns "“approved” or “rejected”". @param {string[]} names */
 export const quoteNames = names => names.map(name => `“${escapeControls(name)}”`).join(" or ");

@@ -56,6 +56,7 @@ class Page(TokenCase, PageCase):
                                            ("label", "failed", "unstored", "a socket"),
                                            ("hotel", "open", "last_try", None)):
             job.write_step(name, state=state, error={"code": f"muster.{code}", "message": message})
+        job.write_step("approved", "wait", "open", timeout_ms=0)  # Its signal can still be sent.
 
         def wait(name="answer"):
             job.snooze_at_step(name, "wait", signals=["approved", "rejected"])
