@@ -340,14 +340,15 @@ static void explain_step(const struct explainer *ex)
     const char *before_time = *until ? " until " : "";
     struct slice signal = step->name, others = step->signals;
     (void)line_take(&others, &signal);
+    struct slice named = others.len ? step->name : signal;
     if (step->type == STEP_SLEEP)
         set_explanation(ex, WAITS_SLEEP, 0,
                         "it sleeps in step %.*s%s%s; muster signal skips the rest",
                         SLICE_FMT(step->name), before_time, until);
     else if (step->type == STEP_WAIT)
-        set_explanation(
-            ex, WAITS_SIGNAL, 0, "it waits for the signal %.*s%s%s%s; muster signal sends it",
-            SLICE_FMT(signal), others.len ? " or another of its step" : "", before_time, until);
+        set_explanation(ex, WAITS_SIGNAL, 0, "it waits for %s %.*s%s%s; muster signal sends it",
+                        others.len ? "a signal of step" : "the signal", SLICE_FMT(named),
+                        before_time, until);
     else
         set_explanation(ex, WAITS_CALL, 0,
                         "it waits for the jobs of step %.*s; see muster batch show %s/%" PRIu32
