@@ -145,8 +145,8 @@ class BadInput(OutageCase):
 
     @in_each_language
     def test_a_refused_line_stays_until_it_can_be_set_aside(self, app: App) -> None:
-        file = app.leave_file(b"damaged\n" + app.line(1))
-        for number in 2, 3:  # the second needs another request
+        file = app.leave_file(b"damaged\n" + app.line(1, **ORDERED))
+        for number in 2, 3:  # each needs another request
             app.leave_file(app.line(number, **ORDERED))
         empty = app.leave_file(b"", age_s=60)
         (app.folder / "refused").touch()
