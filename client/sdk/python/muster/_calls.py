@@ -65,15 +65,18 @@ def _unless_obsolete(ask: Callable[..., T], *args: object) -> T | None:
 
 def cancel_children(batch: str) -> int:
     """Cancels a call's children, and theirs. Returns how many of them have not yet stopped."""
-    members = list_jobs(batch=batch, limit=sys.maxsize)
-    for job in members:
-        if not job.ended:
-            _unless_obsolete(cancel, job.id)
-    # A cancelled job is pending until its handler has ended, and may make a call until then.
-    info = _unless_obsolete(get_batch, batch)
-    calls = [call for job in members if job.state != "completed"
-             for call in _list_unfinished_calls(job.id)]
-    return (info.pending if info else 0) + sum(map(cancel_children, calls))
+    batches, pending = [batch], 0
+    while batches:  # a chain of calls can be deeper than Python's stack
+        members = list_jobs(batch=(name := batches.pop()), limit=sys.maxsize)
+        for job in members:
+            if not job.ended:
+                _unless_obsolete(cancel, job.id)
+        # A cancelled job is pending until its handler has ended, and may make a call until then.
+        if info := _unless_obsolete(get_batch, name):
+            pending += info.pending
+        batches += [call for job in members if job.state != "completed"
+                    for call in _list_unfinished_calls(job.id)]
+    return pending
 
 
 def _list_unfinished_calls(id: str) -> list[str]:
