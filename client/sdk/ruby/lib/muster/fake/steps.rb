@@ -71,10 +71,10 @@ module Muster
 
       def row_for_signal(job, name, row)
         is_awaited = (job.awaited in { state: "open", signals: }) && signals.include?(name)
-        return job.awaited.merge!(signals: [name]) if is_awaited && (row in { state: "timeout" })
-
         code, problem =
           if job.ended? && job.state != "parked" then ["wrong_state", "the job is #{job.state}"]
+          elsif is_awaited && (row in { state: "timeout" })
+            return job.awaited.merge!(signals: [name])
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
             ["too_late", "its time is over"]
           elsif row in { type: "run" } | { signals: Array } | { state: "done" | "failed" }
