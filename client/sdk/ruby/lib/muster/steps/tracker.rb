@@ -18,7 +18,7 @@ module Muster
         @active = {} # the rows of the steps in progress, by fiber
         @held = [] # the names of the steps whose StepError is held back
         @received = {}.compare_by_identity
-        @threads = [] # those that have been in a step, except for the handler's
+        @threads = {} # those that have been in a step, except for the handler's
       end
 
       def row(name) = @rows[Steps.to_name(name)]
@@ -93,7 +93,8 @@ module Muster
       end
 
       def other_threads?
-        @threads.any? && (@threads + Thread.current.group.list - [Thread.current]).any?(&:alive?)
+        others = @threads.keys + Thread.current.group.list - [Thread.current]
+        @threads.any? && others.any?(&:alive?)
       end
 
       def may_compensate?(row)
@@ -126,7 +127,7 @@ module Muster
         name = Steps.park_if_refused(name) { Steps.to_name(name) }
         @rows ||= Muster.backend.read_step_rows(@run).to_h { [_1[:name], _1] }
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
-        @threads |= [Thread.current] unless Muster.current_run
+        @threads[Thread.current] = true unless Muster.current_run
         await_other_threads if may_compensate?(row)
         problem = nesting_problem(type) || row_problem(row, type)
         raise Steps.misuse_error(name, problem) if problem
