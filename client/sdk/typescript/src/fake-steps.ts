@@ -7,6 +7,7 @@ import { nextTry, type StepChange, type StepOutcome, type StepRow } from "./step
 
 type Row = StepRow & StepInfo;
 
+const hasOutcome = (state: Row["state"]) => state === "done" || state === "failed";
 const isoTimeAfter = (ms: number) => new Date(Date.now() + ms).toISOString();
 
 /** Copies a row, since a handler may change the value that it gets. */
@@ -15,8 +16,6 @@ const copyRow = (row: Row): Row => ({ ...row, result: decode(encode(row.result, 
 export class FakeSteps {
   readonly #job: JobInfo;
   readonly #rows = new Map<string, Row>();
-  /** The signals that a wait has taken by naming them. */
-  readonly #taken = new Set<string | undefined>();
   /** The wait or call with which the last run has ended. */
   #awaited = "";
 
@@ -42,7 +41,7 @@ export class FakeSteps {
     if (row.state !== "open") return copyRow(row);
     if (signals?.some((signal) => (this.#rows.get(signal)?.type ?? "wait") !== "wait"))
       throw invalidError("one of its signals has the name of a run, sleep or call");
-    if (signals?.every((signal) => this.#taken.has(signal)))
+    if (signals?.every((signal) => this.#isTaken(signal)))
       throw invalidError("earlier waits have taken all of its signals");
     if (signals) row = { ...row, signals };
     if (type === "run") row = { ...row, tries: nextTry(row) };
@@ -72,12 +71,16 @@ export class FakeSteps {
     return { duplicate: false };
   }
 
+  #isTaken(name: string): boolean {
+    const rows = [...this.#rows.values()];
+    return rows.some((row) => hasOutcome(row.state) && row.signals?.[0] === name);
+  }
+
   /** Closes an open wait with the earliest of its signals, if one has come. */
   #takeSignal(wait: Row): Row {
     if (wait.state !== "open" || !wait.signals) return wait;
     for (const { name, state, result, error } of this.#rows.values()) {
-      const hasCome = state === "done" || state === "failed";
-      if (!hasCome || !wait.signals.includes(name) || this.#taken.has(name)) continue;
+      if (!hasOutcome(state) || !wait.signals.includes(name) || this.#isTaken(name)) continue;
       const outcome = { result: encode(result, "result"), error } as StepOutcome;
       return this.#updateRow({ ...wait, signals: [name] }, state, outcome);
     }
@@ -100,7 +103,6 @@ export class FakeSteps {
   #updateRow(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
     const endedAt = state === "open" ? null : isoTimeAfter(0);
     const row = { ...old, state, endedAt, result: decode(result), error: error ?? null };
-    if (state === "done" || state === "failed") this.#taken.add(row.signals?.[0]);
     this.#rows.set(row.name, row);
     this.#job.steps = [...this.#rows.values()];
     return row;
