@@ -139,13 +139,22 @@ class Program:
             self.signal(signal.SIGKILL)
         return self.wait()
 
+    def own_time(self):
+        """A clock in seconds that stops while this process's main thread waits for a CPU."""
+        waited = 0
+        with contextlib.suppress(OSError):
+            waited = int(pathlib.Path(f"/proc/{self.pid}/schedstat").read_text().split()[1])
+        return time.monotonic() - waited / 1e9
+
     def wait(self, timeout=PATIENCE):
-        """Waits for the exit status; a negative one is the signal that ended it."""
-        try:
-            return self.process.wait(timeout)
-        except subprocess.TimeoutExpired:
-            raise AssertionError(f"{self.name} still runs after {timeout} s\n"
-                                 f"{self.tail()}") from None
+        """Waits for the exit status; a negative one is the signal that ended it. The timeout is in
+        own_time(), because other tests can leave a program a tenth of a CPU."""
+        deadline, left = self.own_time() + timeout, timeout
+        while left >= 0:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                return self.process.wait(left)
+            left = deadline - self.own_time()
+        raise AssertionError(f"{self.name} still runs after {timeout} s\n{self.tail()}")
 
     def stop(self, timeout=PATIENCE):
         self.signal(signal.SIGTERM)
@@ -193,11 +202,13 @@ def alive(pid):
 def marked(marker):
     """(pid, command) of all processes that have this environment variable."""
     found = []
-    for entry in pathlib.Path("/proc").glob("[0-9]*"):
+    for pid in filter(str.isdigit, os.listdir("/proc")):
         try:
-            if marker.encode() in (entry / "environ").read_bytes().split(b"\0"):
-                words = (entry / "cmdline").read_bytes().split(b"\0")
-                found.append((int(entry.name), b" ".join(words).decode(errors="replace")))
+            with open(f"/proc/{pid}/environ", "rb", buffering=0) as environ:
+                variables = environ.read().split(b"\0")
+            if marker.encode() in variables:
+                words = pathlib.Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+                found.append((int(pid), b" ".join(words).decode(errors="replace")))
         except OSError:
             pass  # it has ended, or belongs to another user
     return found
