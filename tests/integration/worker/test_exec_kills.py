@@ -10,7 +10,10 @@ from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
 
-JOBS_A_BLOW = 5
+SLOTS = 3
+# The jobs before each blow provide the victims. A worker that is partly frozen still takes jobs,
+# so those after it must be more than one worker can hold.
+JOBS_BEFORE, JOBS_AFTER = 4, SLOTS + 1
 PATIENT = {"max_attempts": 1000, "backoff_kind": 2, "backoff_base_ms": 200}
 KINDS = {"once": 'exec sh "$HANDLERS/once.sh"'}
 # The victims of each phase, hit in random order. The phases are separate because killing a reaper
@@ -50,7 +53,7 @@ class Kills(Case):
         while len(self.workers) < 2:
             self.started += 1
             self.workers.append(self.cluster.start_worker(kinds=KINDS, name=f"w{self.started}",
-                                                          slots=3))
+                                                          slots=SLOTS))
 
     def pids_at_process_level(self, part):
         family, found = children_by_parent(), [worker.pid for worker in self.workers]
@@ -75,17 +78,17 @@ class Kills(Case):
         self.replace_dead_workers()
         with self.subTest(seed=seed):
             for part in parts:
-                client.submit("once", [{}] * (JOBS_A_BLOW - 1), **PATIENT)
+                client.submit("once", [{}] * JOBS_BEFORE, **PATIENT)
                 victim = chance.choice(self.pids_at_process_level(part) or [0])
                 if victim:
                     send_signal_if_alive(victim, chance.choice((signal.SIGKILL, signal.SIGSTOP)))
                 before = len(self.logged_starts())
-                client.submit("once", [{}], **PATIENT)
+                client.submit("once", [{}] * JOBS_AFTER, **PATIENT)
                 wait_for(lambda before=before: self.replace_workers_and_poll_start(before),
                          "another job begins")
                 if victim:
                     send_signal_if_alive(victim, signal.SIGCONT)
-            self.assert_all_completed_once(JOBS_A_BLOW * len(parts))
+            self.assert_all_completed_once((JOBS_BEFORE + JOBS_AFTER) * len(parts))
 
     def assert_all_completed_once(self, count):
         wait_for(lambda: self.json("queues")[0]["completed"] == count,
