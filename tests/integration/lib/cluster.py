@@ -239,7 +239,8 @@ class Case(unittest.TestCase):
 
     def end_cluster(self):
         result = self._outcome.result
-        failed = any(test is self for test, _ in result.failures + result.errors)
+        failed = any(getattr(test, "test_case", test) is self  # A subtest names its case there.
+                     for test, _ in result.failures + result.errors)
         state = self.cluster.look() if failed else ""
         wrong = self.cluster.close()
         if wrong or failed:
