@@ -1,10 +1,10 @@
-"""Who may include whom, and headers that stand alone."""
-import concurrent.futures
+"""Who includes whom, and who may."""
+import functools
 import os
 import re
 
 from layers import layer_of, may_use
-from sources import Finding, blank, output
+from sources import Finding, blank
 
 # Includes are written from the top, except those of the public headers.
 ROOTS = (".", "client/include")
@@ -48,6 +48,21 @@ def resolve(tree, path, name):
     return None
 
 
+@functools.lru_cache(maxsize=None)
+def direct_includes(tree, path):
+    """The project's files that this one includes."""
+    return [target for _, _, name in includes_of(tree, path)
+            if (target := resolve(tree, path, name))]
+
+
+def translation_unit(tree, path):
+    """A file, and those of the project that it includes, directly or not."""
+    files = [path]
+    for file in files:
+        files += [target for target in direct_includes(tree, file) if target not in files]
+    return files
+
+
 def c_files(tree):
     return [path for path in tree.named(".c", ".h", ".def") if layer_of(path)]
 
@@ -75,8 +90,7 @@ def direction(tree):
 
 def cycles(tree):
     """Headers that include each other in a circle cannot be read one after the other."""
-    graph = {path: [target for _, quoted, name in includes_of(tree, path)
-                    if quoted and (target := resolve(tree, path, name))] for path in c_files(tree)}
+    graph = {path: direct_includes(tree, path) for path in c_files(tree)}
     done = set()
 
     def visit(path, trail):
@@ -92,34 +106,3 @@ def cycles(tree):
 
     for path in graph:
         yield from visit(path, [])
-
-
-def compile_flags():
-    """Where the folders' and the libraries' headers are."""
-    _, flags = output("pkg-config", "--cflags", "libzmq", "lmdb", "yaml-0.1", "jansson",
-                      "libpq")
-    _, msgpack = output("sh", "-c", "pkg-config --cflags msgpack-c 2>/dev/null || "
-                                    "pkg-config --cflags msgpack")
-    _, cmocka = output("sh", "-c", "pkg-config --cflags cmocka 2>/dev/null")
-    return [f"-I{root}" for root in ROOTS] + flags.split() + msgpack.split() + cmocka.split()
-
-
-def headers_compile_alone(tree):
-    headers = tree.named(".h")
-    flags = compile_flags()
-
-    def compile_one(path):
-        # Through a file that includes nothing else, as the first line of a .c file would.
-        command = ["gcc", "-std=c17", "-D_GNU_SOURCE", '-DMUSTER_VERSION="lint"',
-                   '-DSOURCE_DIR=""', "-Wall", "-Wextra", "-Werror", "-fsyntax-only", "-x", "c"]
-        command += flags
-        status, text = output(*command, "-include", path, "/dev/null")
-        if status:
-            match = re.search(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)", text, re.M)
-            why = f"{match[1]}:{match[2]}: {match[3]}" if match else text.strip()
-            return [Finding(path, 1, f"does not compile alone; include what it needs. {why}")]
-        return []
-
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for findings in pool.map(compile_one, headers):
-            yield from findings

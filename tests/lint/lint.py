@@ -13,6 +13,7 @@ import sys
 import time
 
 import commands
+import compilers
 import docs
 import includes
 import layers
@@ -39,14 +40,14 @@ CHECKS = {
     "sdk-biome": sdk.run_biome,
     "ruby-rubocop": ruby.run_rubocop,
     "ruby-types": ruby.check_signatures,
-    "musl": tools.musl,
-    "clang-tidy": tools.clang_tidy,
+    "musl": compilers.musl,
+    "clang-tidy": compilers.clang_tidy,
     "includes": includes.direction,
     "include-cycles": includes.cycles,
     "calls": layers.find_forbidden_calls,
     "circles": layers.find_cycles_across_folders,
     "folders": layers.find_oversized_folders,
-    "headers": includes.headers_compile_alone,
+    "headers": compilers.headers_compile_alone,
     "core-is-pure": purity.core_is_pure,
     "lengths": rules.lengths,
     "banned": rules.banned_functions,

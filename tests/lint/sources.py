@@ -1,7 +1,6 @@
 """What the checks look at: the project's own files, their text, and the listed exceptions."""
 import dataclasses
 import functools
-import hashlib
 import os
 import re
 import subprocess
@@ -72,12 +71,6 @@ class Tree:
         """path -> line number in the list."""
         return {line: number for number, line in enumerate(self.text(RELEASED).splitlines(), 1)
                 if not line.startswith("#")}
-
-    @functools.cached_property
-    def headers(self):
-        """A hash of what C files include, and of the rules for them."""
-        texts = "".join(map(self.text, self.named(".h", ".def", ".clang-tidy")))
-        return hashlib.sha256(texts.encode()).hexdigest()
 
     @functools.lru_cache(maxsize=None)
     def text(self, path):

@@ -1,4 +1,5 @@
 """Each check finds the fault that it is there for, and nothing in a tree without faults."""
+import os
 import pathlib
 import shutil
 import subprocess
@@ -143,7 +144,8 @@ class Lint(unittest.TestCase):
             self.compile("proto/base/a.c")
         command = [sys.executable, "-B", str(self.top / "tests/lint/lint.py"), "--build",
                    str(self.top / "build"), *checks]
-        done = subprocess.run(command, capture_output=True, text=True)
+        done = subprocess.run(command, capture_output=True, text=True,
+                              env={**os.environ, "XDG_CACHE_HOME": str(self.top / "build/cache")})
         return done.returncode, done.stdout + done.stderr
 
     def archive(self, name, pattern):
@@ -204,12 +206,34 @@ class Lint(unittest.TestCase):
         self.assertFault("musl", "proto/base/b.c:1", "argp.h")
 
     @NEEDS_MUSL
-    def test_a_header_has_changed(self):
-        """Files that had no fault are looked at again."""
-        for _ in range(2):
-            self.assertEqual(self.lint("musl")[0], 0)
-        self.put("proto/base/a.h", CLEAN["proto/base/a.h"].replace("int x", "long x"))
-        self.assertFault("musl", "proto/base/a.c:3", "conflicting types")
+    def test_a_file_is_checked_again_when_what_it_includes_has_changed(self):
+        self.put("proto/base/a.h", "#include <public.h>\n")
+        self.put("client/include/public.h", '#include "proto/base/sums.def"\n')
+        self.put("proto/base/sums.def", "int a_sum(int x);\n")
+        self.assertEqual(self.lint("musl")[0], 0)
+        self.put("proto/base/sums.def", "int a_sum(long x);\n")
+        for _ in range(2):  # A fault is never remembered as a pass.
+            self.assertFault("musl", "proto/base/a.c:3", "conflicting types")
+
+    def test_a_file_is_checked_again_under_new_rules(self):
+        self.assertEqual(self.lint("clang-tidy")[0], 0)
+        self.put(".clang-tidy", "Checks: readability-identifier-length\n")
+        self.assertFault("clang-tidy", "proto/base/a.c:3", "too short")
+
+    def test_only_changed_files_are_checked_again(self):
+        def passes():
+            self.assertEqual(self.lint("headers")[0], 0)
+            return {(path, path.stat().st_mtime_ns)
+                    for path in self.top.glob("build/cache/muster/lint/*")}
+        self.put("proto/base/b.h", "int b(void);\n")
+        before = passes()
+        self.put("proto/base/b.h", "int b(int x);\n")
+        after = passes()
+        self.assertEqual((len(after), len(after - before)), (2, 1))
+
+    def test_a_cache_that_cannot_be_written_is_no_fault(self):
+        self.put("build/cache", "a file, not a folder")
+        self.assertEqual(self.lint("headers")[0], 0)
 
     def test_shellcheck(self):
         self.put("x.sh", "#!/bin/sh\necho $1\n")

@@ -1,17 +1,10 @@
 """Checks that other programs make for us."""
-import concurrent.futures
-import hashlib
-import os
-import platform
 import re
-import shutil
 
-from includes import compile_flags
 from sources import RELEASED, Finding, Skip, output
 
 CLANG_MAJOR = "14"
 PYTHON_LIBRARY = "client/sdk/python/"
-SOURCES = ("broker", "client", "proto", "worker")
 
 
 def need_major(program):
@@ -88,59 +81,6 @@ def mypy(tree):
                          f"--cache-dir={tree.build / 'mypy' / words[0].strip('-')}",
                          "--config-file=", "--no-error-summary", "--hide-error-context", *words)
         yield from told(tree, "mypy", text)
-
-
-CLANG_WARNINGS = ["-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Wstrict-prototypes", "-Wvla",
-                  "-Wformat=2"]
-COMPILE = ["-std=c17", "-D_GNU_SOURCE", '-DMUSTER_VERSION="lint"', '-DSOURCE_DIR=""']
-
-
-def each(tree, files, *command):
-    """What a command of clang says of each file, which takes the place of None. What it says of
-    the system's headers is left out. Files without faults are looked at again when they or any
-    header have changed."""
-    clean = tree.build / "lint"
-    clean.mkdir(parents=True, exist_ok=True)
-    said = re.compile(rf"^(?:{re.escape(str(tree.root))}/)?([^/:\n][^:\n]*):(\d+):\d+: "
-                      r"(?:fatal )?(?:warning|error): (.*)", re.M)
-
-    def look(path):
-        state = repr((command, path, tree.text(path), tree.headers))
-        mark = clean / hashlib.sha256(state.encode()).hexdigest()
-        if mark.exists():
-            return []
-        status, text = output(*[path if word is None else word for word in command])
-        found = [Finding(match[1], int(match[2]), match[3]) for match in said.finditer(text)]
-        if not found and not status:
-            mark.touch()
-        beginning = " ".join(text.split())[:300]
-        return found or ([Finding(path, 1, f"{command[0]}: {beginning}")] if status else [])
-
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for findings in pool.map(look, files):
-            yield from findings
-
-
-def musl(tree):
-    """The second compiler with the second C library: clang looks at the programs and the library,
-    with the headers of musl, and makes no code. One pass does both, since each takes its time."""
-    machine = platform.machine()
-    headers = f"/usr/include/{machine}-linux-musl"
-    if not shutil.which("clang") or not os.path.isdir(headers):
-        raise Skip("it needs Debian's packages clang and musl-dev")
-    # The headers of the kernel and of other libraries lie among glibc's, which do not compile here.
-    folders = ["-nostdlibinc", "-isystem", headers, "-idirafter", "/usr/include",
-               "-idirafter", f"/usr/include/{machine}-linux-gnu"]
-    files = [path for path in tree.named(".c") if path.split("/")[0] in SOURCES]
-    yield from each(tree, files, "clang", *COMPILE, *CLANG_WARNINGS, "-fsyntax-only",
-                    "-Werror=implicit-function-declaration", *folders, *compile_flags(), None)
-
-
-def clang_tidy(tree):
-    """.clang-tidy has the checks, and why."""
-    need_major("clang-tidy")
-    yield from each(tree, tree.newer(".c", ".h"), "clang-tidy", "--quiet", None, "--", *COMPILE,
-                    *compile_flags())
 
 
 def first_line(tree, path):
