@@ -219,8 +219,10 @@ void part_send_next_stop_signal(struct up *up, enum part_id id)
         p->due_ms = UINT64_MAX;
         return;
     }
-    (void)kill(p->pid, first || (id == PART_WORKER && !p->hurried) ? SIGTERM : SIGKILL);
+    /* SIGCONT comes first: during the part's exit, it would cancel the SIGSTOP that LeakSanitizer
+     * waits for, and the part would hang. */
     (void)kill(p->pid, SIGCONT);
+    (void)kill(p->pid, first || (id == PART_WORKER && !p->hurried) ? SIGTERM : SIGKILL);
     p->state = PART_STOPPING;
     p->hurried = !first;
     p->due_ms = clock_ms() + STOP_MS;
