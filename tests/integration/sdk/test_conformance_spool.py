@@ -25,12 +25,13 @@ BEHIND = {"thrown": {"code": "spool_behind", "may_exist": False}}
 
 
 def submit_until_direct(process: Process, args: object, **options: Any) -> Any:
-    """Repeats a submit until muster itself has answered, and returns that answer."""
+    """Repeats a submit until muster itself has answered its first try, and returns that answer. A
+    try that takes too long leaves the job in the spool, or in doubt if it is too large for that."""
     def direct_answer() -> Any:
         wait_for(lambda: not process.ask("spool_status")["files"], "an empty spool")
         answer = process.try_submit(args, idempotency_key=f"direct-{args}"[:50], **options)
-        return "spooled" not in answer and answer
-    return wait_for(direct_answer, "a submit that is not spooled")
+        return "spooled" not in answer and not answer.get("thrown", {}).get("may_exist") and answer
+    return wait_for(direct_answer, "a submit that is neither spooled nor in doubt")
 
 
 def submit_time(file: pathlib.Path) -> float:
