@@ -44,6 +44,8 @@ module Muster
     attr_accessor :after_commit
     # The Railtie holds back the spool's delivery with this, while the settings may still change.
     attr_writer :booting
+    # Another library that runs jobs, with its own executor and error reports; or nil.
+    attr_accessor :runner
 
     def configure = yield(config).tap { start_spool }
 
@@ -74,14 +76,14 @@ module Muster
     def before_work(&block) = @before_work << block
 
     # Runs jobs as a child of muster-worker, and returns when the worker closes the channel.
-    def work
+    def work(worker = Worker.new)
       @worker = true
       DevSources.track
       @before_work.each(&:call)
       Aliases.register
       config.hooks.unshift(Sentry) if defined?(::Sentry.with_scope)
       start_spool
-      Worker.new.work
+      worker.work
     end
 
     def worker? = @worker == true
@@ -104,6 +106,8 @@ module Muster
     ensure
       fake&.restore if block_given?
     end
+
+    def fake? = !@fake.nil?
 
     # Returns the fake if one is active, and otherwise the Client of this process.
     def backend = @fake || client

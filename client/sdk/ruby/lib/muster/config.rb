@@ -5,7 +5,7 @@ module Muster
   class Config
     DEFAULT_URL = "http://127.0.0.1:7680"
     TIMEOUTS = (0.001..300) # a retry must come while muster remembers the generated key
-    FLAGS = { "true" => true, "1" => true, "yes" => true, "on" => true, nil => true,
+    FLAGS = { "true" => true, "1" => true, "yes" => true, "on" => true,
               "false" => false, "0" => false, "no" => false, "off" => false }.freeze
 
     attr_accessor :slots, :queues, :hooks, :sql_database
@@ -86,6 +86,11 @@ module Muster
       end.call
     end
 
+    def read_env_flag(name, default: true)
+      text = read_env(name) or return default
+      Options.to_flag(FLAGS.fetch(text.b.downcase) { _1 }, name)
+    end
+
     private
 
     def check_limit(limit, name)
@@ -95,6 +100,5 @@ module Muster
     end
 
     def read_env(name) = ENV.fetch(name, nil)&.then { _1 unless _1.empty? }
-    def read_env_flag(name) = Options.to_flag(FLAGS.fetch(read_env(name)&.b&.downcase) { _1 }, name)
   end
 end

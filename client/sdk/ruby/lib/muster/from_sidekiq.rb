@@ -1,13 +1,14 @@
 # frozen_string_literal: true
 
+require "digest"
 require "sidekiq"
 require "sidekiq/api"
 require_relative "../muster"
 require_relative "active_job/envelope"
 
 module Muster
-  # Moves the jobs of Sidekiq 6 or 7 to muster. A job leaves Redis only after muster has stored it,
-  # and its jid is its idempotency key, so this can be interrupted and repeated.
+  # Moves the jobs of Sidekiq from Redis to muster. A job leaves Redis only after muster has stored
+  # it, and has an idempotency key, so this can be interrupted and repeated.
   class FromSidekiq
     PAGE = 200
     SIDEKIQ_RETRIES = 25
@@ -21,22 +22,27 @@ module Muster
     end
 
     # Moves all jobs and prints a summary. Returns whether every job could be moved.
-    def call(dead_file)
-      if Sidekiq::ProcessSet.new.size.positive?
+    def call(dead_file) = unchanged? ? Sidekiq.on_redis { move_all(dead_file) } : move_all(dead_file)
+
+    private
+
+    # Whether the application runs its Sidekiq jobs unchanged, with muster/sidekiq.
+    def unchanged? = Muster.const_defined?(:Sidekiq, false)
+
+    def move_all(dead_file)
+      if ::Sidekiq::ProcessSet.new.size.positive?
         raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
                      "(Redis remembers a killed process for a minute)"
       end
       dead = export_dead_jobs_to_file(dead_file)
-      Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
+      ::Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
       %w[retry schedule].each { move_sorted_set(_1) }
       @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
       puts "#{@moved.values.sum} moved, #{dead} dead in #{dead_file}, #{@left} could not be moved"
       @left.zero?
     end
 
-    private
-
-    def redis(&block) = Sidekiq.redis(&block)
+    def redis(&block) = ::Sidekiq.redis(&block)
 
     # Moves a queue's jobs, oldest first. The oldest is at the end of the Redis list.
     def move_queue(key)
@@ -90,10 +96,13 @@ module Muster
       job = JSON.parse(payload)
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
-      build_submission(job, **Options.normalize(queue: job["queue"], spool: false,
-                                                idempotency_key: "sidekiq/#{job["jid"]}",
-                                                at: at&.to_f,
-                                                max_attempts: (attempts_left(job) unless dead)))
+      options = Options.normalize(queue: job["queue"], spool: false, at: at&.to_f)
+      if unchanged? # its jid may have moved before, and come back
+        key = "sidekiq/#{Digest::SHA256.hexdigest(payload)}"
+        return Sidekiq::Envelope.build_submission(job.except("at"), **options, idempotency_key: key)
+      end
+      build_submission(job, **options, idempotency_key: "sidekiq/#{job["jid"]}",
+                                       max_attempts: (attempts_left(job) unless dead))
     rescue Error, JSON::ParserError => e
       report_unmoved_job(payload, e)
     end

@@ -93,20 +93,26 @@ module Muster
         subclasses.each { _1.send(:muster_register) } if method_defined?(:muster_on_failure)
         return unless muster_kind
 
-        Muster.register(muster_kind, queue: muster_queue) { new.perform(*arguments_of(_1)) }
+        Muster.register(muster_kind, queue: muster_queue) { new.perform(*Job.arguments_of(_1)) }
         return unless muster_failure_kind
 
         Muster.register(muster_failure_kind, queue: muster_queue) do |args, run|
-          new.muster_on_failure(JobFailure.parse(run.meta), *arguments_of(args))
+          new.muster_on_failure(JobFailure.parse(run.meta), *Job.arguments_of(args))
         end
       end
+    end
 
-      # The arguments for `perform`. Schedules and other languages may send args that are no array.
-      def arguments_of(args)
-        return args if args.is_a?(Array)
+    # The arguments for `perform`. Schedules and other languages may send args that are no array,
+    # and a job may have waited while its class still was one of Sidekiq's.
+    def self.arguments_of(args)
+      return args if args.is_a?(Array)
+      return args["args"] if from_sidekiq?(args)
 
-        args.nil? || args == {} ? [] : [args]
-      end
+      args.nil? || args == {} ? [] : [args]
+    end
+
+    def self.from_sidekiq?(args)
+      args.is_a?(Hash) && args["sidekiq"].is_a?(Hash) && args["args"].is_a?(Array)
     end
 
     def self.included(base)

@@ -8,6 +8,8 @@ module Muster
     # A hook that runs jobs as Rails runs requests.
     module Executor
       def self.run(run)
+        return yield if run.foreign?
+
         raised = nil
         ::Rails.application.reloader.wrap do
           yield

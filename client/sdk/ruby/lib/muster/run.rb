@@ -1,10 +1,12 @@
 # frozen_string_literal: true
 
+require_relative "run/foreign"
 require_relative "run/interrupts"
 
 module Muster
   # One attempt of a job, as its handler sees it.
   class Run
+    include Foreign
     include Interrupts
 
     MAX_TEXT = 65_536 # muster keeps no more of a log
@@ -87,6 +89,7 @@ module Muster
     def save_checkpoint(value)
       raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
 
+      @has_saved_checkpoint = true
       send_report(checkpoint: check_storable(value, "checkpoint", symbol_keys: false))
     end
 
@@ -128,6 +131,7 @@ module Muster
       @lock.synchronize do
         @stop_reason = reason
         @wakeup&.broadcast
+        raise_in_foreign_job
       end
     end
 
@@ -151,18 +155,18 @@ module Muster
     private
 
     def forked? = Process.pid != @pid
+    def handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }.block
     def collector? = kind == Steps::Collector::KIND
     def with_hooks(&action) = Muster.config.within_hooks(:run, self, &action)
 
     # An interrupt waits for the write, or it would leave half a line on the channel.
     def send_report(**line)
-      Thread.handle_interrupt(Stopped => :never) { @report&.call(line) } unless forked?
+      Thread.handle_interrupt(Exception => :never) { @report&.call(line) } unless forked?
       nil
     end
 
     def call_handler
-      handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
-      result = interruptibly { handler.block.call(args, self) }
+      result = interruptibly { foreign? ? Muster.runner.perform(self) : handler.call(args, self) }
       check_stop! if seen_stop?
       @steps&.close # may still raise
       @has_result = true
@@ -192,9 +196,14 @@ module Muster
 
       @error = failure(error)
       log(format_backtrace(error)) unless error.equal?(@interruption)
-      { (error.is_a?(Park) ? :park : :error) => error_code_and_message(error) }
+      answer_for_failure(error, error.message)
     rescue StandardError => e # the error's own `message` has raised; other jobs must go on
-      { error: error_code_and_message(error, e.message) }
+      answer_for_failure(error, e.message)
+    end
+
+    def answer_for_failure(error, message)
+      type, details = @verdict || [error.is_a?(Park) ? :park : :error, {}]
+      { type => { **error_code_and_message(error, message), **details } }
     end
 
     def format_backtrace(error)

@@ -29,10 +29,13 @@ module Muster
       @channel.each { on_message(_1) }
     ensure
       # The stop hooks are skipped if jobs still run: the worker is gone, or about to kill us.
-      started.each { call_stop_hook(_1) } if @lock.synchronize { @runs.empty? }
+      started.each { call_stop_hook(_1) } if idle?
     end
 
     private
+
+    def idle? = @lock.synchronize { @runs.empty? }
+    def drain = @draining = true
 
     def call_stop_hook(hook)
       hook.stop if hook.respond_to?(:stop)
@@ -40,12 +43,15 @@ module Muster
       warn "muster: a stop hook has failed: #{e.full_message(highlight: false)}"
     end
 
-    def build_hello
-      handlers = Muster.handlers
-      raise Error, "no job is defined; include Muster::Job in a class" if handlers.empty?
+    def kinds
+      own = Muster.handlers.keys
+      raise Error, "no job is defined; include Muster::Job in a class" if own.empty?
 
-      queues = Array(Muster.config.queues || handlers.values.flat_map(&:queues))
-      kinds = handlers.size == MAX_KINDS ? handlers.keys : handlers.keys | [Steps::Collector::KIND]
+      own.size == MAX_KINDS ? own : own | [Steps::Collector::KIND]
+    end
+
+    def build_hello
+      queues = Array(Muster.config.queues || Muster.handlers.values.flat_map(&:queues))
       { hello: 1, slots: Muster.config.slots, kinds:,
         queues: queues.map { Options.to_name(_1, "the queue") }.uniq,
         queue_slots: (Muster.config.queue_slots if Muster.config.queue_slots.any?) }
@@ -65,7 +71,7 @@ module Muster
     def on_message(message)
       if message["stop"] then stop_run(message)
       elsif message["kind"] && message["token"] then start_run(message)
-      elsif message["draining"] then @draining = true
+      elsif message["draining"] then drain
       elsif message["refused"] then raise Error, "the worker has refused: #{message["refused"]}"
       end
     end

@@ -50,12 +50,10 @@ module Muster
 
         # Returns args as Active Job's fields. Schedules and other languages send only arguments.
         def args_to_job_data(args)
-          case args
-          when nil, {} then {}
-          when Array then { "arguments" => args }
-          when Hash then args["arguments"].is_a?(Array) ? args : { "arguments" => [args] }
-          else { "arguments" => [args] }
-          end
+          return args if args.is_a?(Hash) && args["arguments"].is_a?(Array)
+
+          rest = args["sidekiq"]["active_job"] if Job.from_sidekiq?(args)
+          { **rest.to_h, "arguments" => Job.arguments_of(args) }
         end
       end
     end

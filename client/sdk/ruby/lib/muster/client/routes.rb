@@ -44,7 +44,7 @@ module Muster
           jobs.concat(page["jobs"].map { parse_job(_1) })
           return jobs if jobs.size >= limit || !page["next"]
 
-          filter = filter.merge(before: page["next"])
+          filter = filter.merge((filter.key?(:after) ? :after : :before) => page["next"])
         end
       end
 

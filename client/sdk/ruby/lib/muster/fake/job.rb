@@ -102,15 +102,16 @@ module Muster
         @run = Run.new(Values.copy(job_line)) { apply_report(_1) }
         answer = @run.perform
         answer = { discard: true } if @run.stop_reason && !answer.key?(:ok)
-        apply_answer(*answer.first)
-        handle_cancel(&submit) if answer[:discard]
+        apply_answer(*((answer in { discard: Hash => fault }) ? [:park, fault] : answer.first))
+        handle_cancel(&submit) if answer[:discard] == true
         fail_for_good(&submit) if state == "parked"
+        self.state = "cancelled" if answer[:discard]
         @run.error.tap { @run = nil }
       end
 
       private
 
-      def handled? = collector? || Muster.handlers.key?(kind)
+      def handled? = collector? || Muster.runner || Muster.handlers.key?(kind)
       def grouped_by_unique_key? = unique_key && !options[:group_key]
 
       def handle_cancel(code = @run.stop_reason ? "cancelled" : "discarded", &submit)

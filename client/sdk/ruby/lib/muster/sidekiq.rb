@@ -1,0 +1,68 @@
+# frozen_string_literal: true
+
+require_relative "require_logger"
+require "sidekiq"
+require_relative "../muster"
+require_relative "sidekiq/checks"
+
+module Muster
+  # Runs unchanged Sidekiq jobs. The application's own Sidekiq still builds and runs each job, and
+  # decides on its retries; muster stores and delivers it. See docs/moving/sidekiq.md.
+  module Sidekiq
+    Checks.check_version
+
+    autoload :Attempt, "#{__dir__}/sidekiq/attempt"
+    autoload :MoveBack, "#{__dir__}/sidekiq/move_back"
+    autoload :Schedules, "#{__dir__}/sidekiq/schedules"
+
+    MAJOR = ::Sidekiq::VERSION.to_i
+    BEFORE_6_5 = Gem::Version.new(::Sidekiq::VERSION) < Gem::Version.new("6.5")
+    CONFIG = MAJOR >= 7 ? ::Sidekiq.default_configuration : ::Sidekiq
+    # Whether this is a `sidekiq` command that muster has started.
+    UNDER_MUSTER = ::Sidekiq.server? && ENV.key?("MUSTER_CHANNEL")
+
+    class << self
+      # Whether new jobs go to muster rather than to Redis, or to Sidekiq's test modes.
+      def enabled?
+        return false if Thread.current[:muster_sidekiq_on_redis]
+        return false if defined?(::Sidekiq::Testing.enabled?) && ::Sidekiq::Testing.enabled?
+
+        default = UNDER_MUSTER || Muster.fake? || environment != "test"
+        Muster.config.read_env_flag("MUSTER_SIDEKIQ", default:)
+      end
+
+      # Within the block, this thread's new jobs and calls of Sidekiq's API go to Redis.
+      def on_redis
+        outer = Thread.current[:muster_sidekiq_on_redis]
+        Thread.current[:muster_sidekiq_on_redis] = true
+        yield
+      ensure
+        Thread.current[:muster_sidekiq_on_redis] = outer
+      end
+
+      # Whether this is a `sidekiq` command that works off the jobs in Redis.
+      def plain_server? = !UNDER_MUSTER && ::Sidekiq.server? && ::Sidekiq::CLI.instance.launcher
+
+      def settings = BEFORE_6_5 ? ::Sidekiq.options : CONFIG
+      def capsules = MAJOR >= 7 ? [CONFIG.default_capsule] | CONFIG.capsules.values : []
+
+      # As Muster.runner, this takes all jobs except those of classes that use muster's own API.
+      def runs?(kind, args) = !Muster.handlers.key?(kind) || Envelope.wraps?(kind, args)
+      def perform(run) = Attempt.new(run).perform
+
+      def environment
+        return ::Rails.env.to_s if defined?(::Rails.env)
+
+        ENV.values_at("APP_ENV", "RAILS_ENV", "RACK_ENV").compact.first || "development"
+      end
+    end
+
+    Checks.check_plugins if enabled?
+    require_relative "sidekiq/envelope"
+    require_relative "sidekiq/push"
+    require_relative "sidekiq/api"
+    require_relative "sidekiq/server" if UNDER_MUSTER
+    Muster.runner = self
+    Checks.watch_for_misuse
+  end
+end

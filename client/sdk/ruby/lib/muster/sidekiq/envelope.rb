@@ -1,0 +1,102 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    # Converts between Sidekiq's hash of a job, the payload, and a muster job whose kind is the
+    # class. Its args are {"args": ARGUMENTS, "sidekiq": THE REST}, since middleware can add more
+    # than `meta` holds. For an Active Job, class and arguments are those of the wrapped job.
+    module Envelope
+      DEFAULT_RETRIES = 25
+      MAX_ATTEMPTS = 1_000_000 # muster's limit
+      # Sidekiq has no time limit, and does not wait for a commit.
+      DEFAULTS = { run_timeout: "49d", after_commit: false }.freeze
+      # The options that stay in the payload, and so also hold when it is pushed again.
+      LASTING = %i[priority group_key ordered skip_parked batch keep_result run_timeout stall meta
+                   on_failure discard_failed handle_cancelled].freeze
+      REPLACED = { queue: "sidekiq_options queue:", max_attempts: "sidekiq_options retry:",
+                   backoff: "sidekiq_retry_in", idempotency_key: "unique_key" }.freeze
+
+      class << self
+        def sidekiq_job?(job) = Job.from_sidekiq?(job.args)
+        def wraps?(kind, args) = Job.from_sidekiq?(args) && args["sidekiq"]["wrapped"] == kind
+
+        # The jid is not the idempotency key: middleware and iterable jobs push the same jid again.
+        def build_submission(payload, **options)
+          own = muster_options(payload)
+          job = JSON.parse(::Sidekiq.dump_json(with_lasting_options(payload, own)))
+          rest = job.except("args", "queue", "at", "client_class")
+          rest["active_job"] = job["args"].first.except("arguments") if active_job?(job)
+          Submission.new(kind_of(job), { "args" => arguments_of(job), "sidekiq" => rest },
+                         { **DEFAULTS, queue: job["queue"], at: payload["at"]&.to_f&.clamp(1..),
+                                       max_attempts: attempts_left(job), **own, **options })
+        end
+
+        # Returns the payload without lambdas, and without options that are only for one submit.
+        def with_lasting_options(payload, options = muster_options(payload))
+          return payload unless payload.key?("muster")
+
+          payload.merge("muster" => Options.normalize(options.slice(*LASTING)))
+        end
+
+        # Rebuilds the payload of a Run or a JobInfo. Other programs and failure handlers send only
+        # arguments; the block then returns the options of the class.
+        def build_payload(job, failures)
+          rest = job.args["sidekiq"] if sidekiq_job?(job)
+          rest = { **yield, "class" => job.kind } unless rest && kind_of(rest) == job.kind
+          payload = rest.merge("args" => Job.arguments_of(job.args), "queue" => job.queue)
+          payload["jid"] ||= job.id
+          if (data = payload.delete("active_job"))
+            payload["args"] = [{ "job_id" => job.id, **data, "arguments" => payload["args"] }]
+          end
+          payload["retry_count"] = (rest["retry_count"] || -1) + failures if failures.positive?
+          payload
+        end
+
+        # The payload of a JobInfo, as Redis would hold it in the job's present state.
+        def build_stored_payload(job)
+          payload = build_payload(job, job.failures) { { "retry" => true } }
+          payload["created_at"] ||= timestamp(job.created_at)
+          payload["enqueued_at"] ||= timestamp(job.run_at) if job.state == "ready"
+          job.error && job.failures.positive? ? with_failures(payload, job) : payload
+        end
+
+        def timestamp(time = Time.now) = MAJOR >= 8 ? (time.to_f * 1000).to_i : time.to_f
+
+        private
+
+        def kind_of(payload) = (payload["wrapped"] || payload["class"]).to_s.delete_prefix("::")
+        def arguments_of(job) = active_job?(job) ? job["args"].first["arguments"] : job["args"]
+
+        def active_job?(payload)
+          payload["wrapped"] && (payload["args"] in [Hash => data]) && (data["arguments"] in Array)
+        end
+
+        def muster_options(payload)
+          payload["muster"].to_h.transform_keys(&:to_sym).to_h do |name, value|
+            Checks.refuse("#{name} in the option muster", REPLACED[name]) if REPLACED.key?(name)
+            is_lambda = Options.key_option?(name) && value.respond_to?(:call)
+            [name, is_lambda ? value.call(*Values.copy(arguments_of(payload))) : value]
+          end
+        end
+
+        # Sidekiq's retry_count is 0 after the first failure. From version 8 on, retry_for replaces
+        # the number of retries.
+        def attempts_left(payload)
+          retries = payload["retry"]
+          return 1 if retries == false
+          return MAX_ATTEMPTS if payload["retry_for"] && MAJOR >= 8
+
+          retries = Sidekiq.settings[:max_retries] || DEFAULT_RETRIES unless retries in Integer
+          (retries - (payload["retry_count"] || -1)).clamp(1, MAX_ATTEMPTS)
+        end
+
+        def with_failures(payload, job)
+          times = job.attempts.select { _1[:code] }.map { timestamp(Time.iso8601(_1[:ended_at])) }
+          payload["failed_at"] ||= times.first || timestamp
+          payload["retried_at"] = times.last if payload["retry_count"].positive?
+          payload.merge("error_class" => job.error[:code], "error_message" => job.error[:message])
+        end
+      end
+    end
+  end
+end

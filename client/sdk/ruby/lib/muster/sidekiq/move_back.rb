@@ -1,0 +1,86 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    # Moves Sidekiq's jobs from muster to Redis. Their queue is paused meanwhile. Redis gets each job
+    # together with a marker before muster drops it, so this can be interrupted and repeated.
+    class MoveBack
+      STATES = %w[scheduled ready parked].freeze # in the order in which a job passes them
+      FIRST_ID = "0" * 13
+      MOVED = "muster:moved" # the IDs of the jobs that Redis has got in the last 30 days
+      PAUSED = "muster:paused" # the queues that this has paused, and has to resume
+      PUSH_ONCE = <<~LUA
+        local moved, queues, target = unpack(KEYS)
+        local id, queue, payload, time = unpack(ARGV)
+        if redis.call("sismember", moved, id) == 1 then return end
+        if time then redis.call("zadd", target, time, payload)
+        else redis.call("sadd", queues, queue); redis.call("lpush", target, payload) end
+        redis.call("sadd", moved, id)
+        redis.call("expire", moved, 30 * 86400)
+      LUA
+
+      # Moves all jobs and prints a summary. Returns whether none is left in muster.
+      def call
+        queues = Muster.list_queues
+        moved = queues.sum { move_queue(_1) }
+        left = ["running", *STATES].sum { API.each_job(state: _1).count }
+        puts "#{moved} moved to Redis, #{left} still in muster"
+        puts "Keep muster's workers running for these, and run this again later." if left.positive?
+        left.zero?
+      end
+
+      private
+
+      def redis(&block) = ::Sidekiq.redis(&block)
+      def jobs(queue, state) = API.each_job(queue:, state:, after: FIRST_ID)
+      def order(queue, action) = Muster.api("POST", "queues/#{queue.gsub("/", "%2F")}/#{action}")
+
+      def move_queue(info)
+        queue = info.queue
+        has_jobs = STATES.any? { jobs(queue, _1).any? }
+        redis { _1.hset(PAUSED, queue, 1) } && order(queue, "pause") if has_jobs && !info.paused
+        moved = has_jobs ? STATES.sum { move_jobs(queue, _1) } : 0
+        order(queue, "resume") && redis { _1.hdel(PAUSED, queue) } if redis { _1.hget(PAUSED, queue) }
+        moved
+      end
+
+      def move_jobs(queue, state)
+        jobs(queue, state).each_slice(API::PAGE).sum do |page|
+          movable = page.select { movable?(_1) }.each { push_once(_1) }
+          API.change(state == "parked" ? "delete" : "cancel", movable)
+          movable.size
+        end
+      end
+
+      def movable?(job)
+        reason = if JSON.generate(job.args).include?('":"[hidden]"')
+                   "its args are masked; use a `muster web` without --hide"
+                 elsif job.batch || job.after || (job.attempts.any? && Muster.find(job.id).steps.any?)
+                   "Sidekiq has neither its batch nor its steps"
+                 end
+        warn "stays in muster: job #{job.id} (#{job.kind}): #{reason}" if reason
+        !reason
+      end
+
+      # `muster_id` makes the payload a new one, which muster-from-sidekiq would move again.
+      def push_once(job)
+        payload = Envelope.build_stored_payload(job).merge("muster_id" => job.id)
+        target, time = find_target(job, payload)
+        keys = [MOVED, "queues", target]
+        values = [job.id, job.queue, JSON.generate(payload), *time&.to_f&.to_s]
+        redis do |connection|
+          next connection.eval(PUSH_ONCE, keys, values) if MAJOR < 7 # it may have a namespace
+
+          connection.call("EVAL", PUSH_ONCE, keys.size, *keys, *values)
+        end
+      end
+
+      def find_target(job, payload)
+        return ["dead", job.finished_at || Time.now] if job.state == "parked"
+        return ["queue:#{job.queue}"] if job.state == "ready" || !job.run_at
+
+        [payload["retry_count"] ? "retry" : "schedule", job.run_at]
+      end
+    end
+  end
+end

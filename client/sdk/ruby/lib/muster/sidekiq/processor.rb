@@ -1,0 +1,75 @@
+# frozen_string_literal: true
+
+require "sidekiq/processor"
+
+module Muster
+  module Sidekiq
+    # Sidekiq's rules for retries. What they would write to Redis is kept as their decision.
+    class Retrier < ::Sidekiq::JobRetry
+      Checks.check_methods(superclass, :local, :send_to_morgue,
+                           *(BEFORE_6_5 ? %i[attempt_retry delay_for] : :redis))
+
+      # The payload of a retry, with its time; :dead; an Outcome of the job's own; or nil.
+      attr_reader :decision
+
+      # This surrounds the middleware. Park, Snooze and waiting steps are not errors to retry.
+      def local(*)
+        super do
+          yield
+        rescue Outcome => e
+          @decision = e
+        end
+      end
+
+      def redis = yield(self)
+      def zadd(_set, time, json) = @decision = JSON.parse(json).merge("at" => time.to_f)
+
+      private
+
+      def send_to_morgue(_payload) = @decision = :dead
+
+      if BEFORE_6_5 # it asks for the delay, and then writes through Sidekiq.redis
+        def delay_for(*) = throw(:delay, super)
+
+        def attempt_retry(_instance, payload, *)
+          delay = catch(:delay) { return super }
+          @decision = payload.merge("at" => Time.now.to_f + delay)
+        end
+      end
+    end
+
+    # Sidekiq's processor, for a single job and without a thread. It is also that job's unit of
+    # work, which a fetch from Redis would return.
+    class Processor < ::Sidekiq::Processor
+      Checks.check_methods(superclass, :process, :execute_job)
+
+      attr_reader :result
+
+      def initialize(run, capsule)
+        BEFORE_6_5 ? super(nil, capsule) : super(capsule)
+        @run = run
+        @retrier = Retrier.new(capsule)
+      end
+
+      def call(payload)
+        @job = JSON.generate(payload)
+        @run.raising_on_stop(::Sidekiq::Shutdown) { process(self) }
+      end
+
+      def decision = @retrier.decision
+      def stopping? = @run.draining?
+      def queue_name = @run.queue
+      def acknowledge = @acknowledged = true
+      def acknowledged? = @acknowledged
+
+      private
+
+      # Middleware and retries must see a step's own error, instead of Halt.
+      def execute_job(*)
+        @result = super
+      ensure
+        @run.raise_ending
+      end
+    end
+  end
+end

@@ -1,0 +1,65 @@
+# frozen_string_literal: true
+
+module Muster
+  # The submitting side of muster/sidekiq.
+  module Sidekiq
+    # Replaces Sidekiq::Client's write to Redis, which comes after its middleware and checks.
+    module Push
+      class << self
+        # Submits the jobs, and returns those that have to go to Redis instead.
+        def submit(payloads, pool)
+          Checks.check_plugins
+          check_pool(pool)
+          outcomes = Muster.submit_all(payloads.map { build_submission(_1) })
+          raise outcomes.first if outcomes in [SubmitError]
+
+          SubmitManyError.raise_if_any(outcomes) && []
+        rescue Error => e
+          raise unless Sidekiq.plain_server?
+
+          # Sidekiq's poller has already taken a due job out of Redis, and would lose it.
+          ::Sidekiq.logger.warn("muster: #{e.message}; the job goes to Redis")
+          payloads.zip(outcomes.to_a).filter_map { |job, outcome| job unless outcome in Submitted }
+        end
+
+        private
+
+        def build_submission(payload)
+          payload["enqueued_at"] = Envelope.timestamp
+          payload.delete("enqueued_at") if payload["at"]
+          Envelope.build_submission(payload)
+        end
+
+        def check_pool(pool)
+          return if !Thread.current[:sidekiq_redis_pool] && pool.equal?(::Sidekiq.redis_pool)
+          return if MAJOR >= 7 && [CONFIG, *Sidekiq.capsules].any? { own_pool?(_1, pool) }
+
+          Checks.refuse("a push to another Redis, by `pool:` or Sidekiq::Client.via,",
+                        "a queue of its own, or push within Muster::Sidekiq.on_redis { }")
+        end
+
+        def own_pool?(owner, pool) = pool.equal?(owner.send(:local_redis_pool))
+      end
+
+      private
+
+      def raw_push(payloads)
+        payloads = Push.submit(payloads, redis_pool) if Sidekiq.enabled?
+        payloads.empty? || super(payloads.map { Envelope.with_lasting_options(_1) })
+      end
+    end
+
+    # Lets schedules and steps take the class of a Sidekiq job. Client middleware does not run.
+    module ClassMethods
+      def muster_submission(args, **options)
+        payload = { **get_sidekiq_options, "class" => name, "args" => Job.arguments_of(args) }
+        Envelope.build_submission(payload, **options)
+      end
+    end
+
+    Checks.check_methods(::Sidekiq::Client, :raw_push)
+    Checks.check_methods(CONFIG.class, :local_redis_pool) if MAJOR >= 7
+    ::Sidekiq::Client.prepend(Push)
+    ::Sidekiq::Worker::ClassMethods.include(ClassMethods)
+  end
+end
