@@ -77,6 +77,8 @@ static void set_unsuccessful_outcome(struct job *job, enum outcome outcome, cons
 {
     struct job_note *note = job_note(job);
     job->outcome = (uint8_t)outcome;
+    if (outcome == OUTCOME_DISCARDED) /* only with a code is it a failure */
+        code = job->id % 2 ? "hopeless" : "";
     snprintf(note->code, sizeof note->code, "%s", code);
     note->delay_ms =
         chance(70) || job->attempt > BACKOFFS_MOST ? 1 + random_below(DELAY_MOST_MS) : 0;

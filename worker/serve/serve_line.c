@@ -230,8 +230,9 @@ static int read_fault_pair(struct wire_reader *r, struct serve_answer *a, const 
                                               : complain(c, "\"retry_after\" is a duration such "
                                                             "as \"90s\"");
     return complain_of(c,
-                       a->verdict == SERVE_ERROR ? "\"error\" has an unknown key"
-                                                 : "\"park\" has an unknown key",
+                       a->verdict == SERVE_ERROR  ? "\"error\" has an unknown key"
+                       : a->verdict == SERVE_PARK ? "\"park\" has an unknown key"
+                                                  : "\"discard\" has an unknown key",
                        key.bytes);
 }
 
@@ -245,7 +246,7 @@ static int read_fault(struct wire_reader *r, struct serve_answer *a, const struc
     for (uint32_t i = 0; i < map.count; i++)
         if ((err = read_fault_pair(r, a, c)))
             return err;
-    return *a->code ? 0 : complain(c, "\"error\" and \"park\" need a \"code\"");
+    return *a->code ? 0 : complain(c, "\"error\", \"park\" and \"discard\" need a \"code\"");
 }
 
 static int read_snooze(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
@@ -276,14 +277,26 @@ static int read_scope(struct wire_reader *r, struct serve_answer *a, const struc
     return a->scope ? 0 : complain(c, "\"scope\" is \"group\", \"kind\" or \"queue\"");
 }
 
-static int read_true(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+static int read_release(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
 {
     struct wire_token value;
 
     (void)a;
     if (wire_read(r, &value) == 0 && value.kind == WIRE_BOOL && value.boolean)
         return 0;
-    return complain(c, "\"discard\" and \"release\" are true or absent");
+    return complain(c, "\"release\" is true or absent");
+}
+
+static int read_discard(struct wire_reader *r, struct serve_answer *a, const struct complaint *c)
+{
+    struct wire_reader ahead = *r;
+    struct wire_token value;
+
+    if (wire_read(&ahead, &value) == 0 && value.kind == WIRE_MAP)
+        return read_fault(r, a, c);
+    if (wire_read(r, &value) == 0 && value.kind == WIRE_BOOL && value.boolean)
+        return 0;
+    return complain(c, "\"discard\" is true, or an object with \"code\" and \"message\"");
 }
 
 typedef int read_verdict_fn(struct wire_reader *r, struct serve_answer *a,
@@ -298,8 +311,8 @@ static const struct verdict_row {
     [SERVE_SNOOZE] = {"snooze", read_snooze},
     [SERVE_HOLD] = {"hold", read_hold},
     [SERVE_PARK] = {"park", read_fault},
-    [SERVE_DISCARD] = {"discard", read_true},
-    [SERVE_RELEASE] = {"release", read_true},
+    [SERVE_DISCARD] = {"discard", read_discard},
+    [SERVE_RELEASE] = {"release", read_release},
 };
 
 static int read_string(struct wire_reader *r, struct slice *ret, const struct complaint *c,

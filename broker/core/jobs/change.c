@@ -191,9 +191,10 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
     if (job->spec->on_failure.len &&
         !failure_handler_submit(core, job, end->code, end->message, false))
         return false;
-    if (job->spec->discard_failed)
+    bool discards = job->spec->discard_failed || end->discard;
+    if (discards)
         discard(core, job, outcome, end, cause);
-    return job->spec->discard_failed;
+    return discards;
 }
 
 void change_fail(struct core *core, struct job *job, const struct run_end *end,

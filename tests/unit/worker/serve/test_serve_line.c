@@ -60,6 +60,8 @@ static void answers_are_taken(void **state)
         {"{\"id\":\"a\",\"snooze\":true}", SERVE_SNOOZE, "", "", 0},
         {"{\"id\":\"a\",\"park\":{\"code\":\"P\",\"message\":\"m\"}}", SERVE_PARK, "P", "m", 0},
         {"{\"id\":\"a\",\"discard\":true}", SERVE_DISCARD, "", "", 0},
+        {"{\"id\":\"a\",\"discard\":{\"code\":\"D\",\"message\":\"m\"}}", SERVE_DISCARD, "D", "m",
+         0},
         {"{\"id\":\"a\",\"release\":true}", SERVE_RELEASE, "", "", 0},
         /* null is the same as absent */
         {"{\"id\":\"a\",\"ok\":1,\"error\":null,\"park\":null,\"trace\":null}", SERVE_OK, "", "",
@@ -174,6 +176,8 @@ static void others_are_explained(void **state)
         {"{\"id\":\"a\",\"snooze\":\"soon\"}", "\"snooze\""},
         {"{\"id\":\"a\",\"snooze\":\"1s\\u0000\"}", "\"snooze\""},
         {"{\"id\":\"a\",\"discard\":false}", "\"discard\""},
+        {"{\"id\":\"a\",\"discard\":{\"message\":\"m\"}}", "need a \"code\""},
+        {"{\"id\":\"a\",\"discard\":{\"retry_after\":\"1s\"}}", "\"discard\" has an unknown key"},
         {"{\"id\":\"a\",\"release\":1}", "\"release\""},
     };
     struct serve_answer a;
