@@ -187,13 +187,15 @@ static void set_queue_slots_variable(const struct queue_list *l)
 static void set_variables(const struct config *config)
 {
     const char *inherited = getenv("MUSTER_TOKEN"), *api = getenv("MUSTER_API_TOKEN");
-    char slots[24], stop_ms[24];
+    char slots[24], stop_ms[24], drain_ms[24];
 
     snprintf(slots, sizeof slots, "%u", (unsigned)config->slots);
     snprintf(stop_ms, sizeof stop_ms, "%u", (unsigned)config->stop_ms);
+    snprintf(drain_ms, sizeof drain_ms, "%llu", (unsigned long long)config->drain_ms);
     if (config->app) {
         set_queue_slots_variable(&config->queue_slots);
         (void)setenv("MUSTER_STOP_TIMEOUT_MS", stop_ms, 1);
+        (void)setenv("MUSTER_DRAIN_TIMEOUT_MS", drain_ms, 1);
     }
     if (config->app && config->slots)
         (void)setenv("MUSTER_SLOTS", slots, 1);
@@ -268,6 +270,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .slots = (uint32_t)config->slots,
         .queues = &r->queues,
         .queue_slots = &config->queue_slots,
+        .strict = config->strict,
         .with_default_queue = config->with_default_queue,
         .max_memory = config->max_memory,
         .drain_ms = config->drain_ms,

@@ -18,6 +18,9 @@ static const char kinds_rule[] = "\"kinds\" is a list of 1 to 1024 names, each "
 static const char queues_rule[] = "\"queues\" is a list of up to 256 names, each " NAME_RULE;
 static const char queue_slots_rule[] =
     "\"queue_slots\" is like {\"video\":1}: names of queues, each with 1 to 65536 slots";
+static const char weights_rule[] =
+    "\"weights\" is like {\"mail\":3}: names in \"queues\", each with a weight from 1 to 1000000";
+static const char strict_rule[] = "\"strict\" is true or false";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)
@@ -75,9 +78,28 @@ static const char *parse_kinds(struct app_hello *h)
     return NULL;
 }
 
+static bool parse_weights(struct queue_list *queues, json_t *weights)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(weights, key, value)
+    {
+        uint32_t at = queue_list_index_of(queues, slice_str(key));
+        json_int_t weight = json_integer_value(value);
+        if (at == queues->count || weight < 1 || weight > WEIGHT_MAX)
+            return false;
+        queues->weights[at] = (uint32_t)weight;
+    }
+    return json_is_object(weights);
+}
+
+/* A hello with "weights" or "strict" says exactly what it serves, so --with-default-queue adds
+ * nothing to it. */
 static const char *parse_queues(struct app_hello *h, const struct app_options *o)
 {
-    const json_t *queues = get_hello_field(h, "queues");
+    const json_t *queues = get_hello_field(h, "queues"), *strict = get_hello_field(h, "strict");
+    json_t *weights = get_hello_field(h, "weights");
 
     if (queues && (!json_is_array(queues) || json_array_size(queues) > QUEUES_PER_WORKER))
         return queues_rule;
@@ -86,10 +108,15 @@ static const char *parse_queues(struct app_hello *h, const struct app_options *o
         if (!name_valid(name) || !queue_list_put(&h->queues, name, 0))
             return queues_rule;
     }
+    if (!h->queues.count || (o->with_default_queue && !weights && !strict))
+        (void)queue_list_put(&h->queues, slice_str("default"), 0);
+    if (weights && !parse_weights(&h->queues, weights))
+        return weights_rule;
+    if (strict && !json_is_boolean(strict))
+        return strict_rule;
     if (o->queues->count)
         h->queues = *o->queues;
-    else if (!h->queues.count || o->with_default_queue)
-        (void)queue_list_put(&h->queues, slice_str("default"), 0);
+    h->strict = o->strict || (json_is_true(strict) && !o->queues->count);
     return NULL;
 }
 
@@ -144,15 +171,18 @@ static const char *parse_kinds_queues_slots(struct app_hello *h, const struct ap
 }
 
 /* The hash ignores the order of names, since that may differ between processes with the same
- * code. */
+ * code. Only the order of strict queues counts. */
 static uint64_t hash_hello(const struct app_hello *h)
 {
     uint64_t hash = h->slots;
 
     for (uint32_t i = 0; i < h->kind_count; i++)
         hash += hash_bytes(h->kinds[i]);
-    for (uint32_t i = 0; i < h->queues.count; i++)
-        hash += (3 + 2 * h->queues.slots[i]) * hash_bytes(h->queues.names[i]);
+    for (uint32_t i = 0; i < h->queues.count; i++) {
+        uint64_t queue[] = {hash_bytes(h->queues.names[i]), h->queues.slots[i],
+                            h->queues.weights[i], h->strict ? i + 1 : 0};
+        hash += hash_bytes(slice_of(queue, sizeof queue));
+    }
     return hash;
 }
 

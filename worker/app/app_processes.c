@@ -81,6 +81,7 @@ static void adopt_hello_as_offer(struct app *a, struct app_hello *hello)
         .kinds = hello->kinds,
         .kind_count = hello->kind_count,
         .queues = &a->hello.queues,
+        .strict = hello->strict,
     };
 }
 

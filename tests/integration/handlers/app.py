@@ -57,6 +57,7 @@ def run_scripted_job(job, args):
         return
     result = {"pid": os.getpid(), "job": job, "secret": os.environ.get("MUSTER_TOKEN"),
               "slots": os.environ.get("MUSTER_SLOTS"),
+              "drain_ms": os.environ.get("MUSTER_DRAIN_TIMEOUT_MS"),
               "queue_slots": os.environ.get("MUSTER_QUEUE_SLOTS")}
     send_json_line(token=token, **args.get("answer", {"ok": result}))
 

@@ -66,6 +66,7 @@ class Jobs(App):
                                "token": f"{job['id']}.1", "run_timeout_ms": 9000, "reports": 1,
                                "max_attempts": 25, "args": {"text": "é"}})
         self.assertEqual((result["secret"], result["slots"]), ("for submits", None))
+        self.assertEqual(result["drain_ms"], "25000")
         fault = {"code": "Oops", "message": "it is so", "later": [1]}
         for answer, state in (({"error": fault}, "scheduled"), ({"park": fault}, "parked"),
                               ({"discard": True, "later": {}}, "cancelled")):
@@ -76,6 +77,19 @@ class Jobs(App):
         self.assertIn("a banner\n", worker.out())
         self.assertEqual([words[0] for words in self.cluster.handled() if words[0] != "job"],
                          ["start", "draining", "end"])
+
+    def test_discard_with_an_error_is_a_failure(self):
+        worker = self.start_app_worker()
+        for discard, outcome, code, handlers in (
+                (True, "cancelled", "discarded", 0),
+                ({"code": "Oops", "message": "it is so"}, "failed", "Oops", 1)):
+            job = self.submit_with_args("--on-failure=broken", answer={"discard": discard})
+            shown = self.wait_state(job, "cancelled")
+            self.assertEqual([one["outcome"] for one in shown["attempts"]], [outcome])
+            self.assertEqual(shown["error"]["code"], code)
+            self.assertEqual(len(self.json("list", "--kind=broken")), handlers)
+        self.assertEqual((shown["failures"], shown["error"]["message"]), (1, "it is so"))
+        self.wait_for_log_text(worker, f"job {job} (a) failed, attempt 1: it is so")
 
     def test_a_result_that_is_too_large(self):
         """An oversized result is truncated as text, because parsing it would hold up the worker."""
@@ -131,6 +145,57 @@ class Jobs(App):
         self.assertEqual(worker.stop(), 0)
         self.wait_handled("stop", job, "drain")
         self.assertEqual(self.wait_state(job, "ready")["failures"], 0)
+
+
+class Queues(App):
+    def serving_order(self):
+        """Returns the order in which a worker with one slot serves four jobs each of x and y."""
+        gate = f"gate{len(self.cluster.handled())}"
+        self.submit_and_wait_for_start("--queue=x", gate=gate)
+        queues = {self.submit_with_args(f"--queue={queue}"): queue for queue in "xy" * 4}
+        self.cluster.open_gate(gate)
+        self.assert_completed_without_failures(*queues)
+        return "".join(queues.get(words[1], "") for words in self.cluster.handled()
+                       if words[0] == "job")
+
+    def test_weights_and_strict_with_reloads(self):
+        """With queue_slots, no job is sent ahead, so the order is exactly the broker's choice."""
+        hello = {"slots": 1, "queues": ["x", "y"], "queue_slots": {"z": 1}, "weights": {"x": 999}}
+        worker = self.start_app_worker(hello=hello)
+        self.assertEqual(self.serving_order(), "xxxxyyyy")
+        for reloads, (change, order) in enumerate((({"weights": {"y": 999}}, "yyyyxxxx"),
+                                                   ({"strict": True}, "xxxxyyyy"),
+                                                   ({"queues": ["y", "x"]}, "yyyyxxxx")), 1):
+            hello.update(change)
+            self.write_hello_file(**hello)
+            worker.signal(signal.SIGHUP)
+            self.wait_handled("end", count=reloads)
+            self.assertEqual(self.serving_order(), order, change)
+
+    def test_flags_override_weights_and_strict(self):
+        hello = {"slots": 1, "queues": ["x", "y"], "queue_slots": {"z": 1}}
+        for flags, more, order in (
+                (["--strict"], {"strict": False, "weights": {"y": 999}}, "xxxxyyyy"),
+                (["-qx", "-qy:999", "-qz"], {"strict": True, "weights": {"x": 9999}}, "yyyyxxxx")):
+            worker = self.start_app_worker(*flags, hello={**hello, **more})
+            self.assertEqual(self.serving_order(), order, flags)
+            self.assertEqual(worker.stop(), 0)
+
+    def test_weights_or_strict_keep_the_default_queue_out(self):
+        for more, queues in (({}, ["x", "default"]), ({"weights": {}}, ["x"]),
+                             ({"strict": False}, ["x"])):
+            worker = self.start_app_worker("--with-default-queue", hello={"queues": ["x"], **more})
+            self.assertEqual([one["queues"] for one in self.json("workers")], [queues])
+            self.assertEqual(worker.stop(), 0)
+            wait_for(lambda: not self.json("workers"), "the worker to leave")
+
+    def test_wrong_weights_and_strict(self):
+        for key, value in (("weights", []), ("weights", {"x": 0}), ("weights", {"x": 1000001}),
+                           ("weights", {"other": 2}), ("strict", 1)):
+            self.write_hello_file(queues=["x"], **{key: value})
+            worker = self.launch_worker(APP)
+            self.wait_for_log_text(worker, "true or false" if key == "strict" else "with a weight")
+            worker.kill()
 
 
 class Trouble(App):

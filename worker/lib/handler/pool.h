@@ -25,6 +25,7 @@ struct pool_offer {
     const struct slice *kinds;
     uint32_t kind_count;
     const struct queue_list *queues;
+    bool strict;
     uint32_t usable; /* how many jobs it can hold now */
 };
 
