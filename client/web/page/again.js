@@ -1,6 +1,7 @@
 // Submits a copy of a job, with the same or edited args, or writes the command that does so.
 
 import { countHiddenValues, parseUserJson, post } from "./api.js";
+import { argsForCopy, openEnvelope, shownArgs } from "./envelope.js";
 import { ActionButton, closeOnEscape, html, shellQuote } from "./parts.js";
 import { navigate, viewUrl } from "./router.js";
 import { pluralize } from "./text.js";
@@ -35,7 +36,7 @@ export const areArgsKept = job => job.args !== null || !hasEnded(job);
 
 /** @param {Job} job */
 export function formatSubmitCommand(job) {
-    const args = JSON.stringify(job.args), long = args.length > WORD_MAX;
+    const args = JSON.stringify(argsForCopy(job, shownArgs(job))), long = args.length > WORD_MAX;
     const flags = Object.entries(inheritedOptions(job))
         .filter(([name, value]) => name !== "queue" || value !== "default")
         .map(([name, value]) => `--${name.replace("_key", "").replaceAll("_", "-")}${
@@ -50,18 +51,22 @@ export const parseArgs = text => parseUserJson(text, "These args are");
 
 /** @param {{job: Job, close: () => void}} $ */
 export function RunAgainForm({ job, close }) {
-    const kept = areArgsKept(job);
-    const [text, setText] = useState(() => kept ? JSON.stringify(job.args, null, 2) : "");
+    const kept = areArgsKept(job), envelope = openEnvelope(job);
+    const [text, setText] = useState(() => kept ? JSON.stringify(shownArgs(job), null, 2) : "");
     const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
     const hidden = countHiddenValues(text);
-    const edited = kept && text !== JSON.stringify(job.args, null, 2);
+    const edited = kept && text !== JSON.stringify(shownArgs(job), null, 2);
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
     const submit = async () => {
-        if (!text.trim()) throw new Error("Enter the args first, or {} for none");
-        const args = parseArgs(text);
+        if (!text.trim())
+            throw new Error(`Enter the args first, or ${envelope ? "[]" : "{}"} for none`);
+        const args = argsForCopy(job, parseArgs(text));
         if (hidden)
             throw new Error(`Fill in the hidden values first: there ${
                 hidden === 1 ? "is 1" : `are ${hidden}`}`);
+        if (envelope && countHiddenValues(JSON.stringify(args)))
+            throw new Error(`This job's ${envelope.library} fields have hidden values. ` +
+                "Use Copy as command, and fill them in there");
         const { id } = await post("jobs", {}, { ...inheritedOptions(job), kind: job.kind, args });
         navigate(viewUrl("job", { id }));
     };

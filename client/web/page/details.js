@@ -1,6 +1,7 @@
 // The details of a job in one line of a list: its error and its args, with what matches the search
 // first.
 
+import { openEnvelope, shownArgs } from "./envelope.js";
 import { escapeControls, html, toOneLine } from "./parts.js";
 import { formatProgress } from "./text.js";
 
@@ -57,15 +58,17 @@ const HighlightedField = ({ field, words }) => words.some(word => matchesField(f
  * no word matches. @param {Job} job @param {string[]} words @returns {Field[]} */
 function fieldsToShow(job, words) {
     if (!words.length) return [];
-    const { args, result, meta, worker, schedule, batch, group_key: group } = job;
-    const values = Object.entries({ args, result, meta })
+    const { result, meta, worker, schedule, batch, group_key: group } = job;
+    const values = Object.entries({ args: shownArgs(job), result, meta })
         .flatMap(([name, value]) => value === null ? [] : flattenFields(value, name));
     const facts = Object.entries({ worker, schedule, group, batch })
         .map(([name, text]) => ({ name, text: text ?? "" }));
+    const envelope = openEnvelope(job);  // its fields are shown only if they match, such as a jid
+    const searched = values.concat(envelope ? flattenFields(envelope.fields, "") : []);
     const matches = words.flatMap(word =>
-        [...values, ...facts].find(one => matchesField(one, word)) ??
-        values.find(one => hasSubstring(one.text, word)) ??
-            values.find(one => hasSubstring(one.name, word)) ?? []);
+        [...searched, ...facts].find(one => matchesField(one, word)) ??
+        searched.find(one => hasSubstring(one.text, word)) ??
+            searched.find(one => hasSubstring(one.name, word)) ?? []);
     const others = values.filter(one => one.text).slice(0, OTHERS);
     return matches.length ? [...new Set([...matches, ...others])] : [];
 }
@@ -79,7 +82,8 @@ export function JobDetailsCell({ job, words }) {
     const fields = fieldsToShow(job, words);
     const rest = fields.length ? fields.map((field, i) =>
         html`${i ? ", " : ""}<${HighlightedField} field=${field} words=${words} />`)
-        : [toOneLine(job.args), formatProgress(job.state === "running" ? job.progress : null),
+        : [toOneLine(shownArgs(job)),
+            formatProgress(job.state === "running" ? job.progress : null),
             toOneLine(job.result)].filter(Boolean).join(": ");
     return html`<td class="cut fill"><div class="pair">${
         errorText && html`<span>${errorText}</span>`}${

@@ -5,6 +5,7 @@ import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./agai
 import { AttemptLog, Attempts } from "./attempts.js";
 import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
+import { openEnvelope, shownArgs } from "./envelope.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DefinitionList, LoadingOrError, PageHeading,
@@ -81,6 +82,12 @@ const formatClockTime = time => {
     return Math.abs(ms - brokerNow()) < SOON_MS ? formatHhMmSs(ms) : formatTime(ms, true);
 };
 
+/** Whether a cancelled job was ended by the failure of its last attempt. @param {Job} job */
+function failedForGood({ attempts, error }) {
+    const last = attempts.at(-1);
+    return last?.outcome === "failed" && last.code === error?.code;
+}
+
 /** @param {Job} job */
 function jobTitle(job) {
     const { kind, error } = job, failed = error?.message || error?.code || "no reason given";
@@ -98,7 +105,8 @@ function jobTitle(job) {
     case "completed": return `${kind} completed in ${
         formatDuration(msBetween(firstStartTime(job), job.finished_at) ?? 0)}`;
     case "parked": return `${kind} failed: ${toOneLine(failed)}`;
-    case "cancelled": return `${kind} was cancelled`;
+    case "cancelled": return failedForGood(job)
+        ? `${kind} failed and was discarded: ${toOneLine(failed)}` : `${kind} was cancelled`;
     case "expired": return `${kind} expired before it ran`;
     default: return `${kind} is waiting: ${describeWaitReason(job)}`;
     }
@@ -171,6 +179,14 @@ const ValueBlock = ({ title, value, none = "" }) => html`
             prettyPrint(value)}</pre>`}`;
 
 /** @param {{job: Job}} $ */
+function EnvelopeFields({ job }) {
+    const envelope = openEnvelope(job);
+    return envelope && html`<details><summary>${envelope.library}</summary>
+        <pre dir="auto" tabindex="0" role="region" aria-label=${envelope.library}>${
+            prettyPrint(envelope.fields)}</pre></details>`;
+}
+
+/** @param {{job: Job}} $ */
 function JobFacts({ job }) {
     const { data: past } =
         useCachedRead(`usual ${job.kind}`, () => readUsualDuration(job.kind), 30000);
@@ -202,7 +218,7 @@ function JobFacts({ job }) {
             job.nominal_time ? `, for ${formatTime(job.nominal_time)}` : ""}`],
         ["Failures", `${formatCount(job.failures)} of ${formatCount(job.max_attempts)}${
             job.losses ? `, lost ${pluralize(job.losses, "time")}` : ""}`],
-        ["Backoff", job.backoff],
+        ["Backoff", !openEnvelope(job) && job.backoff],  // the other library sets each delay
         ["If it fails", [job.on_failure && `runs ${job.on_failure}`,
             job.discard_failed && "is discarded"].filter(Boolean).join(", ")],
         ["If cancelled", job.handle_cancelled && job.on_failure &&
@@ -274,8 +290,9 @@ function JobView({ id }) {
                 <${Attempts} job=${job} />
                 <${AttemptLog} job=${job} lines=${lines} />
             </section>
-            <section><${ValueBlock} title="Args" value=${job.args} none=${areArgsKept(job) ? "null"
-                : NOT_KEPT} />
+            <section><${ValueBlock} title="Args" value=${shownArgs(job)}
+                none=${areArgsKept(job) ? "null" : NOT_KEPT} />
+            <${EnvelopeFields} job=${job} />
             <${JobFacts} job=${job} /></section>
         </div>`;
 }

@@ -140,6 +140,15 @@ function MessageVariants({ opened: { variants, ids } }) {
 export const retryLabel = group =>
     `Retry${group.count > 1 ? ` ${formatCount(group.count)}` : ""}${group.failing ? " now" : ""}…`;
 
+/** envelope.js is loaded only now, to keep the home page small.
+ * @param {Record<string, any>} asked */
+async function readGroup(asked) {
+    const [{ groups }, { shownArgs }] =
+        await Promise.all([get("errors", asked), import("./envelope.js")]);
+    for (const job of groups[0]?.jobs ?? []) job.args = shownArgs(job);
+    return groups[0];
+}
+
 /** @param {{group: Group, filter?: Record<string, any>, children?: any}} $ */
 export function ErrorGroupPanel({ group, filter = { look: FIRST }, children }) {
     const [opened, setOpened] = useState(/** @type {Opened | null} */ (null));
@@ -148,7 +157,7 @@ export function ErrorGroupPanel({ group, filter = { look: FIRST }, children }) {
     const [tries, setTries] = useState(1);
     useEffect(() => {
         const asked = { ...filter, group: group.group, failing: group.failing || null };
-        get("errors", asked).then(({ groups }) => groups.length ? setOpened(groups[0])
+        readGroup(asked).then(found => found ? setOpened(found)
             : setFailure(group.failing ? "These jobs are no longer failing."
                 : "These jobs have been retried or deleted."),
         error => error.isUnreachable

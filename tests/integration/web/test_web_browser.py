@@ -1,6 +1,7 @@
 """muster web's page in a browser, as an operator uses it."""
 import gzip
 import http.client
+import json
 import os
 import pathlib
 import re
@@ -71,9 +72,11 @@ class Text(unittest.TestCase):
                      "playwright-core is not there: npm ci --prefix tests/page")
 @unittest.skipUnless(any(map(shutil.which, BROWSERS)), "there is no chromium")
 class Browser(WebCase):
+    flags = ("--hide=password",)
     # The handler fails the first time only.
     kinds = {"mail.send": f"mkdir tried && {{ echo '{MESSAGE}' >&2; exit 1; }}; "
-                          "echo '\"sent after all\"'"}
+                          "echo '\"sent after all\"'",
+             "WelcomeJob": "exit 65"}
 
     def run_browser_script(self, script, *words):
         done = subprocess.run(["node", PAGE / script, self.url, *words], capture_output=True,
@@ -85,6 +88,16 @@ class Browser(WebCase):
         data is shown as text."""
         self.submit("mail.send", '{"body": "<script>hacked = 1</script>"}', "--max-attempts", "1")
         self.run_browser_script("failed_job.js", MESSAGE)
+
+    def test_sidekiq_job(self):
+        kept = {"class": "WelcomeJob", "retry": 5, "tenant": 2 ** 60 + 1}
+        fields = {**kept, "jid": "b4a5", "created_at": 1.7e9, "retry_count": 1, "error_class": "E"}
+        jobs = [self.submit("WelcomeJob", json.dumps(args)) for args in (
+            {"args": ["ann", {"password": "secret"}], "sidekiq": fields},
+            {"args": [], "sidekiq": {"password": "secret"}})]
+        self.run_browser_script("sidekiq.js", *jobs)
+        copies = [job["args"] for job in self.get("/v1/jobs")["jobs"] if job["id"] not in jobs]
+        self.assertEqual(copies, [{"args": ["bob"], "sidekiq": kept}])
 
 
 if __name__ == "__main__":
