@@ -18,6 +18,7 @@ module Muster
         muster dev [FILE] [options]    run everything, and reload the jobs when a file is saved
         muster up [FILE] [options]     run everything, in production
         muster work [FILE] [options]   run only a worker, with the options of muster-worker
+      Instead of FILE, each takes a command after its options: -- bundle exec sidekiq
 
     TEXT
 
@@ -30,6 +31,7 @@ module Muster
         in ["work", "--help"] then print_usage_and_exec("muster-worker", "--help")
         in ["dev" | "up" | "work" => command, *rest] unless rest.include?("--")
           launch_application(command, rest)
+        in ["work", *rest] then rest.index("--").then { exec_worker(rest[..._1], rest[_1 + 1..]) }
         else exec_program("muster", *words)
         end
       rescue Error => e
@@ -72,6 +74,12 @@ module Muster
         remote = ENV.fetch("MUSTER_CHANNEL", "").match?(/\Atcp:/)
         return run_with_reload(app) if command == "dev" && remote
         return exec_program("muster", command, *options, "--", *app) unless command == "work"
+
+        exec_worker(options, app)
+      end
+
+      def exec_worker(options, app)
+        raise Error, "name the command after --, such as: bundle exec sidekiq" if app.empty?
 
         exec_program("muster-worker", *options, "--app", "exec #{app.shelljoin}")
       end
