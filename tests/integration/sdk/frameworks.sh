@@ -5,6 +5,7 @@
 #   build/frameworks/django5/  Django 5.2, likewise
 #   build/frameworks/drivers/  Django 5.2, SQLAlchemy and PostgreSQL's drivers, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
+#   build/frameworks/cron/     sidekiq-cron for Sidekiq 6: Debian 12's packages, unpacked
 # usage: frameworks.sh
 set -u
 unset CDPATH
@@ -37,10 +38,20 @@ get_drivers() {
     from_conda_forge "$1" django=5.2 sqlalchemy=2 greenlet asyncpg psycopg psycopg2
 }
 
+# Sentry for Sidekiq 7 is kept apart, since the tests of Rails use the installed one.
 get_rails() {
     # shellcheck disable=SC2086  # a list of words
-    unpack_from_debian_13 "$1" $RAILS
+    unpack_from_debian_13 "$1" $RAILS ruby-sentry-ruby ruby-sentry-sidekiq && mkdir "$1/sentry" &&
+        mv "$1"/usr/share/rubygems-integration/all/gems/sentry-* "$1/sentry"
 }
+
+# Debian 13 lacks it. If it were installed, Sentry would also load it beside Sidekiq 7.
+get_cron() (
+    mkdir "$1" && cd "$1" || return
+    timeout $DOWNLOAD_S apt-get download ruby-sidekiq-cron ruby-fugit ruby-et-orbi ruby-raabro ||
+        return
+    for archive in *.deb; do dpkg -x "$archive" . || return; done
+)
 
 # provide FOLDER NAME: fills the folder, unless this version of the script has done so already
 provide() {
@@ -58,6 +69,7 @@ provide() {
 
 mkdir -p "$frameworks"
 provide rails "Active Job 7.2"
+provide cron "sidekiq-cron"
 provide python "Django 6"
 provide django5 "Django 5.2"
 provide drivers "SQLAlchemy"

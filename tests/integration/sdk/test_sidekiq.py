@@ -4,22 +4,18 @@ import datetime
 import json
 import pathlib
 import shlex
-import shutil
-import subprocess
 import time
 import urllib.request
-from typing import Any
 
 from lib import rails
 from lib.kills import KILLS
 from lib.main import main
 from lib.pages import FENCED
 from lib.programs import Program, wait_for
-from lib.web import WebCase
+from lib.sidekiq import APPLICATIONS, FROM_SIDEKIQ, SIDEKIQ, SidekiqCase
 
-JOBS = pathlib.Path(__file__).resolve().parent / "sidekiq_jobs.rb"
-SCRIPT = [rails.LIBRARY / "exe/muster-from-sidekiq", "dead.ndjson"]
-SIDEKIQ = ["ruby", "-rsidekiq/cli", "-e", "Sidekiq::CLI.instance.tap(&:parse).run", "--"]
+JOBS = APPLICATIONS / "left_in_redis.rb"
+SCRIPT = [FROM_SIDEKIQ, "dead.ndjson"]
 PAGE = 200  # jobs that the script moves at once
 GEMS = ("railties", "activejob", "activerecord", "actionmailer", "sqlite3", "sidekiq", "net-smtp",
         "net-imap", "net-pop")
@@ -32,39 +28,24 @@ APPLICATION = {
         "class WeeklyReportJob < ApplicationJob; def perform = nil; end",
     "app/jobs/report_job.rb":
         "class ReportJob < ApplicationJob; queue_as :reports; def perform(_name) = nil; end",
+    "config/application.rb": "# The command `sidekiq` looks for this file.",
+    "config/sidekiq.yml": ":queues: [default, mail, letters, reports]",
     "Gemfile": "".join(f'gem "{name}"\n' for name in GEMS) +
         f'gem "muster-jobs", path: "{rails.LIBRARY}"',
 }
+FIRST_MAIL = 'UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n'
 
 
-class Leaving(WebCase):
-    def start_redis(self, *gems: str, newer: bool = False) -> None:
-        if not shutil.which("redis-server"):
-            self.skipTest("there is no redis-server")
-        self.folder = self.cluster.folder
-        self.socket = self.folder / "redis.sock"
-        self.environment = {**rails.ruby_environment_or_skip(*gems, newer=newer),
-                            "MUSTER_URL": self.url,
-                            "REDIS_URL": f"unix://{self.socket}"}
-        self.cluster.start("redis", ["redis-server", "--port", "0", "--unixsocket", self.socket,
-                                     "--save", ""], cwd=self.folder)
-        wait_for(self.socket.exists, "Redis listens")
+def find_block(part: str) -> str:
+    """Returns the first block of code in the guides that contains `part`."""
+    pages = [(rails.TOP / "docs" / name).read_text() for name in ("moving/sidekiq.md", "rails.md")]
+    return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
 
-    def query_redis(self, *words: str) -> int:
-        return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))
 
-    def start_with_redis_env(self, *command: Any, **more: str) -> Program:
-        return self.cluster.start(f"step{self.cluster.started}", command,
-                                  {**self.environment, **more}, cwd=self.folder)
-
-    def run_to_end(self, *command: Any, status: int = 0, **more: str) -> str:
-        program = self.start_with_redis_env(*command, **more)
-        self.assertEqual(program.wait(), status, program.out() + program.log())
-        return program.out() + program.log()
-
+class Leaving(SidekiqCase):
     def fill_retry_and_dead_sets(self) -> None:
         self.run_to_end("ruby", JOBS, "failing")
-        sidekiq = self.start_with_redis_env(*SIDEKIQ, "-r", JOBS)
+        sidekiq = self.start(*SIDEKIQ, "-r", JOBS)
         wait_for(lambda: all(self.query_redis("exists", key)
                              for key in ("retry", "dead", "processes")),
                  lambda: f"both have failed: {sidekiq.out()}{sidekiq.log()}")
@@ -72,7 +53,8 @@ class Leaving(WebCase):
         self.assertEqual(sidekiq.stop(), 0)
 
     def check_migration_with_kills(self, kills: int, newer: bool) -> None:
-        self.start_redis("sidekiq", newer=newer)
+        self.use_sidekiq(newer=newer)
+        self.start_redis()
         self.fill_retry_and_dead_sets()
         count = PAGE * (kills + 1)
         self.run_to_end("ruby", JOBS, "others", str(count))
@@ -83,8 +65,7 @@ class Leaving(WebCase):
         self.assertEqual(self.query_redis("llen", "queue:mail"), count + 2)
         self.environment["MUSTER_TOKEN"] = self.token
         for _ in range(kills):
-            before, script = self.query_redis("llen",
-                                              "queue:mail"), self.start_with_redis_env(*SCRIPT)
+            before, script = self.query_redis("llen", "queue:mail"), self.start(*SCRIPT)
             wait_for(lambda: self.query_redis("llen", "queue:mail") < before or not script.alive(),
                      "it has begun to remove jobs")
             script.kill()
@@ -127,50 +108,72 @@ class Leaving(WebCase):
 
     def test_active_jobs_move_without_active_job_loaded(self) -> None:
         """Rails 7.2 loads Active Job, and with it muster's adapter, only when a job is used."""
-        self.start_redis("sidekiq")
+        self.use_sidekiq(newer=False)
+        self.start_redis()
         self.run_to_end("ruby", "-rsidekiq", "-e", """Sidekiq::Client.push(
             "class" => "ActiveJob::QueueAdapters::SidekiqAdapter::JobWrapper",
             "args" => [{ "job_class" => "MailJob", "arguments" => [42] }])""")
         self.assertIn("moved 1 MailJob", self.run_to_end(*SCRIPT))
 
-    def write_file(self, name: str, text: str) -> None:
-        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (self.folder / name).write_text(text + "\n")
-
     def run_ruby(self, code: str) -> None:
         self.run_to_end("bundle", "exec", "ruby", "-r./config/environment", "-e", code)
 
-    def test_the_pages(self) -> None:
-        self.start_redis(*GEMS, "bundler")
-        pages = [(rails.TOP / "docs" / name).read_text()
-                 for name in ("moving/sidekiq.md", "rails.md")]
-
-        def find_block(part: str) -> str:
-            return str(next(text for _, text in FENCED.findall("".join(pages)) if part in text))
+    def make_rails_application(self) -> None:
+        """Makes an application that runs on Sidekiq, and has the gem muster-jobs."""
+        self.use_sidekiq(*GEMS, "bundler", newer=False)
         self.folder = rails.copy_application(self.folder / "app")
         for name, text in APPLICATION.items():
             self.write_file(name, text)
         self.environment["GEM_HOME"] = str(self.cluster.folder / "gems")
         self.run_to_end("bundle", "install", "--local")
-        settings = (self.folder / "config/environment.rb").read_text().replace(
+        self.on_muster = (self.folder / "config/environment.rb").read_text().replace(
             'require "muster-jobs"', 'require "sidekiq"\nrequire "muster-jobs"')
-        adapter = find_block("queue_adapter").strip()
-        self.write_file("config/environment.rb",
-                        settings.replace(":muster", ":sidekiq").replace('"muster"', '"sidekiq"'))
-        self.write_file("app/jobs/welcome_job.rb", find_block("include Sidekiq::Job"))
-        self.run_ruby('UserMailer.welcome(User.create!(id: 42, name: "ada")).deliver_later\n' +
-                      find_block("perform_async(42)"))
-
-        self.assertIn(adapter, settings)
-        self.write_file("config/environment.rb", settings)
-        self.write_file("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
-        self.write_file("app/jobs/sync_job.rb", find_block("class SyncJob"))
+        self.write_file("config/environment.rb", self.on_muster.replace(
+            ":muster", ":sidekiq").replace('"muster"', '"sidekiq"'))
+        self.write_file("app/jobs/welcome_job.rb", find_block("retry: 5"))
         self.write_file("config/schedule.yml", find_block("class: ReportJob"))
-        dev = self.start_with_redis_env(*shlex.split(find_block("muster dev")),
-                                        "--listen=127.0.0.1:0")
-        url = self.environment["MUSTER_URL"] = dev.wait_ready(r"ready url=(\S+)")[1]
+
+    def start_muster(self, command: str) -> Program:
+        words = shlex.split(command)
+        muster = self.start(*words[:4], "--listen=127.0.0.1:0", *words[4:])
+        self.environment["MUSTER_URL"] = muster.wait_ready(r"ready url=(\S+)")[1]
+        return muster
+
+    def await_completed(self, *kinds: str) -> None:
+        def completed_kinds() -> list[str]:
+            url = f"{self.environment['MUSTER_URL']}/v1/jobs?state=completed"
+            with urllib.request.urlopen(url, timeout=40) as answer:
+                return sorted(job["kind"] for job in json.load(answer)["jobs"])
+        wait_for(lambda: completed_kinds() == sorted(kinds), lambda: str(completed_kinds()))
+
+    def count_mails(self) -> int:
+        return (self.folder / "tmp/mails/ada@example.org").read_text().count("Hello")
+
+    def test_the_guide_for_unchanged_classes(self) -> None:
+        self.make_rails_application()
+        self.write_file("config/initializers/muster.rb", find_block('require "muster/sidekiq"'))
+        self.write_file("app/jobs/sync_job.rb", find_block("sidekiq_options muster:"))
+        self.start_muster(find_block("-- bundle exec sidekiq"))
+        self.run_ruby(FIRST_MAIL + find_block("perform_async(42)") + find_block("Schedules.sync") +
+                      'Muster.api("POST", "schedules/report/trigger"); SyncJob.perform_async(42)')
+        self.await_completed("ActionMailer::MailDeliveryJob", "ReportJob", "SyncJob", "WelcomeJob")
+        self.assertEqual(self.count_mails(), 2)
+        self.start_redis()
+        self.assertIn("1 moved to Redis", self.run_to_end(*shlex.split(find_block("--back"))))
+        self.assertEqual(self.query_redis("zcard", "schedule"), 1)
+
+    def test_the_guide_for_edited_classes(self) -> None:
+        self.make_rails_application()
+        self.start_redis()
+        self.run_ruby(FIRST_MAIL + find_block("perform_async(42)"))
+
+        self.assertIn(find_block("config.active_job.queue_adapter").strip(), self.on_muster)
+        self.write_file("config/environment.rb", self.on_muster)
+        self.write_file("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
+        self.write_file("app/jobs/sync_job.rb", find_block("class SyncJob <"))
+        self.start_muster(find_block("muster dev"))
         self.assertIn("3 moved, 0 dead",
-                      self.run_to_end(*shlex.split(find_block("muster-from-sidekiq"))))
+                      self.run_to_end(*shlex.split(find_block("muster-from-sidekiq dead"))))
         self.run_ruby(find_block("YAML.load_file") + find_block("module LooseArgs") + """
             Muster.fake do |jobs|
               WelcomeJob.set(queue: "other").perform_in(5, { a: :b })
@@ -178,17 +181,10 @@ class Leaving(WebCase):
               exit jobs.of(WelcomeJob) == [[{ "a" => "b" }]] * 2
             end""")
         self.run_ruby(find_block("perform_async(42)") + find_block("Muster.bulk do") + "".join(
-            f'Net::HTTP.post(URI("{url}/v1/schedules/{name}/trigger"), "").value\n'
-            for name in ("weekly", "report")))
-        expected = ["ActionMailer::MailDeliveryJob", "ReportJob", "SyncJob", "WeeklyReportJob",
-                    "WelcomeJob", "WelcomeJob"]
-
-        def completed_kinds() -> list[str]:
-            with urllib.request.urlopen(f"{url}/v1/jobs?state=completed", timeout=40) as answer:
-                return sorted(job["kind"] for job in json.load(answer)["jobs"])
-        wait_for(lambda: completed_kinds() == expected,
-                 lambda: f"{completed_kinds()}\n{dev.out()}{dev.log()}")
-        self.assertEqual((self.folder / "tmp/mails/ada@example.org").read_text().count("Hello"), 3)
+            f'Muster.api("POST", "schedules/{name}/trigger")\n' for name in ("weekly", "report")))
+        self.await_completed("ActionMailer::MailDeliveryJob", "ReportJob", "SyncJob",
+                             "WeeklyReportJob", "WelcomeJob", "WelcomeJob")
+        self.assertEqual(self.count_mails(), 3)
 
 
 if __name__ == "__main__":

@@ -22,7 +22,9 @@ module Muster
     end
 
     # Moves all jobs and prints a summary. Returns whether every job could be moved.
-    def call(dead_file) = unchanged? ? Sidekiq.on_redis { move_all(dead_file) } : move_all(dead_file)
+    def call(dead_file)
+      unchanged? ? Sidekiq.on_redis { move_all(dead_file) } : move_all(dead_file)
+    end
 
     private
 

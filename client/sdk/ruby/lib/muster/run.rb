@@ -155,7 +155,7 @@ module Muster
     private
 
     def forked? = Process.pid != @pid
-    def handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }.block
+    def handler = Muster.handlers[kind]&.block || raise(Error, "this process has no job #{kind}")
     def collector? = kind == Steps::Collector::KIND
     def with_hooks(&action) = Muster.config.within_hooks(:run, self, &action)
 

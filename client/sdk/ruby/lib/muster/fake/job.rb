@@ -102,10 +102,7 @@ module Muster
         @run = Run.new(Values.copy(job_line)) { apply_report(_1) }
         answer = @run.perform
         answer = { discard: true } if @run.stop_reason && !answer.key?(:ok)
-        apply_answer(*((answer in { discard: Hash => fault }) ? [:park, fault] : answer.first))
-        handle_cancel(&submit) if answer[:discard] == true
-        fail_for_good(&submit) if state == "parked"
-        self.state = "cancelled" if answer[:discard]
+        end_attempt(answer, &submit)
         @run.error.tap { @run = nil }
       end
 
@@ -113,6 +110,14 @@ module Muster
 
       def handled? = collector? || Muster.runner || Muster.handlers.key?(kind)
       def grouped_by_unique_key? = unique_key && !options[:group_key]
+
+      # A discard with an error is a failure for good, after which the job is not kept.
+      def end_attempt(answer, &submit)
+        apply_answer(*((answer in { discard: Hash => fault }) ? [:park, fault] : answer.first))
+        handle_cancel(&submit) if answer[:discard] == true
+        fail_for_good(&submit) if state == "parked"
+        self.state = "cancelled" if answer[:discard]
+      end
 
       def handle_cancel(code = @run.stop_reason ? "cancelled" : "discarded", &submit)
         fail_for_good({ code:, message: "" }, &submit) if options[:handle_cancelled]

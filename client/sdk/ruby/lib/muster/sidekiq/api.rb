@@ -13,6 +13,10 @@ module Muster
         def enabled? = Sidekiq.enabled? && !Sidekiq.plain_server?
         def refuse(call) = Checks.refuse("Sidekiq::#{call}", "Muster.api, or muster's page")
 
+        def refuse_methods(owner, label, names)
+          names.each { |name| owner.define_method(name) { |*| API.refuse("#{label}##{name}") } }
+        end
+
         # Yields each of Sidekiq's jobs that matches, newest first; with `after`, oldest first.
         def each_job(**filter, &block)
           return to_enum(:each_job, **filter) unless block
@@ -38,20 +42,25 @@ module Muster
         def initialize(job)
           super(nil, (job.run_at || job.finished_at).to_f,
                 JSON.generate(Envelope.build_stored_payload(job)))
-          @id = job.id
+          @job = job
         end
 
-        def delete = change("parked" => "delete", "scheduled" => "cancel", "ready" => "cancel")
+        # From Sidekiq 7 on, a set returns the number of jobs that it has deleted.
+        def delete
+          deleted = change("parked" => "delete", "scheduled" => "cancel", "ready" => "cancel")
+          MAJOR >= 7 && @job.state != "ready" ? [deleted].count(true) : deleted
+        end
+
         def retry = change("parked" => "retry", "scheduled" => "run-now")
         alias add_to_queue retry
-        %i[reschedule kill].each { |name| define_method(name) { |*| API.refuse("SortedEntry##{name}") } }
+        API.refuse_methods(self, "SortedEntry", %i[reschedule kill])
 
         private
 
         # Returns false if the job has started or ended since it was listed.
         def change(actions_by_state)
-          action = actions_by_state[Muster.find(@id).state] or return false
-          Muster.api("POST", "jobs/#{@id}/#{action}") && true
+          action = actions_by_state[Muster.find(@job.id).state] or return false
+          Muster.api("POST", "jobs/#{@job.id}/#{action}") && true
         rescue Error => e
           %w[not_found wrong_state].include?(e.code) ? false : raise
         end
@@ -75,7 +84,8 @@ module Muster
         def paused? = @rows.any? { _1["paused"] }
 
         def queues
-          @rows.map { [_1["queue"], Stats.new(_1["queue"], @rows).enqueued] }.sort_by { -_2 }.to_h
+          sizes = @rows.group_by { _1["queue"] }.transform_values { Stats.new(nil, _1).enqueued }
+          sizes.sort_by { |_queue, size| -size }.to_h
         end
       end
 
@@ -170,13 +180,14 @@ module Muster
                  "slots" => "concurrency", "running" => "busy" }.freeze
 
         def initialize(worker)
-          super({ **worker.slice(*KEYS.keys).transform_keys(KEYS), "beat" => Time.now.to_f,
-                  "quiet" => (worker["drained"] || worker["state"] == "draining").to_s })
+          quiet = worker["drained"] || worker["state"] == "draining"
+          fields = worker.slice(*KEYS.keys).transform_keys(KEYS)
+          super(fields.merge("beat" => Time.now.to_f, "quiet" => quiet.to_s))
         end
 
         def [](key) = super || API.refuse("Process#[#{key.inspect}]")
         def queues = self["queues"]
-        %i[quiet! stop! dump_threads].each { |name| define_method(name) { API.refuse("Process##{name}") } }
+        API.refuse_methods(self, "Process", %i[quiet! stop! dump_threads])
       end
 
       # The workers that take any kind of job, as `sidekiq` does.
@@ -209,10 +220,9 @@ module Muster
 
       REPLACEMENTS = %i[Stats Queue ScheduledSet RetrySet DeadSet WorkSet ProcessSet].to_h do |name|
         original = ::Sidekiq.const_get(name)
-        (original.instance_methods - const_get(name).instance_methods).each do |method|
-          const_get(name).define_method(method) { |*| API.refuse("#{name}##{method}") }
-        end
-        [original, const_get(name)]
+        own = const_get(name)
+        refuse_methods(own, name, original.instance_methods - own.instance_methods)
+        [original, own]
       end.freeze
 
       [*REPLACEMENTS.keys, ::Sidekiq::Stats::History].each { _1.singleton_class.prepend(Redirect) }

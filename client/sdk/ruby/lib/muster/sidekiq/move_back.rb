@@ -2,8 +2,8 @@
 
 module Muster
   module Sidekiq
-    # Moves Sidekiq's jobs from muster to Redis. Their queue is paused meanwhile. Redis gets each job
-    # together with a marker before muster drops it, so this can be interrupted and repeated.
+    # Moves Sidekiq's jobs from muster to Redis. Their queue is paused meanwhile. Redis gets each
+    # job with a marker before muster drops it, so this can be interrupted and repeated.
     class MoveBack
       STATES = %w[scheduled ready parked].freeze # in the order in which a job passes them
       FIRST_ID = "0" * 13
@@ -33,15 +33,26 @@ module Muster
 
       def redis(&block) = ::Sidekiq.redis(&block)
       def jobs(queue, state) = API.each_job(queue:, state:, after: FIRST_ID)
-      def order(queue, action) = Muster.api("POST", "queues/#{queue.gsub("/", "%2F")}/#{action}")
+      def route(queue) = "queues/#{queue.gsub("/", "%2F")}"
+      def steps?(job) = job.attempts.any? && Muster.find(job.id).steps.any?
 
       def move_queue(info)
         queue = info.queue
         has_jobs = STATES.any? { jobs(queue, _1).any? }
-        redis { _1.hset(PAUSED, queue, 1) } && order(queue, "pause") if has_jobs && !info.paused
+        pause(queue) if has_jobs && !info.paused
         moved = has_jobs ? STATES.sum { move_jobs(queue, _1) } : 0
-        order(queue, "resume") && redis { _1.hdel(PAUSED, queue) } if redis { _1.hget(PAUSED, queue) }
+        resume(queue) if redis { _1.hget(PAUSED, queue) }
         moved
+      end
+
+      def pause(queue)
+        redis { _1.hset(PAUSED, queue, 1) }
+        Muster.api("POST", "#{route(queue)}/pause")
+      end
+
+      def resume(queue)
+        Muster.api("POST", "#{route(queue)}/resume")
+        redis { _1.hdel(PAUSED, queue) }
       end
 
       def move_jobs(queue, state)
@@ -55,7 +66,7 @@ module Muster
       def movable?(job)
         reason = if JSON.generate(job.args).include?('":"[hidden]"')
                    "its args are masked; use a `muster web` without --hide"
-                 elsif job.batch || job.after || (job.attempts.any? && Muster.find(job.id).steps.any?)
+                 elsif job.batch || job.after || steps?(job)
                    "Sidekiq has neither its batch nor its steps"
                  end
         warn "stays in muster: job #{job.id} (#{job.kind}): #{reason}" if reason

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "sidekiq/capsule" if Muster::Sidekiq::MAJOR >= 7
 require "sidekiq/processor"
 
 module Muster

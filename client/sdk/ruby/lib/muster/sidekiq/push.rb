@@ -32,7 +32,7 @@ module Muster
 
         def check_pool(pool)
           return if !Thread.current[:sidekiq_redis_pool] && pool.equal?(::Sidekiq.redis_pool)
-          return if MAJOR >= 7 && [CONFIG, *Sidekiq.capsules].any? { own_pool?(_1, pool) }
+          return if MAJOR >= 7 && [CONFIG, *CONFIG.capsules.values].any? { own_pool?(_1, pool) }
 
           Checks.refuse("a push to another Redis, by `pool:` or Sidekiq::Client.via,",
                         "a queue of its own, or push within Muster::Sidekiq.on_redis { }")
@@ -51,9 +51,10 @@ module Muster
 
     # Lets schedules and steps take the class of a Sidekiq job. Client middleware does not run.
     module ClassMethods
+      def muster_payload(args) = { **get_sidekiq_options, "class" => name, "args" => args }
+
       def muster_submission(args, **options)
-        payload = { **get_sidekiq_options, "class" => name, "args" => Job.arguments_of(args) }
-        Envelope.build_submission(payload, **options)
+        Envelope.build_submission(muster_payload(Job.arguments_of(args)), **options)
       end
     end
 

@@ -6,7 +6,7 @@ require_relative "../active_job/envelope"
 
 module Muster
   module Sidekiq
-    # Gives the file of sidekiq-cron or sidekiq-scheduler to muster's scheduler, in place of the gem.
+    # Gives the file of sidekiq-cron or sidekiq-scheduler to muster's scheduler.
     module Schedules
       KEYS = %w[name class klass cron every interval args queue retry description status enabled
                 rails_env active_job].freeze
@@ -35,7 +35,7 @@ module Muster
           text = ERB.new(read_text(path), trim_mode: "-").result
           all = Values.copy(YAML.safe_load(text, permitted_classes: [Symbol], aliases: true))
           all = all.to_h { [_1["name"].to_s, _1] } if all.is_a?(Array) && all.all?(Hash)
-          all = [Sidekiq.environment, "scheduler", "schedule"].reduce(all) { descend(_1, _2) }
+          [Sidekiq.environment, "scheduler", "schedule"].each { all = descend(all, _1) }
           return all if all.is_a?(Hash) && all.values.all?(Hash)
 
           raise Error, "found no schedules; write each as NAME: {cron: ..., class: ...}"
@@ -72,7 +72,8 @@ module Muster
             time&.to_s
           end
           cron, zone = cron&.split(BEFORE_ZONE)
-          { cron:, timezone: cron && (zone || timezone), every: (every || interval)&.gsub(UNIT, '\1') }
+          every = (every || interval)&.gsub(UNIT, '\1')
+          { cron:, timezone: cron && (zone || timezone), every: }
         end
 
         def paused?(old)
@@ -86,8 +87,7 @@ module Muster
           payload = if job.respond_to?(:queue_adapter_name) && job.queue_adapter_name == "sidekiq"
                       wrap_active_job(job.new(*args), old["queue"])
                     elsif job.is_a?(ClassMethods)
-                      { **job.get_sidekiq_options, "class" => job.name, "args" => args,
-                        **old.slice("queue").compact }
+                      job.muster_payload(args).merge(old.slice("queue").compact)
                     end
           return Envelope.build_submission(payload.merge(old.slice("retry"))) if payload
           raise Error, "#{job} is not a job" unless job.respond_to?(:muster_submission)

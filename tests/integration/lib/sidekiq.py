@@ -1,0 +1,72 @@
+"""The base class for tests that run a real Sidekiq, on Redis or on muster. To try another version,
+put its Ruby on PATH, and the load path of its libraries into MUSTER_SIDEKIQ_LIBS."""
+import json
+import os
+import shlex
+import shutil
+import subprocess
+from typing import Any
+
+from lib import rails
+from lib.programs import Program, bin_folder, wait_for
+from lib.web import WebCase
+
+APPLICATIONS = rails.TOP / "tests/integration/sdk/sidekiq"
+NEWER_SENTRY = rails.TOP / "build/frameworks/rails/sentry"
+FROM_SIDEKIQ = rails.LIBRARY / "exe/muster-from-sidekiq"
+SIDEKIQ = ["ruby", "-rlogger", "-rsidekiq/cli", "-e", "Sidekiq::CLI.instance.tap(&:parse).run",
+           "--"]
+
+
+class SidekiqCase(WebCase):
+    def use_sidekiq(self, *gems: str, newer: bool = True) -> None:
+        """Chooses Sidekiq 7, or the installed one. Redis does not run until `start_redis`."""
+        self.folder = self.cluster.folder
+        self.socket = self.folder / "redis.sock"
+        if libraries := os.environ.get("MUSTER_SIDEKIQ_LIBS"):
+            ruby = rails.ruby_environment_or_skip()
+        else:
+            ruby = rails.ruby_environment_or_skip("sidekiq", *gems, newer=newer)
+            libraries = ":".join(map(str, NEWER_SENTRY.glob("*/lib") if newer else ()))
+        self.environment = {**ruby, "RUBYLIB": f"{ruby['RUBYLIB']}:{libraries}",
+                            "MUSTER_URL": self.url, "REDIS_URL": f"unix://{self.socket}"}
+        (self.folder / "notes").touch()
+
+    def start_redis(self) -> Program:
+        if not shutil.which("redis-server"):
+            self.skipTest("there is no redis-server")
+        redis = self.start("redis-server", "--port", "0", "--unixsocket", self.socket, "--save", "")
+        wait_for(self.socket.exists, "Redis listens")
+        return redis
+
+    def query_redis(self, *words: str) -> int:
+        return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))
+
+    def start(self, *command: Any, **more: str) -> Program:
+        return self.cluster.start(f"step{self.cluster.started}", command,
+                                  {**self.environment, **more}, cwd=self.folder)
+
+    def start_on_muster(self, *flags: Any, **more: str) -> Program:
+        """Starts a worker that runs the command `sidekiq` with these flags."""
+        return self.start(bin_folder() / "muster-worker", "--broker",
+                          self.cluster.endpoints["backend"], "--app",
+                          "exec " + shlex.join(map(str, [*SIDEKIQ, *flags])), **more)
+
+    def run_to_end(self, *command: Any, status: int = 0, **more: str) -> str:
+        program = self.start(*command, **more)
+        self.assertEqual(program.wait(), status, program.out() + program.log())
+        return program.out() + program.log()
+
+    def write_file(self, name: str, text: str) -> None:
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_text(text + "\n")
+
+    def notes(self, topic: str) -> list[list[Any]]:
+        """Returns what the application has noted on a topic."""
+        lines = (self.folder / "notes").read_bytes().split(b"\n")[:-1]
+        return [note[1:] for note in map(json.loads, lines) if note[0] == topic]
+
+    def await_notes(self, topic: str, count: int = 1) -> list[list[Any]]:
+        wait_for(lambda: len(self.notes(topic)) >= count,
+                 lambda: f"{count} notes on {topic}: {self.notes(topic)[-20:]}")
+        return self.notes(topic)

@@ -1,0 +1,130 @@
+"""Takes unchanged Sidekiq jobs through kills, and from Redis to muster and back."""
+import collections
+import os
+import signal
+
+from lib.kills import KILLS, UNFINISHED, Kills
+from lib.main import main
+from lib.programs import wait_for
+from lib.sidekiq import APPLICATIONS, FROM_SIDEKIQ, SIDEKIQ, SidekiqCase
+
+FLAGS = ["-r", APPLICATIONS / "counted.rb"]
+FORWARD = [FROM_SIDEKIQ, *FLAGS, "dead.ndjson"]
+BACK = [FROM_SIDEKIQ, *FLAGS, "--back"]
+JOBS = max(600, 40 * KILLS)  # more than a move takes at once
+
+
+class Counted(Kills, SidekiqCase):
+    def run_ruby(self, code, **more):
+        return self.run_to_end("ruby", *FLAGS, "-e", code, **more)
+
+    def count_in_muster(self, *states):
+        return sum(queue[state] for queue in self.json("queues") for state in states)
+
+    def retry_counts(self):
+        """For each job, how many retries each of its runs has seen before it."""
+        counts = collections.defaultdict(list)
+        for number, retries, tenant, _pid in self.notes("run"):
+            self.assertEqual(tenant, "é")
+            counts[number].append(retries)
+        return counts
+
+    def test_no_job_is_lost_and_no_retry_is_skipped(self):
+        self.use_sidekiq()
+        gate = self.folder / "gate"
+        gate.touch()
+        self.run_ruby(f"(0...{JOBS}).each_slice(10) {{ Numbered.submit(_1, _1[0] % 3) }}")
+        worker = self.start_on_muster(*FLAGS)
+        for kill in range(KILLS):
+            opened = (kill + 1) * JOBS // (KILLS + 1)
+            os.truncate(gate, opened)
+            goal = opened - self.chance.randrange(20)
+            wait_for(lambda: max(self.retry_counts(), default=-1) >= goal, "more jobs have begun")
+            if kill % 3 == 0:
+                os.kill(max(self.notes("run"))[-1], signal.SIGKILL)  # that of the newest job
+            elif kill % 3 == 1:
+                worker.kill()
+                worker = self.start_on_muster(*FLAGS)
+            else:
+                self.kill_and_replace_broker()
+        gate.unlink()
+        wait_for(lambda: not self.count_in_muster(*UNFINISHED), "all jobs have ended")
+        self.assertEqual({number for number, in self.notes("done")}, set(range(JOBS)))
+        counts = self.retry_counts()
+        print(f"{sum(len(seen) - len(set(seen)) for seen in counts.values())} runs were repeated")
+        for number, seen in counts.items():
+            self.assertEqual(list(dict.fromkeys(seen)), list(range(number // 10 * 10 % 3 + 1)))
+
+    def fail_each_job_once(self, server, count_retries):
+        wait_for(lambda: count_retries() == JOBS, "each job waits for a retry")
+        self.assertEqual(server.stop(), 0)
+
+    def move_with_a_kill(self, command):
+        before, mover = self.query_redis("zcard", "retry"), self.start(*command)
+        wait_for(lambda: self.query_redis("zcard", "retry") != before, "the move has begun")
+        mover.kill()
+        self.run_to_end(*command)
+
+    def test_retries_keep_their_counts_in_both_directions(self):
+        self.use_sidekiq()
+        self.start_redis()
+        self.environment["RETRY_IN"] = "3600"
+        self.run_ruby(f"Numbered.submit(0...{JOBS}, 2)", WITHOUT_MUSTER="1")
+        self.fail_each_job_once(self.start(*SIDEKIQ, *FLAGS),
+                                lambda: self.query_redis("zcard", "retry"))
+        self.move_with_a_kill(FORWARD)
+        self.assertEqual(self.count_in_muster("scheduled"), JOBS)
+        self.muster("run-now", *(job["id"] for job in self.json("list", "--limit", str(JOBS))))
+        self.fail_each_job_once(self.start_on_muster(*FLAGS),
+                                lambda: self.count_in_muster("failing"))
+        self.move_with_a_kill(BACK)
+        self.assertEqual(self.count_in_muster(*UNFINISHED, "paused"), 0)
+        self.assertEqual(self.query_redis("zunionstore", "retry", "1", "retry", "weights", "0"),
+                         JOBS)  # makes all of them due
+        self.start(*SIDEKIQ, *FLAGS, MUSTER_SIDEKIQ="off")
+        self.await_notes("done", JOBS)
+        self.assertEqual(self.retry_counts(), {number: [0, 1, 2] for number in range(JOBS)})
+
+    def test_a_plain_sidekiq_hands_over_due_jobs_and_runs_those_that_muster_refuses(self):
+        self.use_sidekiq(newer=False)
+        self.start_redis()
+        self.run_ruby("""Numbered.submit([1], 1); Numbered.submit([2], 0, at: 1)
+            Numbered.submit([3], 0, at: 1, large: "x" * 300_000)""", WITHOUT_MUSTER="1")
+        plain = self.start(*SIDEKIQ, *FLAGS)
+        wait_for(lambda: self.count_in_muster("ready") == 2, "the due jobs are in muster")
+        self.assertEqual(self.await_notes("done"), [[3]])
+        self.assertIn("only works off Redis", plain.log())
+        self.start_on_muster(*FLAGS)
+        self.await_notes("done", 3)
+        self.assertEqual(self.retry_counts(), {1: [0, 1], 2: [0], 3: [0]})
+
+    def test_the_way_back_doubles_no_job_and_names_what_stays(self):
+        self.web.stop()
+        self.start_web("--hide", "password")
+        self.use_sidekiq(newer=False)
+        self.start_redis()
+        other = self.submit("mail.send")
+        self.run_ruby("""Numbered.submit([0], 1, retry: 0, queue: "dying")
+            Numbered.submit(1..3, 0); Numbered.submit([4], 0, at: 4_000_000_000, queue: "a/b")
+            Numbered.submit([5], 0, password: "x"); Numbered.submit([6], 0, muster: { batch: "b" })
+            """)
+        self.start_on_muster(*FLAGS, "-q", "dying")
+        wait_for(lambda: self.count_in_muster("parked"), "a job is dead")
+        self.muster("pause", "a/b")
+        self.run_ruby("""def (Muster::Sidekiq::API).change(_, jobs) = jobs.size == 3 && exit!(0)
+            Muster::Sidekiq::MoveBack.new.call; abort""")  # ends between Redis and muster
+        said = self.run_to_end(*BACK, status=1)
+        for words in "5 moved to Redis, 2 still in muster", "without --hide", "its batch":
+            self.assertIn(words, said)
+        self.assertEqual(self.show(other)["state"], "ready")
+        self.assertEqual([one["queue"] for one in self.json("queues") if one["paused"]], ["a/b"])
+        self.run_ruby("""note("redis", Sidekiq::Queue.new.map { _1.args.first },
+            Sidekiq::ScheduledSet.new.map { [_1.at.to_i, _1.queue] },
+            Sidekiq::DeadSet.new.map { _1.item.values_at("retry_count", "error_message") })""",
+                      WITHOUT_MUSTER="1")
+        self.assertEqual(self.notes("redis"),
+                         [[[3, 2, 1], [[4_000_000_000, "a/b"]], [[0, "not yet"]]]])
+
+
+if __name__ == "__main__":
+    main()

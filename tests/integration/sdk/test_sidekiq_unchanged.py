@@ -1,0 +1,228 @@
+"""Tests what an unchanged Sidekiq application gains on muster, and what muster/sidekiq refuses."""
+import os
+import signal
+
+from lib import rails
+from lib.main import main
+from lib.programs import wait_for
+from lib.sidekiq import APPLICATIONS, SIDEKIQ, SidekiqCase
+
+FLAGS = ["-r", APPLICATIONS / "jobs.rb"]
+CRON = rails.TOP / "build/frameworks/cron"
+
+
+class Unchanged(SidekiqCase):
+    maxDiff = None
+
+    def setUp(self):
+        super().setUp()
+        self.use_sidekiq()
+
+    def evaluate(self, *expressions, **more):
+        """Returns the value of each Ruby expression, or the message of its error."""
+        calls = ", ".join(f"value_or_message {{ {code} }}" for code in expressions)
+        self.run_to_end("ruby", "-Ku", *FLAGS, "-e", f'note("values", {calls})', **more)
+        return self.notes("values")[-1]
+
+    def assert_messages(self, expected):
+        for (code, words), said in zip(expected.items(), self.evaluate(*expected)):
+            self.assertIn(words, str(said), code)
+
+    def find_job(self, kind, state):
+        return wait_for(lambda: self.json("list", "--kind", kind, "--state", state),
+                        f"a {kind} is {state}")[0]
+
+
+class Features(Unchanged):
+    def test_queues_keep_their_order_and_weights(self):
+        for newer in False, True:
+            self.use_sidekiq(newer=newer)
+            first, second, heavy, light = (f"{name}{newer}" for name in "zahl")
+            self.evaluate(*(f'Echo.set(queue: "{queue}").perform_bulk([["{queue}"]] * 200)'
+                            for queue in (second, first, light, heavy)))
+            self.start_on_muster(*FLAGS, "-c", "1", "-q", first, "-q", second)
+            self.start_on_muster(*FLAGS, "-c", "1", "-q", light, "-q", f"{heavy},3")
+            ran = [queue for queue, in self.await_notes("echo", 800 * (1 + newer))]
+            self.assertEqual([queue for queue in ran if queue in (first, second)],
+                             [first] * 200 + [second] * 200)
+            weighted = [queue for queue in ran if queue in (heavy, light)]
+            self.assertAlmostEqual(weighted[:200].count(heavy), 150, delta=25)
+
+    def test_muster_has_the_real_errors_and_attempts(self):
+        self.write_file("sidekiq.yml", ":max_retries: 27")
+        self.start_on_muster(*FLAGS, "-C", "sidekiq.yml")
+        self.evaluate('Fails.set(retry: 1).perform_async(7)',
+                      'Fails.set(retry: false, muster: { on_failure: "Echo" }).perform_async(8)')
+        for state, argument, attempts in ("parked", 7, 2), ("cancelled", 8, 1):
+            job = self.find_job("Fails", state)
+            self.assertEqual((job["args"]["args"], job["max_attempts"], job["error"]),
+                             ([argument], attempts, {"code": "IOError", "message": "no luck"}))
+            self.assertEqual([one["outcome"] for one in job["attempts"]], ["failed"] * attempts)
+            self.assertIn("jobs.rb", job["attempts"][-1]["log"])
+        self.assertEqual(self.await_notes("echo"), [[8]])
+        self.assertEqual(self.evaluate(
+            "Sidekiq::DeadSet.new.first.delete; Fails.set(retry_count: 24).perform_async",
+            'dead = Sidekiq::DeadSet.new; await { dead.any? }; dead.first["retry_count"]')[1], 27)
+
+    def test_options_steps_hooks_and_other_sorts_of_jobs(self):
+        self.evaluate('Unique.perform_bulk([[1, "a"], [1, "b"], [2, "c"]])', "Saga.perform_async",
+                      "Parks.perform_async", 'Muster.submit("Echo", ["plain"])',
+                      'Sidekiq::Client.push("class" => "Edited", "args" => [1, 2])',
+                      'Sidekiq::Client.push("class" => "NotAJob", "args" => [])',
+                      'Muster.submit("mail.send")', 'Echo.perform_in(900, "early")',
+                      "Sidekiq::ScheduledSet.new.first.add_to_queue")
+        self.start_on_muster(*FLAGS)
+        self.assertEqual(self.await_notes("saga"), [[["called"]]])
+        self.assertEqual(self.notes("step"), [["first"], ["second"], ["second"]])
+        self.assertCountEqual(self.notes("echo"),
+                              [[1, "a"], [2, "c"], ["plain"], ["early"], ["called"]])
+        self.assertEqual(self.notes("edited"), [[1, 2]])
+        self.assertIn(["Unique"], self.notes("hook"))
+        self.assertEqual(self.find_job("Parks", "parked")["error"]["message"], "by the job")
+        for kind in "NotAJob", "mail.send":
+            self.assertIn("not a Sidekiq job", self.find_job(kind, "parked")["error"]["message"])
+        self.assertEqual((self.notes("error"), self.notes("instantiated")), ([["IOError"]], []))
+
+    def test_capsules_signals_and_stops(self):
+        self.write_file("sidekiq.yml", ":capsules: {one: {queues: [single], concurrency: 1}}")
+        worker = self.start_on_muster(*FLAGS, "-C", "sidekiq.yml", "-t", "90")
+        self.evaluate('Slow.set(queue: "single").perform_bulk([["a"], ["b"]])',
+                      'Slow.set(retry: 0, muster: { run_timeout: 1 }).perform_async("limited")')
+        self.assertEqual(self.find_job("Slow", "parked")["error"]["code"], "timeout")
+        self.assertCountEqual(self.notes("slow"), [["a"], ["limited"]])
+        self.assertIn(["a"], self.evaluate(
+            'Sidekiq::Workers.new.map { |*, work| JSON.parse(work.payload)["args"] }')[0])
+        for number in signal.SIGTSTP, signal.SIGTTIN:
+            os.kill(worker.tree()[-1], number)
+        for words in "MUSTER_DRAIN_TIMEOUT=90s", "muster workers drain", "Thread TID-":
+            wait_for(lambda: words in worker.out() + worker.log(), words)
+        self.post("/v1/jobs/cancel?queue=single")
+        wait_for(lambda: ["a"] in self.notes("shutdown"), "the cancel has raised in the job")
+        self.assertEqual(self.notes("error"), [])
+
+    def test_an_iterable_job_continues_with_new_code_and_keeps_its_options(self):
+        self.start_redis()
+        worker = self.start_on_muster(*FLAGS)
+        self.evaluate('Items.set(muster: { unique_key: "k", unique_until: "ended", priority: 2 })'
+                      ".perform_async")
+        self.await_notes("item", 3)
+        worker.signal(signal.SIGHUP)
+        self.assertEqual(self.await_notes("item", 5), [[1], [2], [3], [4], [5]])
+        self.assertEqual([job["priority"] for job in self.json("list")], [2, 2])
+
+    def test_a_push_is_spooled_while_muster_is_down(self):
+        self.web.stop()
+        spool = str(self.folder / "spool")
+        self.assertEqual(self.evaluate("Echo.perform_async(1).size", MUSTER_SPOOL=spool), [24])
+        self.start_web()
+        self.start_on_muster(*FLAGS, MUSTER_SPOOL=spool, MUSTER_URL=self.url)
+        self.assertEqual(self.await_notes("echo"), [[1]])
+
+    def test_the_tests_of_an_application_do_not_reach_muster(self):
+        self.start_redis()
+        self.assertEqual(self.evaluate(
+            'Unique.perform_async(1); Sidekiq::Queue.new.map { _1["muster"] }',
+            "Muster.fake { |jobs| Saga.perform_async; 2.times { jobs.run }; jobs.all[0].state }",
+            "Muster.fake { |jobs| Fails.set(retry: false).perform_async; jobs.run[0].state }",
+            'ENV["MUSTER_SIDEKIQ"] = "on"; require "sidekiq/testing"; Echo.perform_async(2); '
+            'Echo.jobs.map { _1["args"] }', RACK_ENV="test"),
+            [[{"priority": 1}], "completed", "cancelled", [[2]]])
+        self.assertEqual(self.json("list"), [])
+
+    def test_the_library_alone_loads_nothing_of_sidekiq(self):
+        self.run_to_end("ruby", "-rmuster", "-e", "exit $LOADED_FEATURES.grep(/sidekiq/).empty?")
+
+
+class Schedules(Unchanged):
+    def sync(self, name, text):
+        self.write_file(name, text)
+        return f'Muster::Sidekiq::Schedules.sync("{name}", timezone: "Europe/Berlin")'
+
+    def test_sidekiq_cron_keeps_working(self):
+        if not CRON.exists():
+            self.skipTest("needs Debian 12's sidekiq-cron: run tests/integration/sdk/frameworks.sh")
+        self.use_sidekiq(newer=False)
+        self.start_redis()
+        self.write_file("config/schedule.yml", 'a: {cron: "* * * * * *", class: Echo, args: [1]}')
+        self.write_file("app.rb", f"""
+            $LOAD_PATH.concat(Dir["{CRON}/**/{{vendor_ruby,gems/*/lib}}"])
+            require "{FLAGS[1]}"
+            require "sidekiq-cron"
+            Sidekiq.options[:cron_poll_interval] = 1""")
+        self.start_on_muster("-r", "./app.rb")
+        self.assertEqual(self.find_job("Echo", "completed")["args"]["args"], [1])
+
+    def test_the_files_of_both_gems(self):
+        self.evaluate(self.sync("list.yml", """\ufeff
+- {name: night shift, cron: "0 3 * * * America/New_York", klass: Echo, args: {é: 1}, retry: 2}
+- {name: unused, cron: "0 */2 * * MON-FRI", class: Edited, status: disabled, queue: low}"""),
+                      self.sync("sidekiq.yml", """
+:concurrency: 5
+development: {concurrency: 1}
+:scheduler:
+  :schedule:
+    Fails: {every: ["<%= 2 + 3 %>m"], queue: low}
+    elsewhere: {interval: 1 minute, class: Echo, rails_env: "staging, production"}"""))
+        self.assertEqual(
+            {one["name"]: [*map(one["entry"].get, ("cron", "timezone", "every", "kind", "queue")),
+                           one["paused"]] for one in self.json("schedule", "list")},
+            {"night-shift": ["0 3 * * *", "America/New_York", None, "Echo", "default", False],
+             "unused": ["0 */2 * * MON-FRI", "Europe/Berlin", None, "Edited", "low", True],
+             "Fails": [None, "UTC", "5m", "Fails", "low", False],
+             "elsewhere": [None, "UTC", "1m", "Echo", "default", True]}, self.notes("values"))
+        self.start_on_muster(*FLAGS)
+        self.muster("schedule", "trigger", "night-shift")
+        self.assertEqual(self.await_notes("echo"), [[{"é": 1}]])
+        self.assertEqual(self.find_job("Echo", "completed")["max_attempts"], 3)
+
+    def test_what_muster_lacks_is_refused(self):
+        files = {"Echo: {every: 1m, date_as_argument: true}": "Echo: the key date_as_argument",
+                 "Echo: {every: [1m, {first_in: 5s}]}": "first_in",
+                 "Echo: {every: 1 month}": '"1 month"', "Echo: {cron: every day}": "Echo",
+                 "NotAJob: {every: 1m}": "is not a job", "gone: {every: 1m}": "schedule gone",
+                 ":concurrency: 5": "found no schedules", "a: [": "7.yml"}
+        self.assert_messages({
+            **{self.sync(f"{n}.yml", text): words for n, (text, words) in enumerate(files.items())},
+            "SidekiqScheduler = 1; " + self.sync("good.yml", "Echo: {every: 1m}"):
+                "remove sidekiq-scheduler"})
+        self.assertEqual(self.json("schedule", "list"), [])
+
+
+class Refusals(Unchanged):
+    def test_at_the_start(self):
+        before = {'Sidekiq.send(:remove_const, :VERSION); Sidekiq::VERSION = "9.0.0"': "not 9.0.0",
+                  "Sidekiq::JobRetry.remove_method(:send_to_morgue)": "JobRetry#send_to_morgue",
+                  "SidekiqUniqueJobs = 1": "sidekiq-unique-jobs does not work on muster; use",
+                  "Sidekiq.configure_server { _1[:fetch_class] = Class }": "fetch_class",
+                  "Sidekiq::BasicFetch.prepend(Module.new { def retrieve_work = 1 })": "BasicFetch",
+                  'Sidekiq.default_configuration.capsule("two") { _1.queues = %w[a b] }':
+                      "the capsule two"}
+        for code, words in before.items():
+            self.write_file("app.rb", f'{code}\nrequire "muster/sidekiq"')
+            self.assertIn(words, self.run_to_end(*SIDEKIQ, "-r", "./app.rb", status=1,
+                                                 MUSTER_CHANNEL="3"))
+
+    def test_at_the_call(self):
+        plugins = {"Pro": "Sidekiq Pro", "Enterprise": "Sidekiq Enterprise",
+                   "Throttled": "sidekiq-throttled", "LimitFetch": "sidekiq-limit_fetch"}
+        calls = {
+            "Enterprise = Pro = Class.new; Echo.perform_in(900).size": "24",
+            "Sidekiq::Client.via(ConnectionPool.new { 1 }) { Echo.perform_async }": "Client.via",
+            "Fails.sidekiq_options(pool: ConnectionPool.new { 1 }); Fails.perform_async": "pool:",
+            "Echo.set(muster: { max_attempts: 2 }).perform_async": "use sidekiq_options retry",
+            "Echo.set(muster: { uniq: 2 }).perform_async": "unknown option :uniq",
+            "Sidekiq::RetrySet.new.kill_all": "RetrySet#kill_all does not work on muster; use",
+            "Sidekiq::ScheduledSet.new.first.reschedule(1)": "SortedEntry#reschedule",
+            "Sidekiq::Stats::History.new(1)": "Stats::History",
+            'require "sidekiq/web"; Sidekiq::Web.call({})': "Muster::Page",
+            **{f"Sidekiq::{name} = 1; value_or_message {{ Echo.perform_async }}"
+               f".tap {{ Sidekiq.send(:remove_const, :{name}) }}": words
+               for name, words in plugins.items()}}
+        self.assert_messages({**calls, "Sidekiq.configure_embed {}": "configure_embed does not"})
+        self.use_sidekiq(newer=False)
+        self.assert_messages({**calls, 'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
+                              'MUSTER_SIDEKIQ is "of"'})
+
+
+if __name__ == "__main__":
+    main()
