@@ -57,6 +57,8 @@ class Load:
     appendfsync: str = ""  # of the peer's Redis; empty for its defaults
     pause_ms: int = 0  # the mean of the caller's random pauses before its submits
     spool: bool = False  # each job has `spool: "always"`
+    unchanged: bool = False  # muster runs the peer's own jobs and worker
+    backlog: bool = False  # the time starts when all jobs wait
 
     def settings(self, jobs: int, payload: int) -> dict[str, Any]:
         """What the language's script is told."""
@@ -66,7 +68,8 @@ class Load:
                 "sleepMs": self.sleep_ms, "rails": self.rails,
                 "order": make_shop_order(self.order_bytes) if self.order_bytes else None,
                 "groups": self.groups, "postgres": self.postgres, "appendfsync": self.appendfsync,
-                "pauseMs": self.pause_ms, "spool": self.spool}
+                "pauseMs": self.pause_ms, "spool": self.spool, "unchanged": self.unchanged,
+                "backlog": self.backlog}
 
 
 def make_shop_order(size: int) -> dict[str, Any]:
@@ -212,7 +215,8 @@ def read_ruby_constant(library: str, constant: str) -> str:
 
 def prepare_ruby(stage: Stage) -> None:
     stage.environment["RUBYLIB"] = ruby_load_path(stage.sdk)
-    if stage.settings["system"] == "sidekiq" and \
+    stage.settings["gate"] = str(stage.folder / "gate")
+    if (stage.settings["system"] == "sidekiq" or stage.settings.get("unchanged")) and \
             not read_ruby_constant("sidekiq", "Sidekiq::VERSION"):
         raise packages.Unavailable("apt-get install ruby-sidekiq has not been done")
     if stage.settings["rails"] and not read_ruby_constant("rails", "Rails.version"):

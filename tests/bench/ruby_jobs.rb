@@ -8,6 +8,8 @@ require "logger"
 ROLE = ARGV.first
 SETTINGS = JSON.parse(ARGV.last).transform_keys(&:to_sym)
 DATA = SETTINGS[:order] || ("x" * (SETTINGS[:payload] - '[100000,""]'.size))
+# These jobs fill the slots while a backlog is submitted.
+GATED = SETTINGS[:warmUp]...(SETTINGS[:warmUp] + (SETTINGS[:backlog] ? SETTINGS[:slots] : 0))
 $stdout.sync = true
 
 # Counts in the worker how often each job has run, and how many at once.
@@ -16,6 +18,7 @@ module Tally
   @running = @at_once = 0
 
   def self.simulate_and_count_run(number)
+    sleep 0.01 while GATED.cover?(number) && !File.exist?(SETTINGS[:gate])
     @runs[number] += 1
     @at_once = [@at_once, @running += 1].max
     sleep SETTINGS[:sleepMs] / 1000.0 if SETTINGS[:sleepMs].positive?
@@ -47,7 +50,7 @@ end
 # has no line for each job here.
 module OnSidekiq
   def self.load
-    ENV["REDIS_URL"] = "redis://127.0.0.1:#{SETTINGS[:redis]}"
+    ENV["REDIS_URL"] = "redis://127.0.0.1:#{SETTINGS[:redis] || 0}"
     require ROLE == "work" ? "sidekiq/cli" : "sidekiq"
     Sidekiq.logger.level = Logger::WARN
     Sidekiq::Job
@@ -63,11 +66,19 @@ module OnSidekiq
   end
 end
 
+# Sidekiq's jobs and command, on muster.
+module Unchanged
+  def self.load = OnSidekiq.load.tap { require "muster/sidekiq" }
+  def self.done?(count) = OnMuster.done?(count)
+  def self.work = OnSidekiq.work
+end
+
 if SETTINGS[:rails]
   require "rails"
   require "active_job/railtie"
 end
-SYSTEM = { "muster" => OnMuster, "sidekiq" => OnSidekiq }.fetch(SETTINGS[:system])
+SYSTEM = { "muster" => SETTINGS[:unchanged] ? Unchanged : OnMuster,
+           "sidekiq" => OnSidekiq }.fetch(SETTINGS[:system])
 PLAIN_JOB = SYSTEM.load
 
 if SETTINGS[:rails]
@@ -78,7 +89,7 @@ if SETTINGS[:rails]
     config.cache_classes = true
     config.logger = Logger.new(nil)
     config.secret_key_base = "or Rails would write one to a file"
-    config.active_job.queue_adapter = SETTINGS[:system].to_sym
+    config.active_job.queue_adapter = SYSTEM == OnMuster ? :muster : :sidekiq
   end
   Application.initialize!
 
@@ -100,13 +111,11 @@ else
   end
 end
 
-# Submits these jobs, and returns when the server knows that all have run.
-def submit_and_wait(numbers)
+def submit(numbers)
   numbers.each_slice(SETTINGS[:batch]) do |slice|
     lists = slice.map { [_1, DATA] }
     SETTINGS[:batch] == 1 ? EmptyJob.perform_async(*lists.first) : EmptyJob.perform_bulk(lists)
   end
-  wait_until_done(numbers.end)
 end
 
 def wait_until_done(count)
@@ -123,7 +132,8 @@ end
 
 def time_jobs_to_completion(numbers)
   began = now
-  submit_and_wait(numbers)
+  SETTINGS[:backlog] ? File.write(SETTINGS[:gate], "") : submit(numbers)
+  wait_until_done(numbers.end)
   { jobs: numbers.size, seconds: now - began }
 end
 
@@ -147,9 +157,11 @@ when "work"
   SYSTEM.work
 else
   jobs, warm_up = SETTINGS.values_at(:jobs, :warmUp)
-  submit_and_wait(0...warm_up)
-  print_and_await_reply "warm"
+  submit(0...warm_up)
+  wait_until_done(warm_up)
   numbers = warm_up...(warm_up + jobs)
+  submit(numbers) if SETTINGS[:backlog]
+  print_and_await_reply "warm"
   pauses = SETTINGS[:pauseMs].positive?
   result = pauses ? time_submits_after_pauses(numbers) : time_jobs_to_completion(numbers)
   print_and_await_reply JSON.generate(result)

@@ -118,7 +118,9 @@ def pair(language, name, what, jobs, callers, batch, slots=200, sleep_ms=0, unit
                    f"callers: {callers}; jobs in a call: {batch}; slots: {slots}", unit=unit,
                    on_library=load, beside=beside, server="redis-server" if system == peer else "")
     peer = on_library.LANGUAGES[language].peer
-    found = [run("muster", jobs[0], beside=f"{name}-{peer}"), run("muster", jobs[0], OLDER)]
+    found = [run("muster", jobs[0], beside=f"{name}-{peer}")]
+    if "unchanged" not in details:
+        found.append(run("muster", jobs[0], OLDER))
     if "pause_ms" in details:
         found.append(run("muster", jobs[0], "-spool", "each second", f"{name}-{peer}", spool=True))
     for count in jobs[1:]:
@@ -162,6 +164,12 @@ LIBRARY_RUNS = {
               rails=True),
         *pair("ruby", "ten-slots", "a Rails worker with ten slots", (200, 200), 1, 1000, 10, 200,
               "MB", rails=True),
+        *pair("ruby", "unchanged-backlog", "unchanged: a backlog", (30_000, 30_000), 1, 1000, 10,
+              unchanged=True, backlog=True),
+        *pair("ruby", "unchanged-orders", "unchanged: a backlog of 1 KB orders", (15_000, 15_000),
+              1, 1000, 10, order_bytes=1000, unchanged=True, backlog=True),
+        *pair("ruby", "unchanged-memory", "unchanged: a Rails worker, ten slots", (200, 200), 1,
+              1000, 10, 200, "MB", rails=True, unchanged=True),
     ),
     "python": (
         *pair("python", "bulk", "empty jobs, 1,000 in a call", (60_000, 3_000), 1, 1000, 10),
