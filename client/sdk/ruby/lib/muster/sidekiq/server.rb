@@ -57,7 +57,7 @@ module Muster
         @cli = cli
         Checks.check_plugins
         Checks.check_fetch
-        warn_of_short_drain
+        check_worker if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # not over TCP
         MAJOR >= 7 ? read_capsules(*Sidekiq.capsules) : read_settings(Sidekiq.settings)
         Muster.config.queues = @weights.keys
       end
@@ -108,9 +108,11 @@ module Muster
         queue.tap { @weights[queue] = 1 }
       end
 
-      def warn_of_short_drain
+      def check_worker
         wanted = Sidekiq.settings[:timeout].to_i
-        given = ENV.fetch("MUSTER_DRAIN_TIMEOUT_MS") { return }.to_i / 1000
+        given = ENV.fetch("MUSTER_DRAIN_TIMEOUT_MS") do
+          raise Error, "muster/sidekiq needs muster-worker 0.3.0 or newer"
+        end.to_i / 1000
         return if given >= wanted
 
         warn "muster: Sidekiq's timeout is #{wanted} s, but jobs are stopped after #{given} s; " \
