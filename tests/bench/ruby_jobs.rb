@@ -118,8 +118,9 @@ def submit(numbers)
   end
 end
 
+# A backlog takes seconds, and each question takes processor time from it.
 def wait_until_done(count)
-  sleep 0.01 until SYSTEM.done?(count)
+  sleep(SETTINGS[:backlog] ? 0.1 : 0.01) until SYSTEM.done?(count)
 end
 
 def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
