@@ -151,8 +151,13 @@ class Leaving(SidekiqCase):
 
     def test_the_guide_for_unchanged_classes(self) -> None:
         self.make_rails_application()
+        self.assertIn('put `require "muster/sidekiq"`',
+                      self.run_to_end("bundle", "exec", "sidekiq", status=1, MUSTER_CHANNEL="3"))
         self.write_file("config/initializers/muster.rb", find_block('require "muster/sidekiq"'))
         self.write_file("app/jobs/sync_job.rb", find_block("sidekiq_options muster:"))
+        self.write_file("app/models/unused.rb", "class Unused < MissingGem; end")
+        shop = self.folder / "app/jobs/shop.rb"  # without muster's own jobs, no eager load is due
+        shop.write_text(shop.read_text().replace("Muster::Job", "Muster.const_get(:Job)"))
         self.start_muster(find_block("-- bundle exec sidekiq"))
         self.run_ruby(FIRST_MAIL + find_block("perform_async(42)") + find_block("Schedules.sync") +
                       'Muster.api("POST", "schedules/report/trigger"); SyncJob.perform_async(42)')

@@ -50,6 +50,9 @@ class Compared(SidekiqCase):
         self.assertEqual({json.loads(note)[0] for note in different}, documented_differences(),
                          "".join(f"\nRedis {redis[note]}, muster {muster[note]}: {note}"
                                  for note in different))
+        self.assertEqual([self.notes(topic) for topic in ("each", "client_middleware")],
+                         [[[[["in 8000"], ["in 9000"], ["in 7000"]]]], [[]]])
+        self.assertEqual(self.notes("on(:shutdown)"), [[1]])
 
     def test_the_installed_sidekiq(self):
         self.compare(newer=False)

@@ -93,7 +93,7 @@ class Counted(Kills, SidekiqCase):
         plain = self.start(*SIDEKIQ, *FLAGS)
         wait_for(lambda: self.count_in_muster("ready") == 2, "the due jobs are in muster")
         self.assertEqual(self.await_notes("done"), [[3]])
-        self.assertIn("only works off Redis", plain.log())
+        self.assertIn("gets no new jobs", plain.log())
         self.start_on_muster(*FLAGS)
         self.await_notes("done", 3)
         self.assertEqual(self.retry_counts(), {1: [0, 1], 2: [0], 3: [0]})
@@ -111,7 +111,7 @@ class Counted(Kills, SidekiqCase):
         self.start_on_muster(*FLAGS, "-q", "dying")
         wait_for(lambda: self.count_in_muster("parked"), "a job is dead")
         self.muster("pause", "a/b")
-        self.run_ruby("""def (Muster::Sidekiq::API).change(_, jobs) = jobs.size == 3 && exit!(0)
+        self.run_ruby("""def (Muster::Sidekiq::API).remove(jobs) = jobs.size == 3 && exit!(0)
             Muster::Sidekiq::MoveBack.new.call; abort""")  # ends between Redis and muster
         said = self.run_to_end(*BACK, status=1)
         for words in "5 moved to Redis, 2 still in muster", "without --hide", "its batch":

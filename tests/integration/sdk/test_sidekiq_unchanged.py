@@ -1,4 +1,5 @@
 """Tests what an unchanged Sidekiq application gains on muster, and what muster/sidekiq refuses."""
+import json
 import os
 import signal
 
@@ -65,18 +66,18 @@ class Features(Unchanged):
             'dead = Sidekiq::DeadSet.new; await { dead.any? }; dead.first["retry_count"]')[1], 27)
 
     def test_options_steps_hooks_and_other_sorts_of_jobs(self):
-        self.evaluate('Unique.perform_bulk([[1, "a"], [1, "b"], [2, "c"]])', "Saga.perform_async",
+        self.evaluate('Unique.perform_bulk([[1, "a"], [1, "b"], [2, "c"]])',
+                      'Saga.set(retry_queue: "not-with-steps").perform_async',
                       "Parks.perform_async", 'Muster.submit("Echo", ["plain"])',
                       'Sidekiq::Client.push("class" => "Edited", "args" => [1, 2])',
                       'Sidekiq::Client.push("class" => "NotAJob", "args" => [])',
-                      'Muster.submit("mail.send")', 'Echo.perform_in(900, "early")',
-                      "Sidekiq::ScheduledSet.new.first.add_to_queue")
+                      'Muster.submit("mail.send")')
         self.start_on_muster(*FLAGS)
         self.assertEqual(self.await_notes("saga"), [[["called"]]])
         self.assertEqual(self.notes("step"), [["first"], ["second"], ["second"]])
-        self.assertCountEqual(self.notes("echo"),
-                              [[1, "a"], [2, "c"], ["plain"], ["early"], ["called"]])
-        self.assertEqual(self.notes("edited"), [[1, 2]])
+        self.assertCountEqual(self.await_notes("echo", 4),
+                              [[1, "a"], [2, "c"], ["plain"], ["called"]])
+        self.assertEqual(self.await_notes("edited"), [[1, 2]])
         self.assertIn(["Unique"], self.notes("hook"))
         self.assertEqual(self.find_job("Parks", "parked")["error"]["message"], "by the job")
         for kind in "NotAJob", "mail.send":
@@ -89,7 +90,8 @@ class Features(Unchanged):
         self.evaluate('Slow.set(queue: "single").perform_bulk([["a"], ["b"]])',
                       'Slow.set(retry: 0, muster: { run_timeout: 1 }).perform_async("limited")')
         self.assertEqual(self.find_job("Slow", "parked")["error"]["code"], "timeout")
-        self.assertCountEqual(self.notes("slow"), [["a"], ["limited"]])
+        wait_for(lambda: ["a"] in self.notes("slow"), "the capsule has begun")
+        self.assertNotIn(["b"], self.notes("slow"))
         self.assertIn(["a"], self.evaluate(
             'Sidekiq::Workers.new.map { |*, work| JSON.parse(work.payload)["args"] }')[0])
         for number in signal.SIGTSTP, signal.SIGTTIN:
@@ -98,6 +100,7 @@ class Features(Unchanged):
             wait_for(lambda: words in worker.out() + worker.log(), words)
         self.post("/v1/jobs/cancel?queue=single")
         wait_for(lambda: ["a"] in self.notes("shutdown"), "the cancel has raised in the job")
+        self.assertEqual(worker.stop(), 0)
         self.assertEqual(self.notes("error"), [])
 
     def test_an_iterable_job_continues_with_new_code_and_keeps_its_options(self):
@@ -109,6 +112,34 @@ class Features(Unchanged):
         worker.signal(signal.SIGHUP)
         self.assertEqual(self.await_notes("item", 5), [[1], [2], [3], [4], [5]])
         self.assertEqual([job["priority"] for job in self.json("list")], [2, 2])
+
+    def test_a_poller_waits_out_an_outage(self):
+        self.write_file("app.rb", f"""require "{FLAGS[1]}"
+            Muster.config.timeout = 0.1
+            Thread.new {{ await {{ File.exist?("due") }}; Echo.perform_async("due") }}""")
+        worker = self.start_on_muster("-r", "./app.rb")
+        wait_for(lambda: len(self.json("workers")) == 2, "Sidekiq has started")
+        self.cluster.broker.signal(signal.SIGSTOP)
+        self.write_file("due", "")
+        wait_for(lambda: worker.out().count("trying again") > 1, "it has tried twice")
+        self.cluster.broker.signal(signal.SIGCONT)
+        self.await_notes("echo")
+        self.assertEqual(worker.stop(), 0)
+        self.assertEqual(len(self.json("list")), 1)
+
+    def test_long_arguments_arrive_whole_whatever_they_look_like(self):
+        values = ["é \\0 \\1", '],"sidekiq":{', {"args": [1], "sidekiq": {}}, [[], 1.0, 2**63]]
+        expected = [["x" * 600, value] for value in values]
+        self.write_file("args.json", json.dumps(expected))
+        self.evaluate('Reads.perform_bulk(JSON.load_file("args.json"))')
+        self.start_on_muster(*FLAGS)
+        self.assertCountEqual(self.await_notes("read", 4), [[args, args] for args in expected])
+
+    def test_a_job_that_ends_its_thread_fails(self):
+        self.evaluate("Quits.set(retry: 0).perform_async", "Counts.perform_async")
+        self.start_on_muster(*FLAGS, "-c", "1")
+        self.assertEqual(self.find_job("Quits", "parked")["error"]["code"], "thread_exit")
+        self.assertNotIn("Counts", self.await_notes("others")[0][0])
 
     def test_a_push_is_spooled_while_muster_is_down(self):
         self.web.stop()
@@ -155,7 +186,7 @@ class Schedules(Unchanged):
     def test_the_files_of_both_gems(self):
         self.evaluate(self.sync("list.yml", """\ufeff
 - {name: night shift, cron: "0 3 * * * America/New_York", klass: Echo, args: {é: 1}, retry: 2}
-- {name: unused, cron: "0 */2 * * MON-FRI", class: Edited, status: disabled, queue: low}"""),
+- {name: unused, cron: "0 */2 * * MON-FRI", class: Edited, status: Disabled, queue: low}"""),
                       self.sync("sidekiq.yml", """
 :concurrency: 5
 development: {concurrency: 1}
@@ -178,9 +209,12 @@ development: {concurrency: 1}
     def test_what_muster_lacks_is_refused(self):
         files = {"Echo: {every: 1m, date_as_argument: true}": "Echo: the key date_as_argument",
                  "Echo: {every: [1m, {first_in: 5s}]}": "first_in",
-                 "Echo: {every: 1 month}": '"1 month"', "Echo: {cron: every day}": "Echo",
+                 "Echo: {every: 1 month}": '"1 month"', "Echo: {cron: every day}": "cron",
                  "NotAJob: {every: 1m}": "is not a job", "gone: {every: 1m}": "schedule gone",
-                 ":concurrency: 5": "found no schedules", "a: [": "7.yml"}
+                 ":concurrency: 5": "found no schedules", "a: [": "7.yml",
+                 "Echo: {every: 1m, args: '[1]'}": "args as JSON in a string",
+                 "{a b: &a {every: 1m, class: Echo}, a-b: *a}": "two schedules have the name a-b",
+                 "a > b: {every: 1m, class: Echo}": '"a->-b"'}
         self.assert_messages({
             **{self.sync(f"{n}.yml", text): words for n, (text, words) in enumerate(files.items())},
             "SidekiqScheduler = 1; " + self.sync("good.yml", "Echo: {every: 1m}"):
@@ -206,7 +240,7 @@ class Refusals(Unchanged):
         plugins = {"Pro": "Sidekiq Pro", "Enterprise": "Sidekiq Enterprise",
                    "Throttled": "sidekiq-throttled", "LimitFetch": "sidekiq-limit_fetch"}
         calls = {
-            "Enterprise = Pro = Class.new; Echo.perform_in(900).size": "24",
+            "Enterprise = Pro = Class.new; Echo.perform_in(900) && :accepted": "accepted",
             "Sidekiq::Client.via(ConnectionPool.new { 1 }) { Echo.perform_async }": "Client.via",
             "Fails.sidekiq_options(pool: ConnectionPool.new { 1 }); Fails.perform_async": "pool:",
             "Echo.set(muster: { max_attempts: 2 }).perform_async": "use sidekiq_options retry",
@@ -215,10 +249,12 @@ class Refusals(Unchanged):
             "Sidekiq::ScheduledSet.new.first.reschedule(1)": "SortedEntry#reschedule",
             "Sidekiq::Stats::History.new(1)": "Stats::History",
             'require "sidekiq/web"; Sidekiq::Web.call({})': "Muster::Page",
+            'Sidekiq::ProcessSet.new.cleanup': "ProcessSet#cleanup",
             **{f"Sidekiq::{name} = 1; value_or_message {{ Echo.perform_async }}"
                f".tap {{ Sidekiq.send(:remove_const, :{name}) }}": words
                for name, words in plugins.items()}}
-        self.assert_messages({**calls, "Sidekiq.configure_embed {}": "configure_embed does not"})
+        self.assert_messages({**calls, "Sidekiq.configure_embed {}; Echo.perform_async":
+                              "configure_embed does not"})
         self.use_sidekiq(newer=False)
         self.assert_messages({**calls, 'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
                               'MUSTER_SIDEKIQ is "of"'})

@@ -31,7 +31,7 @@ end
 # Client middleware, which adds more than muster's `meta` would hold.
 class Stamp
   def call(_class, job, *)
-    note("client_middleware") if job["args"] == ["in"]
+    note("client_middleware") if job["class"] == "Fails"
     job["stamp"] ||= "x" * 2000
     yield unless job["args"] == ["veto"]
   end
@@ -77,12 +77,17 @@ class Fails
     note("exhausted", job.values_at("queue", "args", "retry_count", "error_message"), error.class)
   end
 
-  def perform(*) = raise(IOError, self.class.name)
+  def perform(*)
+    note("left in the thread") if Thread.current[:tenant]
+    Thread.current[:tenant] = 1
+    raise IOError, self.class.name
+  end
 end
 
 # Runs until Sidekiq stops.
 class Slow < Echo
   def perform
+    note("slow")
     sleep
   rescue Sidekiq::Shutdown
     note("ensure")
@@ -159,10 +164,14 @@ def read_queues
   queue = Sidekiq::Queue.all.find { _1.name == "unserved" }
   await { queue.latency.positive? }
   note("queue", queue.size, queue.paused?, queue.map { describe(_1) })
+end
+
+def read_stats
   stats = Sidekiq::Stats.new
   note("stats", stats.queues.first, stats.default_queue_latency.to_f,
        %i[enqueued scheduled_size retry_size dead_size processes_size].map { stats.send(_1) })
-  note("processes", Sidekiq::ProcessSet.new.map { [_1["queues"], _1["concurrency"], _1.stopping?] })
+  note("json", JSON.parse(stats.to_json)["stats"]["enqueued"])
+  note("processes", Sidekiq::ProcessSet.new.map { [_1.queues, _1["concurrency"]] })
 end
 
 def clear_all
@@ -182,8 +191,10 @@ if $PROGRAM_NAME == __FILE__
   dead = submit_failures
   await { Sidekiq::DeadSet.new.size == dead && Sidekiq::RetrySet.new.size == 1 }
   await { notes("echo").size == 9 && notes("exhausted").grep(/NotDead/).any? }
+  await { notes("slow").any? && notes("context").any? && notes("death").grep(/NoRetry/).any? }
   read_sets
   read_queues
+  read_stats
   clear_all
   submit_beyond_limits
 end

@@ -38,6 +38,9 @@ end
 Unique = Class.new(Echo) { sidekiq_options muster: { unique_key: ->(id, *) { id }, priority: 1 } }
 Parks = Class.new(Echo) { def perform = raise(Muster::Park, "by the job") }
 Fails = Class.new(Echo) { def perform(*) = raise(IOError, "no luck") }
+Reads = Class.new(Echo) { def perform(*args) = note("read", args, Muster.current_run.args["args"]) }
+Quits = Class.new(Echo) { def perform = Thread.exit }
+Counts = Class.new(Echo) { def perform = note("others", Sidekiq::Workers.new.to_a.inspect) }
 NotAJob = Class.new { def initialize = note("instantiated") }
 
 # A class that has left Sidekiq.

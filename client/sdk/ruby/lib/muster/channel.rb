@@ -20,7 +20,7 @@ module Muster
 
     def remote? = @socket.is_a?(TCPSocket)
 
-    # Yields each message until the channel closes.
+    # Yields each line until the channel closes.
     def each
       rest = String.new
       part = String.new
@@ -29,7 +29,7 @@ module Muster
         next unless part.include?("\n")
 
         *lines, rest = rest.split("\n", -1)
-        lines.each { yield JSON.parse(_1.force_encoding(Encoding::UTF_8)) unless _1.strip.empty? }
+        lines.each { yield _1.force_encoding(Encoding::UTF_8) unless _1.strip.empty? }
       end
     end
 

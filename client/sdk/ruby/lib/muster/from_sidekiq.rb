@@ -23,13 +23,13 @@ module Muster
 
     # Moves all jobs and prints a summary. Returns whether every job could be moved.
     def call(dead_file)
-      unchanged? ? Sidekiq.on_redis { move_all(dead_file) } : move_all(dead_file)
+      keeps_sidekiq? ? Sidekiq.on_redis { move_all(dead_file) } : move_all(dead_file)
     end
 
     private
 
     # Whether the application runs its Sidekiq jobs unchanged, with muster/sidekiq.
-    def unchanged? = Muster.const_defined?(:Sidekiq, false)
+    def keeps_sidekiq? = Muster.const_defined?(:Sidekiq, false)
 
     def move_all(dead_file)
       if ::Sidekiq::ProcessSet.new.size.positive?
@@ -99,7 +99,7 @@ module Muster
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
       options = Options.normalize(queue: job["queue"], spool: false, at: at&.to_f)
-      if unchanged? # its jid may have moved before, and come back
+      if keeps_sidekiq? # its jid may have moved before, and come back
         key = "sidekiq/#{Digest::SHA256.hexdigest(payload)}"
         return Sidekiq::Envelope.build_submission(job.except("at"), **options, idempotency_key: key)
       end

@@ -184,7 +184,8 @@ module Muster
     end
 
     def unreachable_failure(url, http, error)
-      hint = "; start `muster dev`, or set MUSTER_URL" if url == Config::DEFAULT_URL
+      program = Muster.runner ? "muster" : "`muster dev`"
+      hint = "; start #{program}, or set MUSTER_URL" if url == Config::DEFAULT_URL
       Failure.new("no answer from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}",
                   code: "unreachable", temporary: true,
                   in_doubt: http.started? && NOT_SENT.none? { error.is_a?(_1) })

@@ -8,7 +8,7 @@ module Muster
     # A hook that runs jobs as Rails runs requests.
     module Executor
       def self.run(run)
-        return yield if run.foreign?
+        return yield if run.by_runner?
 
         raised = nil
         ::Rails.application.reloader.wrap do
@@ -28,6 +28,9 @@ module Muster
     config.after_initialize do
       Muster.booting = false
       Muster.start_spool
+      if File.basename($PROGRAM_NAME) == "sidekiq" && ENV.key?("MUSTER_CHANNEL") && !Muster.runner
+        abort 'muster: put `require "muster/sidekiq"` into config/initializers/muster.rb'
+      end
     end
 
     ActiveSupport.on_load(:active_job) { require "muster/active_job" }
@@ -43,13 +46,22 @@ module Muster
     end
 
     Muster.before_work do
-      app = ::Rails.application
-      app.eager_load!
-      app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
-      pretest_reloads_in_fork(app) if DevSources.wanted?
+      eager_load(::Rails.application) if !Muster.runner || own_jobs?
       ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
       warn_of_small_pool if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
+    end
+
+    def self.eager_load(app)
+      app.eager_load!
+      app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
+      pretest_reloads_in_fork(app) if DevSources.wanted?
+    end
+
+    # Sidekiq loads a class when its job comes, so its applications may have files that cannot load.
+    def self.own_jobs?
+      files = Dir.glob("{app,config,lib}/**/*.rb", base: ::Rails.root)
+      files.any? { ::Rails.root.join(_1).binread.match?(/Muster::Job|queue_adapter.*muster/) }
     end
 
     # Under `muster dev`, the previous version runs while the new one does not start. Rails cannot

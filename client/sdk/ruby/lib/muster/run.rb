@@ -1,17 +1,18 @@
 # frozen_string_literal: true
 
-require_relative "run/foreign"
+require_relative "run/for_runner"
 require_relative "run/interrupts"
 
 module Muster
   # One attempt of a job, as its handler sees it.
   class Run
-    include Foreign
+    include ForRunner
     include Interrupts
 
     MAX_TEXT = 65_536 # muster keeps no more of a log
     MAX_REASON = 240 # characters; this fits the smallest max-payload
     MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
+    LIBRARY_FRAME = %r{\A\tfrom (#{Regexp.escape(__dir__)}|.*/sidekiq-[\d.]+/lib/)}
 
     # Where Muster.logger writes.
     module LogDevice
@@ -89,7 +90,7 @@ module Muster
     def save_checkpoint(value)
       raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
 
-      @has_saved_checkpoint = true
+      @saved_checkpoint = value
       send_report(checkpoint: check_storable(value, "checkpoint", symbol_keys: false))
     end
 
@@ -131,7 +132,7 @@ module Muster
       @lock.synchronize do
         @stop_reason = reason
         @wakeup&.broadcast
-        raise_in_foreign_job
+        raise_stop_exception
       end
     end
 
@@ -166,7 +167,7 @@ module Muster
     end
 
     def call_handler
-      result = interruptibly { foreign? ? Muster.runner.perform(self) : handler.call(args, self) }
+      result = interruptibly { by_runner? ? Muster.runner.perform(self) : handler.call(args, self) }
       check_stop! if seen_stop?
       @steps&.close # may still raise
       @has_result = true
@@ -208,7 +209,7 @@ module Muster
 
     def format_backtrace(error)
       lines = Values.to_utf8(error.full_message(highlight: false, order: :top)).lines
-      [lines.first, *lines.drop(1).grep_v(/\A\tfrom #{Regexp.escape(__dir__)}/o)].join.chomp
+      [lines.first, *lines.drop(1).grep_v(LIBRARY_FRAME)].join.chomp
     end
 
     def truncate(text, size = MAX_TEXT) = Values.to_utf8(text)[0, size]

@@ -18,7 +18,7 @@ module Muster
 
     class << self
       def run(run)
-        return yield if run.foreign? || !::Sentry.initialized?
+        return yield if run.by_runner? || !::Sentry.initialized?
 
         with_job_scope(run) do
           yield

@@ -19,12 +19,12 @@ module Muster
     BEFORE_6_5 = Gem::Version.new(::Sidekiq::VERSION) < Gem::Version.new("6.5")
     CONFIG = MAJOR >= 7 ? ::Sidekiq.default_configuration : ::Sidekiq
     # Whether this is a `sidekiq` command that muster has started.
-    UNDER_MUSTER = ::Sidekiq.server? && ENV.key?("MUSTER_CHANNEL")
+    UNDER_MUSTER = ::Sidekiq.server? ? ENV.key?("MUSTER_CHANNEL") : false
 
     class << self
       # Whether new jobs go to muster rather than to Redis, or to Sidekiq's test modes.
       def enabled?
-        return false if Thread.current[:muster_sidekiq_on_redis]
+        return false if Thread.current.thread_variable_get(:muster_on_redis)
         return false if defined?(::Sidekiq::Testing.enabled?) && ::Sidekiq::Testing.enabled?
 
         default = UNDER_MUSTER || Muster.fake? || environment != "test"
@@ -33,15 +33,16 @@ module Muster
 
       # Within the block, this thread's new jobs and calls of Sidekiq's API go to Redis.
       def on_redis
-        outer = Thread.current[:muster_sidekiq_on_redis]
-        Thread.current[:muster_sidekiq_on_redis] = true
+        outer = Thread.current.thread_variable_get(:muster_on_redis)
+        Thread.current.thread_variable_set(:muster_on_redis, true)
         yield
       ensure
-        Thread.current[:muster_sidekiq_on_redis] = outer
+        Thread.current.thread_variable_set(:muster_on_redis, outer)
       end
 
-      # Whether this is a `sidekiq` command that works off the jobs in Redis.
-      def plain_server? = !UNDER_MUSTER && ::Sidekiq.server? && ::Sidekiq::CLI.instance.launcher
+      # Whether this is a `sidekiq` command that takes its jobs from Redis.
+      def plain_server? = !UNDER_MUSTER && launcher
+      def launcher = ::Sidekiq.server? && ::Sidekiq::CLI.instance.launcher
 
       def settings = BEFORE_6_5 ? ::Sidekiq.options : CONFIG
       def capsules = MAJOR >= 7 ? [CONFIG.default_capsule] | CONFIG.capsules.values : []
@@ -63,6 +64,7 @@ module Muster
     require_relative "sidekiq/api"
     require_relative "sidekiq/server" if UNDER_MUSTER
     Muster.runner = self
-    Checks.watch_for_misuse
+    Checks.check_at_startup
+    Checks.refuse_web
   end
 end

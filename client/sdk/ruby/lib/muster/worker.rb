@@ -26,7 +26,7 @@ module Muster
       end
       @channel = Channel.new(build_hello)
       drain_on_sigterm unless @channel.remote?
-      @channel.each { on_message(_1) }
+      @channel.each { on_message(parse_line(_1)) }
     ensure
       # The stop hooks are skipped if jobs still run: the worker is gone, or about to kill us.
       started.each { call_stop_hook(_1) } if idle?
@@ -35,6 +35,7 @@ module Muster
     private
 
     def idle? = @lock.synchronize { @runs.empty? }
+    def parse_line(text) = JSON.parse(text)
     def drain = @draining = true
 
     def call_stop_hook(hook)
@@ -93,6 +94,10 @@ module Muster
       return if running <= @threads
 
       @threads += 1
+      start_thread
+    end
+
+    def start_thread
       thread = Thread.new { perform_ready_runs while @wakeups.pop }
       thread.abort_on_exception = true
     end
@@ -120,8 +125,17 @@ module Muster
       end
     end
 
+    # Returns the answer.
     def perform_and_answer(run)
-      answer = run.perform
+      run.perform.tap { send_answer(run, _1) }
+    ensure
+      if Thread.current.status == "aborting" && Thread.main.alive?
+        start_thread
+        send_answer(run, error: { code: "thread_exit", message: "the job has ended its thread" })
+      end
+    end
+
+    def send_answer(run, answer)
       @lock.synchronize { @runs.delete(run.token) }
       @channel.write_batched({ token: run.token, **answer }, more: !@ready.empty?)
     end

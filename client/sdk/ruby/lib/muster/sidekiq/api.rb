@@ -5,9 +5,10 @@ require "sidekiq/api"
 module Muster
   module Sidekiq
     # The common calls of Sidekiq's API, on muster's jobs. Sizes count all jobs, but only those of
-    # Sidekiq are listed and deleted. The other calls raise, since Redis would answer "no jobs".
+    # Sidekiq are listed. The other calls raise, since Redis would answer "no jobs".
     module API
       PAGE = 500 # jobs
+      REMOVALS = { "parked" => "delete", "scheduled" => "cancel", "ready" => "cancel" }.freeze
 
       class << self
         def enabled? = Sidekiq.enabled? && !Sidekiq.plain_server?
@@ -23,16 +24,18 @@ module Muster
 
           loop do
             jobs = Muster.backend.list_jobs(filter, PAGE)
-            jobs.select { Envelope.sidekiq_job?(_1) }.each(&block)
+            jobs.select { Job.from_sidekiq?(_1.args) }.each(&block)
             break if jobs.size < PAGE
 
             filter[filter.key?(:after) ? :after : :before] = jobs.last.id
           end
         end
 
-        # Calls "cancel", "delete" or "retry" for these jobs.
-        def change(action, jobs)
-          jobs.each_slice(PAGE) { Muster.api("POST", "jobs/#{action}", { ids: _1.map(&:id) }) }
+        # Removes jobs, which all have the same state.
+        def remove(jobs)
+          jobs.each_slice(PAGE) do |page|
+            Muster.api("POST", "jobs/#{REMOVALS[page.first.state]}", { ids: page.map(&:id) })
+          end
           true
         end
       end
@@ -47,40 +50,43 @@ module Muster
 
         # From Sidekiq 7 on, a set returns the number of jobs that it has deleted.
         def delete
-          deleted = change("parked" => "delete", "scheduled" => "cancel", "ready" => "cancel")
-          MAJOR >= 7 && @job.state != "ready" ? [deleted].count(true) : deleted
+          return remove if MAJOR < 7 || @job.state == "ready"
+
+          remove ? 1 : 0
         end
 
-        def retry = change("parked" => "retry", "scheduled" => "run-now")
-        alias add_to_queue retry
-        API.refuse_methods(self, "SortedEntry", %i[reschedule kill])
+        API.refuse_methods(self, "SortedEntry", %i[reschedule kill retry add_to_queue])
 
         private
 
         # Returns false if the job has started or ended since it was listed.
-        def change(actions_by_state)
-          action = actions_by_state[Muster.find(@job.id).state] or return false
-          Muster.api("POST", "jobs/#{@job.id}/#{action}") && true
+        def remove
+          action = REMOVALS[Muster.find(@job.id).state] or return false
+          Muster.api("POST", "jobs/#{@job.id}/#{action}")
+          true
         rescue Error => e
-          %w[not_found wrong_state].include?(e.code) ? false : raise
+          %w[not_found gone wrong_state].include?(e.code) ? false : raise
         end
       end
 
-      # The figures of all queues, or of one, as they are when this is made.
+      # A snapshot of the figures of all queues, or of one.
       class Stats
         COUNTS = { processed: %w[completed failed], failed: %w[failed], enqueued: %w[ready blocked],
                    dead_size: %w[parked], workers_size: %w[running] }.freeze
+        FIGURES = COUNTS.keys + %i[retry_size scheduled_size processes_size default_queue_latency]
 
         def initialize(queue = nil, rows = Muster.api("GET", "queues"))
           @rows = queue ? rows.select { _1["queue"] == queue } : rows
         end
 
         COUNTS.each { |name, keys| define_method(name) { @rows.sum { _1.values_at(*keys).sum } } }
+        # muster's count of failing jobs includes those whose retry is due, so this may be too high.
         def retry_size = @rows.sum { _1.values_at("failing", "scheduled").min }
         def scheduled_size = @rows.sum { _1["scheduled"] } - retry_size
         def processes_size = ProcessSet.new.size
         def default_queue_latency = Stats.new("default", @rows).latency
         def latency = @rows.map { _1["oldest_waiting_s"] }.max || 0
+        def as_json(*) = { "stats" => FIGURES.to_h { [_1.name, send(_1)] } }
         def paused? = @rows.any? { _1["paused"] }
 
         def queues
@@ -94,7 +100,8 @@ module Muster
         include Enumerable
 
         def each = block_given? ? jobs.each { yield Entry.new(_1) } : to_enum
-        def clear = API.change("cancel", jobs)
+        def clear = API.remove(jobs)
+        def as_json(*) = { name: }
 
         # muster's search is faster, but finds nothing in args if `muster web` hides any.
         def find_job(jid)
@@ -118,18 +125,19 @@ module Muster
 
         def initialize(name = "default")
           super()
-          @name = name.to_s
+          @name = Options.to_name(name, "the queue")
         end
 
         def size = Stats.new(name).enqueued
         def latency = Stats.new(name).latency
         def paused? = Stats.new(name).paused?
+        def jobs(**filter) = blocked_jobs(**filter) + list("ready", queue: name, **filter)
+        def blocked_jobs(**filter) = list("scheduled", queue: name, **filter).reject(&:run_at)
 
-        def jobs(**filter)
-          return [] unless Options::NAME.match?(name)
-
-          list("scheduled", queue: name, **filter).reject(&:run_at) +
-            list("ready", queue: name, **filter)
+        # A cancel by IDs would stop the jobs that start meanwhile.
+        def clear
+          API.remove(blocked_jobs)
+          Muster.api("POST", "jobs/cancel?queue=#{name}&state=ready")
         end
       end
 
@@ -144,15 +152,13 @@ module Muster
       class RetrySet < JobSet
         def name = "retry"
         def size = Stats.new.retry_size
-        def retry_all = API.change("retry", jobs)
         def jobs(**filter) = list("scheduled", failing: true, **filter).select(&:run_at)
       end
 
       # The parked jobs.
-      class DeadSet < RetrySet
+      class DeadSet < JobSet
         def name = "dead"
         def size = Stats.new.dead_size
-        def clear = API.change("delete", jobs)
         def jobs(**filter) = list("parked", **filter)
       end
 
@@ -161,7 +167,12 @@ module Muster
         include Enumerable
 
         def size = Stats.new.workers_size
-        def each(&block) = API.each_job(state: "running").map { build_row(_1) }.reverse.each(&block)
+
+        # The caller could not recognize its own job, and Redis would list it only after a while.
+        def each(&block)
+          others = API.each_job(state: "running").reject { _1.id == Muster.current_run&.id }
+          others.reverse.map { build_row(_1) }.each(&block)
+        end
 
         private
 
@@ -174,33 +185,21 @@ module Muster
         end
       end
 
-      # A worker that runs Sidekiq's jobs.
-      class Process < ::Sidekiq::Process
-        KEYS = { "name" => "identity", "host" => "hostname", "pid" => "pid", "queues" => "queues",
-                 "slots" => "concurrency", "running" => "busy" }.freeze
-
-        def initialize(worker)
-          quiet = worker["drained"] || worker["state"] == "draining"
-          fields = worker.slice(*KEYS.keys).transform_keys(KEYS)
-          super(fields.merge("beat" => Time.now.to_f, "quiet" => quiet.to_s))
-        end
-
-        def [](key) = super || API.refuse("Process#[#{key.inspect}]")
-        def queues = self["queues"]
-        API.refuse_methods(self, "Process", %i[quiet! stop! dump_threads])
-      end
-
       # The workers that take any kind of job, as `sidekiq` does.
       class ProcessSet
         include Enumerable
 
+        KEYS = { "host" => "hostname", "queues" => "queues", "slots" => "concurrency",
+                 "running" => "busy" }.freeze
+        REFUSING = Hash.new { |_, key| API.refuse("Process#[#{key.inspect}]") }.freeze
+
         def initialize(*) = nil
         def size = count
-        def total_concurrency = sum { _1["concurrency"] }
 
         def each(&block)
           workers = Muster.api("GET", "workers").select { _1["kinds"].include?("*") }
-          workers.uniq { _1["name"] }.map { Process.new(_1) }.each(&block)
+          fields = workers.uniq { _1["name"] }.map { _1.slice(*KEYS.keys).transform_keys(KEYS) }
+          fields.map { ::Sidekiq::Process.new(REFUSING.merge(_1, "capsules" => nil)) }.each(&block)
         end
       end
 
@@ -218,6 +217,13 @@ module Muster
         def all = API.enabled? ? Stats.new.queues.keys.sort.map { new(_1) } : super
       end
 
+      # sidekiq-status would look for the job to cancel in Redis.
+      module Status
+        def delete_and_unschedule(*)
+          API.enabled? ? Checks.refuse("Sidekiq::Status.cancel", "find_job(jid).delete") : super
+        end
+      end
+
       REPLACEMENTS = %i[Stats Queue ScheduledSet RetrySet DeadSet WorkSet ProcessSet].to_h do |name|
         original = ::Sidekiq.const_get(name)
         own = const_get(name)
@@ -227,6 +233,7 @@ module Muster
 
       [*REPLACEMENTS.keys, ::Sidekiq::Stats::History].each { _1.singleton_class.prepend(Redirect) }
       ::Sidekiq::Queue.singleton_class.prepend(AllQueues)
+      ::Sidekiq::Status.singleton_class.prepend(Status) if defined?(::Sidekiq::Status)
     end
   end
 end

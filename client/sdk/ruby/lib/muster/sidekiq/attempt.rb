@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "outline"
 require_relative "processor"
 
 module Muster
@@ -7,6 +8,7 @@ module Muster
     # One run of a Sidekiq job. What Sidekiq decides after an error becomes the worker's answer.
     class Attempt
       CONSTANT = /\A(::)?[A-Z]\w*(::[A-Z]\w*)*\z/
+      FAILED_AT = "sidekiq_failed_at" # the key of a checkpoint
 
       # The names of the classes that are known to be jobs.
       def self.known = @known ||= {}
@@ -33,15 +35,13 @@ module Muster
       private
 
       def build_payload
-        payload = Envelope.build_payload(@run, @run.attempt - 1) { options_of_class }
+        payload = Envelope.build_payload(@run, @run.outline, @run.attempt - 1) { options_of_class }
         Attempt.known[payload["class"]] || find_class(payload["class"])
-        now = Envelope.timestamp
-        payload["created_at"] ||= now
-        payload["enqueued_at"] ||= now
-        return payload if @run.attempt == 1
-
-        saved = @run.checkpoint["sidekiq"] if @run.checkpoint.is_a?(Hash)
-        { "failed_at" => payload["enqueued_at"], **saved.to_h, **payload, "enqueued_at" => now }
+        is_retry = @run.attempt > 1
+        payload["created_at"] ||= Envelope.timestamp
+        payload["failed_at"] ||= saved_failed_at || payload["created_at"] if is_retry
+        payload["enqueued_at"] = Envelope.timestamp if is_retry || !payload["enqueued_at"]
+        payload
       end
 
       def options_of_class
@@ -68,7 +68,7 @@ module Muster
 
       # Returns the job's error, or nil. A job raises Skip when it has pushed itself again.
       def process(payload)
-        @processor.call(payload)
+        @processor.call(Outline.generate(payload, @run))
         nil
       rescue ::Sidekiq::JobRetry::Skip, ::Sidekiq::Shutdown
         nil
@@ -78,7 +78,7 @@ module Muster
 
       def apply_decision(decision, error)
         return raise(decision) if decision.is_a?(Outcome)
-        return @run.check_stop! unless error || decision.nil? # it was stopped while it failed
+        return @run.check_stop! if decision && !error # it was stopped while it failed
 
         case decision
         when Hash then retry_job(decision, error)
@@ -88,30 +88,38 @@ module Muster
       end
 
       def retry_job(payload, error)
-        continue_as_new_job(payload, error) if payload["queue"] != @run.queue || @run.last_attempt?
+        needs_new_job = payload["queue"] != @run.queue || @run.last_attempt?
+        raise Discard if needs_new_job && continue_as_new_job(payload.except("enqueued_at"))
+
         # This is saved only once, since each new checkpoint resets muster's count of failures.
-        if payload["retry_for"] && @run.attempt == 1 && !@run.resumable?
-          @run.save_checkpoint({ "sidekiq" => payload.slice("failed_at") })
+        if payload["retry_for"] && !@run.last_checkpoint
+          @run.save_checkpoint({ FAILED_AT => payload["failed_at"] })
         end
         delay = [payload["at"] - Time.now.to_f, 0.001].max
         @run.fail_with(error, :error, retry_after: Options.to_ms_text(delay, "the delay"))
       end
 
       # A job can neither change its queue, for retry_queue, nor get more attempts, for a
-      # max_retries that only the server knows. If a new job would lose something, this one stays.
-      def continue_as_new_job(payload, error)
-        raise Error, "it has a batch, a group, steps or a checkpoint" if tied_to_this_job?
-
-        outcome, = Muster.submit_all([Envelope.build_submission(payload.except("enqueued_at"))])
-        raise outcome if outcome.is_a?(SubmitError)
-
-        @run.log("#{error.class}: #{payload["error_message"]}\nthe retry is job #{outcome.id}")
-        raise Discard
+      # max_retries that only the server knows. Returns whether a new job has taken over.
+      def continue_as_new_job(payload)
+        check_replaceable
+        job = Envelope.build_submission(payload, idempotency_key: "#{@run.id}/retry")
+        stored = Muster.submit(job.kind, job.args, **job.options)
+        @run.log("#{payload["error_class"]}: #{payload["error_message"]}; retried as #{stored.id}")
+        true
       rescue Error => e
         @run.log("the retry cannot become a new job in the queue #{payload["queue"]}: #{e.message}")
+        e.code == "key_conflict" # a run that was lost has submitted it
       end
 
-      def tied_to_this_job? = @run.batch || @run.group_key || @run.resumable?
+      def check_replaceable
+        has_progress = (@run.last_checkpoint && !saved_failed_at) || Muster.find(@run.id).steps.any?
+        return unless has_progress || @run.batch || @run.group_key
+
+        raise Error, "it has a batch, a group, steps or a checkpoint"
+      end
+
+      def saved_failed_at = @run.last_checkpoint.then { _1[FAILED_AT] if _1.is_a?(Hash) }
     end
   end
 end

@@ -21,17 +21,9 @@ module Muster
 
       # Sidekiq's page would show no jobs. It answers instead of raising, so its route may stay.
       module Web
-        def call(*)
-          return super unless Sidekiq.enabled?
+        TEXT = "Sidekiq::Web cannot show the jobs in muster; use muster's page or Muster::Page\n"
 
-          [501, { "content-type" => "text/plain" },
-           ["Sidekiq::Web cannot show the jobs in muster; use muster's page or Muster::Page\n"]]
-        end
-      end
-
-      # An embedded Sidekiq would wait for jobs in Redis.
-      module Embed
-        def configure_embed(...) = super(...).tap { Checks.check_plugins if Sidekiq.enabled? }
+        def call(*) = Sidekiq.enabled? ? [501, { "content-type" => "text/plain" }, [TEXT]] : super
       end
 
       class << self
@@ -68,26 +60,24 @@ module Muster
           refuse("the patch of Sidekiq::BasicFetch in #{file}", "#{LIMITS} for limits")
         end
 
-        def watch_for_misuse
-          ::Sidekiq.singleton_class.prepend(Embed) if MAJOR >= 7
-          when_web_is_loaded { ::Sidekiq::Web.prepend(Web) }
-          return if UNDER_MUSTER
+        # Routes load the page after the initializers, if at all.
+        def refuse_web
+          return ::Sidekiq::Web.prepend(Web) if defined?(::Sidekiq::Web)
 
-          Muster.before_work { warn "muster: this worker runs no Sidekiq jobs; use #{COMMAND}" }
-          CONFIG.on(:startup) do
-            next unless Sidekiq.enabled?
-
-            warn "muster: this process only works off Redis; for new jobs, also run #{COMMAND}"
-          end
+          TracePoint.trace(:class) { _1.disable && refuse_web if defined?(::Sidekiq::Web) }
         end
 
-        private
+        def check_at_startup
+          CONFIG.on(:startup) do
+            check_plugins if Sidekiq.enabled? || UNDER_MUSTER
+            next if Sidekiq.enabled? == UNDER_MUSTER
 
-        # Routes are loaded after initializers. Loading the page now would need Rack, and memory.
-        def when_web_is_loaded
-          return yield if defined?(::Sidekiq::Web)
+            warn "muster: this process gets no new jobs; for those, run " \
+                 "#{UNDER_MUSTER ? "plain `sidekiq`, or unset MUSTER_SIDEKIQ" : COMMAND}"
+          end
+          return if UNDER_MUSTER
 
-          TracePoint.trace(:class) { |trace| trace.disable && yield if defined?(::Sidekiq::Web) }
+          Muster.before_work { warn "muster: this worker does not run Sidekiq; use #{COMMAND}" }
         end
       end
     end

@@ -17,16 +17,15 @@ module Muster
                    backoff: "sidekiq_retry_in", idempotency_key: "unique_key" }.freeze
 
       class << self
-        def sidekiq_job?(job) = Job.from_sidekiq?(job.args)
         def wraps?(kind, args) = Job.from_sidekiq?(args) && args["sidekiq"]["wrapped"] == kind
 
         # The jid is not the idempotency key: middleware and iterable jobs push the same jid again.
         def build_submission(payload, **options)
           own = muster_options(payload)
           job = JSON.parse(::Sidekiq.dump_json(with_lasting_options(payload, own)))
-          rest = job.except("args", "queue", "at", "client_class")
-          rest["active_job"] = job["args"].first.except("arguments") if active_job?(job)
-          Submission.new(kind_of(job), { "args" => arguments_of(job), "sidekiq" => rest },
+          fields = job.except("args", "queue", "at", "client_class")
+          fields["active_job"] = job["args"].first.except("arguments") if active_job?(job)
+          Submission.new(kind_of(job), { "args" => arguments_of(job), "sidekiq" => fields },
                          { **DEFAULTS, queue: job["queue"], at: payload["at"]&.to_f&.clamp(1..),
                                        max_attempts: attempts_left(job), **own, **options })
         end
@@ -40,21 +39,21 @@ module Muster
 
         # Rebuilds the payload of a Run or a JobInfo. Other programs and failure handlers send only
         # arguments; the block then returns the options of the class.
-        def build_payload(job, failures)
-          rest = job.args["sidekiq"] if sidekiq_job?(job)
-          rest = { **yield, "class" => job.kind } unless rest && kind_of(rest) == job.kind
-          payload = rest.merge("args" => Job.arguments_of(job.args), "queue" => job.queue)
+        def build_payload(job, args, failures)
+          fields = args["sidekiq"] if Job.from_sidekiq?(args)
+          fields = { **yield, "class" => job.kind } unless fields && kind_of(fields) == job.kind
+          payload = { "args" => Job.arguments_of(args) }.update(fields, "queue" => job.queue)
           payload["jid"] ||= job.id
           if (data = payload.delete("active_job"))
             payload["args"] = [{ "job_id" => job.id, **data, "arguments" => payload["args"] }]
           end
-          payload["retry_count"] = (rest["retry_count"] || -1) + failures if failures.positive?
+          payload["retry_count"] = (fields["retry_count"] || -1) + failures if failures.positive?
           payload
         end
 
         # The payload of a JobInfo, as Redis would hold it in the job's present state.
         def build_stored_payload(job)
-          payload = build_payload(job, job.failures) { { "retry" => true } }
+          payload = build_payload(job, job.args, job.failures) { { "retry" => true } }
           payload["created_at"] ||= timestamp(job.created_at)
           payload["enqueued_at"] ||= timestamp(job.run_at) if job.state == "ready"
           job.error && job.failures.positive? ? with_failures(payload, job) : payload

@@ -7,7 +7,7 @@ module Muster
     class MoveBack
       STATES = %w[scheduled ready parked].freeze # in the order in which a job passes them
       FIRST_ID = "0" * 13
-      MOVED = "muster:moved" # the IDs of the jobs that Redis has got in the last 30 days
+      MOVED = "muster:moved" # the IDs of the jobs that Redis has received in the last 30 days
       PAUSED = "muster:paused" # the queues that this has paused, and has to resume
       PUSH_ONCE = <<~LUA
         local moved, queues, target = unpack(KEYS)
@@ -26,6 +26,7 @@ module Muster
         left = ["running", *STATES].sum { API.each_job(state: _1).count }
         puts "#{moved} moved to Redis, #{left} still in muster"
         puts "Keep muster's workers running for these, and run this again later." if left.positive?
+        puts "muster's schedules keep running." if Muster.api("GET", "schedules").any?
         left.zero?
       end
 
@@ -48,6 +49,10 @@ module Muster
       def pause(queue)
         redis { _1.hset(PAUSED, queue, 1) }
         Muster.api("POST", "#{route(queue)}/pause")
+        warn "the queue #{queue} is paused until its jobs have moved; if this stops, run it again"
+      rescue Error => e
+        redis { _1.hdel(PAUSED, queue) } if e.code == "denied"
+        raise
       end
 
       def resume(queue)
@@ -58,7 +63,7 @@ module Muster
       def move_jobs(queue, state)
         jobs(queue, state).each_slice(API::PAGE).sum do |page|
           movable = page.select { movable?(_1) }.each { push_once(_1) }
-          API.change(state == "parked" ? "delete" : "cancel", movable)
+          API.remove(movable)
           movable.size
         end
       end

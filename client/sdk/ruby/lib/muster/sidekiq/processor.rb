@@ -22,6 +22,7 @@ module Muster
         end
       end
 
+      # This object stands in for the connection to Redis.
       def redis = yield(self)
       def zadd(_set, time, json) = @decision = JSON.parse(json).merge("at" => time.to_f)
 
@@ -52,8 +53,8 @@ module Muster
         @retrier = Retrier.new(capsule)
       end
 
-      def call(payload)
-        @job = JSON.generate(payload)
+      def call(json)
+        @job = json
         @run.raising_on_stop(::Sidekiq::Shutdown) { process(self) }
       end
 

@@ -10,11 +10,14 @@ module Muster
         def submit(payloads, pool)
           Checks.check_plugins
           check_pool(pool)
-          outcomes = Muster.submit_all(payloads.map { build_submission(_1) })
+          now = Envelope.timestamp
+          payloads.each { _1["at"] ? _1.delete("enqueued_at") : _1.store("enqueued_at", now) }
+          outcomes = submit_all(payloads)
           raise outcomes.first if outcomes in [SubmitError]
 
-          SubmitManyError.raise_if_any(outcomes) && []
-        rescue Error => e
+          SubmitManyError.raise_if_any(outcomes)
+          []
+        rescue StandardError => e
           raise unless Sidekiq.plain_server?
 
           # Sidekiq's poller has already taken a due job out of Redis, and would lose it.
@@ -24,10 +27,21 @@ module Muster
 
         private
 
-        def build_submission(payload)
-          payload["enqueued_at"] = Envelope.timestamp
-          payload.delete("enqueued_at") if payload["at"]
-          Envelope.build_submission(payload)
+        # A poller pushes a due job only once, so outside of jobs a server waits out an outage.
+        def submit_all(payloads, **options)
+          loop do
+            outcomes = Muster.submit_all(payloads.map { Envelope.build_submission(_1, **options) })
+            return outcomes unless (outcomes in [SubmitError => error]) && wait_for?(error)
+
+            options[:idempotency_key] = error.idempotency_key
+            ::Sidekiq.logger.warn("muster: #{error.message}; trying again")
+            sleep 1
+          end
+        end
+
+        def wait_for?(error)
+          Sidekiq.launcher && !Sidekiq.launcher.stopping? && !::Sidekiq::Context.current[:jid] &&
+            !Muster.current_run && !HTTP::Failure::PERMANENT.include?(error.code)
         end
 
         def check_pool(pool)

@@ -55,10 +55,9 @@ module Muster
       def initialize(cli)
         super()
         @cli = cli
-        Checks.check_plugins
         Checks.check_fetch
         check_worker if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # not over TCP
-        MAJOR >= 7 ? read_capsules(*Sidekiq.capsules) : read_settings(Sidekiq.settings)
+        MAJOR >= 7 ? adopt_capsules(*Sidekiq.capsules) : adopt_settings(Sidekiq.settings)
         Muster.config.queues = @weights.keys
       end
 
@@ -79,22 +78,31 @@ module Muster
       # Any kind is taken, since a class may be loaded only when its first job comes.
       def kinds = ["*"]
       def build_hello = { **super, weights: @weights, strict: @strict }
+      def parse_line(text) = Outline.parse_line(text) || super
 
       def drain
         super
         @quieting = Thread.new { @cli.launcher.quiet } if @quieting.nil?
       end
 
+      # As in Sidekiq, an error ends its thread, and with it what the job has left in thread-locals.
+      def perform_and_answer(run)
+        return if super.key?(:ok)
+
+        start_thread
+        Thread.exit
+      end
+
       # Sidekiq lists a queue as often as its weight says.
-      def read_settings(settings)
+      def adopt_settings(settings)
         @weights = settings[:queues].map(&:to_s).tally
         @strict = settings[:strict] == true
         Muster.config.slots = settings[:concurrency]
       end
 
-      def read_capsules(main, *others)
+      def adopt_capsules(main, *others)
         strict = main.respond_to?(:mode) ? main.mode == :strict : main.queues == main.queues.uniq
-        read_settings(queues: main.queues, strict:, concurrency: main.concurrency)
+        adopt_settings(queues: main.queues, strict:, concurrency: main.concurrency)
         Muster.config.queue_slots = others.to_h { [claim_queue(_1), _1.concurrency] }
         [CONFIG, main, *others].each { _1.server_middleware.remove(::Sidekiq::Metrics::Middleware) }
       end
@@ -109,10 +117,9 @@ module Muster
       end
 
       def check_worker
+        drain_ms = ENV.fetch("MUSTER_DRAIN_TIMEOUT_MS") { raise Error, "update muster-worker" }
         wanted = Sidekiq.settings[:timeout].to_i
-        given = ENV.fetch("MUSTER_DRAIN_TIMEOUT_MS") do
-          raise Error, "muster/sidekiq needs muster-worker 0.3.0 or newer"
-        end.to_i / 1000
+        given = drain_ms.to_i / 1000
         return if given >= wanted
 
         warn "muster: Sidekiq's timeout is #{wanted} s, but jobs are stopped after #{given} s; " \

@@ -3,11 +3,14 @@
 module Muster
   class Run
     # What Muster.runner needs to run a job by the rules of another library.
-    module Foreign
-      def foreign? = Muster.runner&.runs?(kind, args)
+    module ForRunner
+      def by_runner? = Muster.runner&.runs?(kind, outline)
 
-      # Whether the job has used steps or a checkpoint, which a new job would not have.
-      def resumable? = @steps || @has_saved_checkpoint
+      # The args without the part that the runner has left as text, and that part.
+      def outline = @line[:outline] || args
+      def arguments_text = @line[:arguments]
+
+      def last_checkpoint = @saved_checkpoint || checkpoint
 
       # Raises the error, and makes the answer for it :error, :park or :discard.
       def fail_with(error, answer, **details)
@@ -26,7 +29,7 @@ module Muster
       private
 
       # It is raised only once, or a second stop would hit the job's cleanup.
-      def raise_in_foreign_job
+      def raise_stop_exception
         @threads.first.raise(@stop_exception) if @stop_exception
         @stop_exception = nil
       end
