@@ -112,7 +112,7 @@ module Muster
     class << self
       # Lets this process run all jobs whose classes are loaded or have an `autoload`.
       def register
-        Autoloads.load_jobs if !Muster.runner || ::ActiveJob::Base.muster_adapter?
+        Autoloads.load_jobs
         mailers = defined?(::ActionMailer) ? ::ActionMailer::Base.descendants.select(&:name) : []
         mail_queues = mailers.flat_map { queues_of(_1.delivery_job, _1.name) }
         common = queues_of(::ActiveJob::Base) | mail_queues

@@ -54,7 +54,7 @@ module Muster
       def find_class(name)
         found = CONSTANT.match?(name) && Sidekiq.settings[:reloader].call { load_constant(name) }
         return if found.nil?
-        return found.tap { Attempt.known[name] = true } if found.respond_to?(:get_sidekiq_options)
+        return found.tap { Attempt.known[name] = true } if found.is_a?(ClassMethods)
 
         raise Park.new("#{name} is not a Sidekiq job; give it a queue that `sidekiq` does not " \
                        "serve", code: "unknown_kind")
