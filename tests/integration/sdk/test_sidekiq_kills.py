@@ -33,15 +33,20 @@ class Counted(Kills, SidekiqCase):
         self.use_sidekiq()
         gate = self.folder / "gate"
         gate.touch()
-        self.run_ruby(f"(0...{JOBS}).each_slice(10) {{ Numbered.submit(_1, _1[0] % 3) }}")
+        self.run_ruby(f"(0...{JOBS}).each_slice(10) {{ Numbered.submit(_1, _1[0] % 3, at: "
+                      "Time.now.to_i + 9000) }")
+        ids = [job["id"] for job in self.json("list", "--limit", str(JOBS))]
         worker = self.start_on_muster(*FLAGS)
         for kill in range(KILLS):
-            opened = (kill + 1) * JOBS // (KILLS + 1)
-            os.truncate(gate, opened)
-            goal = opened - self.chance.randrange(20)
-            wait_for(lambda: max(self.retry_counts(), default=-1) >= goal, "more jobs have begun")
+            # Each round has new jobs, so only a living process can begin them.
+            first, end = kill * JOBS // KILLS, (kill + 1) * JOBS // KILLS
+            os.truncate(gate, end - 3)
+            self.muster("run-now", *ids[first:end])
+            goal = self.chance.randrange(first, end)
+            pid = wait_for(lambda: [pid for number, *_, pid in self.notes("run") if number == goal],
+                           f"job {goal} has begun")[0]
             if kill % 3 == 0:
-                os.kill(max(self.notes("run"))[-1], signal.SIGKILL)  # that of the newest job
+                os.kill(pid, signal.SIGKILL)
             elif kill % 3 == 1:
                 worker.kill()
                 worker = self.start_on_muster(*FLAGS)
