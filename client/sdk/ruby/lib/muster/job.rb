@@ -102,8 +102,8 @@ module Muster
       end
     end
 
-    # The arguments for `perform`. Schedules and other languages may send args that are no array,
-    # and a job may have waited while its class still was one of Sidekiq's.
+    # The arguments for `perform`. Schedules and other languages may send something other than an
+    # array, and a job may date from when its class was a Sidekiq job.
     def self.arguments_of(args)
       return args if args.is_a?(Array)
       return args["args"] if from_sidekiq?(args)

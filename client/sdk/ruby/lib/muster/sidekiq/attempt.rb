@@ -77,8 +77,8 @@ module Muster
       end
 
       def apply_decision(decision, error)
-        return raise(decision) if decision.is_a?(Outcome)
-        return @run.check_stop! if decision && !error # it was stopped while it failed
+        raise decision if decision.is_a?(Outcome)
+        return @run.check_stop! if decision && !error # a stop came while Sidekiq handled an error
 
         case decision
         when Hash then retry_job(decision, error)

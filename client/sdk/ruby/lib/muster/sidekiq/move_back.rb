@@ -21,8 +21,7 @@ module Muster
 
       # Moves all jobs and prints a summary. Returns whether none is left in muster.
       def call
-        queues = Muster.list_queues
-        moved = queues.sum { move_queue(_1) }
+        moved = Muster.list_queues.sum { move_queue(_1) }
         left = ["running", *STATES].sum { API.each_job(state: _1).count }
         puts "#{moved} moved to Redis, #{left} still in muster"
         puts "Keep muster's workers running for these, and run this again later." if left.positive?

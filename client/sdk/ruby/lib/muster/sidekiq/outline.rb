@@ -7,12 +7,12 @@ module Muster
     module Outline
       BEFORE = '"args":{"args":['
       AFTER = '],"sidekiq":{'
-      WORTH_IT = 600 # bytes of a line
+      MIN_LINE = 600 # bytes; a shorter line is faster to parse whole
       MARK = %("#{SecureRandom.hex}").freeze # stands for the arguments
 
       # Returns the line of a Sidekiq job, whose "args" are parsed only on demand; or else nil.
       def self.parse_line(text)
-        return if text.bytesize < WORTH_IT
+        return if text.bytesize < MIN_LINE
 
         head, _, rest = text.partition(BEFORE)
         arguments, _, tail = rest.partition(AFTER)

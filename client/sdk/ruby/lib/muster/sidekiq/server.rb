@@ -113,7 +113,8 @@ module Muster
           Checks.refuse("the capsule #{capsule.name}, which has several queues or shares one,",
                         "a capsule for each queue, or another `sidekiq` process")
         end
-        queue.tap { @weights[queue] = 1 }
+        @weights[queue] = 1
+        queue
       end
 
       def check_worker
