@@ -9,7 +9,7 @@ enum outcome {
     OUTCOME_COMPLETED,
     OUTCOME_FAILED,    /* counts against max_attempts; retried after the backoff, or parked */
     OUTCOME_PARKED,    /* the handler gave up; parked at once */
-    OUTCOME_DISCARDED, /* ends as cancelled; a failure if it has a code */
+    OUTCOME_DISCARDED, /* ends as cancelled, code `discarded` */
     OUTCOME_SNOOZED,   /* runs again later; not a failure */
     OUTCOME_RELEASED,  /* not run, or not to its end; ready again, not a failure */
     OUTCOME_CANCELLED, /* stopped because of CANCEL */

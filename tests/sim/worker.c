@@ -77,9 +77,8 @@ static void set_unsuccessful_outcome(struct job *job, enum outcome outcome, cons
 {
     struct job_note *note = job_note(job);
     job->outcome = (uint8_t)outcome;
-    if (outcome == OUTCOME_DISCARDED) /* only with a code is it a failure */
-        code = job->id % 2 ? "hopeless" : "";
-    snprintf(note->code, sizeof note->code, "%s", code);
+    note->discard = outcome == OUTCOME_PARKED && job->id % 2;
+    snprintf(note->code, sizeof note->code, "%s", note->discard ? "hopeless" : code);
     note->delay_ms =
         chance(70) || job->attempt > BACKOFFS_MOST ? 1 + random_below(DELAY_MOST_MS) : 0;
     if (outcome == OUTCOME_SNOOZED && note->delay_ms && USES(holds))

@@ -89,8 +89,7 @@ void command_log_suppressed_failures(struct command *c)
 static bool has_failed(const struct job *job)
 {
     return job->outcome == OUTCOME_FAILED || job->outcome == OUTCOME_PARKED ||
-           job->outcome == OUTCOME_TIMEOUT ||
-           (job->outcome == OUTCOME_DISCARDED && job->note && *job->note->code);
+           job->outcome == OUTCOME_TIMEOUT;
 }
 
 static void log_failed_attempt(const struct command *c, const struct job *job, bool last)

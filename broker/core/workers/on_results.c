@@ -34,6 +34,7 @@ struct run_end run_end_of(const struct event *e, uint32_t at, struct slice resul
     end.delay_ms = d->delay_ms;
     end.has_delay = d->has_delay;
     end.hold = d->hold;
+    end.discard = d->discard;
     return end;
 }
 
@@ -96,19 +97,6 @@ static void timed_out(struct core *core, struct job *job, struct run_end *end)
     change_fail(core, job, end, ATTEMPT_TIMEOUT, total);
 }
 
-/* With a code, the job has failed for good. Without one, it is just no longer wanted. A job that
- * was parked before this late result has had its failure, and is only cancelled. */
-static void discarded(struct core *core, struct job *job, struct run_end *end)
-{
-    if (end->code.len > 0 && job->head.state != JOB_PARKED) {
-        end->discard = true;
-        change_fail(core, job, end, ATTEMPT_FAILED, true);
-    } else {
-        named(end, "discarded");
-        change_end(core, job, JOB_EV_DISCARD, end);
-    }
-}
-
 void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
                    const struct run_end *given, const struct access *access)
 {
@@ -138,7 +126,8 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
         change_fail(core, job, &end, ATTEMPT_FAILED, true);
         break;
     case OUTCOME_DISCARDED:
-        discarded(core, job, &end);
+        end.code = slice_str("discarded");
+        change_end(core, job, JOB_EV_DISCARD, &end);
         break;
     case OUTCOME_SNOOZED:
         if (end.hold)

@@ -182,6 +182,7 @@ static void take_detail(const struct msg_detail *from, struct detail *to)
         .exit_status = from->has & MSG_BIT(detail, exit_status) ? (int16_t)from->exit_status : -1,
         .delay_ms = from->delay_ms,
         .hold = (uint8_t)from->hold,
+        .discard = from->discard,
         .has_delay = (from->has & MSG_BIT(detail, delay_ms)) != 0};
 }
 

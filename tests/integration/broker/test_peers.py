@@ -329,6 +329,22 @@ class Runs(Peers):
         self.assertEqual(self.job(jobs[2])["error"]["code"], "discarded")
         self.assertEqual(self.job(jobs[3])["failures"], 0)
 
+    def test_discard_in_a_detail(self):
+        """It changes only a failure that would park the job."""
+        cases = {wire.PARKED: ("cancelled", "because"), wire.FAILED: ("scheduled", "because"),
+                 wire.DISCARDED: ("cancelled", "discarded")}
+        jobs = self.client.submit("work", [{}] * len(cases))
+        worker = self.cluster.raw_worker(credit=len(cases))
+        worker.jobs(len(cases))
+        detail = wire.nested("DETAIL", code="because", discard=1)
+        for number, (job, outcome) in enumerate(zip(jobs, cases), 1):
+            worker.results(number, {job: 1}, outcome=outcome, detail_lengths=[len(detail)],
+                           details=detail)
+        while worker.expect("RESULTS_ACK").number < len(cases):
+            pass
+        self.assertEqual([(job["state"], job["error"]["code"]) for job in map(self.job, jobs)],
+                         list(cases.values()))
+
 
 if __name__ == "__main__":
     main()

@@ -350,6 +350,18 @@ int muster_run_discard(muster_run_t *run)
     return decide(run, OUTCOME_DISCARDED);
 }
 
+int run_discard_failed(muster_run_t *run, const char *code, const char *message)
+{
+    struct job *job;
+    int error = find_undecided(run, &job);
+
+    if (!error)
+        error = note_outcome(job, OUTCOME_PARKED, code, message, 0);
+    if (!error)
+        job->note->discard = true;
+    return error;
+}
+
 int muster_run_snooze(muster_run_t *run, uint64_t delay_ms)
 {
     if (!delay_ms)

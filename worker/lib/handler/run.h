@@ -49,8 +49,10 @@ struct snooze {
 int run_snooze(muster_run_t *run, struct snooze snooze);
 /* The enum muster_hold_scope for "group", "kind" or "queue"; otherwise 0. */
 uint8_t run_hold_scope(struct slice word);
-/* Sets an outcome that only the worker itself may set: OUTCOME_CANCELLED, OUTCOME_TIMEOUT, or
- * OUTCOME_DISCARDED with a code. Otherwise like muster_run_fail(). */
+/* Like muster_run_park(), but the job is then cancelled, as with discard_failed. */
+int run_discard_failed(muster_run_t *run, const char *code, const char *message);
+/* Sets an outcome that only the worker itself may set: OUTCOME_CANCELLED, OUTCOME_TIMEOUT.
+ * Otherwise like muster_run_fail(). */
 int run_stopped(muster_run_t *run, enum outcome outcome, const char *code, const char *message);
 /* Call this after the handler has returned: sets the outcome if it has none, and a timeout if it
  * exceeded its limit. */

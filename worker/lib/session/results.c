@@ -134,6 +134,7 @@ static int add_detail(const struct results *o, struct result_frame *f, const str
         .delay_ms = n->delay_ms,
         .log_bytes = n->log_bytes,
         .hold = n->hold,
+        .discard = n->discard,
     };
 
     if (n->exit_status >= 0) {
