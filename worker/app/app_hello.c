@@ -171,16 +171,17 @@ static const char *parse_kinds_queues_slots(struct app_hello *h, const struct ap
 }
 
 /* The hash ignores the order of names, since that may differ between processes with the same
- * code. Only the order of strict queues counts. */
+ * code. The order of queues counts only if the hello itself says that it is strict. */
 static uint64_t hash_hello(const struct app_hello *h)
 {
+    bool ordered = json_is_true(get_hello_field(h, "strict"));
     uint64_t hash = h->slots;
 
     for (uint32_t i = 0; i < h->kind_count; i++)
         hash += hash_bytes(h->kinds[i]);
     for (uint32_t i = 0; i < h->queues.count; i++) {
         uint64_t queue[] = {hash_bytes(h->queues.names[i]), h->queues.slots[i],
-                            h->queues.weights[i], h->strict ? i + 1 : 0};
+                            h->queues.weights[i], ordered ? i + 1 : 0};
         hash += hash_bytes(slice_of(queue, sizeof queue));
     }
     return hash;

@@ -181,6 +181,20 @@ class Queues(App):
             self.assertEqual(self.serving_order(), order, flags)
             self.assertEqual(worker.stop(), 0)
 
+    def test_with_the_flag_strict_processes_may_list_their_queues_in_any_order(self):
+        worker = self.start_app_worker("--strict", "--processes=2",
+                                       hello={"slots": 1, "queues": ["x", "y"]})
+        killed, kept = (int(words[1]) for words in self.wait_handled("start", count=2))
+        self.write_hello_file(slots=1, queues=["y", "x"])
+        os.kill(killed, signal.SIGKILL)
+        self.wait_handled("start", count=3)
+        for _ in range(2):
+            self.submit_and_wait_for_start("--queue=x", gate="both")
+        self.assertIn(kept, [int(words[2]) for words in self.wait_handled("job", count=2)])
+        self.assertNotIn(["draining", str(kept)], self.cluster.handled())
+        self.cluster.open_gate("both")
+        self.assertEqual(worker.stop(), 0)
+
     def test_weights_or_strict_keep_the_default_queue_out(self):
         for more, queues in (({}, ["x", "default"]), ({"weights": {}}, ["x"]),
                              ({"strict": False}, ["x"])):
