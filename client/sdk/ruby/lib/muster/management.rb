@@ -34,7 +34,7 @@ module Muster
       keys = filter.slice(:unique_key, :idempotency_key, :group_key, :batch)
       keys.each { |name, key| filter[name] = Options.to_key(key, name) } # nil would match any job
       filter.merge!(kind: job.muster_kind, queue: job.muster_queue(filter[:queue])) if job
-      backend.list_jobs(filter.compact, limit)
+      backend.to_enum(:each_job, filter.compact, limit).first(limit)
     end
 
     # Gives `value` to the job's `wait` for this name. Returns when the signal is stored: true, or

@@ -35,14 +35,12 @@ module Muster
         end
       end
 
-      # Reads page after page. A short page need not be the last.
-      def list_jobs(filter, limit)
-        jobs = []
+      # Yields the newest job first; with `after`, the oldest. A short page need not be the last.
+      def each_job(filter, page_size)
         loop do
-          page = api("GET",
-                     "jobs?#{encode_query(**filter, limit: [limit - jobs.size, MAX_PAGE].min)}")
-          jobs.concat(page["jobs"].map { parse_job(_1) })
-          return jobs if jobs.size >= limit || !page["next"]
+          page = api("GET", "jobs?#{encode_query(**filter, limit: [page_size, MAX_PAGE].min)}")
+          page["jobs"].each { yield parse_job(_1) }
+          break unless page["next"]
 
           filter = filter.merge((filter.key?(:after) ? :after : :before) => page["next"])
         end

@@ -41,12 +41,12 @@ module Muster
         end
       end
 
-      def list_jobs(filter, limit)
+      def each_job(filter, _page_size, &block)
         unknown = (filter.keys - FILTERS).join(", ")
         raise Error, "the fake cannot list jobs by #{unknown}" unless unknown.empty?
 
         jobs = all.reverse.select { _1.matches?(filter) }
-        filter[:unique_key] ? jobs.reject(&:ended?).first(1) : jobs.first(limit)
+        (filter[:unique_key] ? jobs.reject(&:ended?).first(1) : jobs).each(&block)
       end
 
       private

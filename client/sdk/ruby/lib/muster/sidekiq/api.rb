@@ -18,17 +18,10 @@ module Muster
           names.each { |name| owner.define_method(name) { |*| API.refuse("#{label}##{name}") } }
         end
 
-        # Yields each of Sidekiq's jobs that matches, newest first; with `after`, oldest first.
-        def each_job(**filter, &block)
-          return to_enum(:each_job, **filter) unless block
-
-          loop do
-            jobs = Muster.backend.list_jobs(filter, PAGE)
-            jobs.select { Job.from_sidekiq?(_1.args) }.each(&block)
-            break if jobs.size < PAGE
-
-            filter[filter.key?(:after) ? :after : :before] = jobs.last.id
-          end
+        # A lazy enumerator of those jobs in a state that are Sidekiq's.
+        def list(state, **filter)
+          jobs = Muster.backend.to_enum(:each_job, { state:, **filter }, PAGE)
+          jobs.lazy.select { Job.from_sidekiq?(_1.args) }
         end
 
         # Removes jobs, which all have the same state.
@@ -113,10 +106,6 @@ module Muster
           pattern = "*#{pattern}*" unless pattern.include?("*")
           select { File.fnmatch?(pattern, _1.value) }.each(&block)
         end
-
-        private
-
-        def list(state, **filter) = API.each_job(state:, **filter).lazy
       end
 
       # A job that waits for its group or its batches is scheduled without a time, and counts here.
@@ -131,12 +120,12 @@ module Muster
         def size = Stats.new(name).enqueued
         def latency = Stats.new(name).latency
         def paused? = Stats.new(name).paused?
-        def jobs(**filter) = blocked_jobs(**filter) + list("ready", queue: name, **filter)
-        def blocked_jobs(**filter) = list("scheduled", queue: name, **filter).reject(&:run_at)
+        def jobs(**filter) = blocked(**filter) + API.list("ready", queue: name, **filter)
+        def blocked(**filter) = API.list("scheduled", queue: name, **filter).reject(&:run_at)
 
         # A cancel by IDs would stop the jobs that start meanwhile.
         def clear
-          API.remove(blocked_jobs)
+          API.remove(blocked)
           Muster.api("POST", "jobs/cancel?queue=#{name}&state=ready")
         end
       end
@@ -145,21 +134,21 @@ module Muster
       class ScheduledSet < JobSet
         def name = "schedule"
         def size = Stats.new.scheduled_size
-        def jobs(**filter) = list("scheduled", **filter).select { _1.run_at && _1.failures.zero? }
+        def jobs(**filter) = API.list("scheduled", **filter).select { _1.run_at && _1.failures < 1 }
       end
 
       # The jobs that wait for their next attempt.
       class RetrySet < JobSet
         def name = "retry"
         def size = Stats.new.retry_size
-        def jobs(**filter) = list("scheduled", failing: true, **filter).select(&:run_at)
+        def jobs(**filter) = API.list("scheduled", failing: true, **filter).select(&:run_at)
       end
 
       # The parked jobs.
       class DeadSet < JobSet
         def name = "dead"
         def size = Stats.new.dead_size
-        def jobs(**filter) = list("parked", **filter)
+        def jobs(**filter) = API.list("parked", **filter)
       end
 
       # The running jobs. muster knows no threads, so the job's ID stands for process and thread.
@@ -170,8 +159,8 @@ module Muster
 
         # The caller could not recognize its own job, and Redis would list it only after a while.
         def each(&block)
-          others = API.each_job(state: "running").reject { _1.id == Muster.current_run&.id }
-          others.reverse.map { build_row(_1) }.each(&block)
+          others = API.list("running").reject { _1.id == Muster.current_run&.id }
+          others.to_a.reverse.map { build_row(_1) }.each(&block)
         end
 
         private

@@ -22,7 +22,7 @@ module Muster
       # Moves all jobs and prints a summary. Returns whether none is left in muster.
       def call
         moved = Muster.list_queues.sum { move_queue(_1) }
-        left = ["running", *STATES].sum { API.each_job(state: _1).count }
+        left = ["running", *STATES].sum { API.list(_1).count }
         puts "#{moved} moved to Redis, #{left} still in muster"
         puts "Keep muster's workers running for these, and run this again later." if left.positive?
         puts "muster's schedules keep running." if Muster.api("GET", "schedules").any?
@@ -32,7 +32,7 @@ module Muster
       private
 
       def redis(&block) = ::Sidekiq.redis(&block)
-      def jobs(queue, state) = API.each_job(queue:, state:, after: FIRST_ID)
+      def jobs(queue, state) = API.list(state, queue:, after: FIRST_ID)
       def route(queue) = "queues/#{queue.gsub("/", "%2F")}"
       def steps?(job) = job.attempts.any? && Muster.find(job.id).steps.any?
 
