@@ -156,8 +156,6 @@ class Leaving(SidekiqCase):
         self.write_file("config/initializers/muster.rb", find_block('require "muster/sidekiq"'))
         self.write_file("app/jobs/sync_job.rb", find_block("sidekiq_options muster:"))
         self.write_file("app/models/unused.rb", "class Unused < MissingGem; end")
-        shop = self.folder / "app/jobs/shop.rb"  # without muster's own jobs, no eager load is due
-        shop.write_text(shop.read_text().replace("Muster::Job", "Muster.const_get(:Job)"))
         self.start_muster(find_block("-- bundle exec sidekiq"))
         self.run_ruby(FIRST_MAIL + find_block("perform_async(42)") + find_block("Schedules.sync") +
                       'Muster.api("POST", "schedules/report/trigger"); SyncJob.perform_async(42)')
@@ -166,6 +164,20 @@ class Leaving(SidekiqCase):
         self.start_redis()
         self.assertIn("1 moved to Redis", self.run_to_end(*shlex.split(find_block("--back"))))
         self.assertEqual(self.query_redis("zcard", "schedule"), 1)
+
+    def test_the_sidekiq_command_finds_the_classes_that_have_left_sidekiq(self) -> None:
+        """None of them is loaded before the first of their jobs comes."""
+        self.make_rails_application()
+        self.write_file("config/initializers/muster.rb", find_block('require "muster/sidekiq"'))
+        self.write_file("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
+        self.write_file("app/jobs/native_job.rb", """class NativeJob < ApplicationJob
+            self.queue_adapter = :muster; def perform = nil; end""")
+        self.write_file("app/jobs/named_job.rb", """class NamedJob; include Muster::Job
+            muster_options kind: "by.name"; def perform = nil; end""")
+        self.start_muster(find_block("-- bundle exec sidekiq"))
+        self.run_ruby(FIRST_MAIL + find_block("perform_async(42)") +
+                      "NativeJob.perform_later; NamedJob.perform_async")
+        self.await_completed("ActionMailer::MailDeliveryJob", "NativeJob", "WelcomeJob", "by.name")
 
     def test_the_guide_for_edited_classes(self) -> None:
         self.make_rails_application()

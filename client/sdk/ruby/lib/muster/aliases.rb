@@ -11,8 +11,6 @@ module Muster
 
     class << self
       def register
-        return if Muster.handlers.empty?
-
         kinds = Muster.handlers.keys.to_h { [_1, _1] }
         aliases = without_deprecation_warnings { find_all }
         2.times do # the second round finds the aliases within an aliased namespace

@@ -46,7 +46,7 @@ module Muster
     end
 
     Muster.before_work do
-      load_jobs(::Rails.application) if !Muster.runner || own_jobs?
+      load_jobs(::Rails.application) unless Muster.runner
       warn_of_small_pool if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
     end
@@ -56,14 +56,6 @@ module Muster
       app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
       pretest_reloads_in_fork(app) if DevSources.wanted?
       ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
-    end
-
-    # Sidekiq loads a class when its job comes, so its applications may have files that cannot load.
-    def self.own_jobs?
-      return true if defined?(::ActiveJob) && ::ActiveJob::Base.muster_adapter?
-
-      files = Dir.glob("{app,config,lib}/**/*.rb", base: ::Rails.root)
-      files.any? { ::Rails.root.join(_1).binread.match?(/Muster::Job|queue_adapter.*muster/) }
     end
 
     # Under `muster dev`, the previous version runs while the new one does not start. Rails cannot

@@ -48,7 +48,13 @@ module Muster
       def capsules = MAJOR >= 7 ? [CONFIG.default_capsule] | CONFIG.capsules.values : []
 
       # As Muster.runner, this takes all jobs except those of classes that use muster's own API.
-      def runs?(kind, args) = !Muster.handlers.key?(kind) || Envelope.wraps?(kind, args)
+      def runs?(kind, args)
+        return true if Envelope.wraps?(kind, args)
+
+        Classes.register_muster_jobs if UNDER_MUSTER && Classes.foreign?(kind)
+        !Muster.handlers.key?(kind)
+      end
+
       def perform(run) = Attempt.new(run).perform
 
       def environment

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "classes"
 require_relative "outline"
 require_relative "processor"
 
@@ -7,11 +8,7 @@ module Muster
   module Sidekiq
     # One run of a Sidekiq job. What Sidekiq decides after an error becomes the worker's answer.
     class Attempt
-      CONSTANT = /\A(::)?[A-Z]\w*(::[A-Z]\w*)*\z/
       FAILED_AT = "sidekiq_failed_at" # the key of a checkpoint
-
-      # The names of the classes that are known to be jobs.
-      def self.known = @known ||= {}
 
       def initialize(run)
         @run = run
@@ -36,7 +33,7 @@ module Muster
 
       def build_payload
         payload = Envelope.build_payload(@run, @run.outline, @run.attempt - 1) { options_of_class }
-        Attempt.known[payload["class"]] || find_class(payload["class"])
+        check_class(payload["class"])
         is_retry = @run.attempt > 1
         payload["created_at"] ||= Envelope.timestamp
         payload["failed_at"] ||= saved_failed_at || payload["created_at"] if is_retry
@@ -45,25 +42,17 @@ module Muster
       end
 
       def options_of_class
-        options = find_class(@run.kind)&.get_sidekiq_options || { "retry" => true }
+        check_class(@run.kind)
+        options = Classes.find(@run.kind)&.get_sidekiq_options || { "retry" => true }
         options.except("muster", "pool", "client_class")
       end
 
-      # Sidekiq would instantiate any class that a submit names. One that cannot be loaded is left
-      # to Sidekiq, which retries the job, since the next deploy may bring it.
-      def find_class(name)
-        found = CONSTANT.match?(name) && Sidekiq.settings[:reloader].call { load_constant(name) }
-        return if found.nil?
-        return found.tap { Attempt.known[name] = true } if found.is_a?(ClassMethods)
+      # Sidekiq would instantiate any class that a submit names.
+      def check_class(name)
+        return unless Classes.foreign?(name)
 
         raise Park.new("#{name} is not a Sidekiq job; give it a queue that `sidekiq` does not " \
                        "serve", code: "unknown_kind")
-      end
-
-      def load_constant(name)
-        Object.const_get(name)
-      rescue StandardError, ScriptError
-        nil
       end
 
       # Returns the job's error, or nil. A job raises Skip when it has pushed itself again.
