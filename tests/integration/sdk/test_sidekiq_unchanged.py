@@ -176,7 +176,7 @@ class Schedules(Unchanged):
         self.start_redis()
         self.write_file("config/schedule.yml", 'a: {cron: "* * * * * *", class: Echo, args: [1]}')
         self.write_file("app.rb", f"""
-            $LOAD_PATH.concat(Dir["{CRON}/**/{{vendor_ruby,gems/*/lib}}"])
+            $LOAD_PATH.concat(Dir["{CRON}/**/vendor_ruby", "{CRON}/**/gems/*/lib"])
             require "{FLAGS[1]}"
             require "sidekiq-cron"
             Sidekiq.options[:cron_poll_interval] = 1""")
@@ -186,6 +186,7 @@ class Schedules(Unchanged):
     def test_the_files_of_both_gems(self):
         self.evaluate(self.sync("list.yml", """\ufeff
 - {name: night shift, cron: "0 3 * * * America/New_York", klass: Echo, args: {é: 1}, retry: 2}
+- {name: mondays, cron: "0 9 1-31 * 1", class: Echo}
 - {name: unused, cron: "0 */2 * * MON-FRI", class: Edited, status: Disabled, queue: low}"""),
                       self.sync("sidekiq.yml", """
 :concurrency: 5
@@ -198,6 +199,7 @@ development: {concurrency: 1}
             {one["name"]: [*map(one["entry"].get, ("cron", "timezone", "every", "kind", "queue")),
                            one["paused"]] for one in self.json("schedule", "list")},
             {"night-shift": ["0 3 * * *", "America/New_York", None, "Echo", "default", False],
+             "mondays": ["0 9 * * 1", "Europe/Berlin", None, "Echo", "default", False],
              "unused": ["0 */2 * * MON-FRI", "Europe/Berlin", None, "Edited", "low", True],
              "Fails": [None, "UTC", "5m", "Fails", "low", False],
              "elsewhere": [None, "UTC", "1m", "Echo", "default", True]}, self.notes("values"))
@@ -230,7 +232,8 @@ class Refusals(Unchanged):
                   "Sidekiq.configure_server { _1[:fetch_class] = Class }": "fetch_class",
                   "Sidekiq::BasicFetch.prepend(Module.new { def retrieve_work = 1 })": "BasicFetch",
                   'Sidekiq.default_configuration.capsule("two") { _1.queues = %w[a b] }':
-                      "the capsule two"}
+                      "the capsule two",
+                  'ENV["MUSTER_STOP_TIMEOUT_MS"] = "5000"': "update muster-worker"}
         for code, words in before.items():
             self.write_file("app.rb", f'{code}\nrequire "muster/sidekiq"')
             self.assertIn(words, self.run_to_end(*SIDEKIQ, "-r", "./app.rb", status=1,
@@ -255,6 +258,10 @@ class Refusals(Unchanged):
                for name, words in plugins.items()}}
         self.assert_messages({**calls, "Sidekiq.configure_embed {}; Echo.perform_async":
                               "configure_embed does not"})
+        self.assertIn("Sidekiq::Status.cancel does not work on muster; use", self.run_to_end(
+            "ruby", "-rlogger", "-rsidekiq", "-e", """module Sidekiq::Status
+                def self.cancel(jid) = delete_and_unschedule(jid)
+            end; require "muster/sidekiq"; Sidekiq::Status.cancel("a")""", status=1))
         self.use_sidekiq(newer=False)
         self.assert_messages({**calls, 'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
                               'MUSTER_SIDEKIQ is "of"'})

@@ -13,6 +13,7 @@ module Muster
                 rails_env active_job].freeze
       GEMS = { "Sidekiq::Cron" => "sidekiq-cron", "SidekiqScheduler" => "sidekiq-scheduler" }.freeze
       BEFORE_ZONE = /\s+(?!(?i:sun|mon|tue|wed|thu|fri|sat))(?=[A-Z+-]\S+\z)/
+      ALL_DAYS = %r{(?<=\s)(1-31|\*/1)(?=(\s+\S+){2}\z)} # those gems read these as `*`
       JSON_TEXT = /\A\s*([\[{"]|(-?[\d.]+|true|false|null)\s*\z)/ # only sidekiq-cron would parse it
       UNIT = /\s*(?=(.))(?:second|minute|hour|day)s?\s*/
 
@@ -72,7 +73,7 @@ module Muster
           end
           cron, zone = cron&.split(BEFORE_ZONE)
           every = (every || interval)&.gsub(UNIT, '\1')&.sub(/\d\z/, '\0s')
-          { cron:, timezone: cron && (zone || timezone), every: }
+          { cron: cron&.sub(ALL_DAYS, "*"), timezone: cron && (zone || timezone), every: }
         end
 
         def paused?(entry)
