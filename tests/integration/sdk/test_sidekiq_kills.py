@@ -65,9 +65,11 @@ class Counted(Kills, SidekiqCase):
         self.assertEqual(server.stop(), 0)
 
     def move_with_a_kill(self, command):
-        before, mover = self.query_redis("zcard", "retry"), self.start(*command)
-        wait_for(lambda: self.query_redis("zcard", "retry") != before, "the move has begun")
-        mover.kill()
+        """The first mover is killed when some jobs are in both places."""
+        self.run_to_end(*command, status=-signal.SIGKILL, KILL_AT_REDIS_CALL="150")
+        self.assertTrue(0 < self.query_redis("zcard", "retry") < JOBS)
+        self.assertGreater(self.query_redis("zcard", "retry") + self.count_in_muster("scheduled"),
+                           JOBS)
         self.run_to_end(*command)
 
     def test_retries_keep_their_counts_in_both_directions(self):
@@ -102,6 +104,17 @@ class Counted(Kills, SidekiqCase):
         self.start_on_muster(*FLAGS)
         self.await_notes("done", 3)
         self.assertEqual(self.retry_counts(), {1: [0, 1], 2: [0], 3: [0]})
+
+    def test_a_plain_sidekiq_that_stops_in_an_outage_keeps_the_due_job(self):
+        self.use_sidekiq()
+        self.start_redis()
+        self.run_ruby("Numbered.submit([1], 0, at: 1)", WITHOUT_MUSTER="1")
+        self.web.stop()
+        self.write_file("app.rb", f'require "{FLAGS[1]}"; Muster.config.timeout = 0.1')
+        plain = self.start(*SIDEKIQ, "-r", "./app.rb", "-q", "other")
+        wait_for(lambda: "trying again" in plain.out(), "it waits for muster")
+        self.assertEqual(plain.stop(), 0)
+        self.assertEqual(self.query_redis("llen", "queue:default"), 1)
 
     def test_the_way_back_doubles_no_job_and_names_what_stays(self):
         self.web.stop()

@@ -27,6 +27,16 @@ class Numbered
   def perform(number, _failures) = await { !File.exist?("gate") || number < File.size("gate") }
 end
 
+# Lets the test kill a move in its middle.
+module Fuse
+  def redis(...)
+    @calls = @calls.to_i + 1
+    Process.kill(:KILL, Process.pid) if @calls == ENV.fetch("KILL_AT_REDIS_CALL").to_i
+    super(...)
+  end
+end
+Sidekiq.singleton_class.prepend(Fuse) if ENV.key?("KILL_AT_REDIS_CALL")
+
 Sidekiq.configure_server do |config|
   config.logger.level = Logger::WARN
   config.error_handlers.replace([proc {}])
