@@ -20,7 +20,7 @@ struct app_options {
     uint32_t slots; /* per process; 0: as its hello says */
     /* Unless these lists are empty, they replace those in a process's hello. */
     const struct queue_list *queues, *queue_slots;
-    bool strict, with_default_queue;
+    bool with_default_queue;
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
     uint64_t stop_ms;    /* how long a process may take to exit once it is told to stop */

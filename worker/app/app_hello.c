@@ -116,7 +116,7 @@ static const char *parse_queues(struct app_hello *h, const struct app_options *o
         return strict_rule;
     if (o->queues->count)
         h->queues = *o->queues;
-    h->strict = o->strict || (json_is_true(strict) && !o->queues->count);
+    h->strict = json_is_true(strict) && !o->queues->count;
     return NULL;
 }
 
@@ -174,14 +174,13 @@ static const char *parse_kinds_queues_slots(struct app_hello *h, const struct ap
  * code. The order of queues counts only if the hello itself says that it is strict. */
 static uint64_t hash_hello(const struct app_hello *h)
 {
-    bool ordered = json_is_true(get_hello_field(h, "strict"));
     uint64_t hash = h->slots;
 
     for (uint32_t i = 0; i < h->kind_count; i++)
         hash += hash_bytes(h->kinds[i]);
     for (uint32_t i = 0; i < h->queues.count; i++) {
         uint64_t queue[] = {hash_bytes(h->queues.names[i]), h->queues.slots[i],
-                            h->queues.weights[i], ordered ? i + 1 : 0};
+                            h->queues.weights[i], h->strict ? i + 1 : 0};
         hash += hash_bytes(slice_of(queue, sizeof queue));
     }
     return hash;

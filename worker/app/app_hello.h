@@ -13,7 +13,7 @@ struct app_hello {
     struct slice *kinds; /* sorted; none occurs twice */
     uint32_t kind_count;
     struct queue_list queues; /* their slots are the totals over all processes */
-    bool strict;              /* the queues are served in their order, not by weight */
+    bool strict;              /* it asks for its queues to be served in their order */
     uint64_t hash;            /* equal for hellos with the same content */
 };
 

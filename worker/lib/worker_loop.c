@@ -171,7 +171,7 @@ static void take_finished(struct worker *w, bool readable)
 static void tell_offer(struct link *l, const struct pool_offer *offer, uint64_t now)
 {
     worker_serve(&l->who, offer->queues, offer->slots);
-    l->who.strict = offer->strict;
+    l->who.strict = l->worker->who.strict || offer->strict;
     l->who.kinds = offer->kinds;
     l->who.kind_count = offer->kind_count;
     l->core.share = share_of(l->worker);

@@ -49,7 +49,7 @@ void serve_outcome_answer(muster_run_t *run, const struct command *command,
     else if (a->verdict == SERVE_PARK)
         muster_run_park(run, a->code, a->message);
     else if (a->verdict == SERVE_DISCARD && *a->code)
-        run_discard_failed(run, a->code, a->message);
+        run_fail_and_discard(run, a->code, a->message);
     else if (a->verdict == SERVE_DISCARD)
         muster_run_discard(run);
     else

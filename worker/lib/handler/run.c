@@ -350,7 +350,7 @@ int muster_run_discard(muster_run_t *run)
     return decide(run, OUTCOME_DISCARDED);
 }
 
-int run_discard_failed(muster_run_t *run, const char *code, const char *message)
+int run_fail_and_discard(muster_run_t *run, const char *code, const char *message)
 {
     struct job *job;
     int error = find_undecided(run, &job);

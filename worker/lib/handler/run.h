@@ -50,7 +50,7 @@ int run_snooze(muster_run_t *run, struct snooze snooze);
 /* The enum muster_hold_scope for "group", "kind" or "queue"; otherwise 0. */
 uint8_t run_hold_scope(struct slice word);
 /* Like muster_run_park(), but the job is then cancelled, as with discard_failed. */
-int run_discard_failed(muster_run_t *run, const char *code, const char *message);
+int run_fail_and_discard(muster_run_t *run, const char *code, const char *message);
 /* Sets an outcome that only the worker itself may set: OUTCOME_CANCELLED, OUTCOME_TIMEOUT.
  * Otherwise like muster_run_fail(). */
 int run_stopped(muster_run_t *run, enum outcome outcome, const char *code, const char *message);
