@@ -178,6 +178,9 @@ class Leaving(SidekiqCase):
         self.run_ruby(FIRST_MAIL + find_block("perform_async(42)") +
                       "NativeJob.perform_later; NamedJob.perform_async")
         self.await_completed("ActionMailer::MailDeliveryJob", "NativeJob", "WelcomeJob", "by.name")
+        self.run_ruby("""worker = Object.new
+            def worker.work = exit(Muster.handlers.key?("by.name")) # as under `muster work`
+            Muster.work(worker)""")
 
     def test_the_guide_for_edited_classes(self) -> None:
         self.make_rails_application()

@@ -125,14 +125,15 @@ class Counted(Kills, SidekiqCase):
         self.run_ruby("""Numbered.submit([0], 1, retry: 0, queue: "dying")
             Numbered.submit(1..3, 0); Numbered.submit([4], 0, at: 4_000_000_000, queue: "a/b")
             Numbered.submit([5], 0, password: "x"); Numbered.submit([6], 0, muster: { batch: "b" })
-            """)
+            Numbered.submit([7], 0, muster: { on_failure: "Numbered", handle_cancelled: true })""")
         self.start_on_muster(*FLAGS, "-q", "dying")
         wait_for(lambda: self.count_in_muster("parked"), "a job is dead")
         self.muster("pause", "a/b")
         self.run_ruby("""def (Muster::Sidekiq::API).remove(jobs) = jobs.size == 3 && exit!(0)
             Muster::Sidekiq::MoveBack.new.call; abort""")  # ends between Redis and muster
         said = self.run_to_end(*BACK, status=1)
-        for words in "5 moved to Redis, 2 still in muster", "without --hide", "its batch":
+        for words in ("5 moved to Redis, 3 still in muster", "without --hide", "its batch",
+                      "with handle_cancelled", "not Sidekiq's: 1"):
             self.assertIn(words, said)
         self.assertEqual(self.show(other)["state"], "ready")
         self.assertEqual([one["queue"] for one in self.json("queues") if one["paused"]], ["a/b"])

@@ -65,6 +65,15 @@ class Features(Unchanged):
             "Sidekiq::DeadSet.new.first.delete; Fails.set(retry_count: 24).perform_async",
             'dead = Sidekiq::DeadSet.new; await { dead.any? }; dead.first["retry_count"]')[1], 27)
 
+    def test_retries_that_must_not_become_a_new_job(self):
+        self.evaluate('Muster.submit("Fails", [1], max_attempts: 1)',
+                      'Fails.set(retry: 1, retry_queue: "low", muster: { on_failure: "Echo", '
+                      "handle_cancelled: true }).perform_async(2)")
+        self.start_on_muster(*FLAGS)
+        self.assertEqual(self.await_notes("echo"), [[2]])
+        self.assertEqual([job["state"] for job in self.json("list", "--kind", "Fails")],
+                         ["parked"] * 2)
+
     def test_options_steps_hooks_and_other_sorts_of_jobs(self):
         self.evaluate('Unique.perform_bulk([[1, "a"], [1, "b"], [2, "c"]])',
                       'Saga.set(retry_queue: "not-with-steps").perform_async',
@@ -253,17 +262,21 @@ class Refusals(Unchanged):
             "Sidekiq::Stats::History.new(1)": "Stats::History",
             'require "sidekiq/web"; Sidekiq::Web.call({})': "Muster::Page",
             'Sidekiq::ProcessSet.new.cleanup': "ProcessSet#cleanup",
+            'Sidekiq::ProcessSet["host:1"]': "ProcessSet[]",
+            'Sidekiq::Queue.new("").then { _1.clear; [_1.size, _1.to_a] }': "[0, []]",
             **{f"Sidekiq::{name} = 1; value_or_message {{ Echo.perform_async }}"
                f".tap {{ Sidekiq.send(:remove_const, :{name}) }}": words
                for name, words in plugins.items()}}
-        self.assert_messages({**calls, "Sidekiq.configure_embed {}; Echo.perform_async":
+        self.assert_messages({**calls, "Sidekiq::Metrics::Query.new": "Metrics::Query does not",
+                              "Sidekiq.configure_embed {}; Echo.perform_async":
                               "configure_embed does not"})
         self.assertIn("Sidekiq::Status.cancel does not work on muster; use", self.run_to_end(
             "ruby", "-rlogger", "-rsidekiq", "-e", """module Sidekiq::Status
                 def self.cancel(jid) = delete_and_unschedule(jid)
             end; require "muster/sidekiq"; Sidekiq::Status.cancel("a")""", status=1))
         self.use_sidekiq(newer=False)
-        self.assert_messages({**calls, 'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
+        self.assert_messages({**calls, "Sidekiq::Stats::Queues.new": "Stats::Queues does not",
+                              'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
                               'MUSTER_SIDEKIQ is "of"'})
 
 

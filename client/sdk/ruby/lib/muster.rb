@@ -44,8 +44,8 @@ module Muster
     attr_accessor :after_commit
     # The Railtie holds back the spool's delivery with this, while the settings may still change.
     attr_writer :booting
-    # Another library that loads and runs jobs, with its own executor and error reports; or nil.
-    attr_accessor :runner
+    # Muster::Sidekiq if it is loaded. Sidekiq has its own executor and error reports.
+    attr_accessor :sidekiq
 
     def configure = yield(config).tap { start_spool }
 
@@ -80,7 +80,7 @@ module Muster
       @worker = true
       DevSources.track
       @before_work.each(&:call)
-      Aliases.register unless runner
+      Aliases.register unless sidekiq&.server?
       config.hooks.unshift(Sentry) if defined?(::Sentry.with_scope)
       start_spool
       worker.work

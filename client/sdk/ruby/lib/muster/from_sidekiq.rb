@@ -23,15 +23,6 @@ module Muster
 
     # Moves all jobs and prints a summary. Returns whether every job could be moved.
     def call(dead_file)
-      keeps_sidekiq? ? Sidekiq.on_redis { move_all(dead_file) } : move_all(dead_file)
-    end
-
-    private
-
-    # Whether the application runs its Sidekiq jobs unchanged, with muster/sidekiq.
-    def keeps_sidekiq? = Muster.const_defined?(:Sidekiq, false)
-
-    def move_all(dead_file)
       if ::Sidekiq::ProcessSet.new.size.positive?
         raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
                      "(Redis remembers a killed process for a minute)"
@@ -43,6 +34,8 @@ module Muster
       puts "#{@moved.values.sum} moved, #{dead} dead in #{dead_file}, #{@left} could not be moved"
       @left.zero?
     end
+
+    private
 
     def redis(&block) = ::Sidekiq.redis(&block)
 
@@ -99,7 +92,7 @@ module Muster
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
       options = Options.normalize(queue: job["queue"], spool: false, at: at&.to_f)
-      if keeps_sidekiq? # its jid may have moved before, and come back
+      if Muster.sidekiq # its jid may have moved before, and come back
         key = "sidekiq/#{Digest::SHA256.hexdigest(payload)}"
         return Sidekiq::Envelope.build_submission(job.except("at"), **options, idempotency_key: key)
       end

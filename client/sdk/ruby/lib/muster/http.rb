@@ -184,7 +184,7 @@ module Muster
     end
 
     def unreachable_failure(url, http, error)
-      program = Muster.runner ? "muster" : "`muster dev`"
+      program = Muster.sidekiq ? "muster" : "`muster dev`"
       hint = "; start #{program}, or set MUSTER_URL" if url == Config::DEFAULT_URL
       Failure.new("no answer from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}",
                   code: "unreachable", temporary: true,

@@ -8,7 +8,7 @@ module Muster
     # A hook that runs jobs as Rails runs requests.
     module Executor
       def self.run(run)
-        return yield if run.by_runner?
+        return yield if Muster.sidekiq && run.sidekiq_job?
 
         raised = nil
         ::Rails.application.reloader.wrap do
@@ -28,7 +28,7 @@ module Muster
     config.after_initialize do
       Muster.booting = false
       Muster.start_spool
-      if File.basename($PROGRAM_NAME) == "sidekiq" && ENV.key?("MUSTER_CHANNEL") && !Muster.runner
+      if File.basename($PROGRAM_NAME) == "sidekiq" && ENV.key?("MUSTER_CHANNEL") && !Muster.sidekiq
         abort 'muster: put `require "muster/sidekiq"` into config/initializers/muster.rb'
       end
     end
@@ -46,7 +46,7 @@ module Muster
     end
 
     Muster.before_work do
-      load_jobs(::Rails.application) unless Muster.runner
+      load_jobs(::Rails.application) unless Muster.sidekiq&.server?
       warn_of_small_pool if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
     end

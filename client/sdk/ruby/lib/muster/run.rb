@@ -1,12 +1,10 @@
 # frozen_string_literal: true
 
-require_relative "run/for_runner"
 require_relative "run/interrupts"
 
 module Muster
   # One attempt of a job, as its handler sees it.
   class Run
-    include ForRunner
     include Interrupts
 
     MAX_TEXT = 65_536 # muster keeps no more of a log
@@ -90,7 +88,6 @@ module Muster
     def save_checkpoint(value)
       raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
 
-      @saved_checkpoint = value
       send_report(checkpoint: check_storable(value, "checkpoint", symbol_keys: false))
     end
 
@@ -132,7 +129,6 @@ module Muster
       @lock.synchronize do
         @stop_reason = reason
         @wakeup&.broadcast
-        raise_stop_exception
       end
     end
 
@@ -156,7 +152,6 @@ module Muster
     private
 
     def forked? = Process.pid != @pid
-    def handler = Muster.handlers[kind]&.block || raise(Error, "this process has no job #{kind}")
     def collector? = kind == Steps::Collector::KIND
     def with_hooks(&action) = Muster.config.within_hooks(:run, self, &action)
 
@@ -166,8 +161,13 @@ module Muster
       nil
     end
 
+    def dispatch
+      handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
+      handler.block.call(args, self)
+    end
+
     def call_handler
-      result = interruptibly { by_runner? ? Muster.runner.perform(self) : handler.call(args, self) }
+      result = interruptibly { dispatch }
       check_stop! if seen_stop?
       @steps&.close # may still raise
       @has_result = true
@@ -197,14 +197,9 @@ module Muster
 
       @error = failure(error)
       log(format_backtrace(error)) unless error.equal?(@interruption)
-      answer_for_failure(error, error.message)
+      { (error.is_a?(Park) ? :park : :error) => error_code_and_message(error) }
     rescue StandardError => e # the error's own `message` has raised; other jobs must go on
-      answer_for_failure(error, e.message)
-    end
-
-    def answer_for_failure(error, message)
-      type, details = @verdict || [error.is_a?(Park) ? :park : :error, {}]
-      { type => { **error_code_and_message(error, message), **details } }
+      { error: error_code_and_message(error, e.message) }
     end
 
     def format_backtrace(error)

@@ -18,7 +18,6 @@ module Muster
     MAJOR = ::Sidekiq::VERSION.to_i
     BEFORE_6_5 = Gem::Version.new(::Sidekiq::VERSION) < Gem::Version.new("6.5")
     CONFIG = MAJOR >= 7 ? ::Sidekiq.default_configuration : ::Sidekiq
-    # Whether this is a `sidekiq` command that muster has started.
     UNDER_MUSTER = ::Sidekiq.server? ? ENV.key?("MUSTER_CHANNEL") : false
 
     class << self
@@ -40,22 +39,13 @@ module Muster
         Thread.current.thread_variable_set(:muster_on_redis, outer)
       end
 
-      # Whether this is a `sidekiq` command that takes its jobs from Redis.
+      # Whether this is a `sidekiq` command that takes its jobs from muster, or from Redis.
+      def server? = UNDER_MUSTER
       def plain_server? = !UNDER_MUSTER && launcher
       def launcher = ::Sidekiq.server? && ::Sidekiq::CLI.instance.launcher
 
       def settings = BEFORE_6_5 ? ::Sidekiq.options : CONFIG
       def capsules = MAJOR >= 7 ? [CONFIG.default_capsule] | CONFIG.capsules.values : []
-
-      # As Muster.runner, this takes all jobs except those of classes that use muster's own API.
-      def runs?(kind, args)
-        return true if Envelope.wraps?(kind, args)
-
-        Classes.register_muster_jobs if UNDER_MUSTER && Classes.foreign?(kind)
-        !Muster.handlers.key?(kind)
-      end
-
-      def perform(run) = Attempt.new(run).perform
 
       def environment
         return ::Rails.env.to_s if defined?(::Rails.env)
@@ -68,8 +58,9 @@ module Muster
     require_relative "sidekiq/envelope"
     require_relative "sidekiq/push"
     require_relative "sidekiq/api"
+    require_relative "sidekiq/run"
     require_relative "sidekiq/server" if UNDER_MUSTER
-    Muster.runner = self
+    Muster.sidekiq = self
     Checks.check_at_startup
     Checks.refuse_web
   end

@@ -108,7 +108,7 @@ module Muster
 
       private
 
-      def handled? = collector? || Muster.runner || Muster.handlers.key?(kind)
+      def handled? = collector? || Muster.sidekiq || Muster.handlers.key?(kind)
       def grouped_by_unique_key? = unique_key && !options[:group_key]
 
       # A discard with an error is a failure for good, after which the job is not kept.

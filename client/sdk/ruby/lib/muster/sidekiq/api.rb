@@ -114,20 +114,25 @@ module Muster
 
         def initialize(name = "default")
           super()
-          @name = Options.to_name(name, "the queue")
+          @name = name.to_s
         end
 
         def size = Stats.new(name).enqueued
         def latency = Stats.new(name).latency
         def paused? = Stats.new(name).paused?
-        def jobs(**filter) = blocked(**filter) + API.list("ready", queue: name, **filter)
-        def blocked(**filter) = API.list("scheduled", queue: name, **filter).reject(&:run_at)
+        def jobs(**filter) = list("scheduled", **filter).reject(&:run_at) + list("ready", **filter)
 
         # A cancel by IDs would stop the jobs that start meanwhile.
         def clear
-          API.remove(blocked)
-          Muster.api("POST", "jobs/cancel?queue=#{name}&state=ready")
+          API.remove(list("scheduled").reject(&:run_at))
+          Muster.api("POST", "jobs/cancel?queue=#{name}&state=ready") if valid?
         end
+
+        private
+
+        # A queue whose name muster would refuse has no jobs.
+        def valid? = Options::NAME.match?(name)
+        def list(state, **filter) = valid? ? API.list(state, queue: name, **filter) : []
       end
 
       # The jobs that wait for their time.
@@ -157,7 +162,7 @@ module Muster
 
         def size = Stats.new.workers_size
 
-        # The caller could not recognize its own job, and Redis would list it only after a while.
+        # The caller's own job is left out, as in Redis until the next heartbeat.
         def each(&block)
           others = API.list("running").reject { _1.id == Muster.current_run&.id }
           others.to_a.reverse.map { build_row(_1) }.each(&block)
@@ -180,7 +185,7 @@ module Muster
 
         KEYS = { "host" => "hostname", "queues" => "queues", "slots" => "concurrency",
                  "running" => "busy" }.freeze
-        REFUSING = Hash.new { |_, key| API.refuse("Process#[#{key.inspect}]") }.freeze
+        OTHER_KEYS = Hash.new { |_, key| API.refuse("Process#[#{key.inspect}]") }.freeze
 
         def initialize(*) = nil
         def size = count
@@ -188,17 +193,19 @@ module Muster
         def each(&block)
           workers = Muster.api("GET", "workers").select { _1["kinds"].include?("*") }
           fields = workers.uniq { _1["name"] }.map { _1.slice(*KEYS.keys).transform_keys(KEYS) }
-          fields.map { ::Sidekiq::Process.new(REFUSING.merge(_1, "capsules" => nil)) }.each(&block)
+          fields.map { ::Sidekiq::Process.new(OTHER_KEYS.merge(_1, "capsules" => nil)) }.each(&block)
         end
       end
 
-      # Makes `new` return the class of the same name in this module.
+      # Makes `new` return the class of the same name in this module, or refuse if there is none.
       module Redirect
         def new(...)
           return super(...) unless API.enabled?
 
           REPLACEMENTS.fetch(self) { API.refuse(name.to_s.delete_prefix("Sidekiq::")) }.new(...)
         end
+
+        def [](identity) = API.enabled? ? API.refuse("ProcessSet[]") : super
       end
 
       # Sidekiq::Queue.all
@@ -220,7 +227,10 @@ module Muster
         [original, own]
       end.freeze
 
-      [*REPLACEMENTS.keys, ::Sidekiq::Stats::History].each { _1.singleton_class.prepend(Redirect) }
+      refused = %w[Stats::History Stats::Queues Metrics::Query].filter_map do |name|
+        ::Sidekiq.const_get(name, false) if ::Sidekiq.const_defined?(name, false)
+      end
+      [*REPLACEMENTS.keys, *refused].each { _1.singleton_class.prepend(Redirect) }
       ::Sidekiq::Queue.singleton_class.prepend(AllQueues)
       ::Sidekiq::Status.singleton_class.prepend(Status) if defined?(::Sidekiq::Status)
     end

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "classes"
-require_relative "outline"
+require_relative "raw_arguments"
 require_relative "processor"
 
 module Muster
@@ -20,7 +20,7 @@ module Muster
 
       # Sidekiq drops what `perform` returns, so it is stored only where a batch may want it.
       def perform
-        error = process(build_payload)
+        error = @processor.call(RawArguments.generate(build_payload, @run))
         unless @processor.acknowledged?
           raise error || Stopped.new("the job was stopped: #{@run.stop_reason}")
         end
@@ -32,7 +32,7 @@ module Muster
       private
 
       def build_payload
-        payload = Envelope.build_payload(@run, @run.outline, @run.attempt - 1) { options_of_class }
+        payload = Envelope.build_payload(@run, @run.envelope, @run.attempt - 1) { class_options }
         check_class(payload["class"])
         is_retry = @run.attempt > 1
         payload["created_at"] ||= Envelope.timestamp
@@ -41,7 +41,7 @@ module Muster
         payload
       end
 
-      def options_of_class
+      def class_options
         check_class(@run.kind)
         options = Classes.find(@run.kind)&.get_sidekiq_options || { "retry" => true }
         options.except("muster", "pool", "client_class")
@@ -49,20 +49,10 @@ module Muster
 
       # Sidekiq would instantiate any class that a submit names.
       def check_class(name)
-        return unless Classes.foreign?(name)
+        return if Classes.may_be_sidekiq_job?(name)
 
         raise Park.new("#{name} is not a Sidekiq job; give it a queue that `sidekiq` does not " \
                        "serve", code: "unknown_kind")
-      end
-
-      # Returns the job's error, or nil. A job raises Skip when it has pushed itself again.
-      def process(payload)
-        @processor.call(Outline.generate(payload, @run))
-        nil
-      rescue ::Sidekiq::JobRetry::Skip, ::Sidekiq::Shutdown
-        nil
-      rescue Exception => e # rubocop:disable Lint/RescueException
-        e
       end
 
       def apply_decision(decision, error)
@@ -77,7 +67,8 @@ module Muster
       end
 
       def retry_job(payload, error)
-        needs_new_job = payload["queue"] != @run.queue || @run.last_attempt?
+        has_more_retries = @run.last_attempt? && Job.from_sidekiq?(@run.envelope)
+        needs_new_job = payload["queue"] != @run.queue || has_more_retries
         raise Discard if needs_new_job && continue_as_new_job(payload.except("enqueued_at"))
 
         # This is saved only once, since each new checkpoint resets muster's count of failures.
@@ -91,7 +82,7 @@ module Muster
       # A job can neither change its queue, for retry_queue, nor get more attempts, for a
       # max_retries that only the server knows. Returns whether a new job has taken over.
       def continue_as_new_job(payload)
-        check_replaceable
+        check_replaceable(payload)
         job = Envelope.build_submission(payload, idempotency_key: "#{@run.id}/retry")
         stored = Muster.submit(job.kind, job.args, **job.options)
         @run.log("#{payload["error_class"]}: #{payload["error_message"]}; retried as #{stored.id}")
@@ -101,11 +92,12 @@ module Muster
         e.code == "key_conflict" # a run that was lost has submitted it
       end
 
-      def check_replaceable
+      def check_replaceable(payload)
         has_progress = (@run.last_checkpoint && !saved_failed_at) || Muster.find(@run.id).steps.any?
-        return unless has_progress || @run.batch || @run.group_key
+        handles_cancel = payload.dig("muster", "handle_cancelled")
+        return unless has_progress || handles_cancel || @run.batch || @run.group_key
 
-        raise Error, "it has a batch, a group, steps or a checkpoint"
+        raise Error, "it has a batch, a group, steps, a checkpoint or handle_cancelled"
       end
 
       def saved_failed_at = @run.last_checkpoint.then { _1[FAILED_AT] if _1.is_a?(Hash) }

@@ -5,7 +5,7 @@ module Muster
     # Refuses what would seem to work on muster, and would not.
     module Checks
       VERSIONS = Gem::Requirement.new(">= 6.4", "< 9.a")
-      WAY_OUT = "update the gem muster-jobs, or remove `require \"muster/sidekiq\"`"
+      UPDATE_ADVICE = "update the gem muster-jobs, or remove `require \"muster/sidekiq\"`"
       LIMITS = "`muster limit set`"
       UNIQUE = "`sidekiq_options muster: { unique_key: }`"
       COMMAND = "`muster up -- bundle exec sidekiq`"
@@ -33,7 +33,7 @@ module Muster
           return if VERSIONS.satisfied_by?(Gem::Version.new(::Sidekiq::VERSION))
 
           raise Error, "muster/sidekiq needs Sidekiq 6.4 to 8, not #{::Sidekiq::VERSION}; " \
-                       "use one of these, #{WAY_OUT}"
+                       "use one of these, #{UPDATE_ADVICE}"
         end
 
         # Checks that Sidekiq has the internal methods that muster calls or replaces.
@@ -42,7 +42,7 @@ module Muster
           return if missing.empty?
 
           raise Error, "muster/sidekiq needs #{owner}##{missing.first}, which Sidekiq " \
-                       "#{::Sidekiq::VERSION} lacks; #{WAY_OUT}"
+                       "#{::Sidekiq::VERSION} lacks; #{UPDATE_ADVICE}"
         end
 
         def check_plugins

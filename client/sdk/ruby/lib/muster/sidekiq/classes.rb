@@ -20,12 +20,14 @@ module Muster
           end
         end
 
-        # Whether the name is certainly not that of a Sidekiq job. A class that cannot be loaded
-        # is left to Sidekiq, which retries its job, since the next deploy may bring the class.
-        def foreign?(name)
-          !@is_sidekiq_job.fetch(name) do
-            CONSTANT.match?(name) &&
-              find(name).then { _1.nil? || (@is_sidekiq_job[name] = _1.is_a?(ClassMethods)) }
+        # A class that cannot be loaded is left to Sidekiq, which retries its job, since the next
+        # deploy may bring the class.
+        def may_be_sidekiq_job?(name)
+          @is_sidekiq_job.fetch(name) do
+            return false unless CONSTANT.match?(name)
+
+            found = find(name) or return true
+            @is_sidekiq_job[name] = found.is_a?(ClassMethods)
           end
         end
 

@@ -11,18 +11,20 @@ module Muster
       # Sidekiq has no time limit, and does not wait for a commit.
       DEFAULTS = { run_timeout: "49d", after_commit: false }.freeze
       # The options that stay in the payload, and so also hold when it is pushed again.
-      LASTING = %i[priority group_key ordered skip_parked batch keep_result run_timeout stall meta
-                   on_failure discard_failed handle_cancelled].freeze
-      REPLACED = { queue: "sidekiq_options queue:", max_attempts: "sidekiq_options retry:",
-                   backoff: "sidekiq_retry_in", idempotency_key: "unique_key" }.freeze
+      KEPT_IN_PAYLOAD = %i[priority group_key ordered skip_parked batch keep_result run_timeout
+                           stall meta on_failure discard_failed handle_cancelled].freeze
+      EQUIVALENTS = { queue: "sidekiq_options queue:", max_attempts: "sidekiq_options retry:",
+                      backoff: "sidekiq_retry_in", idempotency_key: "unique_key" }.freeze
 
       class << self
-        def wraps?(kind, args) = Job.from_sidekiq?(args) && args["sidekiq"]["wrapped"] == kind
+        def wraps_active_job?(kind, args)
+          Job.from_sidekiq?(args) && args["sidekiq"]["wrapped"] == kind
+        end
 
         # The jid is not the idempotency key: middleware and iterable jobs push the same jid again.
         def build_submission(payload, **options)
           own = muster_options(payload)
-          job = JSON.parse(::Sidekiq.dump_json(with_lasting_options(payload, own)))
+          job = JSON.parse(::Sidekiq.dump_json(with_kept_options(payload, own)))
           fields = job.except("args", "queue", "at", "client_class")
           fields["active_job"] = job["args"].first.except("arguments") if active_job?(job)
           Submission.new(kind_of(job), { "args" => arguments_of(job), "sidekiq" => fields },
@@ -31,10 +33,10 @@ module Muster
         end
 
         # Returns the payload without lambdas, and without options that are only for one submit.
-        def with_lasting_options(payload, options = muster_options(payload))
+        def with_kept_options(payload, options = muster_options(payload))
           return payload unless payload.key?("muster")
 
-          payload.merge("muster" => Options.normalize(options.slice(*LASTING)))
+          payload.merge("muster" => Options.normalize(options.slice(*KEPT_IN_PAYLOAD)))
         end
 
         # Rebuilds the payload of a Run or a JobInfo. Other programs and failure handlers send only
@@ -72,7 +74,7 @@ module Muster
 
         def muster_options(payload)
           payload["muster"].to_h.transform_keys(&:to_sym).to_h do |name, value|
-            Checks.refuse("#{name} in the option muster", REPLACED[name]) if REPLACED.key?(name)
+            Checks.refuse("#{name} in the option muster", EQUIVALENTS[name]) if EQUIVALENTS.key?(name)
             is_lambda = Options.key_option?(name) && value.respond_to?(:call)
             [name, is_lambda ? value.call(*Values.copy(arguments_of(payload))) : value]
           end

@@ -6,6 +6,7 @@ module Muster
     # job with a marker before muster drops it, so this can be interrupted and repeated.
     class MoveBack
       STATES = %w[scheduled ready parked].freeze # in the order in which a job passes them
+      UNFINISHED = %i[blocked scheduled ready running parked].freeze
       FIRST_ID = "0" * 13
       MOVED = "muster:moved" # the IDs of the jobs that Redis has received in the last 30 days
       PAUSED = "muster:paused" # the queues that this has paused, and has to resume
@@ -25,6 +26,8 @@ module Muster
         left = ["running", *STATES].sum { API.list(_1).count }
         puts "#{moved} moved to Redis, #{left} still in muster"
         puts "Keep muster's workers running for these, and run this again later." if left.positive?
+        others = Muster.list_queues.sum { _1.to_h.values_at(*UNFINISHED).sum } - left
+        puts "Jobs in muster that are not Sidekiq's: #{others}" if others.positive?
         puts "muster's schedules keep running." if Muster.api("GET", "schedules").any?
         left.zero?
       end
@@ -72,12 +75,14 @@ module Muster
                    "its args are masked; use a `muster web` without --hide"
                  elsif job.batch || job.after || steps?(job)
                    "Sidekiq has neither its batch nor its steps"
+                 elsif job.args["sidekiq"].dig("muster", "handle_cancelled")
+                   "with handle_cancelled, a move would run its failure handler"
                  end
         warn "stays in muster: job #{job.id} (#{job.kind}): #{reason}" if reason
         !reason
       end
 
-      # `muster_id` makes the payload a new one, which muster-from-sidekiq would move again.
+      # `muster_id` changes the payload, so that a later move to muster is not taken for a repeat.
       def push_once(job)
         payload = Envelope.build_stored_payload(job).merge("muster_id" => job.id)
         target, time = find_target(job, payload)

@@ -43,7 +43,7 @@ module Muster
     # Sidekiq's processor, for a single job and without a thread. It is also that job's unit of
     # work, which a fetch from Redis would return.
     class Processor < ::Sidekiq::Processor
-      Checks.check_methods(superclass, :process, :execute_job)
+      Checks.check_methods(superclass, :process, :execute_job, :handle_exception)
 
       attr_reader :result
 
@@ -53,9 +53,18 @@ module Muster
         @retrier = Retrier.new(capsule)
       end
 
+      # Returns the error that Sidekiq has reported, or nil. What it raises may be a later stop.
       def call(json)
         @job = json
-        @run.raising_on_stop(::Sidekiq::Shutdown) { process(self) }
+        @run.raising_on_stop { process(self) }
+        nil
+      rescue Exception # rubocop:disable Lint/RescueException
+        @error
+      end
+
+      def handle_exception(error, *)
+        @error = error
+        super
       end
 
       def decision = @retrier.decision

@@ -31,7 +31,7 @@ module Muster
         def submit_all(payloads, **options)
           loop do
             outcomes = Muster.submit_all(payloads.map { Envelope.build_submission(_1, **options) })
-            return outcomes unless (outcomes in [SubmitError => error]) && wait_for?(error)
+            return outcomes unless (outcomes in [SubmitError => error]) && should_retry?(error)
 
             options[:idempotency_key] = error.idempotency_key
             ::Sidekiq.logger.warn("muster: #{error.message}; trying again")
@@ -39,7 +39,7 @@ module Muster
           end
         end
 
-        def wait_for?(error)
+        def should_retry?(error)
           Sidekiq.launcher && !Sidekiq.launcher.stopping? && !::Sidekiq::Context.current[:jid] &&
             !Muster.current_run && !HTTP::Failure::PERMANENT.include?(error.code)
         end
@@ -59,7 +59,7 @@ module Muster
 
       def raw_push(payloads)
         payloads = Push.submit(payloads, redis_pool) if Sidekiq.enabled?
-        payloads.empty? || super(payloads.map { Envelope.with_lasting_options(_1) })
+        payloads.empty? || super(payloads.map { Envelope.with_kept_options(_1) })
       end
     end
 

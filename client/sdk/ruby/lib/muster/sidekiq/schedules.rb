@@ -12,10 +12,11 @@ module Muster
       KEYS = %w[name class klass cron every interval args queue retry description status enabled
                 rails_env active_job].freeze
       GEMS = { "Sidekiq::Cron" => "sidekiq-cron", "SidekiqScheduler" => "sidekiq-scheduler" }.freeze
+      # The space before the time zone in `0 9 * * MON Asia/Tokyo`.
       BEFORE_ZONE = /\s+(?!(?i:sun|mon|tue|wed|thu|fri|sat))(?=[A-Z+-]\S+\z)/
       ALL_DAYS = %r{(?<=\s)(1-31|\*/1)(?=(\s+\S+){2}\z)} # those gems read these as `*`
       JSON_TEXT = /\A\s*([\[{"]|(-?[\d.]+|true|false|null)\s*\z)/ # only sidekiq-cron would parse it
-      UNIT = /\s*(?=(.))(?:second|minute|hour|day)s?\s*/
+      UNIT = /\s*(?=(.))(?:second|minute|hour|day)s?\s*/ # makes `5m` of `5 minutes`
 
       class << self
         # Makes the file's schedules the only ones of the set. `timezone` is for cron lines that

@@ -56,7 +56,7 @@ module Muster
         super()
         @cli = cli
         Checks.check_fetch
-        check_worker if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # not over TCP
+        check_drain_timeout if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # a remote worker sets neither
         MAJOR >= 7 ? adopt_capsules(*Sidekiq.capsules) : adopt_settings(Sidekiq.settings)
         Muster.config.queues = @weights.keys
       end
@@ -78,7 +78,7 @@ module Muster
       # Any kind is taken, since a class may be loaded only when its first job comes.
       def kinds = ["*"]
       def build_hello = { **super, weights: @weights, strict: @strict }
-      def parse_line(text) = Outline.parse_line(text) || super
+      def parse_line(text) = RawArguments.parse_line(text) || super
 
       def drain
         super
@@ -117,7 +117,8 @@ module Muster
         queue
       end
 
-      def check_worker
+      # A worker that lacks the variable would also ignore the order of the queues.
+      def check_drain_timeout
         drain_ms = ENV.fetch("MUSTER_DRAIN_TIMEOUT_MS") { raise Error, "update muster-worker" }
         wanted = Sidekiq.settings[:timeout].to_i
         given = drain_ms.to_i / 1000

@@ -1,0 +1,56 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    # What a Run needs to follow Sidekiq's rules.
+    module RunMethods
+      # Sidekiq runs all jobs except those of classes that use muster's own API.
+      def sidekiq_job?
+        return true if Envelope.wraps_active_job?(kind, envelope)
+
+        Classes.register_muster_jobs if Sidekiq.server? && !Classes.may_be_sidekiq_job?(kind)
+        !Muster.handlers.key?(kind)
+      end
+
+      # The args, in which a placeholder may stand for Sidekiq's arguments, and those as JSON text.
+      def envelope = @line[:envelope] || args
+      def raw_arguments = @line[:arguments]
+
+      def last_checkpoint = @saved_checkpoint || checkpoint
+      def save_checkpoint(value) = super.tap { @saved_checkpoint = value }
+
+      # Raises the error, and makes the answer for it :error, :park or :discard.
+      def fail_with(error, type, **details)
+        @failure_answer = ->(failure) { { type => { **failure, **details } } }
+        raise error
+      end
+
+      # Within the block, a stop raises Sidekiq::Shutdown, instead of only setting a flag.
+      def raising_on_stop
+        @lock.synchronize { stop_reason ? raise(::Sidekiq::Shutdown) : @raises_on_stop = true }
+        yield
+      ensure
+        @lock.synchronize { @raises_on_stop = false }
+      end
+
+      def stop(reason)
+        super
+        @lock.synchronize do
+          @threads.first.raise(::Sidekiq::Shutdown) if @raises_on_stop
+          @raises_on_stop = false # a second stop must not hit the job's cleanup
+        end
+      end
+
+      private
+
+      def dispatch = sidekiq_job? ? Attempt.new(self).perform : super
+
+      def answer_for_error(error)
+        answer = super
+        answer.key?(:error) && @failure_answer ? @failure_answer.call(answer[:error]) : answer
+      end
+    end
+
+    Run.prepend(RunMethods)
+  end
+end
