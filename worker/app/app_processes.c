@@ -117,6 +117,7 @@ static void on_hello(struct app_process *p, struct slice line)
     channel_mark_greeted_close_listener(p);
     p->due_us = NEVER;
     p->hello_hash = hello.hash;
+    a->load_us = a->now_us - p->started_us;
     if (a->offer.version && hello.hash == a->hello.hash)
         app_hello_fini(&hello);
     else
@@ -309,7 +310,8 @@ static void start_missing_processes(struct app *a)
         struct app_process *p = channel_spawn_process(a);
         if (p) {
             p->extra = extra;
-            p->due_us = a->now_us + HELLO_TIMEOUT_US;
+            /* If an extra process is late, another starts. So allow for a slow application. */
+            p->due_us = a->now_us + HELLO_TIMEOUT_US + (extra ? 2 * a->load_us : 0);
         } else if (errno == ESRCH) {
             a->start_us = NEVER;
             a->options.host->on_orphaned(a->options.host->user);

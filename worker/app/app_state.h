@@ -103,6 +103,7 @@ struct app {
 
     struct list processes; /* oldest first */
     uint64_t start_us;     /* no process is started before this */
+    uint64_t load_us;      /* how long the last process took to say hello */
     uint32_t failures;     /* consecutive processes that ended early */
     bool broken;           /* the last start failed, and this was logged */
     uint64_t memory_us;    /* when to check the memory of the processes */

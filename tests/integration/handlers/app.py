@@ -92,6 +92,7 @@ else:
     CHANNEL = socket.socket(fileno=int(PLACE))
 while "gate" in HELLO and not is_gate_open(HELLO["gate"]):
     threading.Event().wait(0.02)
+threading.Event().wait(HELLO.get("load_s", 0))
 signal.signal(signal.SIGTERM, lambda *_: CHANNEL.sendall(b'{"draining":true}\n'))
 print("a banner", flush=True)
 send_json_line(**HELLO)

@@ -307,6 +307,16 @@ class Trouble(App):
             self.cluster.open_gate(f"gate{gate}")
         self.assert_completed_without_failures(later, *jobs)
 
+    def test_an_application_that_loads_slowly_gets_one_extra_process(self):
+        self.start_app_worker()
+        job, pid = self.submit_and_wait_for_start(gate="gate")
+        self.write_hello_file(load_s=10.5)
+        os.kill(pid, signal.SIGKILL)
+        self.wait_handled("start", count=3)  # its replacement, and then one for the job
+        self.cluster.open_gate("gate")
+        self.assert_completed_without_failures(job)
+        self.assertEqual(len(self.wait_handled("start")), 3)
+
     def test_invalid_lines(self):
         worker = self.start_app_worker("--slots=1")
         for line, times, told in (
