@@ -185,7 +185,8 @@ module Muster
 
         KEYS = { "host" => "hostname", "queues" => "queues", "slots" => "concurrency",
                  "running" => "busy" }.freeze
-        OTHER_KEYS = Hash.new { |_, key| API.refuse("Process#[#{key.inspect}]") }.freeze
+        OTHER_KEYS = Hash.new { |_, key| API.refuse("Process#[#{key.inspect}]") }
+                         .update("capsules" => nil).freeze
 
         def initialize(*) = nil
         def size = count
@@ -193,7 +194,7 @@ module Muster
         def each(&block)
           workers = Muster.api("GET", "workers").select { _1["kinds"].include?("*") }
           fields = workers.uniq { _1["name"] }.map { _1.slice(*KEYS.keys).transform_keys(KEYS) }
-          fields.map { ::Sidekiq::Process.new(OTHER_KEYS.merge(_1, "capsules" => nil)) }.each(&block)
+          fields.map { ::Sidekiq::Process.new(OTHER_KEYS.merge(_1)) }.each(&block)
         end
       end
 

@@ -74,7 +74,7 @@ module Muster
 
         def muster_options(payload)
           payload["muster"].to_h.transform_keys(&:to_sym).to_h do |name, value|
-            Checks.refuse("#{name} in the option muster", EQUIVALENTS[name]) if EQUIVALENTS.key?(name)
+            EQUIVALENTS[name]&.then { Checks.refuse("#{name} in the option muster", _1) }
             is_lambda = Options.key_option?(name) && value.respond_to?(:call)
             [name, is_lambda ? value.call(*Values.copy(arguments_of(payload))) : value]
           end

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 module Muster
+  # The running side of muster/sidekiq.
   module Sidekiq
     # What a Run needs to follow Sidekiq's rules.
     module RunMethods
