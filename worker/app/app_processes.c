@@ -118,7 +118,7 @@ static void on_hello(struct app_process *p, struct slice line)
     p->due_us = NEVER;
     p->hello_hash = hello.hash;
     a->load_us = a->now_us - p->started_us;
-    if (a->offer.version && hello.hash == a->hello.hash)
+    if (a->offer.kind_count && hello.hash == a->hello.hash)
         app_hello_fini(&hello);
     else
         adopt_hello_as_offer(a, &hello);
@@ -149,6 +149,11 @@ static void on_start_failed(struct app *a, const char *why)
                         ? "the old code keeps running until the next reload"
                         : "trying again, while its jobs wait");
     a->broken = true;
+    /* Without kinds, the broker and its alerts know that nobody serves these jobs. */
+    if (a->offer.kind_count && !count_processes_by_state(a).serving) {
+        a->offer.kind_count = 0;
+        a->offer.version++;
+    }
 }
 
 static void on_exit_before_hello(const struct app_process *p)

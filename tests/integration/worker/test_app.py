@@ -317,6 +317,18 @@ class Trouble(App):
         self.assert_completed_without_failures(job)
         self.assertEqual(len(self.wait_handled("start")), 3)
 
+    def test_an_application_that_no_longer_starts_serves_no_kinds(self):
+        self.start_app_worker()
+        job, pid = self.submit_and_wait_for_start(gate="gate")
+        self.write_hello_file("a syntax error")
+        os.kill(pid, signal.SIGKILL)
+        wait_for(lambda: self.json("workers")[0]["kinds"] == [], "the worker has no kinds")
+        later = self.submit_with_args()
+        self.assertEqual(self.show(later)["waits"]["reason"], "no_worker")
+        self.write_hello_file()
+        self.cluster.open_gate("gate")
+        self.assert_completed_without_failures(job, later)
+
     def test_invalid_lines(self):
         worker = self.start_app_worker("--slots=1")
         for line, times, told in (
