@@ -216,6 +216,8 @@ development: {concurrency: 1}
         self.muster("schedule", "trigger", "night-shift")
         self.assertEqual(self.await_notes("echo"), [[{"é": 1}]])
         self.assertEqual(self.find_job("Echo", "completed")["max_attempts"], 3)
+        self.evaluate(self.sync("list.yml", "{}").replace(")", ", allow_empty: true)"))
+        self.assertEqual(len(self.json("schedule", "list")), 2)
 
     def test_what_muster_lacks_is_refused(self):
         files = {"Echo: {every: 1m, date_as_argument: true}": "Echo: the key date_as_argument",
@@ -225,6 +227,8 @@ development: {concurrency: 1}
                  ":concurrency: 5": "found no schedules", "a: [": "7.yml",
                  "Echo: {every: 1m, args: '[1]'}": "args as JSON in a string",
                  "{a b: &a {every: 1m, class: Echo}, a-b: *a}": "two schedules have the name a-b",
+                 "Edited: {every: 1m, retry: false}": "retry for Edited does not work",
+                 "Echo: {every: <%= ENV.fetch('NOPE') %>}": ".yml: key not found",
                  "a > b: {every: 1m, class: Echo}": '"a->-b"'}
         self.assert_messages({
             **{self.sync(f"{n}.yml", text): words for n, (text, words) in enumerate(files.items())},

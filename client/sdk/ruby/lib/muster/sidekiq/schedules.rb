@@ -21,7 +21,7 @@ module Muster
       class << self
         # Makes the file's schedules the only ones of the set. `timezone` is for cron lines that
         # name none. If an entry is wrong, nothing changes.
-        def sync(path, timezone:, set: File.basename(path))
+        def sync(path, timezone:, set: File.basename(path), allow_empty: false)
           GEMS.each do |constant, gem|
             raise Error, "remove #{gem}, or each job runs twice" if Object.const_defined?(constant)
           end
@@ -29,8 +29,8 @@ module Muster
           twice, = entries.map(&:first).tally.find { |_name, count| count > 1 }
           raise Error, "two schedules have the name #{twice}; rename one" if twice
 
-          Muster.sync_schedules(set, entries.to_h)
-        rescue Error, Psych::Exception, SystemCallError, EncodingError, ArgumentError => e
+          Muster.sync_schedules(set, entries.to_h, allow_empty:)
+        rescue StandardError, ScriptError => e
           raise Error.new("#{path}: #{e.message}", code: e.is_a?(Error) ? e.code : "invalid")
         end
 
@@ -63,7 +63,7 @@ module Muster
            { kind: job.kind, args: job.args, **job.options, **timing(entry, timezone),
              overlap: "allow", paused: paused?(entry), description: entry["description"] }]
         rescue Error, NameError, TypeError => e
-          raise Error, "schedule #{name}: #{e.message}"
+          raise Error, "schedule #{name}: #{e.message[/.*/]}"
         end
 
         def timing(entry, timezone)
@@ -94,6 +94,7 @@ module Muster
           return Envelope.build_submission(payload.merge(entry.slice("retry"))) if payload
           raise Error, "#{job} is not a job" unless job.respond_to?(:muster_submission)
 
+          Checks.refuse("retry for #{job}", "its muster_options") if entry.key?("retry")
           job.muster_submission(args, **{ queue: entry["queue"] }.compact)
         end
 
