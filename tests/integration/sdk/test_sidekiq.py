@@ -165,22 +165,37 @@ class Leaving(SidekiqCase):
         self.assertIn("1 moved to Redis", self.run_to_end(*shlex.split(find_block("--back"))))
         self.assertEqual(self.query_redis("zcard", "schedule"), 1)
 
-    def test_the_sidekiq_command_finds_the_classes_that_have_left_sidekiq(self) -> None:
-        """None of them is loaded before the first of their jobs comes."""
+    def run_kinds(self, *kinds: str) -> None:
+        """Submits a job of each kind, with a user's ID, and expects it to complete."""
+        url = f"{self.environment['MUSTER_URL']}/v1/jobs"
+        for kind in kinds:
+            request = urllib.request.Request(url, json.dumps({"kind": kind, "args": [42]}).encode(),
+                                             {"Content-Type": "application/json"})
+            urllib.request.urlopen(request, timeout=40).close()
+            self.completed.append(kind)
+            self.await_completed(*self.completed)
+
+    def test_the_sidekiq_command_follows_classes_that_leave_sidekiq(self) -> None:
+        """The application neither loads its classes at the start, nor restarts after an edit."""
+        def write_job(name: str, body: str, parent: str = "Object") -> None:
+            self.write_file(f"app/jobs/{name.lower()}.rb",
+                            f"class {name} < {parent}; {body}; def perform(_id) = nil; end")
+        self.completed: list[str] = []
         self.make_rails_application()
         self.write_file("config/initializers/muster.rb", find_block('require "muster/sidekiq"'))
-        self.write_file("app/jobs/welcome_job.rb", find_block("include Muster::Job"))
-        self.write_file("app/jobs/native_job.rb", """class NativeJob < ApplicationJob
-            self.queue_adapter = :muster; def perform = nil; end""")
-        self.write_file("app/jobs/named_job.rb", """class NamedJob; include Muster::Job
-            muster_options kind: "by.name"; def perform = nil; end""")
-        self.start_muster(find_block("-- bundle exec sidekiq"))
-        self.run_ruby(FIRST_MAIL + find_block("perform_async(42)") +
-                      "NativeJob.perform_later; NamedJob.perform_async")
-        self.await_completed("ActionMailer::MailDeliveryJob", "NativeJob", "WelcomeJob", "by.name")
+        write_job("Named", 'include Muster::Job; muster_options kind: "Legacy"')
+        write_job("Changing", "include Sidekiq::Job")
         self.run_ruby("""worker = Object.new
-            def worker.work = exit(Muster.handlers.key?("by.name")) # as under `muster work`
+            def worker.work = exit(Muster.handlers.key?("Legacy")) # as under `muster work`
             Muster.work(worker)""")
+        self.start_muster(find_block("-- bundle exec sidekiq"))
+        self.run_kinds("Changing", "Legacy")
+        write_job("Changing", "include Muster::Job")
+        write_job("Native", "self.queue_adapter = :muster", "ApplicationJob")
+        self.run_kinds("Changing", "Native")
+        write_job("Changing", "include Sidekiq::Job")
+        self.write_file("app/models/unused.rb", "class Unused < MissingGem; end")
+        self.run_kinds("Changing")
 
     def test_the_guide_for_edited_classes(self) -> None:
         self.make_rails_application()

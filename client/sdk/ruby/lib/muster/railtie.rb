@@ -46,16 +46,25 @@ module Muster
     end
 
     Muster.before_work do
-      load_jobs(::Rails.application) unless Muster.sidekiq&.server?
+      app = ::Rails.application
+      if Muster.sidekiq&.server?
+        app.reloader.to_prepare { Muster::Sidekiq::Classes.registered = false }
+      else
+        load_jobs(app)
+        follow_reloads(app)
+      end
       warn_of_small_pool if defined?(::ActiveRecord::Base)
       Muster.config.hooks.unshift(Executor)
     end
 
     def self.load_jobs(app)
       app.eager_load!
+      ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
+    end
+
+    def self.follow_reloads(app)
       app.reloader.to_prepare { app.eager_load! } # plain jobs register when they are loaded
       pretest_reloads_in_fork(app) if DevSources.wanted?
-      ActiveJob.register if defined?(::ActiveJob) && ::ActiveJob::Base
     end
 
     # Under `muster dev`, the previous version runs while the new one does not start. Rails cannot

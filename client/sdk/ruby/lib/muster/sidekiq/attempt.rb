@@ -1,6 +1,5 @@
 # frozen_string_literal: true
 
-require_relative "classes"
 require_relative "raw_arguments"
 require_relative "processor"
 
@@ -8,6 +7,7 @@ module Muster
   module Sidekiq
     # One run of a Sidekiq job. What Sidekiq decides after an error becomes the worker's answer.
     class Attempt
+      CONSTANT = /\A(::)?[A-Z]\w*(::[A-Z]\w*)*\z/
       FAILED_AT = "sidekiq_failed_at" # the key of a checkpoint
 
       def initialize(run)
@@ -33,7 +33,7 @@ module Muster
 
       def build_payload
         payload = Envelope.build_payload(@run, @run.envelope, @run.attempt - 1) { class_options }
-        check_class(payload["class"])
+        find_class(payload["class"])
         is_retry = @run.attempt > 1
         payload["created_at"] ||= Envelope.timestamp
         payload["failed_at"] ||= saved_failed_at || payload["created_at"] if is_retry
@@ -42,14 +42,15 @@ module Muster
       end
 
       def class_options
-        check_class(@run.kind)
-        options = Classes.find(@run.kind)&.get_sidekiq_options || { "retry" => true }
+        options = find_class(@run.kind)&.get_sidekiq_options || { "retry" => true }
         options.except("muster", "pool", "client_class")
       end
 
-      # Sidekiq would instantiate any class that a submit names.
-      def check_class(name)
-        return if Classes.may_be_sidekiq_job?(name)
+      # Sidekiq would instantiate any class that a submit names. One that cannot be loaded is left
+      # to Sidekiq, which retries the job, since the next deploy may bring it.
+      def find_class(name)
+        found = Classes.find(name)
+        return found if found ? found.is_a?(ClassMethods) : CONSTANT.match?(name)
 
         raise Park.new("#{name} is not a Sidekiq job; give it a queue that `sidekiq` does not " \
                        "serve", code: "unknown_kind")

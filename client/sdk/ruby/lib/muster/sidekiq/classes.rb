@@ -5,39 +5,44 @@ module Muster
     # Finds the class of a job when that job comes, as Sidekiq does. Its applications may have files
     # that cannot be loaded.
     module Classes
-      CONSTANT = /\A(::)?[A-Z]\w*(::[A-Z]\w*)*\z/
-
-      @is_sidekiq_job = {} # by the name of a class
-      @lock = Mutex.new
+      @found = {}
 
       class << self
+        # Whether muster's own jobs are registered. The Railtie resets this at each reload.
+        attr_writer :registered
+
         # Returns the constant, or nil if it cannot be loaded.
         def find(name)
-          Sidekiq.settings[:reloader].call do
-            Object.const_get(name)
+          @found[name] || Sidekiq.settings[:reloader].call do
+            Object.const_get(name).tap { @found[name] = _1 unless reloading? }
           rescue StandardError, ScriptError
             nil
           end
         end
 
-        # A class that cannot be loaded is left to Sidekiq, which retries its job, since the next
-        # deploy may bring the class.
-        def may_be_sidekiq_job?(name)
-          @is_sidekiq_job.fetch(name) do
-            return false unless CONSTANT.match?(name)
+        # Sidekiq gets all jobs except those of classes that use muster's own API.
+        def for_sidekiq?(kind, args)
+          return true if Envelope.wraps_active_job?(kind, args)
 
-            found = find(name) or return true
-            @is_sidekiq_job[name] = found.is_a?(ClassMethods)
-          end
+          found = find(kind)
+          return true if found.is_a?(ClassMethods)
+
+          register_muster_jobs if Sidekiq.server? && (found || !Job.from_sidekiq?(args))
+          !Muster.handlers.key?(kind)
         end
 
-        # Does once what a worker without Sidekiq does at its start.
+        private
+
+        def reloading? = defined?(Railtie) && !::Rails.application.config.cache_classes
+
+        # Does what a worker without Sidekiq does at its start.
         def register_muster_jobs
-          @lock.synchronize do
-            @register_muster_jobs ||= Sidekiq.settings[:reloader].call do
-              Railtie.load_jobs(::Rails.application) if defined?(Railtie)
-              Aliases.register
-            end
+          return if @registered
+
+          Sidekiq.settings[:reloader].call do
+            Railtie.load_jobs(::Rails.application) if defined?(Railtie)
+            Aliases.register
+            @registered = true
           end
         end
       end

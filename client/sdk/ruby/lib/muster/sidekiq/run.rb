@@ -1,16 +1,14 @@
 # frozen_string_literal: true
 
+require_relative "classes"
+
 module Muster
   # The running side of muster/sidekiq.
   module Sidekiq
     # What a Run needs to follow Sidekiq's rules.
     module RunMethods
-      # Sidekiq runs all jobs except those of classes that use muster's own API.
       def sidekiq_job?
-        return true if Envelope.wraps_active_job?(kind, envelope)
-
-        Classes.register_muster_jobs if Sidekiq.server? && !Classes.may_be_sidekiq_job?(kind)
-        !Muster.handlers.key?(kind)
+        @sidekiq_job.nil? ? @sidekiq_job = Classes.for_sidekiq?(kind, envelope) : @sidekiq_job
       end
 
       # The args, in which a placeholder may stand for Sidekiq's arguments, and those as JSON text.
