@@ -8,7 +8,7 @@ module Muster
     # A hook that runs jobs as Rails runs requests.
     module Executor
       def self.run(run)
-        return yield if Muster.sidekiq && run.sidekiq_job?
+        return yield if run.sidekiq_job?
 
         raised = nil
         ::Rails.application.reloader.wrap do

@@ -47,6 +47,9 @@ module Muster
     def after = @line["after"] || []
     def nominal_time = @line["nominal_time"]&.then { Time.iso8601(_1) }
 
+    # Whether Sidekiq runs this job; muster/sidekiq overrides this.
+    def sidekiq_job? = false
+
     # The job's durable steps.
     def steps = @steps || @lock.synchronize { @steps ||= Steps.new(self) }
 

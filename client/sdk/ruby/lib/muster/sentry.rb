@@ -18,7 +18,7 @@ module Muster
 
     class << self
       def run(run)
-        return yield if (Muster.sidekiq && run.sidekiq_job?) || !::Sentry.initialized?
+        return yield if run.sidekiq_job? || !::Sentry.initialized?
 
         with_job_scope(run) do
           yield

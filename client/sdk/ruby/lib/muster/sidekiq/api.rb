@@ -120,11 +120,11 @@ module Muster
         def size = Stats.new(name).enqueued
         def latency = Stats.new(name).latency
         def paused? = Stats.new(name).paused?
-        def jobs(**filter) = list("scheduled", **filter).reject(&:run_at) + list("ready", **filter)
+        def jobs(**filter) = blocked(**filter) + list("ready", **filter)
 
         # A cancel by IDs would stop the jobs that start meanwhile.
         def clear
-          API.remove(list("scheduled").reject(&:run_at))
+          API.remove(blocked)
           Muster.api("POST", "jobs/cancel?queue=#{name}&state=ready") if valid?
         end
 
@@ -133,6 +133,7 @@ module Muster
         # A queue whose name muster would refuse has no jobs.
         def valid? = Options::NAME.match?(name)
         def list(state, **filter) = valid? ? API.list(state, queue: name, **filter) : []
+        def blocked(**filter) = list("scheduled", **filter).reject(&:run_at)
       end
 
       # The jobs that wait for their time.
