@@ -181,6 +181,9 @@ int config_take(void *config, const struct setting *row, const char *value, char
                 size_t why_size)
 {
     struct config *c = config;
+
+    if (row->offset == offsetof(struct config, drain_ms))
+        c->drain_ms_given = true;
     switch (row->kind) {
     case SETTING_ENDPOINTS:
         return endpoints_add(&c->brokers, value, why, why_size);

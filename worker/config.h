@@ -23,6 +23,8 @@ struct config {
     uint64_t strict, only_check, with_default_queue;
     uint64_t slots; /* 0: the number of usable cores */
     uint64_t drain_ms, stop_ms;
+    bool drain_ms_given;    /* it is not the default */
+    uint64_t app_fd;        /* 0: none */
     char *app, *app_listen; /* NULL: none */
     uint64_t processes;     /* 0: one */
     uint64_t max_memory;    /* 0: no limit */

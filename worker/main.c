@@ -146,6 +146,15 @@ static void take_signals(void)
     block_hangup(SIG_UNBLOCK);
 }
 
+/* With --app-fd, signals are for the parent, which says on the channel when to stop. */
+static void ignore_signals(void)
+{
+    static const int ignored[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1};
+
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
+        signal(ignored[i], SIG_IGN);
+}
+
 static void on_reload(void *user)
 {
     struct runners *r = user;
@@ -266,6 +275,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .command = config->app,
         .listen = config->app_listen,
         .token = getenv(APP_TOKEN_VARIABLE),
+        .parent_fd = (int)config->app_fd,
         .processes = config->processes ? (uint32_t)config->processes : 1,
         .slots = (uint32_t)config->slots,
         .queues = &r->queues,
@@ -273,6 +283,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .with_default_queue = config->with_default_queue,
         .max_memory = config->max_memory,
         .drain_ms = config->drain_ms,
+        .drain_ms_given = config->drain_ms_given,
         .stop_ms = config->stop_ms,
     };
     int err = app_new(&options, &r->app, why, why_size);
@@ -288,7 +299,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
 static int start_runners(struct runners *r, const struct config *config, muster_worker_t *worker,
                          char *why, size_t why_size)
 {
-    struct worker_extras extras = {on_drain, on_reload, NULL,
+    struct worker_extras extras = {config->app_fd ? NULL : on_drain, on_reload, NULL,
                                    config->exec_count ? &r->queues : NULL};
     uint32_t slots = (uint32_t)muster_worker_slots(worker);
     int err = config->exec_count ? handlers_init(&r->handlers, config, &r->host, slots, worker)
@@ -304,12 +315,13 @@ static int start_runners(struct runners *r, const struct config *config, muster_
 }
 
 /* Runs the worker until it ends. */
-static int work(muster_worker_t *worker)
+static int work(const struct config *config, muster_worker_t *worker)
 {
     int err;
 
     atomic_store(&the_worker, worker);
-    take_signals();
+    if (!config->app_fd)
+        take_signals();
     err = muster_worker_run(worker);
     if (!err)
         drain_status_log_end();
@@ -347,7 +359,7 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     if (!err)
         err = start_runners(&runners, config, worker, why, sizeof why);
     if (!err)
-        err = work(worker);
+        err = work(config, worker);
     if (err && err != MUSTER_ETIMEOUT)
         log_out_line("error", *why ? why : transport_error_text(err));
     atomic_store(&the_worker, NULL);
@@ -356,6 +368,8 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     while (runners.app && !err && !got_second_signal() &&
            !app_close_and_await_processes(runners.app))
         continue;
+    if (runners.app && app_parent_wrote_bad_line(runners.app))
+        err = MUSTER_EPROTO;
     muster_worker_destroy(&worker);
     handlers_fini(&runners.handlers, err || got_second_signal() ? 0 : LEAVE_MS);
     return err;
@@ -370,8 +384,11 @@ int main(int argc, char **argv)
     signals_unignore_and_unblock();
     block_hangup(SIG_BLOCK); /* until it can be handled */
     has_terminal = isatty(STDIN_FILENO);
-    notify_open();
     options_read(argc, argv, &config);
+    if (config.app_fd)
+        ignore_signals();
+    else
+        notify_open();
     set_variables(&config);
     if (start_supervisor(&config, &supervisor)) {
         perror("muster-worker: the supervisor process cannot be started");

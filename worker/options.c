@@ -74,6 +74,9 @@ static void check_app(const struct config *c)
         program_exit_usage_error(&program,
                                  "a worker has either --app, or --app-listen, or commands of "
                                  "--exec and --serve; start a worker for each");
+    if (c->app_fd && (c->exec_count || c->app || c->app_listen || c->processes))
+        program_exit_usage_error(&program, "--app-fd serves only the parent process; leave out "
+                                           "--app, --app-listen, --exec, --serve and --processes");
     if (c->processes && c->exec_count)
         program_exit_usage_error(&program,
                                  "--processes is for --app; use --slots with --exec and --serve");
@@ -108,7 +111,7 @@ void options_read(int argc, char **argv, struct config *ret)
     check_keys(ret);
     check_app(ret);
     check_queues(ret);
-    if (!ret->exec_count && !ret->app && !ret->app_listen)
+    if (!ret->exec_count && !ret->app && !ret->app_listen && !ret->app_fd)
         complain_of_no_command(file);
     if (ret->only_check)
         exit(EXIT_SUCCESS);

@@ -50,7 +50,7 @@ struct event {
             uint32_t part, parts;
             struct slice name, host, version, commit;
             uint32_t pid, slots;
-            bool strict, draining;
+            bool strict, draining, awaits_acks;
             bool shows_logs; /* it accepts LOG */
             bool watches_stall;
             const struct slice *queues, *kinds;
@@ -229,7 +229,7 @@ struct detail {
     int16_t exit_status; /* -1: none */
     uint64_t delay_ms;
     uint64_t log_bytes;
-    bool has_delay, discard;
+    bool has_delay, discard, handled;
     uint8_t hold; /* enum hold_scope; 0: none */
 };
 

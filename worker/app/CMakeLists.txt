@@ -1,4 +1,5 @@
 # --app: processes that run many jobs at once.
 target_sources(
   muster_exec PRIVATE
-  app.c app_channel.c app_dispatch.c app_hello.c app_large_values.c app_processes.c app_run.c)
+  app.c app_channel.c app_dispatch.c app_hello.c app_large_values.c app_parent.c
+  app_processes.c app_run.c)

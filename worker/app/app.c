@@ -129,6 +129,11 @@ static const struct pool_offer *app_get_offer(struct pool *pool)
     return &a->offer;
 }
 
+static void app_report_stored(struct pool *pool, uint64_t id, uint32_t run)
+{
+    parent_report_stored(app_of_pool(pool), id, run);
+}
+
 /* ---- stopping ---- */
 
 static void app_stop_job(struct pool *pool, struct job *job)
@@ -244,6 +249,7 @@ static const struct pool_ops ops = {
     .kinds = app_list_running_kinds,
     .drain = app_begin_draining,
     .offer = app_get_offer,
+    .stored = app_report_stored,
 };
 
 static int start_listening(struct app *a, char *why, size_t why_size)
@@ -266,7 +272,7 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     a->pool = (struct pool){&ops, epoll_create1(EPOLL_CLOEXEC)};
     a->options = *options;
     a->command.host = options->host;
-    a->command.option = options->command ? "--app" : "--app-listen";
+    a->command.option = options->command ? "--app" : options->listen ? "--app-listen" : "--app-fd";
     a->command.text = options->command ? options->command : a->address;
     a->listener = -1;
     a->memory_us = options->max_memory ? 0 : NEVER;
@@ -282,6 +288,8 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     err = a->pool.fd < 0 ? MUSTER_EIO : handle_new(HANDLE_RUN, NULL, &a->handle);
     if (!err && options->listen)
         err = start_listening(a, why, why_size);
+    if (!err && options->parent_fd)
+        err = parent_adopt(a, why, why_size);
     if (err) {
         app_free(&a->pool);
         return err;

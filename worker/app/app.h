@@ -16,6 +16,7 @@ struct app_options {
      * instead. */
     const char *command;
     const char *listen, *token; /* HOST:PORT to connect to, and the secret for that */
+    int parent_fd;              /* instead of both, an inherited channel; 0: none */
     uint32_t processes;
     uint32_t slots; /* per process; 0: as its hello says */
     /* Unless these lists are empty, they replace those in a process's hello. */
@@ -23,6 +24,7 @@ struct app_options {
     bool with_default_queue;
     uint64_t max_memory; /* of each process, in bytes; 0: no limit */
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
+    bool drain_ms_given; /* it is not the default, so a hello cannot replace it */
     uint64_t stop_ms;    /* how long a process may take to exit once it is told to stop */
 };
 
@@ -34,6 +36,8 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
 struct pool *app_pool(struct app *a);
 /* Returns "tcp://HOST:PORT" with --app-listen, otherwise "". */
 const char *app_listen_address(const struct app *a);
+/* With --app-fd: whether the worker has ended because of an invalid line. */
+bool app_parent_wrote_bad_line(const struct app *a);
 /* Replaces the processes with new ones. */
 void app_reload_processes(struct app *a);
 /* Closes the channels, and gives the processes stop_ms to exit by themselves. Call this after the

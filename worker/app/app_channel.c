@@ -149,6 +149,17 @@ struct app_process *channel_accept(struct app *a)
     return p;
 }
 
+struct app_process *channel_adopt(struct app *a, int fd)
+{
+    struct app_process *p = process_new(a);
+
+    if (!p)
+        return NULL;
+    p->channel = fd;
+    p->due_us = NEVER;
+    return channel_add_to_epoll(a, fd, &p->channel_events) ? p : NULL;
+}
+
 /* Every user of the machine can see the listener's name, so only processes that the worker has
  * started are accepted. */
 void channel_accept_replacement_socket(struct app_process *p)

@@ -10,7 +10,7 @@
 /* Whether the process is available for ordinary jobs, which are not suspects. */
 static bool serves_ordinary_jobs(const struct app_process *p)
 {
-    return p->stage == APP_SERVING && !p->extra && !p->group_size;
+    return p->stage == APP_SERVING && !p->extra && !p->group_size && !p->app->paused;
 }
 
 /* Whether suspects are waiting for a shared process to become empty. They have to where no extra

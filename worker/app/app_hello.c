@@ -21,6 +21,7 @@ static const char queue_slots_rule[] =
 static const char weights_rule[] =
     "\"weights\" is like {\"mail\":3}: names in \"queues\", each with a weight from 1 to 1000000";
 static const char strict_rule[] = "\"strict\" is true or false";
+static const char drain_rule[] = "\"drain_timeout\" is a duration such as \"2h\"";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)
@@ -147,7 +148,17 @@ static const char *parse_queue_slots(struct app_hello *h, const struct app_optio
     return queue_list_merge(&h->queues, o->queue_slots) ? NULL : TOO_MANY_QUEUES;
 }
 
-static const char *parse_kinds_queues_slots(struct app_hello *h, const struct app_options *o)
+static const char *parse_drain_timeout(struct app_hello *h)
+{
+    const json_t *value = get_hello_field(h, "drain_timeout");
+    const char *text = json_string_value(value);
+
+    if (value && (!text || duration_parse(text, &h->drain_ms) || h->drain_ms > DELAY_MAX_MS))
+        return drain_rule;
+    return NULL;
+}
+
+static const char *parse_fields(struct app_hello *h, const struct app_options *o)
 {
     const json_t *slots = get_hello_field(h, "slots");
     uint32_t shared = slots ? (uint32_t)json_integer_value(slots) : 1;
@@ -160,8 +171,11 @@ static const char *parse_kinds_queues_slots(struct app_hello *h, const struct ap
         rule = parse_queues(h, o);
     if (!rule)
         rule = parse_queue_slots(h, o);
+    if (!rule)
+        rule = parse_drain_timeout(h);
     if (rule)
         return rule;
+    h->wants_stored = json_is_true(get_hello_field(h, "stored"));
     h->slots = queue_list_total_slots(&h->queues, o->slots ? o->slots : shared);
     if (queue_list_total_slots(&h->queues, 0) && h->slots > SLOTS_MAX / o->processes)
         return TOO_MANY_SLOTS;
@@ -174,7 +188,7 @@ static const char *parse_kinds_queues_slots(struct app_hello *h, const struct ap
  * code. The order of queues counts only if the hello itself says that it is strict. */
 static uint64_t hash_hello(const struct app_hello *h)
 {
-    uint64_t hash = h->slots;
+    uint64_t hash = h->slots + h->drain_ms * SLOTS_MAX;
 
     for (uint32_t i = 0; i < h->kind_count; i++)
         hash += hash_bytes(h->kinds[i]);
@@ -188,7 +202,7 @@ static uint64_t hash_hello(const struct app_hello *h)
 
 const char *app_hello_parse(struct slice line, const struct app_options *o, struct app_hello *ret)
 {
-    const char *token = o->command ? NULL : o->token, *rule;
+    const char *token = o->listen ? o->token : NULL, *rule;
 
     (void)encoding_check_and_skip_bom(&line);
     *ret = (struct app_hello){0};
@@ -201,7 +215,7 @@ const char *app_hello_parse(struct slice line, const struct app_options *o, stru
     else if (json_integer_value(get_hello_field(ret, "hello")) != 1)
         rule = version_rule;
     else
-        rule = parse_kinds_queues_slots(ret, o);
+        rule = parse_fields(ret, o);
     if (rule)
         app_hello_fini(ret);
     else

@@ -14,6 +14,8 @@ struct app_hello {
     uint32_t kind_count;
     struct queue_list queues; /* their slots are the totals over all processes */
     bool strict;              /* it asks for its queues to be served in their order */
+    bool wants_stored;        /* it wants to know when an answer is on disk */
+    uint64_t drain_ms;        /* its default for --drain-timeout; 0: none */
     uint64_t hash;            /* equal for hellos with the same content */
 };
 

@@ -82,6 +82,9 @@ static void adopt_hello_as_offer(struct app *a, struct app_hello *hello)
         .kind_count = hello->kind_count,
         .queues = &a->hello.queues,
         .strict = hello->strict,
+        .no_prefetch = a->parent,
+        .awaits_acks = a->parent && hello->wants_stored,
+        .drain_ms = a->options.drain_ms_given ? 0 : hello->drain_ms,
     };
 }
 
@@ -209,12 +212,27 @@ static void remove_ended_process(struct app_process *p)
  * is delayed. */
 static void on_drain_request(struct app_process *p)
 {
+    struct app *a = p->app;
+
     if (p->stage != APP_SERVING)
         return;
-    command_log(&p->app->command, false, ": a process wants no more jobs, as after SIGTERM");
+    if (a->parent)
+        a->offer.stage = OFFER_DRAINING;
+    else
+        command_log(&a->command, false, ": a process wants no more jobs, as after SIGTERM");
     if (!p->had_job)
-        delay_next_start(p->app, RESTART_US);
+        delay_next_start(a, RESTART_US);
     process_retire(p);
+}
+
+static void on_line(struct app_process *p, struct slice line)
+{
+    struct process_request request = runs_on_line(p, line);
+
+    if (request.has_slots && p->app->parent)
+        parent_set_slots(p->app, request.slots, line);
+    if (request.draining)
+        on_drain_request(p);
 }
 
 /* Reads only one chunk, so that no process can keep the worker from its other work. Returns false
@@ -230,8 +248,8 @@ static bool read_and_handle_lines(struct app_process *p)
             continue;
         if (!p->greeted)
             on_hello(p, line);
-        else if (runs_on_line(p, line))
-            on_drain_request(p);
+        else
+            on_line(p, line);
     }
     return true;
 }
@@ -278,7 +296,9 @@ void processes_handle_events(struct app *a)
         else if (p->channel_events)
             (void)read_and_handle_lines(p);
         p->channel_events = p->control_events = p->listener_events = 0;
-        if (p->stage == APP_ENDED)
+        if (p->stage == APP_ENDED && a->parent)
+            parent_on_channel_closed(a);
+        else if (p->stage == APP_ENDED)
             remove_ended_process(p);
     }
 }
@@ -367,7 +387,7 @@ static void maintain_process(struct app_process *p)
         runs_end_process_if_all_stuck(p);
         process_retire(p);
     }
-    if (p->stage == APP_DRAINING && !p->run_count)
+    if (p->stage == APP_DRAINING && !p->run_count && !a->parent)
         channel_close_and_schedule_kill(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
     if (p->stage == APP_INTERRUPTED && a->now_us >= p->due_us)
         channel_close_and_schedule_kill(p, CAUSE_STUCK, "", 0);

@@ -222,6 +222,8 @@ void run_send_stop(struct app *a, struct app_run *r)
         queue_stop_line(r, stop);
     else if (stop == STOP_NOW)
         r->process->due_us = a->now_us;
+    if (a->parent)
+        return; /* it cannot be killed, so the job keeps its slot until it answers */
     r->due_us = min_u64(r->due_us, a->now_us + command_stop_grace_ms(&a->command, stop) * 1000);
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
 }
@@ -432,12 +434,14 @@ static void apply_report_or_outcome(struct app_run *r, const struct serve_answer
     }
     p->has_answered = true;
     serve_outcome_answer(run, &a->command, answer);
+    if (answer->handled && !atomic_load(&r->job->stop) && job_note(r->job))
+        r->job->note->handled = true;
     if (a->suspects.count)
         idmap_remove(&a->suspects, r->job->id);
     finish_run(a, r);
 }
 
-bool runs_on_line(struct app_process *p, struct slice line)
+struct process_request runs_on_line(struct app_process *p, struct slice line)
 {
     struct app *a = p->app;
     struct serve_answer answer;
@@ -458,7 +462,7 @@ bool runs_on_line(struct app_process *p, struct slice line)
     else if (answer.verdict != SERVE_NOTHING) /* a report after the job's end is ignored */
         channel_close_for_bad_line(p, "no running job has this token", line);
     buf_clear(&a->scratch, KEEP_BYTES);
-    return !err && answer.draining;
+    return err ? (struct process_request){0} : answer.request;
 }
 
 /* ---- the process has ended ---- */

@@ -1,6 +1,6 @@
 /* app_state.h: the types and functions that the files of this folder share. Each file calls only
- * those after it in this list: app.c, app_dispatch.c, app_processes.c, app_run.c, app_channel.c.
- * Times are monotonic microseconds. */
+ * those after it in this list: app.c, app_dispatch.c, app_processes.c, app_parent.c, app_run.c,
+ * app_channel.c. Times are monotonic microseconds. */
 #ifndef WORKER_APP_APP_STATE_H
 #define WORKER_APP_APP_STATE_H
 
@@ -9,6 +9,7 @@
 #include "worker/app/app.h"
 #include "worker/app/app_hello.h"
 #include "worker/exec/report_lines.h"
+#include "worker/serve/serve_line.h"
 
 #define NEVER         UINT64_MAX
 #define SECOND_US     UINT64_C(1000000)
@@ -101,6 +102,9 @@ struct app {
     struct pool_offer offer;
     uint32_t slots; /* of each process */
 
+    struct app_process *parent; /* the only process of --app-fd; otherwise NULL */
+    bool paused;                /* the parent has asked for 0 slots */
+
     struct list processes; /* oldest first */
     uint64_t start_us;     /* no process is started before this */
     uint64_t load_us;      /* how long the last process took to say hello */
@@ -147,6 +151,8 @@ static inline bool is_hello_overdue(const struct app_process *p)
 struct app_process *channel_spawn_process(struct app *a);
 /* Accepts a connection of --app-listen as a new process. Returns NULL and sets errno on failure. */
 struct app_process *channel_accept(struct app *a);
+/* Makes a process of an inherited socket. Returns NULL on failure. */
+struct app_process *channel_adopt(struct app *a, int fd);
 /* Accepts a connection at the process's own listener, and makes that its channel. */
 void channel_accept_replacement_socket(struct app_process *p);
 /* Records that the process has sent its hello, and closes its listener. */
@@ -198,14 +204,25 @@ void run_release_unstarted(struct app *a, struct app_run *r);
 void run_send_stop(struct app *a, struct app_run *r);
 /* Stops the job if it has a checkpoint, from which it can continue elsewhere. */
 void run_stop_if_checkpointed(struct app *a, struct app_run *r);
-/* Handles a line after the hello. Returns whether the process asks to be drained. */
-bool runs_on_line(struct app_process *p, struct slice line);
+/* Handles a line after the hello. Returns what the process asks for itself in it. */
+struct process_request runs_on_line(struct app_process *p, struct slice line);
 /* Stops jobs that have reached a time limit, and ends processes with one that does not stop. */
 void runs_enforce_deadlines(struct app *a);
 /* Ends the process if all of its jobs are stuck. */
 void runs_end_process_if_all_stuck(struct app_process *p);
 /* Ends all jobs of a process that has ended. */
 void runs_finish_after_process_exit(struct app_process *p);
+
+/* ---- app_parent.c: the process of --app-fd ---- */
+
+/* Sets `parent`. Returns 0, or an error, which `why` may explain. */
+int parent_adopt(struct app *a, char *why, size_t why_size);
+/* Applies the "slots" of this line. */
+void parent_set_slots(struct app *a, uint32_t slots, struct slice line);
+/* Tells the parent that its answer is on the broker's disk. */
+void parent_report_stored(struct app *a, uint64_t id, uint32_t run);
+/* Ends the worker. The parent's open jobs are never finished, so the broker counts them as lost. */
+void parent_on_channel_closed(struct app *a);
 
 /* ---- app_processes.c: starting and replacing processes ---- */
 

@@ -83,6 +83,14 @@ static void on_read_log(void *ctx, const struct job *job, size_t max, uint64_t *
         live_log_read(log, job, max, offset, out);
 }
 
+static void on_stored(void *ctx, uint64_t id, uint32_t run)
+{
+    struct link *l = ctx;
+
+    if (l->who.awaits_acks)
+        l->worker->pool->ops->stored(l->worker->pool, id, run);
+}
+
 static void on_ready(void *ctx)
 {
     struct link *l = ctx;
@@ -140,6 +148,8 @@ void link_init(struct link *l, struct worker *w, void *zmq, uint32_t index, uint
     l->who = w->who;
     l->who.session[SESSION_ID_BYTES - 1] += (uint8_t)index;
     worker_core_init(&l->core, &l->who, &ops, l, seed);
+    l->core.results.on_stored = on_stored;
+    l->core.results.ctx = l;
     buf_init(&l->out, SEND_MAX_BYTES);
     conn_init(&l->conn, zmq, ZMQ_DEALER, w->brokers.list[index], w->secured ? &w->curve : NULL);
 }

@@ -64,6 +64,7 @@ struct worker {
     size_t link_count;
     int order_seen;
     uint32_t offer_seen; /* the version of the pool's offer that the links have */
+    enum offer_stage offer_stage;
     uint64_t stop_ms;    /* draining: when to stop handlers; UINT64_MAX: not draining */
     uint64_t tell_ms;    /* when to call on_drain next; UINT64_MAX: never */
     uint64_t give_up_ms; /* when to give up on whatever is left */

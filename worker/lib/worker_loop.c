@@ -15,7 +15,8 @@
 /* After the drain time, for handlers to end and results to be acknowledged. */
 #define STOP_GRACE_MS 5000u
 #define STOP_NOW_MS   1000u
-#define STOP_RETRY_MS 50u /* while stopping, also stop jobs that have just started */
+#define LAST_ACKS_MS  25000u /* once the pool is gone, for its results to reach a broker */
+#define STOP_RETRY_MS 50u    /* while stopping, also stop jobs that have just started */
 #define POLL_MAX_MS   60000u
 #define FIXED_ITEMS   2u
 
@@ -172,10 +173,26 @@ static void tell_offer(struct link *l, const struct pool_offer *offer, uint64_t 
 {
     worker_serve(&l->who, offer->queues, offer->slots);
     l->who.strict = l->worker->who.strict || offer->strict;
+    l->who.no_prefetch = offer->no_prefetch;
+    l->who.awaits_acks = offer->awaits_acks;
     l->who.kinds = offer->kinds;
     l->who.kind_count = offer->kind_count;
     l->core.share = share_of(l->worker);
     worker_core_changed(&l->core, now);
+}
+
+static void follow_offer_stage(struct worker *w, enum offer_stage stage, uint64_t now)
+{
+    if (stage == w->offer_stage)
+        return;
+    if (w->offer_stage == OFFER_OPEN)
+        drain(w, now);
+    w->offer_stage = stage;
+    if (stage != OFFER_GONE)
+        return;
+    w->give_up_ms = now + LAST_ACKS_MS;
+    for (size_t i = 0; i < w->link_count; i++)
+        worker_core_lose_running(&w->links[i].core);
 }
 
 static void follow_offer(struct worker *w, uint64_t now)
@@ -186,6 +203,9 @@ static void follow_offer(struct worker *w, uint64_t now)
     w->offer_seen = offer->version;
     if (changed)
         w->who.slots = offer->slots;
+    if (offer->drain_ms)
+        w->drain_ms = offer->drain_ms;
+    follow_offer_stage(w, offer->stage, now);
     for (size_t i = 0; i < w->link_count; i++) {
         w->links[i].core.usable = offer->usable;
         if (changed)

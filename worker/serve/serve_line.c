@@ -327,13 +327,26 @@ static int read_string(struct wire_reader *r, struct slice *ret, const struct co
 }
 
 /* Any value but true says nothing. */
-static int read_draining(struct wire_reader *r, struct serve_answer *a)
+static int read_flag(struct wire_reader *r, bool *ret)
 {
     struct wire_reader ahead = *r;
     struct wire_token value;
     struct slice skipped;
 
-    a->draining = wire_read(&ahead, &value) == 0 && value.kind == WIRE_BOOL && value.boolean;
+    *ret = wire_read(&ahead, &value) == 0 && value.kind == WIRE_BOOL && value.boolean;
+    return wire_skip(r, &skipped);
+}
+
+/* A wrong value is no error here, since only --app-fd knows this key. */
+static int read_slots(struct wire_reader *r, struct process_request *ret)
+{
+    struct wire_reader ahead = *r;
+    struct wire_token value;
+    struct slice skipped;
+    bool valid = !wire_read(&ahead, &value) && value.kind == WIRE_UINT && value.uint <= SLOTS_MAX;
+
+    ret->has_slots = true;
+    ret->slots = valid ? (uint32_t)value.uint : SLOTS_MAX + 1;
     return wire_skip(r, &skipped);
 }
 
@@ -356,7 +369,11 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
     if (c->channel && slice_is(key.bytes, "log"))
         return read_string(r, &a->log, c, "\"log\" is a string");
     if (c->channel && slice_is(key.bytes, "draining"))
-        return read_draining(r, a);
+        return read_flag(r, &a->request.draining);
+    if (c->channel && slice_is(key.bytes, "slots"))
+        return read_slots(r, &a->request);
+    if (c->channel && slice_is(key.bytes, "handled"))
+        return read_flag(r, &a->handled);
     if (slice_is(key.bytes, "progress"))
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))

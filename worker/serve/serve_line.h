@@ -28,6 +28,13 @@ enum serve_verdict {
     SERVE_NOTHING = SERVE_VERDICTS /* not an answer, but a report */
 };
 
+/* What a line on a channel asks for its process. */
+struct process_request {
+    bool draining; /* it wants no more jobs */
+    bool has_slots;
+    uint32_t slots; /* above SLOTS_MAX: the value is not valid */
+};
+
 /* An answer. */
 struct serve_answer {
     struct slice id; /* borrowed from the scratch buffer, like `result` */
@@ -36,7 +43,8 @@ struct serve_answer {
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
-    bool draining;                     /* on a channel: the process wants no more jobs */
+    bool handled;                      /* on a channel: as in DETAIL */
+    struct process_request request;    /* on a channel */
     uint64_t delay_ms;                 /* ERROR: retry_after; SNOOZE, HOLD; 0: the job's own */
     enum muster_hold_scope scope;      /* HOLD */
 };

@@ -188,7 +188,7 @@ static bool give_up(struct core *core, struct job *job, enum attempt_outcome out
 {
     if (job->head.state == JOB_PARKED)
         return false;
-    if (job->spec->on_failure.len &&
+    if (job->spec->on_failure.len && !end->handled &&
         !failure_handler_submit(core, job, end->code, end->message, false))
         return false;
     bool discards = job->spec->discard_failed || end->discard;
@@ -202,6 +202,8 @@ void change_fail(struct core *core, struct job *job, const struct run_end *end,
 {
     bool was_parked = job->head.state == JOB_PARKED;
     struct job_head told = job->head; /* events name the attempt that failed */
+    if (end->handled)
+        job->head.flags &= ~(uint32_t)JOB_ADVANCED;
     forgive(job);
     park = park || job->head.failures + 1 >= job->spec->max_attempts;
     struct slice worker = worker_of(core, job, end);
@@ -501,7 +503,7 @@ void change_end(struct core *core, struct job *job, enum job_event event, const 
     static const uint8_t outcomes[JOB_EV_COUNT] = {[JOB_EV_COMPLETE] = ATTEMPT_COMPLETED,
                                                    [JOB_EV_DISCARD] = ATTEMPT_CANCELLED,
                                                    [JOB_EV_CANCEL] = ATTEMPT_CANCELLED};
-    bool needs_handler = end_needs_handler(job, event);
+    bool needs_handler = end_needs_handler(job, event) && !(end && end->handled);
     if (!job_move(core, job, event))
         return;
     if (needs_handler) {

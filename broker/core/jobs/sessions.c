@@ -202,12 +202,23 @@ bool job_is_awaited(const struct core *core, const struct job *job)
            lane->queue->limiter || idmap_get(&core->waiters, job->head.id);
 }
 
+static bool has_full_queue(const struct session *s)
+{
+    for (uint32_t i = 0; s->queue_slots && i < s->queue_count; i++) {
+        const struct slot_count *count =
+            s->queue_slots[i].slots ? &s->queue_slots[i] : &s->shared_slots;
+        if (count->out >= count->slots)
+            return true;
+    }
+    return false;
+}
+
 /* A worker keeps further results until the last ones are acknowledged, and their jobs use up its
  * credit, or the slots of their queue, meanwhile. One that drains has no credit, and leaves after
  * the acknowledgement. */
 static bool awaits_ack(const struct core *core, const struct session *s)
 {
-    if (s->out >= s->credit || s->out > DELAYED_JOBS_MAX || s->queue_slots)
+    if (s->out >= s->credit || s->out > DELAYED_JOBS_MAX || s->awaits_acks || has_full_queue(s))
         return true;
     LIST_FOREACH (it, &s->jobs)
         if (job_is_awaited(core, CONTAINER_OF(it, const struct job, link)))

@@ -50,6 +50,7 @@ struct session {
     bool welcome_owed; /* WELCOME waits until everything the session said has been judged */
     uint64_t welcome_request;
     bool strict, all_kinds;
+    bool awaits_acks;   /* as in HELLO */
     bool shows_logs;    /* it accepts LOG */
     bool watches_stall; /* it enforces `stall`; older workers do not */
     bool full;          /* its socket accepts no more; wait until it sends something */

@@ -35,6 +35,7 @@ struct run_end run_end_of(const struct event *e, uint32_t at, struct slice resul
     end.has_delay = d->has_delay;
     end.hold = d->hold;
     end.discard = d->discard;
+    end.handled = d->handled;
     return end;
 }
 

@@ -91,6 +91,7 @@ static bool label(struct core *core, struct session *s, const struct event *e)
     s->pid = e->worker_hello.pid;
     s->slots = e->worker_hello.slots;
     s->strict = e->worker_hello.strict;
+    s->awaits_acks = e->worker_hello.awaits_acks;
     s->shows_logs = e->worker_hello.shows_logs;
     s->watches_stall = e->worker_hello.watches_stall;
     if (!label_queues(core, s, e))

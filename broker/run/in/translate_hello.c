@@ -139,6 +139,7 @@ int take_worker_hello(struct translation *r)
     event->worker_hello.pid = (uint32_t)hello->pid;
     event->worker_hello.slots = hello->slots ? (uint32_t)hello->slots : 1;
     event->worker_hello.strict = hello->strict != 0;
+    event->worker_hello.awaits_acks = hello->awaits_acks != 0;
     event->worker_hello.draining = hello->draining != 0;
     event->worker_hello.shows_logs = (hello->capabilities & WORKER_CAN_LOG) != 0;
     event->worker_hello.watches_stall = (hello->capabilities & WORKER_CAN_STALL) != 0;

@@ -183,6 +183,7 @@ static void take_detail(const struct msg_detail *from, struct detail *to)
         .delay_ms = from->delay_ms,
         .hold = (uint8_t)from->hold,
         .discard = from->discard,
+        .handled = from->handled,
         .has_delay = (from->has & MSG_BIT(detail, delay_ms)) != 0};
 }
 

@@ -1,5 +1,5 @@
-muster_integration(app bad_reports descriptors dev drain exec exec_kills hosts launchers lease
-                   logs long_jobs long_work queue_slots reload reports serve stop_hooks up
+muster_integration(app app_fd bad_reports descriptors dev drain exec exec_kills hosts launchers
+                   lease logs long_jobs long_work queue_slots reload reports serve stop_hooks up
                    workers)
 if(MUSTER_WEB AND PQ_FOUND)
   muster_integration(deploys up_platform)

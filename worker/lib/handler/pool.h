@@ -18,6 +18,12 @@ struct pool_place {
     struct live_log log;
 };
 
+enum offer_stage {
+    OFFER_OPEN,
+    OFFER_DRAINING, /* the pool asks the worker to drain */
+    OFFER_GONE      /* likewise, but its running jobs will never finish */
+};
+
 /* What a pool can run, if it learns that only while the worker is running. */
 struct pool_offer {
     uint32_t version; /* grows when slots, kinds or queues change; 0: they are not known yet */
@@ -26,7 +32,11 @@ struct pool_offer {
     uint32_t kind_count;
     const struct queue_list *queues;
     bool strict;
-    uint32_t usable; /* how many jobs it can hold now */
+    bool no_prefetch;
+    bool awaits_acks;  /* it wants `stored` to be called */
+    uint64_t drain_ms; /* replaces the worker's, unless it is 0 */
+    uint32_t usable;   /* how many jobs it can hold now */
+    enum offer_stage stage;
 };
 
 struct pool_ops {
@@ -64,6 +74,8 @@ struct pool_ops {
     void (*drain)(struct pool *p);
     /* Optional: what it can run, valid until the next `take`. */
     const struct pool_offer *(*offer)(struct pool *p);
+    /* Only with `awaits_acks`: the broker has acknowledged the outcome of this run. */
+    void (*stored)(struct pool *p, uint64_t id, uint32_t run);
 };
 
 /* Returns the log of the job; NULL if it has not started. */

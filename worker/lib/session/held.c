@@ -346,7 +346,7 @@ static uint64_t prefetch(const struct worker_core *c)
 {
     uint64_t jobs;
 
-    if (!c->measured || c->gave_back || c->who->queue_slots)
+    if (!c->measured || c->gave_back || c->who->queue_slots || c->who->no_prefetch)
         return 0;
     jobs = (uint64_t)c->who->slots * PREFETCH_NS / (c->run_ns ? c->run_ns : 1);
     return jobs < PREFETCH_MAX ? jobs : PREFETCH_MAX;

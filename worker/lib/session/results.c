@@ -135,6 +135,7 @@ static int add_detail(const struct results *o, struct result_frame *f, const str
         .log_bytes = n->log_bytes,
         .hold = n->hold,
         .discard = n->discard,
+        .handled = n->handled,
     };
 
     if (n->exit_status >= 0) {
@@ -291,6 +292,9 @@ static void drop_first(struct results *o)
         o->unacked_frames--;
     }
     o->jobs -= f->count;
+    for (uint32_t i = 0; o->on_stored && i < f->count; i++)
+        if (f->run_us[i])
+            o->on_stored(o->ctx, f->ids[i], f->runs[i]);
     frame_recycle(o, f);
     if (list_empty(&o->frames) && !o->open)
         assert(o->jobs == 0 && o->bytes == 0 && o->unacked_bytes == 0);

@@ -31,6 +31,9 @@ struct results {
     size_t payload_max; /* maximum size of a job's result, from which the size of a frame follows */
     uint32_t cut;       /* number of results left out because of it, for the owner to reset */
     uint64_t cut_id;    /* the last of these jobs */
+    /* Optional: called for each acknowledged job that has run. */
+    void (*on_stored)(void *ctx, uint64_t id, uint32_t run);
+    void *ctx;
 };
 
 void results_init(struct results *o);

@@ -61,10 +61,12 @@ void worker_core_fini(struct worker_core *c)
     results_fini(&c->results);
 }
 
-/* Whether nothing is held and nothing is unacknowledged. */
+/* Whether no job is waited for, and nothing is unacknowledged. */
 static bool is_idle(const struct worker_core *c)
 {
-    return c->held_jobs == 0 && c->abandoned == 0 && results_empty(&c->results) && !c->reports.over;
+    bool awaits_jobs = !c->running_lost && (c->held_jobs || c->abandoned);
+
+    return !awaits_jobs && results_empty(&c->results) && !c->reports.over;
 }
 
 /* ---- HELLO ---- */
@@ -90,6 +92,7 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
     if (who->queue_slots)
         h->queue_slots = slice_of(who->queue_slots, who->queue_count * 4u);
     h->strict = who->strict;
+    h->awaits_acks = who->awaits_acks;
     h->kinds = (struct strs){.items = who->kinds, .count = who->kind_count};
     h->draining = c->draining;
     h->capabilities = WORKER_CAN_LOG | WORKER_CAN_STALL;
@@ -441,7 +444,9 @@ static bool end_if_drained(struct worker_core *c)
     if (!c->draining || !is_idle(c))
         return false;
     assert(c->results.unacked_frames == 0 && c->reports.over_bytes == 0);
-    if (greeted)
+    if (greeted && c->held_jobs)
+        tell_credit(c);
+    else if (greeted)
         c->ops->send(c->ctx, &m);
     if (c->state != LINK_CLOSED)
         c->ops->close(c->ctx, greeted);
@@ -557,4 +562,10 @@ void worker_core_drain(struct worker_core *c)
     c->draining = true;
     held_stop_resumable(c);
     held_release_waiting(c);
+}
+
+void worker_core_lose_running(struct worker_core *c)
+{
+    assert(c->draining);
+    c->running_lost = true;
 }

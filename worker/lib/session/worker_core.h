@@ -29,6 +29,8 @@ struct worker_identity {
     const uint32_t *weights;     /* one per queue, or NULL: all 1 */
     const uint32_t *queue_slots; /* one per queue, as in HELLO, or NULL: all 0 */
     bool strict;
+    bool no_prefetch; /* its credit never exceeds its slots */
+    bool awaits_acks; /* as in HELLO */
     const struct slice *kinds;
     uint32_t kind_count;
 };
@@ -106,6 +108,7 @@ struct worker_core {
     bool credit_told;
     uint32_t credit; /* the last one sent */
     bool draining;
+    bool running_lost;    /* see worker_core_lose_running() */
     bool short_of_memory; /* something was not kept: HELLO will tell the broker */
 };
 
@@ -140,6 +143,9 @@ void worker_core_changed(struct worker_core *c, uint64_t now);
 /* Accepts no new jobs, returns those that have not started, and sends GOODBYE when everything is
  * acknowledged. */
 void worker_core_drain(struct worker_core *c);
+/* During a drain: the running jobs will never finish. They stay held, so that no broker takes them
+ * for unstarted, and the session ends without GOODBYE, so that they are lost with its lease. */
+void worker_core_lose_running(struct worker_core *c);
 
 static inline bool worker_core_ended(const struct worker_core *c)
 {

@@ -43,6 +43,8 @@
 #stop-timeout: 5s
 # For development, instead of app: where an application connects with $MUSTER_CHANNEL_TOKEN.
 #app-listen: 127.0.0.1:7673
+# For libraries that start the worker as their child: the socket to them.
+#app-fd: 3
 
 # Check the settings and exit; meant for the command line.
 #only-check: false

@@ -200,6 +200,14 @@ static void test_a_worker_without_credit_is_not_delayed(void **state)
     assert_int_equal(acked, 1);
 }
 
+static void test_a_worker_that_awaits_acks_is_not_delayed(void **state)
+{
+    (void)state;
+    CONTAINER_OF(crowd.h.core->sessions.next, struct session, link)->awaits_acks = true;
+    crowd_complete(&crowd, 1);
+    assert_int_equal(acked, 1);
+}
+
 static void test_many_ends_are_not_delayed(void **state)
 {
     (void)state;
@@ -334,6 +342,7 @@ int main(void)
         DELAYING(test_a_wait_hurries_the_ends_of_its_worker),
         DELAYING(test_a_done_is_not_delayed),
         DELAYING(test_a_worker_without_credit_is_not_delayed),
+        DELAYING(test_a_worker_that_awaits_acks_is_not_delayed),
         DELAYING(test_many_ends_are_not_delayed),
         DELAYING(test_jobs_40_ms_apart_cost_one_commit_each),
         DELAYING(test_a_request_after_the_end_hurries_it),
