@@ -59,7 +59,7 @@ export function RunAgainForm({ job, close }) {
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
     const submit = async () => {
         if (!text.trim())
-            throw new Error(`Enter the args first, or ${envelope ? "[]" : "{}"} for none`);
+            throw new Error(`Enter the args first, or ${Array.isArray(envelope?.args) ? "[]" : "{}"} for none`);
         const args = argsForCopy(job, parseArgs(text));
         if (hidden)
             throw new Error(`Fill in the hidden values first: there ${

@@ -1,27 +1,67 @@
 // A job of another library has its arguments in an envelope, next to that library's own fields:
-// {"args": [...], "sidekiq": {...}}. The page shows and edits the arguments.
+// {"args": [...], "sidekiq": {...}} or {"args": [...], "kwargs": {...}, "celery": {...}}. The page
+// shows and edits the arguments.
+
+/** @typedef {{library: string, args: unknown, fields: unknown,
+ *     copyWith: (args: any) => unknown}} Envelope */
 
 /** Fields that belong to one job, so that a copy must not have them. */
-const NOT_COPIED = /^(jid|created_at|enqueued_at|retry_count|failed_at|retried_at|error_.*)$/;
+const SIDEKIQ_OWN = /^(jid|created_at|enqueued_at|retry_count|failed_at|retried_at|error_.*)$/;
+const CELERY_OWN = /^((root_|parent_)?id|group(_index)?|eta|expires|retries)$/;
+
+/** @param {any} value */
+const isObject = value => value?.constructor === Object;
+
+/** @param {object} fields @param {RegExp} keys */
+const without = (fields, keys) =>
+    Object.fromEntries(Object.entries(fields).filter(([key]) => !keys.test(key)));
+
+/** @param {any} stored @returns {Envelope} */
+const openSidekiq = ({ args, sidekiq }) => ({
+    library: "Sidekiq", args, fields: sidekiq,
+    copyWith(edited) {
+        if (!Array.isArray(edited))
+            throw new Error("The args of a Sidekiq job must be an array, or [] for none");
+        return { args: edited, sidekiq: without(sidekiq, SIDEKIQ_OWN) };
+    }
+});
+
+/** Celery's own text for the arguments is shown if the body is not JSON, or if the application has
+ * chosen that text to hide secrets. A copy leaves the task's chain or chord where it can.
+ * @param {any} stored @returns {Envelope} */
+function openCelery({ celery, canvas, ...body }) {
+    const { headers = {}, properties = {} } = celery;
+    const asText = "body" in body || "argsrepr" in properties || "kwargsrepr" in properties;
+    const args = asText ? { args: headers.argsrepr, kwargs: headers.kwargsrepr } : body;
+    const kept = without(headers, CELERY_OWN);
+    const copied = { ...celery, headers: asText ? kept : without(kept, /argsrepr$/) };
+    return {
+        library: "Celery", args, fields: { ...celery, canvas },
+        copyWith(edited) {
+            if (asText && JSON.stringify(edited) !== JSON.stringify(args))
+                throw new Error("These args are only Celery's description, and cannot be edited");
+            if (!asText && !(Array.isArray(edited?.args) && isObject(edited.kwargs)))
+                throw new Error('The args of a Celery task are like {"args": [], "kwargs": {}}');
+            return { ...(asText ? body : edited), celery: copied };
+        }
+    };
+}
 
 /** Returns the parts of a job's envelope, or null if it has none. @param {Job} job */
 export function openEnvelope(job) {
     const stored = /** @type {any} */ (job.args);
-    return Array.isArray(stored?.args) && stored.sidekiq?.constructor === Object &&
-        Object.keys(stored).length === 2
-        ? { library: "Sidekiq", args: stored.args, fields: stored.sidekiq } : null;
+    if (isObject(stored?.celery?.headers)) return openCelery(stored);
+    const isSidekiq = Array.isArray(stored?.args) && isObject(stored.sidekiq) &&
+        Object.keys(stored).length === 2;
+    return isSidekiq ? openSidekiq(stored) : null;
 }
+
+/** Its failure handler runs only after a cancel. @param {Job} job */
+export const isCeleryTask = job => job.on_failure === "celery.cancelled";
 
 /** @param {Job} job @returns {unknown} */
 export const shownArgs = job => openEnvelope(job)?.args ?? job.args;
 
 /** Returns what to submit so that a copy of `job` gets `args`, or throws an error for the user.
  * @param {Job} job @param {unknown} args */
-export function argsForCopy(job, args) {
-    const envelope = openEnvelope(job);
-    if (!envelope) return args;
-    if (!Array.isArray(args))
-        throw new Error(`The args of a ${envelope.library} job must be an array, or [] for none`);
-    const fields = Object.entries(envelope.fields).filter(([key]) => !NOT_COPIED.test(key));
-    return { args, sidekiq: Object.fromEntries(fields) };
-}
+export const argsForCopy = (job, args) => openEnvelope(job)?.copyWith(args) ?? args;

@@ -5,7 +5,7 @@ import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./agai
 import { AttemptLog, Attempts } from "./attempts.js";
 import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
-import { openEnvelope, shownArgs } from "./envelope.js";
+import { isCeleryTask, openEnvelope, shownArgs } from "./envelope.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DefinitionList, LoadingOrError, PageHeading,
@@ -16,7 +16,7 @@ import { SignalForm, sendSignal } from "./signal.js";
 import { StepsTable } from "./steps.js";
 import { hasRole, useCachedRead, useGet } from "./store.js";
 import { brokerNow, formatCount, formatDuration, formatExactTime, formatHhMmSs, formatProgress,
-    formatRate, formatTime, pluralize } from "./text.js";
+    formatRate, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 import { StartConditions, StepWaitNotice, awaitedStep, describeStepWait, describeWaitReason,
     displayState, hasEnded, stepWaitState } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
@@ -101,7 +101,7 @@ function jobTitle(job) {
     }
     case "scheduled": return `${kind} starts at ${formatClockTime(job.run_at)}`;
     case "retry": return `${kind} retries at ${formatClockTime(job.run_at)}, attempt ${
-        job.failures + 1} of ${job.max_attempts}`;
+        job.failures + 1}${ofMaxAttempts(job)}`;
     case "completed": return `${kind} completed in ${
         formatDuration(msBetween(firstStartTime(job), job.finished_at) ?? 0)}`;
     case "parked": return `${kind} failed: ${toOneLine(failed)}`;
@@ -216,10 +216,10 @@ function JobFacts({ job }) {
         ["Schedule", job.schedule && html`<a
             href=${viewUrl("schedules", { q: job.schedule })}>${job.schedule}</a>${
             job.nominal_time ? `, for ${formatTime(job.nominal_time)}` : ""}`],
-        ["Failures", `${formatCount(job.failures)} of ${formatCount(job.max_attempts)}${
+        ["Failures", `${formatCount(job.failures)}${ofMaxAttempts(job)}${
             job.losses ? `, lost ${pluralize(job.losses, "time")}` : ""}`],
         ["Backoff", !openEnvelope(job) && job.backoff],  // the other library sets each delay
-        ["If it fails", [job.on_failure && `runs ${job.on_failure}`,
+        ["If it fails", [job.on_failure && !isCeleryTask(job) && `runs ${job.on_failure}`,
             job.discard_failed && "is discarded"].filter(Boolean).join(", ")],
         ["If cancelled", job.handle_cancelled && job.on_failure &&
             `runs ${job.on_failure}, as it does on expiry`],

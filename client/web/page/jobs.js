@@ -11,7 +11,7 @@ import { ActionButton, ConfirmPrompt, CopyButton, DurationCell, LoadingOrError, 
 import { currentRoute, viewUrl } from "./router.js";
 import { parseTime, useSearch } from "./search.js";
 import { hasRole, useCachedRead, useGet } from "./store.js";
-import { brokerNow, formatCount, formatTime, pluralize } from "./text.js";
+import { brokerNow, formatCount, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { displayState, formatWaitDeadline, stepWaitState } from "./waits.js";
 
@@ -90,7 +90,7 @@ function JobRow({ job, words, selected, select }) {
             words=${words} /></a></td>
         <${JobDetailsCell} job=${job} words=${words} />
         <td class="mid"><a href=${viewUrl("queue", { name: job.queue })}>${job.queue}</a></td>
-        <td class="n wide">${job.failures > 0 && `${job.failures} of ${job.max_attempts}`}</td>
+        <td class="n wide">${job.failures > 0 && `${job.failures}${ofMaxAttempts(job)}`}</td>
         <td class="n">${formatTime(job.created_at)}</td>
         <td class="wide"><code>${job.id}</code></td></tr>`;
 }

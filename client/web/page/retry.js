@@ -8,7 +8,7 @@ import { ActionButton, ConfirmPrompt, CopyButton, escapeControls, html, orderWar
     toOneLine } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { hasRole, useGet } from "./store.js";
-import { formatCount, formatTime, pluralize } from "./text.js";
+import { formatCount, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const SHOWN = 5;  // jobs
@@ -45,7 +45,7 @@ const NewestJobs = ({ jobs, more, group }) => html`
         <td><a href=${viewUrl("job", { id: job.id })}>${
             formatTime(job.finished_at ?? job.attempts.at(-1)?.ended_at ?? job.created_at)}</a></td>
         <td class="mid">${job.worker ?? job.attempts.at(-1)?.worker}</td>
-        ${group.failing && html`<td>${job.failures} of ${job.max_attempts} attempts failed${
+        ${group.failing && html`<td>${job.failures}${ofMaxAttempts(job)} attempts failed${
             job.state === "scheduled" && job.run_at &&
                 `, next ${formatTime(job.run_at, true)}`}</td>`}
         <td class="cut fill">${toOneLine(job.args)}</td></tr>`)}</tbody></table></div>

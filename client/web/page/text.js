@@ -156,3 +156,8 @@ export function makeTimeAxis(ms, last = brokerNow(), least = MINUTE) {
 /** "0.2.0 (abc1234)", or as much of it as a broker or worker reports. @param {Stats | Worker} of */
 export const describeVersion = ({ version, commit }) =>
     commit ? `${version} (${commit})` : version ?? "";
+
+/** Returns " of 25", or "" for the maximum, which means that the application decides.
+ * @param {Job} job */
+export const ofMaxAttempts = job =>
+    job.max_attempts < 1e6 ? ` of ${formatCount(job.max_attempts)}` : "";

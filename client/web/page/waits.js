@@ -4,7 +4,7 @@ import { apiPath, post } from "./api.js";
 import { ActionButton, CopyableCommand, escapeControls, html, shellQuote } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { hasRole, useGet } from "./store.js";
-import { DAY, brokerNow, formatTime, pluralize } from "./text.js";
+import { DAY, brokerNow, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 
 /** The reasons for waiting that lists show as a job's state. With any other reason, a job shows
  * as "ready". */
@@ -144,8 +144,8 @@ function WaitAdvice({ job, workers }) {
     const command = `muster-worker --queue ${shellQuote(job.queue)} --exec ${
         shellQuote(`${job.kind}=./COMMAND`)}`;
     switch (job.waits?.reason) {
-    case "retry": return html`<${WhatHappensNext}><p>It retries by itself, with ${
-        pluralize(job.max_attempts - job.failures, "attempt")} left.${
+    case "retry": return html`<${WhatHappensNext}><p>It retries by itself${ofMaxAttempts(job) &&
+        `, with ${pluralize(job.max_attempts - job.failures, "attempt")} left`}.${
         hasRole("operate") && html` If you
         have fixed the problem, press <b>Run now</b>.`}</p><//>`;
     case "scheduled": return html`<${WhatHappensNext}><p>It starts by itself.${

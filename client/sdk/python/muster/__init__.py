@@ -1,4 +1,6 @@
 """Define, submit and run jobs with muster. The manual is docs/python.md."""
+import typing
+
 from ._api import JobFilter, aapi, alist_jobs, alist_queues, api, list_jobs, list_queues
 from ._client import (
     Submission, Submitted, abatch_results, acancel, aget_batch, aget_job, asubmit_many, await_for,
@@ -37,6 +39,14 @@ __all__ = [
     "put_schedule", "registered_jobs", "send_signal", "spool_status", "submit_many", "submit_sql",
     "sync_schedules", "wait_for", "work",
 ]
+
+if not typing.TYPE_CHECKING:  # a type checker would accept any misspelled name
+    def __getattr__(name: str) -> object:
+        """kombu reads muster.broker:// as the path of a class. Only then is Celery imported."""
+        if name != "broker":
+            raise AttributeError(f"module 'muster' has no attribute {name!r}")
+        from .celery import Transport
+        return Transport
 
 report_sources_to_dev()  # as early as possible, since loading the application may fail
 get_spool()  # delivers what earlier processes have left

@@ -32,26 +32,31 @@ def _connect(address: str, name: str | None) -> socket.socket:
     return channel
 
 
+def _connect_to_parent() -> socket.socket:
+    # The variables are removed, so that programs that a job starts do not use this channel.
+    address = os.environ.pop("MUSTER_CHANNEL", "")
+    if not address:
+        raise InvalidError("work() needs a worker: use `muster work MODULE`")
+    try:
+        return _connect(address, os.environ.pop("MUSTER_CHANNEL_SOCKET", None))
+    except (OSError, ValueError) as error:
+        raise MusterError(f"no worker at MUSTER_CHANNEL={address}: {error}", "io") from error
+
+
 class Channel:
     """The socket to the worker. One thread reads from it, and any thread may write to it."""
 
-    def __init__(self) -> None:
-        # The variables are removed, so that programs that a job starts do not use this channel.
-        address = os.environ.pop("MUSTER_CHANNEL", "")
-        if not address:
-            raise InvalidError("work() needs a worker: use `muster work MODULE`")
-        try:
-            self._socket = _connect(address, os.environ.pop("MUSTER_CHANNEL_SOCKET", None))
-        except (OSError, ValueError) as error:
-            raise MusterError(f"no worker at MUSTER_CHANNEL={address}: {error}", "io") from error
+    def __init__(self, to_child: socket.socket | None = None) -> None:
+        self.is_local = bool(to_child) or not os.getenv("MUSTER_CHANNEL", "").startswith("tcp://")
+        self._socket = to_child or _connect_to_parent()
         self._socket.set_inheritable(False)
         self._socket.settimeout(None)
         self._pid = os.getpid()
+        self._unread = bytearray()
         self._unsent: deque[bytes] = deque()
         # The latest progress by token; None outside of a pause.
         self._held_progress: dict[str, Line] | None = None
         self._lock = threading.RLock()
-        self.is_local = not address.startswith("tcp://")
         os.register_at_fork(after_in_child=self._socket.close)
 
     @property
@@ -63,15 +68,26 @@ class Channel:
         self._buffer_line(hello | secret)
         self.flush()
 
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def receive(self) -> list[Line] | None:
+        """Reads once. Returns the lines that this has completed, or None if the channel is closed."""
+        with suppress(ConnectionError):
+            if data := self._socket.recv(1 << 16):  # malloc would map a larger buffer
+                self._unread += data
+                if b"\n" not in data:
+                    return []
+                *lines, self._unread = self._unread.split(b"\n")
+                return list(json.loads(b"[%b]" % b",".join(filter(None, lines))))
+        return None
+
     def __iter__(self) -> Iterator[list[Line]]:
         """Yields the lines that have arrived together, until the channel closes."""
-        rest = bytearray()
-        with suppress(ConnectionError):
-            while data := self._socket.recv(1 << 16):  # malloc would map a larger buffer
-                rest += data
-                if b"\n" in data:
-                    *lines, rest = rest.split(b"\n")
-                    yield json.loads(b"[%b]" % b",".join(filter(None, lines)))
+        return filter(None, iter(self.receive, None))
 
     def send_report(self, line: Line) -> None:
         """Sends a running job's report at once, since the job may crash next.

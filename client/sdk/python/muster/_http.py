@@ -32,7 +32,7 @@ REFUSED_CODES = {"invalid", "too_big", "key_conflict", "batch_ended", "too_few_m
 HELD_CODES = {"queue_full", "parked_full", "too_many_lanes", "shard_away", "denied",
               "unknown_field"}
 NO_BROKER_CODES = {"unreachable", "no_broker", "timeout"}  # no broker has answered
-_PERMANENT_CODES = REFUSED_CODES | {"denied", "too_many_lanes", "queue_full"}
+PERMANENT_CODES = REFUSED_CODES | {"denied", "too_many_lanes", "queue_full"}
 # The part of muster's message that says whether one request stored the job. It is removed, because
 # a SubmitError says that about all tries together.
 _STORED_CLAUSE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
@@ -57,7 +57,7 @@ def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
     """Builds the Failure for an error that muster web has reported."""
     if code == "too_big" and "max-" not in message and not message.startswith("step "):
         message = "its args exceed the broker's max-payload"
-    temporary = status >= 500 and code not in _PERMANENT_CODES
+    temporary = status >= 500 and code not in PERMANENT_CODES
     return Failure(_STORED_CLAUSE.sub("", message), code, temporary, code == "timeout", status)
 
 

@@ -66,8 +66,8 @@ class Entry:
 Answer = dict[str, Any] | Failure
 Post = tuple[list[Entry], Future[None]]  # one caller's jobs, and the future that it waits for
 # With "timeout", a submit is retried for the whole timeout, and with "fail_fast" until an outage is
-# known. With "spool", it gets a single try.
-Patience = Literal["timeout", "fail_fast", "spool"]
+# known. With "once", the caller retries it. With "spool", it gets a single short try.
+Patience = Literal["timeout", "fail_fast", "once", "spool"]
 
 
 def split_into_requests(entries: list[Entry]) -> Iterator[list[Entry]]:
@@ -156,10 +156,11 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
     Without `wait_for_shards`, it returns when all that remain wait for a shard. Raises if the time
     runs out, or if the settings are wrong.
     """
-    call = Call(limit=_SPOOL_TRY_LIMIT, single_try=True) if patience == "spool" else Call()
+    call = (Call(limit=_SPOOL_TRY_LIMIT, single_try=True) if patience == "spool"
+            else Call(single_try=patience == "once"))
     count, began = len(entries), time.monotonic()
     while entries:
-        if patience == "fail_fast" and get_outage(call).fails_fast():
+        if patience in ("fail_fast", "once") and get_outage(call).fails_fast():
             _probe(entries[0])
             entries = [*filter(Entry.is_pending, entries)]
             continue
@@ -177,7 +178,7 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
             # New keys need no pause.
             may_retry = call.has_time_left() if movable else call.fail_over_and_pause()
             if not may_retry:
-                if patience != "spool":
+                if patience != "spool" and not call.has_time_left():
                     get_outage(call).record_failure(failure, began)
                 raise failure
             if failure.code == "no_broker":

@@ -2,6 +2,7 @@
 
 It runs dev, up and work for Python modules, and passes all else to the compiled program.
 """
+import importlib.util
 import itertools
 import os
 import shlex
@@ -22,11 +23,18 @@ With Python modules that define jobs, such as app.jobs:
   muster dev MODULE... [options]     run everything, and reload the jobs when a file is saved
   muster up MODULE... [options]      run everything, in production
   muster work MODULE... [options]    run only a worker, with the options of muster-worker
+With Celery:
+  muster celery move --from URL      move waiting tasks from Redis, or back with --to
 """
 
 
 def main() -> NoReturn:
     command, *words = sys.argv[1:] or ["help"]
+    if command == "celery":
+        if not importlib.util.find_spec("celery") or not importlib.util.find_spec("redis"):
+            sys.exit("muster: run this where your application's celery and redis are installed")
+        from .celery._move import main as move_tasks
+        sys.exit(move_tasks(words))
     modules = list(itertools.takewhile(lambda word: not word.startswith("-"), words))
     if command in ("dev", "up", "work") and modules:
         # With -B, no bytecode is cached: it can be stale if a file is saved twice in a second.
@@ -63,7 +71,8 @@ def _is_elf_executable(path: Path) -> bool:
     return False
 
 
-def _exec_program(name: str, arguments: Sequence[str]) -> NoReturn:
+def find_program(name: str) -> str:
+    """Returns the path of one of muster's compiled programs, or exits with a message."""
     chosen = os.environ.get("MUSTER_BIN")
     folders = [chosen] if chosen else [str(_BUNDLE / "bin"), *os.get_exec_path()]
     path = next(filter(_is_elf_executable, (Path(folder, name) for folder in folders)), None)
@@ -73,9 +82,14 @@ def _exec_program(name: str, arguments: Sequence[str]) -> NoReturn:
         sys.exit("muster: the programs are not installed. On Linux, install the manylinux wheel "
                  "that `./run release` builds in muster's source, or set MUSTER_BIN to their "
                  'folder. Elsewhere, see "macOS and Windows" in muster\'s docs/python.md')
+    return str(path)
+
+
+def _exec_program(name: str, arguments: Sequence[str]) -> NoReturn:
+    path = find_program(name)
     for ignored_by_python in signal.SIGPIPE, signal.SIGXFSZ:
         signal.signal(ignored_by_python, signal.SIG_DFL)
-    os.execv(path, [str(path), *arguments])
+    os.execv(path, [path, *arguments])
 
 
 def _source_mtimes() -> dict[str, int]:

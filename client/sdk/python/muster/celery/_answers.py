@@ -1,0 +1,60 @@
+"""The answer to a job, for each way in which its task can end."""
+import time
+from typing import Any
+
+from celery.exceptions import Ignore, Reject, Retry
+
+from .._run import Line
+from ._run import Traced
+
+_DEATHS_MAX = 5  # of the process that runs a task with reject_on_worker_lost
+
+WORKER_LOST = {"park": {
+    "code": "worker_lost",
+    "message": "its worker was lost while it may have been running, and without acks_late a task "
+               "never starts twice by itself; retry it if that is safe"}}
+REFUSED = {"park": {
+    "code": "refused",
+    "message": "Celery refused the message, as for a serializer that accept_content lacks; see the "
+               "worker's log"}}
+
+
+def milliseconds(seconds: float) -> str:
+    return f"{max(1, round(seconds * 1000))}ms"
+
+
+def describe(error: BaseException) -> dict[str, str]:
+    code = getattr(error, "exc_cls_name", type(error).__name__)  # for one that cannot be pickled
+    return {"code": code, "message": (str(error) or code)[:1024]}
+
+
+def exception_of(info: Any) -> BaseException:
+    wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since Celery 5.3
+    error: BaseException = info.exception.exc if wrapped else info.exception
+    return error
+
+
+def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
+    (failed, value, _), run = traced.result, traced.run
+    error = exception_of(value) if failed else None
+    if run.retry:
+        delay = milliseconds(run.retry_at - time.time())
+        checkpoint = {**run.retry, "retry_of": run.token}
+        if cause := error.exc if isinstance(error, Retry) else error:
+            return {"checkpoint": checkpoint, "error": {**describe(cause), "retry_after": delay}}
+        return {"checkpoint": checkpoint, "snooze": delay}
+    if error is None or isinstance(error, (Ignore, Retry)):
+        return {"ok": None}  # the result is in the application's backend
+    if requeued:
+        return {"release": True}
+    if isinstance(error, Reject) and isinstance(error.reason, BaseException):
+        error = error.reason
+    return {"discard" if isinstance(error, tuple(task.throws)) else "park": describe(error)}
+
+
+def answer_for_kill(error: BaseException, earlier_deaths: int, requeued: bool) -> Line:
+    """For a task that has hit its hard limit, was stopped by a cold shutdown, or lost its child."""
+    fault = describe(error)
+    if requeued and earlier_deaths + 1 < _DEATHS_MAX:
+        return {"error": {**fault, "code": "process_died", "retry_after": "1s"}}
+    return {"park": fault}

@@ -1,0 +1,134 @@
+"""Celery's inspect and control: a command is one job for each worker, whose result is the reply."""
+import json
+import logging
+import time
+from collections import deque
+from collections.abc import Iterator
+from copy import copy
+from typing import Any
+
+from celery.exceptions import ImproperlyConfigured
+from kombu import serialization
+from kombu.utils.json import dumps
+
+from .._errors import MusterError
+from .._http import request
+from .._outbox import Entry, get_outbox
+from ._envelope import Message, pack, to_name, unpack
+from ._jobs import Job, ask, find_jobs, find_tasks
+from ._publish import LONGEST_RUN, key_for
+
+_WORKERS_LIMIT = 1  # seconds; a web request may be waiting
+_COMMAND_OPTIONS = {"max_attempts": 1, "discard_failed": True, "expires_in": "5m",
+                    "run_timeout": LONGEST_RUN}
+_RESIZE = "restart the worker with another size, or use `muster limit set`"
+_INSTEAD = {"add_consumer": "restart the worker with -Q, or use `muster resume`",
+            "cancel_consumer": "restart the worker with -Q, or use `muster pause`",
+            "enable_events": "use muster's page, or `muster monitor`",
+            "pool_grow": _RESIZE, "pool_shrink": _RESIZE, "autoscale": _RESIZE}
+
+# By reply queue. It is global, since kombu sends and collects on different connections.
+awaited: dict[str, "Replies"] = {}
+
+
+def control_queue(exchange: str) -> str:
+    return to_name(f"{exchange.removesuffix('.pidbox')}.control")
+
+
+def worker_name(hostname: str) -> str:
+    return to_name(hostname.replace("@", ":"))
+
+
+def control_kind(queue: str, hostname: str) -> str:
+    """Returns how the kind of a worker's commands begins."""
+    return f"{queue}/{worker_name(hostname)}"[:110] + "/"
+
+
+class Replies:
+    """The replies to one command."""
+
+    def __init__(self, job_ids: list[str], scheduled: list[dict[str, Any]]) -> None:
+        self._job_ids, self._scheduled = deque(job_ids), scheduled
+
+    def take(self, timeout: float | None) -> dict[str, Any] | None:
+        """Returns another worker's reply, or None if there is none within `timeout` seconds."""
+        deadline = time.monotonic() + (timeout or 1)
+        while self._job_ids:
+            wait = max(0, deadline - time.monotonic())
+            job = request("GET", f"/v1/jobs/{self._job_ids.popleft()}", copy, wait)
+            if isinstance(job["result"], str):
+                raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
+            if reply := job["result"]:
+                if self._scheduled:  # no worker holds them, so the first one lists all
+                    reply, self._scheduled = dict.fromkeys(reply, self._scheduled), []
+                return dict(reply)
+        return None
+
+
+def _describe_scheduled(job: Job) -> dict[str, Any]:
+    message, envelope = unpack(job), job["checkpoint"] or job["args"]
+    headers = message["headers"]
+    return {"eta": headers.get("eta") or job["run_at"], "priority": 6, "request": {
+        "id": headers["id"], "name": headers["task"], "type": headers["task"],
+        "args": envelope.get("args", headers.get("argsrepr")),
+        "kwargs": envelope.get("kwargs", headers.get("kwargsrepr")),
+        "delivery_info": message["properties"]["delivery_info"], "acknowledged": False,
+        "hostname": None, "time_start": None, "worker_pid": None}}
+
+
+def _recipient_kinds(queue: str, hostnames: list[str] | None) -> Iterator[str]:
+    prefixes = tuple(control_kind(queue, name) for name in hostnames or ()) or f"{queue}/"
+    for worker in ask("GET", "workers", _WORKERS_LIMIT):
+        if worker["state"] != "draining":
+            yield from (kind for kind in worker["kinds"] if kind.startswith(prefixes))
+
+
+def _submit_command(queue: str, hostnames: list[str] | None, message: Message) -> list[str]:
+    outbox, envelope = get_outbox(), pack(message)
+    entries = [Entry({"kind": kind, "queue": queue, "args": envelope, **_COMMAND_OPTIONS},
+                     next(outbox.keys)) for kind in set(_recipient_kinds(queue, hostnames))]
+    outbox.send(entries, "once", block=True).result()
+    job_ids = []
+    for entry in entries:
+        if isinstance(entry.outcome, MusterError):
+            raise entry.outcome
+        job_ids.append(entry.outcome["id"])
+    return job_ids
+
+
+def _cancel_scheduled(task_ids: list[str] | str) -> None:
+    """Workers forget what was revoked, so a task that is due later is cancelled in muster."""
+    for task_id in [task_ids] if isinstance(task_ids, str) else task_ids:
+        for job in find_jobs(idempotency_key=key_for(task_id), state="scheduled"):
+            ask("POST", f"jobs/{job['id']}/cancel")
+
+
+def broadcast(exchange: str, message: Message) -> None:
+    # These bytes were encoded by this very call, so decoding them is safe for any serializer.
+    command = serialization.loads(message["body"], message["content-type"],
+                                  message["content-encoding"], force=True)
+    method = command["method"]
+    if method in _INSTEAD:
+        raise ImproperlyConfigured(f"muster does not support {method}; {_INSTEAD[method]}")
+    try:
+        job_ids = _submit_command(control_queue(exchange), command["destination"], message)
+    except MusterError as error:
+        if method != "hello":  # a worker must be able to start during an outage
+            raise
+        logging.getLogger("muster").warning("cannot ask the other workers what is revoked: %s", error)
+        return
+    if method == "revoke":
+        _cancel_scheduled(command["arguments"]["task_id"])
+    if reply_to := command.get("reply_to"):
+        scheduled = find_tasks(state="scheduled") if method == "scheduled" else ()
+        awaited[f"{reply_to['routing_key']}.{reply_to['exchange']}"] = Replies(
+            job_ids, [*map(_describe_scheduled, scheduled)])
+
+
+def run_command(node: Any, message: Any) -> object:
+    """Runs a command in a worker, and returns the result of its job."""
+    message.accept = serialization.prepare_accept_content(node.mailbox.accept)
+    command = message.decode()
+    wants_reply = command.pop("reply_to", None)
+    hostname_reply = {node.hostname: node.handle_message(command, message)}
+    return json.loads(dumps(hostname_reply), parse_constant=str) if wants_reply else None

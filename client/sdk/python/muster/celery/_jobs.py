@@ -1,0 +1,47 @@
+"""What this package asks muster about jobs.
+
+Nothing here goes through the library's fake, since Celery's own test modes replace the broker.
+"""
+from collections.abc import Iterator
+from copy import copy
+from typing import Any
+from urllib.parse import quote, urlencode
+
+from .._http import request
+
+Job = dict[str, Any]  # in the JSON of muster's API, or a line of the channel
+
+# The kind of the job that tells Celery about a task that was cancelled in muster.
+CANCEL_HANDLER = "celery.cancelled"
+# The codes of attempts that muster ended without the task's answer.
+_UNANSWERED_CODES = "process_ended", "process_died", "bad_output", "worker_stopped"
+
+
+def ask(method: str, path: str, limit: float = float("inf"), **query: object) -> Any:
+    """Calls a route under /v1/, for at most `limit` seconds."""
+    suffix = f"?{urlencode(query, quote_via=quote)}" if query else ""
+    return request(method, f"/v1/{path}{suffix}", copy, limit=limit)
+
+
+def find_jobs(**filter: object) -> Iterator[Job]:
+    """Yields the jobs that match, oldest first."""
+    after = "0" * 13
+    while after:
+        page = ask("GET", "jobs", **filter, after=after, limit=1000)
+        yield from page["jobs"]
+        after = page["next"]
+
+
+def find_tasks(**filter: object) -> Iterator[Job]:
+    """Yields Celery's jobs that match, oldest first, each with all its args and attempts."""
+    for job in find_jobs(**filter):
+        if job["on_failure"] == CANCEL_HANDLER:
+            yield ask("GET", f"jobs/{job['id']}")
+
+
+def was_interrupted(job: Job) -> bool:
+    """Whether the job's latest run may have started, and ended without an answer."""
+    for attempt in reversed(job["attempts"]):
+        if attempt["outcome"] != "released" or attempt["code"]:  # not one that Celery gave back
+            return attempt["outcome"] in ("lost", "timeout") or attempt["code"] in _UNANSWERED_CODES
+    return False

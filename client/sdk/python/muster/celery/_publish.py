@@ -1,0 +1,135 @@
+"""Submits a task's message as a job."""
+import hashlib
+import logging
+import secrets
+from datetime import datetime
+from typing import Any
+
+from celery import current_app
+from celery.utils.time import maybe_iso8601, maybe_make_aware
+from kombu.utils.functional import retry_over_time
+
+from .._config import config
+from .._errors import MusterError
+from .._http import PERMANENT_CODES
+from .._outbox import Entry, get_outbox
+from .._spool import get_spool
+from ._envelope import Message, pack, to_name
+from ._jobs import CANCEL_HANDLER, Job, find_jobs
+from ._run import Run, current_run
+
+LONGEST_RUN = "49d"
+# Celery decides about retries and time limits, so muster's are at their maximum.
+_TASK_OPTIONS = {"max_attempts": 1_000_000, "run_timeout": LONGEST_RUN,
+                 "on_failure": CANCEL_HANDLER, "handle_cancelled": True}
+_WAIT_FOREVER = {"interval_start": 0.1, "interval_step": 0.1, "interval_max": 2}
+_KEY_MAX = 256  # bytes
+
+
+class _TemporaryError(MusterError):
+    """The same submit may succeed later."""
+
+
+def key_for(task_id: object) -> str:
+    """Returns the idempotency key of the first job with this task ID."""
+    text = str(task_id).encode()
+    return text.decode() if len(text) <= _KEY_MAX else hashlib.sha256(text).hexdigest()
+
+
+def eta_of(message: Message) -> datetime | None:
+    eta = message["headers"].get("eta")
+    return maybe_make_aware(maybe_iso8601(eta)) if eta else None
+
+
+def to_job(message: Message, priority: int) -> Job:
+    job = {"kind": to_name(message["headers"]["task"]), "queue": to_name(message["queue"]),
+           "priority": priority, "args": pack(message), **_TASK_OPTIONS}
+    if eta := eta_of(message):
+        job["at"] = eta.isoformat(timespec="milliseconds")
+    return job
+
+
+class _TaskEntry(Entry):
+    def spooled_line(self) -> bytes:
+        """A spooled job gets a new key if it can, since nobody could resolve a conflict later."""
+        return self.line if self.may_exist else Entry(self.job, secrets.token_hex(16)).line
+
+
+class Submit:
+    """The tries to store one job. All have the same key until it is certain that it is unused."""
+
+    def __init__(self, job: Job, message: Message, key: str, *, may_spool: bool) -> None:
+        self._job, self._message, self._key = job, message, key
+        self._spool = get_spool() if may_spool else None
+        self._may_exist = False
+
+    def try_once(self) -> None:
+        try:
+            self._send()
+        except MusterError as error:
+            if error.code != "too_big" or "body" in self._job["args"]:
+                raise
+            self._job["args"] = pack(self._message, compress=True)
+            self._send()
+
+    def renew_key(self) -> None:
+        self._key, self._may_exist = secrets.token_hex(16), False
+
+    def _send(self) -> None:
+        entry = _TaskEntry(self._job | {"idempotency_key": self._key}, self._key, config.spool)
+        entry.may_exist = self._may_exist
+        if self._spool:
+            futures = list(self._spool.submit([entry], block=True))
+        else:
+            futures = [get_outbox().send([entry], "once", block=True)]
+        for future in futures:
+            future.result()
+        self._may_exist = entry.may_exist
+        if entry.waits_for_shard():  # another key may lead to a broker that is up
+            self.renew_key()
+        if isinstance(error := entry.outcome, MusterError):
+            raise error if error.code in PERMANENT_CODES else _TemporaryError(str(error), error.code)
+
+
+def _warn_of_outage(error: MusterError, pauses: Any, retries: int) -> float:
+    if retries % 30 == 0:
+        logging.getLogger("muster").warning("a task waits until it can submit the next: %s", error)
+    return float(next(pauses))
+
+
+def submit_with_retries(submit: Submit, *, patient: bool) -> bool:
+    """Returns False if another job has the key. Unless `patient`, it gives up as Celery would."""
+    policy = current_app.conf.task_publish_retry_policy
+    retries = {**_WAIT_FOREVER, "errback": _warn_of_outage} if patient else {
+        name: policy[name] for name in ("max_retries", *_WAIT_FOREVER) if name in policy}
+    try:
+        retry_over_time(submit.try_once, _TemporaryError, **retries)
+    except MusterError as error:
+        if error.code != "key_conflict":
+            raise
+        return False
+    return True
+
+
+def _was_sent_by_earlier_run(job: Job, key: str, run: Run) -> bool:
+    """A task that runs again publishes its chain's next task again, which must not start twice."""
+    earlier = next(find_jobs(idempotency_key=key, queue=job["queue"]), {})
+    return key not in run.sent_keys and earlier.get("meta") == job["meta"]
+
+
+def publish(message: Message, priority: int) -> None:
+    """Returns when the task is stored or spooled, or has become the running task's next attempt."""
+    job, run = to_job(message, priority), current_run.get()
+    if run and run.take_retry(message, job["args"], eta_of(message)):
+        return
+    if run:
+        job["meta"] = f"sent by job {run.job_id} after {run.retries} retries"
+    key = key_for(message["headers"]["id"])
+    submit = Submit(job, message, key, may_spool=not run)
+    patient = run is not None  # a task waits for muster, or its chain would break
+    if not submit_with_retries(submit, patient=patient) and not (
+            run and _was_sent_by_earlier_run(job, key, run)):
+        submit.renew_key()  # Celery may reuse a task's ID
+        submit_with_retries(submit, patient=patient)
+    if run:
+        run.sent_keys.add(key)

@@ -1,0 +1,95 @@
+"""One run of a task, as the pool sees it. With prefork, this is in a child of the worker."""
+import logging
+import os
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+from billiard.einfo import ExceptionInfo
+
+from .._values import to_json
+from ._envelope import Envelope, Message
+
+LOG_PART_MAX = 60_000  # bytes; with the token, it fits a datagram
+_CHECKPOINT_MAX = 60_000  # bytes of JSON; muster allows 64 KiB
+
+
+def identify(message: Message) -> tuple[object, ...]:
+    """What a retry must have in common with its task to remain the same job."""
+    headers = message["headers"]
+    return headers["id"], headers["task"], message["queue"], message["properties"].get("priority", 0)
+
+
+@dataclass
+class Run:
+    """It travels to the pool with the task, and back with the result."""
+
+    token: str
+    retries: int
+    identity: tuple[object, ...] | None  # None if the job has no attempt left for a retry
+    log_fd: int  # a datagram socket, which the worker's main process reads
+    unsent_log: bytes = b""
+    retry: Envelope | None = None  # the message of the next attempt
+    retry_at: float = 0
+    sent_keys: set[str] = field(default_factory=set)
+
+    @property
+    def job_id(self) -> str:
+        return self.token.partition(".")[0]
+
+    def take_retry(self, message: Message, envelope: Envelope, eta: datetime | None) -> bool:
+        """Keeps the message if it is this task's retry, and can be the job's checkpoint.
+
+        It is caught here, since applications swallow the exception Retry.
+        """
+        if (self.retry or identify(message) != self.identity
+                or message["headers"].get("retries") != self.retries + 1
+                or len(to_json(envelope).encode()) > _CHECKPOINT_MAX):
+            return False
+        self.retry, self.retry_at = envelope, eta.timestamp() if eta else time.time()
+        return True
+
+    def log(self, text: str) -> None:
+        """Sends the text at once if the main process has room, since the task may be killed."""
+        self.unsent_log = (self.unsent_log + text.encode(errors="replace"))[-LOG_PART_MAX:]
+        with suppress(OSError):
+            os.write(self.log_fd, b"%b %b" % (self.token.encode(), self.unsent_log))
+            self.unsent_log = b""
+
+
+current_run: ContextVar[Run | None] = ContextVar("muster.celery.current_run", default=None)
+
+
+class _JobLogHandler(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        if run := current_run.get():
+            with suppress(Exception):  # the application's own handlers report a bad record
+                run.log(f"{self.format(record)}\n")
+
+
+_job_log = _JobLogHandler()
+
+
+@dataclass
+class Traced:
+    run: Run
+    result: tuple[int, Any, Any]  # whether the task has failed, its value or error, and its time
+
+
+def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced:
+    """Calls Celery's tracer, which runs the task."""
+    logging.root.addHandler(_job_log)
+    if not (task_logger := logging.getLogger("celery.task")).propagate:
+        task_logger.addHandler(_job_log)
+    earlier = current_run.set(run)
+    try:
+        return Traced(run, tracer(*arguments))
+    except Exception:  # the pools threads and gevent would never report it
+        return Traced(run, (1, ExceptionInfo(), 0))
+    finally:
+        current_run.reset(earlier)
+        run.sent_keys.clear()

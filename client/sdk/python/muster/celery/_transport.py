@@ -1,0 +1,135 @@
+"""The transport that kombu loads for muster.broker://."""
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any, NoReturn
+
+from celery import current_app
+from celery.exceptions import ImproperlyConfigured
+from kombu.exceptions import OperationalError
+from kombu.transport import virtual
+from kombu.utils.json import dumps
+
+from .._errors import MusterError
+from . import _control
+from ._envelope import JSON_CONTENT, Message, to_name
+from ._jobs import CANCEL_HANDLER, ask
+from ._publish import publish
+
+NO_RPC = "muster cannot carry rpc:// results; use another result backend, such as db+postgresql://"
+
+
+@contextmanager
+def _as_kombu_errors() -> Iterator[None]:
+    try:
+        yield
+    except MusterError as error:
+        raise OperationalError(f"muster: {error}") from error
+
+
+def _refuse_consumer(queue: str) -> NoReturn:
+    if queue.startswith(current_app.conf.event_queue_prefix):
+        raise ImproperlyConfigured("muster drops Celery's events, so Flower and `celery events` "
+                                   "cannot work; use muster's page, or `muster monitor`")
+    raise ImproperlyConfigured(f"only a Celery worker can consume from muster, and only the queues "
+                               f"of -Q; give the consumer of {queue!r} a broker of its own")
+
+
+def muster_priority(channel: Any, message: Message, options: dict[str, Any]) -> int:
+    """muster runs 0 first, as Redis does. RabbitMQ runs the highest number first."""
+    priority = channel._get_message_priority(message, reverse=options.get("highest_priority_first"))
+    return int(priority)
+
+
+class Channel(virtual.Channel):
+    body_encoding = None  # a body stays as its serializer has made it
+    do_restore = False
+
+    def basic_publish(self, message: Message, exchange: str, routing_key: str,
+                      **options: Any) -> Any:
+        with _as_kombu_errors():
+            if exchange.endswith(".pidbox"):
+                return _control.broadcast(exchange, message)
+            if "task" in message["headers"]:
+                self._check_route(exchange, routing_key)
+                return super().basic_publish(message, exchange, routing_key, **options)
+        if exchange != current_app.conf.event_exchange:
+            raise ImproperlyConfigured("muster carries only Celery's tasks, with task_protocol 2; "
+                                       "give other messages a broker of their own")
+
+    def _check_route(self, exchange: str, routing_key: str) -> None:
+        if not exchange:
+            return
+        if self.typeof(exchange).type == "fanout":
+            raise ImproperlyConfigured(f"muster does not support the Broadcast queue {exchange!r}; "
+                                       "give each worker a queue, and send the task to each")
+        for queue in list(current_app.amqp.queues.values()):  # muster stores no bindings
+            queue(self).declare()
+        if not self._lookup(exchange, routing_key):
+            raise ImproperlyConfigured(f"the exchange {exchange!r} leads to no queue for the key "
+                                       f"{routing_key!r}; name a queue, or add it to task_queues")
+
+    def _put(self, queue: str, message: Message, **options: Any) -> None:
+        priority = muster_priority(self, message, self.connection.client.transport_options)
+        publish({**message, "queue": queue}, priority)
+
+    def basic_consume(self, queue: str, no_ack: bool, *rest: Any, **options: Any) -> None:
+        if queue not in self.connection.served_queues and not queue.endswith(".pidbox"):
+            self._get(queue)
+        super().basic_consume(queue, True, *rest, **options)
+
+    def _get(self, queue: str, timeout: float | None = None) -> NoReturn:
+        if str(current_app.conf.result_backend).startswith("rpc"):
+            raise ImproperlyConfigured(NO_RPC)
+        _refuse_consumer(queue)
+
+    def basic_ack(self, *arguments: Any, **options: Any) -> None:
+        """Does nothing, since the task's outcome answers its job."""
+
+    basic_reject = _delete = basic_ack
+
+    def after_reply_message_received(self, queue: str) -> None:
+        _control.awaited.pop(queue, None)
+
+    def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
+        """Counts only when it is asked to, since every publisher declares its queues."""
+        declared = super().queue_declare(queue, passive, **options)
+        with _as_kombu_errors():
+            rows = ask("GET", "queues") if passive else []
+        return declared._replace(message_count=sum(
+            row["ready"] for row in rows if row["queue"] == to_name(declared.queue)))
+
+    def _purge(self, queue: str) -> int:
+        with _as_kombu_errors():
+            answer = ask("POST", "jobs/cancel", queue=to_name(queue), state="ready")
+            ask("POST", "jobs/cancel", queue=to_name(queue), kind=CANCEL_HANDLER)
+        return int(answer["cancelled"])
+
+
+class Transport(virtual.Transport):
+    Channel = Channel
+    driver_type = driver_name = "muster"
+    implements = virtual.Transport.implements.extend(asynchronous=True)
+    default_connection_params: dict[str, Any] = {}
+
+    # A worker sets these two on the connection from which it consumes.
+    served_queues: tuple[str, ...] = ()
+    wait_for_jobs: Callable[[float | None], None] | None = None
+
+    def __init__(self, client: Any, **options: Any) -> None:
+        if client.port or client.hostname not in (None, "localhost"):
+            raise ImproperlyConfigured("muster.broker:// takes no host; set MUSTER_URL, and for "
+                                       "workers also MUSTER_BACKEND")
+        super().__init__(client, **options)
+
+    def drain_events(self, connection: Any, timeout: float | None = None) -> None:
+        for queue in self._callbacks.keys() & _control.awaited.keys():
+            with _as_kombu_errors():
+                reply = _control.awaited[queue].take(timeout)
+            if reply:
+                self._deliver({**JSON_CONTENT, "body": dumps(reply),
+                               "properties": {"delivery_tag": queue}}, queue)
+                return
+        if not self.wait_for_jobs or any(queue.endswith(".pidbox") for queue in self._callbacks):
+            raise socket.timeout()
+        self.wait_for_jobs(timeout)  # for pools without an event loop, such as gevent
