@@ -192,7 +192,8 @@ def node_versions(bench: Any) -> dict[str, str]:
 
 def prepare_python(stage: Stage) -> None:
     stage.environment["PYTHONPATH"] = str(stage.sdk / "python")
-    if stage.settings["system"] == "celery" and \
+    stage.settings["gate"] = str(stage.folder / "gate")
+    if (stage.settings["system"] == "celery" or stage.settings.get("unchanged")) and \
             packages.run(PYTHON, "-c", "import celery, redis")[0]:
         raise packages.Unavailable("apt-get install python3-celery python3-redis has not been done")
 

@@ -21,6 +21,17 @@ def count_run(n: int, data: Any) -> None:
     RUNS[n] += 1
 
 
+def count_run_after_gate(n: int, data: Any) -> None:
+    while n >= WARM_UP and not os.path.exists(SETTINGS["gate"]):
+        time.sleep(0.01)
+    count_run(n, data)
+
+
+def has_muster_completed(count: int) -> bool:
+    with urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/queues") as answer:
+        return any(queue["completed"] >= count for queue in json.load(answer))
+
+
 class Muster:
     def __init__(self) -> None:
         import muster
@@ -37,8 +48,7 @@ class Muster:
             self.muster.submit_many(self.job.prepare(n, DATA) for n in numbers)
 
     def is_done(self, count: int) -> bool:
-        with urllib.request.urlopen(os.environ["MUSTER_URL"] + "/v1/queues") as answer:
-            return any(queue["completed"] >= count for queue in json.load(answer))
+        return has_muster_completed(count)
 
     def work(self) -> None:
         print("working", flush=True)
@@ -46,16 +56,20 @@ class Muster:
 
 
 class Celery:
-    """Like muster, it acknowledges a job after the run. It stores no results, which is faster."""
+    """It stores no results, which is faster. Beside muster's library, it acknowledges a job after
+    the run, as that does. Unchanged, it has its default settings on both brokers."""
 
     def __init__(self) -> None:
         import celery
         import redis
-        self.redis = redis.Redis("127.0.0.1", SETTINGS["redis"])
-        self.app = celery.Celery(broker=f"redis://127.0.0.1:{SETTINGS['redis']}")
-        self.app.conf.update(task_acks_late=True, task_ignore_result=True,
-                             worker_prefetch_multiplier=100)
-        self.task = self.app.task(name="empty")(count_run)
+        port = SETTINGS.get("redis")
+        self.redis = redis.Redis("127.0.0.1", port) if port else None
+        self.app = celery.Celery(broker=f"redis://127.0.0.1:{port}" if port else "muster.broker://")
+        self.app.conf.task_ignore_result = True
+        if not SETTINGS["unchanged"]:
+            self.app.conf.update(task_acks_late=True, worker_prefetch_multiplier=100)
+        self.task = self.app.task(name="empty")(
+            count_run_after_gate if SETTINGS["backlog"] else count_run)
 
     def submit(self, numbers: range) -> None:
         """Celery has no call for many jobs: a group, too, sends them one by one."""
@@ -66,7 +80,9 @@ class Celery:
             for n in numbers:
                 self.task.apply_async((n, DATA), producer=producer)
 
-    def is_done(self, _count: int) -> bool:
+    def is_done(self, count: int) -> bool:
+        if not self.redis:
+            return has_muster_completed(count)
         return not self.redis.exists("celery", "unacked")
 
     def work(self) -> None:
@@ -100,6 +116,14 @@ def time_jobs_to_completion(system: Any, numbers: range) -> dict[str, Any]:
     return {"jobs": JOBS, "seconds": time.perf_counter() - began}
 
 
+def time_backlog(system: Any, numbers: range) -> dict[str, Any]:
+    system.submit(numbers)
+    began = time.perf_counter()
+    pathlib.Path(SETTINGS["gate"]).touch()
+    wait_until_done(system, numbers.stop)
+    return {"jobs": JOBS, "seconds": time.perf_counter() - began}
+
+
 def time_submits_after_pauses(system: Any, numbers: range) -> dict[str, Any]:
     blocked_us = []
     for n in numbers:
@@ -113,7 +137,9 @@ def time_submits_after_pauses(system: Any, numbers: range) -> dict[str, Any]:
 def warm_up_and_measure(system: Any) -> None:
     submit_and_wait(system, range(WARM_UP))
     print_and_await_reply("warm")
-    measure = time_submits_after_pauses if SETTINGS["pauseMs"] else time_jobs_to_completion
+    measure = time_backlog if SETTINGS["backlog"] else time_jobs_to_completion
+    if SETTINGS["pauseMs"]:
+        measure = time_submits_after_pauses
     print_and_await_reply(json.dumps(measure(system, range(WARM_UP, WARM_UP + JOBS))))
     wait_until_done(system, WARM_UP + JOBS)
 
@@ -134,4 +160,4 @@ def work_and_save_tally(system: Any) -> None:
 if __name__ == "__main__":
     role = {"submit": warm_up_and_measure, "work": work_and_save_tally,
             "deliver": deliver_spool}[sys.argv[1]]
-    role({"muster": Muster, "celery": Celery}[SETTINGS["system"]]())
+    role(Celery() if SETTINGS["system"] == "celery" or SETTINGS.get("unchanged") else Muster())

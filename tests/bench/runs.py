@@ -176,6 +176,10 @@ LIBRARY_RUNS = {
         *orders("python", (25_000, 2_000), (4_000, 1_000), 1, 10),
         *pair("python", "lone", "empty jobs, one caller", (2_000, 2_000), 1, 1, 10),
         *pauses("python"),
+        *pair("python", "unchanged-lone", "unchanged: orders of 1 KB, one caller", (2_000, 2_000),
+              1, 1, 4, order_bytes=1000, unchanged=True),
+        *pair("python", "unchanged-backlog", "unchanged: a backlog of 1 KB orders", (3_000, 3_000),
+              1, 1000, 4, order_bytes=1000, unchanged=True, backlog=True),
     ),
 }
 
