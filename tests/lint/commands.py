@@ -71,6 +71,8 @@ def calls(tree):
                     yield Finding(path, line, f"./run has no command {word}")
             for program, rest in CALL.findall(text):
                 words = WORD.findall(rest)
+                if program == "muster" and words[:1] == ["celery"]:  # of the Python package
+                    continue
                 if program == "muster" and words[:1] == ["work"]:  # of the npm package
                     program = "muster-worker"
                 command, unknown = programs.command_of(words) if program == "muster" else ("", None)

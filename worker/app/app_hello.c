@@ -21,7 +21,8 @@ static const char queue_slots_rule[] =
 static const char weights_rule[] =
     "\"weights\" is like {\"mail\":3}: names in \"queues\", each with a weight from 1 to 1000000";
 static const char strict_rule[] = "\"strict\" is true or false";
-static const char drain_rule[] = "\"drain_timeout\" is a duration such as \"2h\"";
+static const char drain_rule[] =
+    "\"drain_timeout\" is a duration from 1ms to 3650d, such as \"2h\"";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)
@@ -153,9 +154,11 @@ static const char *parse_drain_timeout(struct app_hello *h)
     const json_t *value = get_hello_field(h, "drain_timeout");
     const char *text = json_string_value(value);
 
-    if (value && (!text || duration_parse(text, &h->drain_ms) || h->drain_ms > DELAY_MAX_MS))
+    if (!value)
+        return NULL;
+    if (!text || duration_parse(text, &h->drain_ms))
         return drain_rule;
-    return NULL;
+    return h->drain_ms && h->drain_ms <= DELAY_MAX_MS ? NULL : drain_rule;
 }
 
 static const char *parse_fields(struct app_hello *h, const struct app_options *o)

@@ -229,7 +229,9 @@ static void on_line(struct app_process *p, struct slice line)
 {
     struct process_request request = runs_on_line(p, line);
 
-    if (request.has_slots && p->app->parent)
+    if (p->app->parent && request.is_hello && p->stage == APP_SERVING)
+        on_hello(p, line);
+    else if (p->app->parent && request.has_slots)
         parent_set_slots(p->app, request.slots, line);
     if (request.draining)
         on_drain_request(p);

@@ -370,6 +370,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return read_string(r, &a->log, c, "\"log\" is a string");
     if (c->channel && slice_is(key.bytes, "draining"))
         return read_flag(r, &a->request.draining);
+    if (c->channel && slice_is(key.bytes, "hello"))
+        a->request.is_hello = true;
     if (c->channel && slice_is(key.bytes, "slots"))
         return read_slots(r, &a->request);
     if (c->channel && slice_is(key.bytes, "handled"))

@@ -31,6 +31,7 @@ enum serve_verdict {
 /* What a line on a channel asks for its process. */
 struct process_request {
     bool draining; /* it wants no more jobs */
+    bool is_hello;
     bool has_slots;
     uint32_t slots; /* above SLOTS_MAX: the value is not valid */
 };
@@ -43,10 +44,10 @@ struct serve_answer {
     char code[SERVE_CODE_BYTES], message[SERVE_MESSAGE_BYTES]; /* ERROR and PARK, as lines */
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
-    bool handled;                      /* on a channel: as in DETAIL */
-    struct process_request request;    /* on a channel */
-    uint64_t delay_ms;                 /* ERROR: retry_after; SNOOZE, HOLD; 0: the job's own */
-    enum muster_hold_scope scope;      /* HOLD */
+    bool handled;                   /* on a channel: the application has dealt with the failure */
+    struct process_request request; /* on a channel */
+    uint64_t delay_ms;              /* ERROR: retry_after; SNOOZE, HOLD; 0: the job's own */
+    enum muster_hold_scope scope;   /* HOLD */
 };
 
 /* Appends the job as one line with its newline. Returns 0, MUSTER_EPROTO if the args are not one

@@ -128,7 +128,7 @@ struct run_end { /* how a run ended, as far as it is known */
     uint8_t hold; /* enum hold_scope */
     bool ran;     /* the run started; it was not returned unstarted */
     bool discard; /* the handler asks for what discard_failed does */
-    bool handled; /* see DETAIL */
+    bool handled; /* it gets no on_failure job, and its checkpoint forgives no failure */
 };
 
 /* Ends the job in the state that `event` leads to. `end` may be NULL; its slices must be valid as

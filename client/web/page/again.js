@@ -58,8 +58,8 @@ export function RunAgainForm({ job, close }) {
     const edited = kept && text !== JSON.stringify(shownArgs(job), null, 2);
     useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
     const submit = async () => {
-        if (!text.trim())
-            throw new Error(`Enter the args first, or ${Array.isArray(envelope?.args) ? "[]" : "{}"} for none`);
+        const none = Array.isArray(envelope?.args) ? "[]" : "{}";
+        if (!text.trim()) throw new Error(`Enter the args first, or ${none} for none`);
         const args = argsForCopy(job, parseArgs(text));
         if (hidden)
             throw new Error(`Fill in the hidden values first: there ${

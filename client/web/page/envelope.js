@@ -27,7 +27,7 @@ const openSidekiq = ({ args, sidekiq }) => ({
 });
 
 /** Celery's own text for the arguments is shown if the body is not JSON, or if the application has
- * chosen that text to hide secrets. A copy leaves the task's chain or chord where it can.
+ * chosen that text to hide secrets. A copy drops the chain or chord, unless the body is opaque.
  * @param {any} stored @returns {Envelope} */
 function openCelery({ celery, canvas, ...body }) {
     const { headers = {}, properties = {} } = celery;

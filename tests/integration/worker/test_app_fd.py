@@ -115,6 +115,12 @@ class Parent(Case):
         self.assertEqual([self.receive()["kind"] for _ in range(2)], ["a", "a"])
         self.assert_nothing_comes()
 
+    def test_another_hello_replaces_the_kinds(self):
+        self.start()
+        job = self.submit("b")
+        self.send(hello=1, kinds=["b"], slots=2)
+        self.assertEqual(self.receive()["id"], job)
+
     def test_stored_comes_only_when_the_answer_is_on_disk(self):
         self.start(slots=5, stored=True)
         for answer, state in ({"ok": 1}, "completed"), ({"park": {"code": "no"}}, "parked"):

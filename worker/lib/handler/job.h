@@ -46,7 +46,7 @@ struct job_note {
     uint64_t delay_ms;
     uint8_t hold; /* enum muster_hold_scope; 0: none */
     bool discard; /* the job is to be cancelled instead of parked */
-    bool handled; /* see DETAIL */
+    bool handled; /* the application has run its own failure hooks, and counts its own retries */
     uint8_t *log;
     size_t log_len;
     uint64_t log_bytes; /* size of everything it logged; 0: unknown */

@@ -75,7 +75,7 @@ class Channel:
         self._socket.close()
 
     def receive(self) -> list[Line] | None:
-        """Reads once. Returns the lines that this has completed, or None if the channel is closed."""
+        """Reads once. Returns the lines now complete, or None if the channel has closed."""
         with suppress(ConnectionError):
             if data := self._socket.recv(1 << 16):  # malloc would map a larger buffer
                 self._unread += data

@@ -2,7 +2,6 @@
 
 It runs dev, up and work for Python modules, and passes all else to the compiled program.
 """
-import importlib.util
 import itertools
 import os
 import shlex
@@ -31,9 +30,10 @@ With Celery:
 def main() -> NoReturn:
     command, *words = sys.argv[1:] or ["help"]
     if command == "celery":
-        if not importlib.util.find_spec("celery") or not importlib.util.find_spec("redis"):
-            sys.exit("muster: run this where your application's celery and redis are installed")
-        from .celery._move import main as move_tasks
+        try:
+            from .celery._move import main as move_tasks
+        except ImportError as error:
+            sys.exit(f"muster: {error}; run this with your application's Celery and redis")
         sys.exit(move_tasks(words))
     modules = list(itertools.takewhile(lambda word: not word.startswith("-"), words))
     if command in ("dev", "up", "work") and modules:

@@ -5,15 +5,16 @@ from typing import Any
 from celery.exceptions import Ignore, Reject, Retry
 
 from .._run import Line
+from ._jobs import Attempt
 from ._run import Traced
 
-_DEATHS_MAX = 5  # of the process that runs a task with reject_on_worker_lost
+_DEATHS_MAX = 5  # in a row, of the process that runs a task with reject_on_worker_lost
 
-WORKER_LOST = {"park": {
+WORKER_LOST: Line = {"park": {
     "code": "worker_lost",
     "message": "its worker was lost while it may have been running, and without acks_late a task "
                "never starts twice by itself; retry it if that is safe"}}
-REFUSED = {"park": {
+REFUSED: Line = {"park": {
     "code": "refused",
     "message": "Celery refused the message, as for a serializer that accept_content lacks; see the "
                "worker's log"}}
@@ -52,9 +53,10 @@ def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
     return {"discard" if isinstance(error, tuple(task.throws)) else "park": describe(error)}
 
 
-def answer_for_kill(error: BaseException, earlier_deaths: int, requeued: bool) -> Line:
+def answer_for_kill(error: BaseException, attempts: list[Attempt], requeued: bool) -> Line:
     """For a task that has hit its hard limit, was stopped by a cold shutdown, or lost its child."""
     fault = describe(error)
-    if requeued and earlier_deaths + 1 < _DEATHS_MAX:
+    earlier = [attempt["code"] for attempt in attempts[1 - _DEATHS_MAX:]]
+    if requeued and earlier.count("process_died") < _DEATHS_MAX - 1:
         return {"error": {**fault, "code": "process_died", "retry_after": "1s"}}
     return {"park": fault}

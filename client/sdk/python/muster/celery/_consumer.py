@@ -2,6 +2,9 @@
 import logging
 import os
 import select
+import time
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from celery import Task, bootsteps, signals
@@ -16,12 +19,15 @@ from ._envelope import to_name
 from ._jobs import CANCEL_HANDLER
 from ._link import Link
 from ._publish import LONGEST_RUN
-from ._transport import NO_RPC
+from ._transport import NO_RPC, Channel
 
 _KINDS_MAX = 1024  # of a hello
+_ACCEPT_TIMEOUT = 10  # seconds
 # What this package uses of Celery without its being documented.
-_INTERNALS = {"pool": ["on_apply"], "state": ["should_stop", "should_terminate", "revoked"],
-              "transport": ["_callbacks", "_deliver"], "consumer": ["task_buckets"]}
+_INTERNALS = {"pool": ["on_apply", "close"], "consumer": ["task_buckets"],
+              "state": ["should_stop", "should_terminate", "revoked", "requests", "task_ready"],
+              "transport": ["_callbacks", "_deliver"],
+              "channel": ["_lookup", "_get_message_priority"]}
 
 logger = logging.getLogger("muster")
 Mingle.compatible_transports.add("muster")  # a new worker asks the others what is revoked
@@ -29,7 +35,7 @@ Mingle.compatible_transports.add("muster")  # a new worker asks the others what 
 
 def _check_application(consumer: Any) -> None:
     owners = {"pool": consumer.pool, "state": state, "consumer": consumer,
-              "transport": consumer.conninfo.transport}
+              "transport": consumer.conninfo.transport, "channel": Channel}
     for owner, names in _INTERNALS.items():
         for name in names:
             if not hasattr(owners[owner], name):
@@ -47,8 +53,6 @@ def _check_application(consumer: Any) -> None:
 
 class MusterStep(bootsteps.StartStopStep):
     requires = ("celery.worker.consumer.tasks:Tasks",)
-    _dispatcher: Dispatcher | None = None
-    _is_reading = False
 
     def include_if(self, consumer: Any) -> bool:
         return bool(consumer.conninfo.transport.driver_type == "muster")
@@ -62,6 +66,8 @@ class MusterStep(bootsteps.StartStopStep):
         queues = tuple(queue.name for queue in consumer.task_consumer.queues)
         self._dispatcher = Dispatcher(consumer, self._link, queues)
         consumer.connection.transport.served_queues = queues
+        consumer.pool.close = partial(self._drain_and_close_pool, consumer.pool.close)
+        consumer.update_strategies = partial(self._update_tasks, consumer.update_strategies)
         if consumer.hub:
             consumer.hub.add_reader(self._link.logs, self._link.forward_logs)
         else:
@@ -79,11 +85,17 @@ class MusterStep(bootsteps.StartStopStep):
             "drain_timeout": LONGEST_RUN}  # a warm shutdown waits for every task
         if app.conf.worker_enable_remote_control:
             queue = control_queue(app.conf.control_exchange)
-            # Two workers may have one name. But those of one muster-worker must say the same hello.
+            # A process ID tells workers with one name apart. All processes of one muster-worker
+            # must say the same hello, so they use their parent's.
             process = os.getpid() if self._link.has_child else os.getppid()
             hello["kinds"].append(f"{control_kind(queue, consumer.hostname)}{process}")
             hello["queue_slots"] = {queue: 1}
         return hello
+
+    def _update_tasks(self, update_strategies: Callable[[], None]) -> None:
+        """A reload, as in tests, may bring new tasks."""
+        update_strategies()
+        self._link.channel.send_hello(self._hello())
 
     def _start_reading(self) -> None:
         self._is_reading = True
@@ -104,8 +116,7 @@ class MusterStep(bootsteps.StartStopStep):
             self._read()
 
     def _read(self) -> None:
-        assert self._dispatcher
-        if (lines := self._link.channel.receive()) is not None:
+        if (lines := self._link.receive()) is not None:
             self._dispatcher.on_lines(lines)
             return
         self._stop_reading()
@@ -119,15 +130,19 @@ class MusterStep(bootsteps.StartStopStep):
         else:
             state.should_stop = 0
 
-    def stop(self, consumer: Any) -> None:
+    def _drain_and_close_pool(self, close_pool: Callable[[], None]) -> None:
         """Running tasks finish after this."""
-        if self._dispatcher and self._is_reading:
+        if self._is_reading:
             self._stop_reading()
             self._dispatcher.release_unstarted(self._link.stop_receiving())
+        if self._consumer.hub and state.should_terminate in (None, False):
+            # A closed prefork pool forgets the tasks that it has not seen start, though they may.
+            loop, deadline = self._consumer.hub.create_loop(), time.monotonic() + _ACCEPT_TIMEOUT
+            while self._dispatcher.has_unaccepted() and time.monotonic() < deadline:
+                next(loop)
+        close_pool()
 
     def shutdown(self, consumer: Any) -> None:
-        if self._dispatcher and state.should_terminate in (None, False):
-            self._dispatcher.release_unaccepted()
         self._link.close()
 
 

@@ -18,7 +18,7 @@ from ._envelope import Message, pack, to_name, unpack
 from ._jobs import Job, ask, find_jobs, find_tasks
 from ._publish import LONGEST_RUN, key_for
 
-_WORKERS_LIMIT = 1  # seconds; a web request may be waiting
+_WORKERS_TIMEOUT = 1  # seconds; a web request may be waiting
 _COMMAND_OPTIONS = {"max_attempts": 1, "discard_failed": True, "expires_in": "5m",
                     "run_timeout": LONGEST_RUN}
 _RESIZE = "restart the worker with another size, or use `muster limit set`"
@@ -55,7 +55,7 @@ class Replies:
         deadline = time.monotonic() + (timeout or 1)
         while self._job_ids:
             wait = max(0, deadline - time.monotonic())
-            job = request("GET", f"/v1/jobs/{self._job_ids.popleft()}", copy, wait)
+            job: Job = request("GET", f"/v1/jobs/{self._job_ids.popleft()}", copy, wait)
             if isinstance(job["result"], str):
                 raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
             if reply := job["result"]:
@@ -78,7 +78,7 @@ def _describe_scheduled(job: Job) -> dict[str, Any]:
 
 def _recipient_kinds(queue: str, hostnames: list[str] | None) -> Iterator[str]:
     prefixes = tuple(control_kind(queue, name) for name in hostnames or ()) or f"{queue}/"
-    for worker in ask("GET", "workers", _WORKERS_LIMIT):
+    for worker in ask("GET", "workers", _WORKERS_TIMEOUT):
         if worker["state"] != "draining":
             yield from (kind for kind in worker["kinds"] if kind.startswith(prefixes))
 
@@ -115,7 +115,7 @@ def broadcast(exchange: str, message: Message) -> None:
     except MusterError as error:
         if method != "hello":  # a worker must be able to start during an outage
             raise
-        logging.getLogger("muster").warning("cannot ask the other workers what is revoked: %s", error)
+        logging.getLogger("muster").warning("cannot ask other workers what is revoked: %s", error)
         return
     if method == "revoke":
         _cancel_scheduled(command["arguments"]["task_id"])

@@ -3,9 +3,10 @@ import json
 import logging
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
+from uuid import uuid4
 
 from celery import signals
 from celery.backends.base import DisabledBackend
@@ -18,12 +19,13 @@ from .._run import Line
 from . import _answers
 from ._control import control_queue, run_command
 from ._envelope import Message, to_name, unpack
-from ._jobs import CANCEL_HANDLER, ask, was_interrupted
+from ._jobs import CANCEL_HANDLER, Attempt, ask, was_interrupted
 from ._link import Link
 from ._run import Run, Traced, identify, trace
 
-_HISTORY_LIMIT = 1  # seconds for which asking about a job may block Celery's loop
+_HISTORY_TIMEOUT = 1  # seconds for which asking about a job may block Celery's loop
 _RATE_WAIT_MAX = 0.1  # seconds for which a task may keep its slot while it waits for its rate_limit
+_HOLD_MAX = 5  # seconds; a hold must not outlast a rate_limit that is changed or removed
 
 logger = logging.getLogger("muster")
 
@@ -33,6 +35,7 @@ class OpenJob:
     line: Line
     run: Run | None = None  # once it is handed to Celery
     request: Any = None  # once Celery has received it
+    attempts: list[Attempt] = field(default_factory=list)  # read only if it may have run
     eta: str | None = None
     is_in_pool: bool = False
     requeued: bool = False  # Celery wants it to run again
@@ -59,8 +62,9 @@ class Dispatcher:
         self._node = Pidbox(consumer).node
         self._jobs: dict[str, OpenJob] = {}
         consumer.pool.on_apply = partial(self._on_apply, consumer.pool.on_apply)
-        signals.task_received.connect(self._on_received)
-        signals.task_revoked.connect(self._on_revoked)
+        # Without an ID, Celery takes the methods of two workers in one process for the same.
+        signals.task_received.connect(self._on_received, dispatch_uid=uuid4())
+        signals.task_revoked.connect(self._on_revoked, dispatch_uid=uuid4())
 
     def _answer(self, job: OpenJob, line: Line) -> None:
         """Only a job's first answer counts."""
@@ -68,7 +72,7 @@ class Dispatcher:
             self._link.answer(job.token, line)
 
     def _job_of(self, properties: Any) -> OpenJob | None:
-        return self._jobs.get((properties or {}).get("delivery_tag"))
+        return self._jobs.get((properties or {}).get("delivery_tag", ""))
 
     # ---- from muster to Celery ----
 
@@ -120,29 +124,33 @@ class Dispatcher:
 
     def _start_task(self, job: OpenJob) -> None:
         try:
-            interrupted = job.may_have_run and was_interrupted(
-                ask("GET", f"jobs/{job.line['id']}", _HISTORY_LIMIT))
+            if job.may_have_run:
+                job.attempts = ask("GET", f"jobs/{job.line['id']}", _HISTORY_TIMEOUT)["attempts"]
         except MusterError as error:
             logger.warning("job %s waits until muster says whether it has run before: %s",
                            job.line["id"], error)
-            self._consumer.timer.call_after(_HISTORY_LIMIT, self._start_or_park, (job,))
+            self._consumer.timer.call_after(_HISTORY_TIMEOUT, self._start_or_park, (job,))
             return
-        message = unpack(job.line)
+        message, interrupted = unpack(job.line), was_interrupted(job.attempts)
         task = self._app.tasks[message["headers"]["task"]]
         options = self._app.conf.broker_transport_options
         if interrupted and not (task.acks_late or options.get("rerun_lost")):
             self._answer(job, _answers.WORKER_LOST)
         elif (wait := self._rate_limit_wait(task)) > _RATE_WAIT_MAX:
-            self._answer(job, {"hold": _answers.milliseconds(wait), "scope": "kind"})
+            hold = _answers.milliseconds(min(wait, _HOLD_MAX))
+            self._answer(job, {"hold": hold, "scope": "kind"})
         else:
             message["properties"]["delivery_info"]["redelivered"] = interrupted
             self._deliver(job, message)
-            if not job.request:
-                self._answer(job, _answers.REFUSED)
+            if not job.request:  # a cold shutdown stops consuming at any moment
+                is_consuming = self._consumer.connection.transport._callbacks
+                self._answer(job, _answers.REFUSED if is_consuming else {"release": True})
 
     def _rate_limit_wait(self, task: Any) -> float:
         bucket = not self._consumer.disable_rate_limits and self._consumer.task_buckets[task.name]
-        return bucket.expected_time(1) + len(bucket.contents) / bucket.fill_rate if bucket else 0
+        if not bucket:
+            return 0
+        return float(bucket.expected_time(1) + len(bucket.contents) / bucket.fill_rate)
 
     def _deliver(self, job: OpenJob, message: Message) -> None:
         headers = message["headers"]
@@ -187,9 +195,9 @@ class Dispatcher:
                 state.task_ready(waiting)
             raise TaskRevokedError(task_id)
         job.is_in_pool = True
-        for name, wrapper in (("callback", self._on_result), ("error_callback", self._on_error),
-                              ("timeout_callback", self._on_timeout)):
-            options[name] = partial(wrapper, job, options[name])
+        options["callback"] = partial(self._on_result, job, options["callback"])
+        options["error_callback"] = partial(self._on_error, job, options["error_callback"])
+        options["timeout_callback"] = partial(self._on_timeout, job, options["timeout_callback"])
         return apply(trace, (job.run, tracer, *arguments), kwargs, **options)
 
     def _on_result(self, job: OpenJob, callback: Callable[..., Any], traced: Any) -> None:
@@ -219,11 +227,9 @@ class Dispatcher:
                 self._answer_kill(job, TimeLimitExceeded(timeout))
 
     def _answer_kill(self, job: OpenJob, error: BaseException) -> None:
-        assert job.run
         # After a cold shutdown, Redis would get back what is not acknowledged.
         requeued = job.requeued or not job.request.acknowledged
-        earlier_deaths = job.line["attempt"] - 1 - job.run.retries
-        self._answer(job, _answers.answer_for_kill(error, earlier_deaths, requeued))
+        self._answer(job, _answers.answer_for_kill(error, job.attempts, requeued))
 
     # ---- at the end ----
 
@@ -237,8 +243,7 @@ class Dispatcher:
             if not job.is_in_pool:
                 self._answer(job, {"release": True})
 
-    def release_unaccepted(self) -> None:
-        """After a warm shutdown, the pool has reported every task that it had started."""
-        for job in list(self._jobs.values()):
-            if not (job.request and job.request.time_start):
-                self._answer(job, {"release": True})
+    def has_unaccepted(self) -> bool:
+        """Whether a task is on its way to a child of the pool, or its start is not reported yet."""
+        return any(job.is_in_pool and not job.request.time_start
+                   for job in list(self._jobs.values()))

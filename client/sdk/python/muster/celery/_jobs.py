@@ -10,6 +10,7 @@ from urllib.parse import quote, urlencode
 from .._http import request
 
 Job = dict[str, Any]  # in the JSON of muster's API, or a line of the channel
+Attempt = dict[str, Any]
 
 # The kind of the job that tells Celery about a task that was cancelled in muster.
 CANCEL_HANDLER = "celery.cancelled"
@@ -39,9 +40,12 @@ def find_tasks(**filter: object) -> Iterator[Job]:
             yield ask("GET", f"jobs/{job['id']}")
 
 
-def was_interrupted(job: Job) -> bool:
-    """Whether the job's latest run may have started, and ended without an answer."""
-    for attempt in reversed(job["attempts"]):
-        if attempt["outcome"] != "released" or attempt["code"]:  # not one that Celery gave back
-            return attempt["outcome"] in ("lost", "timeout") or attempt["code"] in _UNANSWERED_CODES
+def was_interrupted(attempts: list[Attempt]) -> bool:
+    """Whether a job's latest run may have started and has no answer, and nobody has retried it."""
+    for attempt in reversed(attempts):
+        outcome, code = attempt["outcome"], attempt["code"]
+        if outcome == "lost":
+            return bool(code != "lost")  # with this code, the broker has parked it
+        if outcome != "released" or code:  # otherwise Celery has given it back
+            return outcome == "timeout" or code in _UNANSWERED_CODES
     return False

@@ -9,6 +9,7 @@ from contextlib import suppress
 from .._channel import Channel
 from .._run import Line
 from ..cli import find_program
+from ._publish import LONGEST_RUN
 from ._run import LOG_PART_MAX
 
 _ECHO_TIMEOUT = 5  # seconds
@@ -24,6 +25,7 @@ class Link:
         self.logs, self.log_writer = socket.socketpair(type=socket.SOCK_DGRAM)
         self.logs.setblocking(False)
         self.log_writer.setblocking(False)
+        self._is_draining = False  # muster-worker has said that no more jobs come
         self._lock = threading.RLock()  # keeps a job's log ahead of its answer
 
     @property
@@ -32,10 +34,11 @@ class Link:
 
     def _start_child(self) -> Channel:
         ours, theirs = socket.socketpair()
+        command = [find_program("muster-worker"), f"--app-fd={theirs.fileno()}",
+                   f"--name={self._name}", f"--drain-timeout={LONGEST_RUN}"]  # Celery decides
         with theirs:
-            self._child = subprocess.Popen(
-                [find_program("muster-worker"), f"--app-fd={theirs.fileno()}", "--name", self._name],
-                stdin=subprocess.DEVNULL, pass_fds=[theirs.fileno()], start_new_session=True)
+            self._child = subprocess.Popen(command, stdin=subprocess.DEVNULL,
+                                           pass_fds=[theirs.fileno()], start_new_session=True)
         return Channel(ours)
 
     def replace_killed_child(self) -> bool:
@@ -45,6 +48,12 @@ class Link:
         self.channel.close()
         self.channel = self._start_child()
         return True
+
+    def receive(self) -> list[Line] | None:
+        """Reads once. Returns None if the channel has closed."""
+        lines = self.channel.receive()
+        self._is_draining |= {"draining": True} in (lines or ())
+        return lines
 
     def forward_logs(self) -> None:
         with self._lock, suppress(BlockingIOError):
@@ -64,15 +73,15 @@ class Link:
         self.channel.buffer_drain_notice()
         self.channel.flush()
         lines: list[Line] = []
-        while ({"draining": True} not in lines
-               and select.select([self.channel], [], [], _ECHO_TIMEOUT)[0]
-               and (more := self.channel.receive()) is not None):
+        while (not self._is_draining and select.select([self.channel], [], [], _ECHO_TIMEOUT)[0]
+               and (more := self.receive()) is not None):
             lines += more
         return lines
 
     def close(self) -> None:
         """Waits for the child, which holds the last answers until a broker has stored them."""
-        for end in self.channel, self.logs, self.log_writer:
-            end.close()
+        self.channel.close()
+        self.logs.close()
+        self.log_writer.close()
         if self._child:
             self._child.wait()

@@ -12,12 +12,13 @@ from celery import Celery
 from celery.app.utils import find_app
 from celery.utils.imports import import_from_cwd
 from kombu.utils.json import dumps, loads
+from redis import Redis
 
 from .._errors import MusterError
 from .._http import REFUSED_CODES
 from ._envelope import JSON_CONTENT, Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Job, ask, find_jobs, find_tasks, was_interrupted
-from ._publish import Submit, key_for, submit_with_retries, to_job
+from ._publish import SubmitTries, key_for, submit_with_retries, to_job
 from ._transport import muster_priority
 
 _PAGE = 100
@@ -38,7 +39,6 @@ def _parse_task(text: bytes) -> Message | None:
 
 class Move:
     def __init__(self, app: Any, url: str, queues: list[str] | None) -> None:
-        from redis import Redis
         self._app, self._queues = app, queues
         self._channel = app.connection_for_write(url).channel()
         self._redis = Redis(connection_pool=self._channel.pool)  # this one prefixes no keys
@@ -57,7 +57,8 @@ class Move:
 
     def from_redis(self) -> None:
         exchange = f"{self._app.conf.control_exchange}.pidbox"
-        if self._redis.publish(self._prefix + self._channel._get_publish_topic(exchange, ""), _PING):
+        topic = self._prefix + self._channel._get_publish_topic(exchange, "")
+        if self._redis.publish(topic, _PING):  # it returns the number of listeners
             raise MusterError("a Celery worker is still connected to Redis, and holds the delayed "
                               "tasks; stop it first")
         steps = "|".join(map(str, self._channel.priority_steps))
@@ -66,8 +67,12 @@ class Move:
         self._restore_unacknowledged()
         for key in self._redis.scan_iter(count=1000, _type="list"):
             parts = key_form.fullmatch(key.decode(errors="replace"))
-            if parts and self._is_chosen(parts[1]) and _parse_task(self._redis.lindex(key, -1)):
+            if parts and self._is_chosen(parts[1]) and (self._queues or self._has_tasks(key)):
                 self._move_list(key, parts[1])
+
+    def _has_tasks(self, key: bytes) -> bool:
+        ends = self._redis.lrange(key, 0, 9) + self._redis.lrange(key, -10, -1)
+        return any(map(_parse_task, ends))
 
     def _restore_unacknowledged(self) -> None:
         """Puts back what killed workers held, as Celery would after its visibility_timeout."""
@@ -93,8 +98,9 @@ class Move:
         try:
             # Both keys are the same when the move is repeated. The second is for a reused ID.
             for key in task_id, f"{task_id}/{message['properties']['delivery_tag']}":
-                submit = Submit(to_job(message, priority), message, key_for(key), may_spool=False)
-                if submit_with_retries(submit, patient=False):
+                job = to_job(message, priority)
+                submit = SubmitTries(job, message, key_for(key), may_spool=False)
+                if submit_with_retries(submit, wait_forever=False):
                     return True
             raise MusterError("another job has its key")
         except (MusterError, ValueError) as error:
@@ -112,7 +118,10 @@ class Move:
         for job in self._waiting_tasks():
             if '"[hidden]"' in json.dumps([job["args"], job["checkpoint"]]):
                 self._leave(f"job {job['id']}", "it has hidden values; use a web without --hide")
-            elif job["state"] == "parked" or was_interrupted(job):
+            elif (job["waits"] or {}).get("reason") == "restart":
+                self._leave(f"job {job['id']}", "it may have been running when the broker went "
+                            "down; repeat this command after the broker's restart-grace")
+            elif job["state"] == "parked" or was_interrupted(job["attempts"]):
                 self._leave(f"job {job['id']}", "it has failed, or may have started; decide on "
                             "the page whether to retry it")
             else:

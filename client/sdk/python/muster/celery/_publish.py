@@ -2,10 +2,11 @@
 import hashlib
 import logging
 import secrets
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Any
 
-from celery import current_app
+from celery import current_app, current_task
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils.functional import retry_over_time
 
@@ -16,13 +17,13 @@ from .._outbox import Entry, get_outbox
 from .._spool import get_spool
 from ._envelope import Message, pack, to_name
 from ._jobs import CANCEL_HANDLER, Job, find_jobs
-from ._run import Run, current_run
+from ._run import current_run
 
-LONGEST_RUN = "49d"
+LONGEST_RUN = f"{49 * 86_400_000}ms"  # 49 days
 # Celery decides about retries and time limits, so muster's are at their maximum.
 _TASK_OPTIONS = {"max_attempts": 1_000_000, "run_timeout": LONGEST_RUN,
                  "on_failure": CANCEL_HANDLER, "handle_cancelled": True}
-_WAIT_FOREVER = {"interval_start": 0.1, "interval_step": 0.1, "interval_max": 2}
+_WAIT_FOREVER: dict[str, Any] = {"interval_start": 0.1, "interval_step": 0.1, "interval_max": 2}
 _KEY_MAX = 256  # bytes
 
 
@@ -38,7 +39,8 @@ def key_for(task_id: object) -> str:
 
 def eta_of(message: Message) -> datetime | None:
     eta = message["headers"].get("eta")
-    return maybe_make_aware(maybe_iso8601(eta)) if eta else None
+    time = maybe_make_aware(maybe_iso8601(eta)) if eta else None
+    return time if time and time.year > 1970 else None  # muster's times begin there
 
 
 def to_job(message: Message, priority: int) -> Job:
@@ -55,7 +57,7 @@ class _TaskEntry(Entry):
         return self.line if self.may_exist else Entry(self.job, secrets.token_hex(16)).line
 
 
-class Submit:
+class SubmitTries:
     """The tries to store one job. All have the same key until it is certain that it is unused."""
 
     def __init__(self, job: Job, message: Message, key: str, *, may_spool: bool) -> None:
@@ -88,7 +90,8 @@ class Submit:
         if entry.waits_for_shard():  # another key may lead to a broker that is up
             self.renew_key()
         if isinstance(error := entry.outcome, MusterError):
-            raise error if error.code in PERMANENT_CODES else _TemporaryError(str(error), error.code)
+            is_permanent = error.code in PERMANENT_CODES
+            raise error if is_permanent else _TemporaryError(str(error), error.code)
 
 
 def _warn_of_outage(error: MusterError, pauses: Any, retries: int) -> float:
@@ -97,10 +100,10 @@ def _warn_of_outage(error: MusterError, pauses: Any, retries: int) -> float:
     return float(next(pauses))
 
 
-def submit_with_retries(submit: Submit, *, patient: bool) -> bool:
-    """Returns False if another job has the key. Unless `patient`, it gives up as Celery would."""
+def submit_with_retries(submit: SubmitTries, *, wait_forever: bool) -> bool:
+    """Returns False if another job has the key. It normally gives up as Celery would."""
     policy = current_app.conf.task_publish_retry_policy
-    retries = {**_WAIT_FOREVER, "errback": _warn_of_outage} if patient else {
+    retries = {**_WAIT_FOREVER, "errback": _warn_of_outage} if wait_forever else {
         name: policy[name] for name in ("max_retries", *_WAIT_FOREVER) if name in policy}
     try:
         retry_over_time(submit.try_once, _TemporaryError, **retries)
@@ -111,25 +114,35 @@ def submit_with_retries(submit: Submit, *, patient: bool) -> bool:
     return True
 
 
-def _was_sent_by_earlier_run(job: Job, key: str, run: Run) -> bool:
-    """A task that runs again publishes its chain's next task again, which must not start twice."""
-    earlier = next(find_jobs(idempotency_key=key, queue=job["queue"]), {})
-    return key not in run.sent_keys and earlier.get("meta") == job["meta"]
+def _task_ids(canvas: object) -> Iterator[object]:
+    if isinstance(canvas, dict):
+        yield canvas.get("task_id")
+        canvas = list(canvas.values())
+    if isinstance(canvas, (list, tuple)):
+        for part in canvas:
+            yield from _task_ids(part)
+
+
+def _is_repeated_successor(job: Job, task_id: object) -> bool:
+    """A task that runs again sends the next task of its chain again, which must not start twice."""
+    request = current_task.request if current_task else None
+    if not request or task_id not in _task_ids([request.chain, request.callbacks, request.chord]):
+        return False
+    earlier = find_jobs(idempotency_key=key_for(task_id), queue=job["queue"])
+    return any(one["meta"] == job["meta"] for one in earlier)
 
 
 def publish(message: Message, priority: int) -> None:
     """Returns when the task is stored or spooled, or has become the running task's next attempt."""
-    job, run = to_job(message, priority), current_run.get()
+    job, task_id, run = to_job(message, priority), message["headers"]["id"], current_run.get()
     if run and run.take_retry(message, job["args"], eta_of(message)):
         return
     if run:
-        job["meta"] = f"sent by job {run.job_id} after {run.retries} retries"
-    key = key_for(message["headers"]["id"])
-    submit = Submit(job, message, key, may_spool=not run)
-    patient = run is not None  # a task waits for muster, or its chain would break
-    if not submit_with_retries(submit, patient=patient) and not (
-            run and _was_sent_by_earlier_run(job, key, run)):
+        job["meta"] = f"sent by job {run.job_id}"
+    submit = SubmitTries(job, message, key_for(task_id), may_spool=not run)
+    in_task = run is not None  # it waits for muster, or its chain would break
+    if submit_with_retries(submit, wait_forever=in_task):
+        return
+    if not (in_task and _is_repeated_successor(job, task_id)):
         submit.renew_key()  # Celery may reuse a task's ID
-        submit_with_retries(submit, patient=patient)
-    if run:
-        run.sent_keys.add(key)
+        submit_with_retries(submit, wait_forever=in_task)

@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from billiard.einfo import ExceptionInfo
+from celery.exceptions import WorkerShutdown, WorkerTerminate
 
 from .._values import to_json
 from ._envelope import Envelope, Message
@@ -20,8 +21,8 @@ _CHECKPOINT_MAX = 60_000  # bytes of JSON; muster allows 64 KiB
 
 def identify(message: Message) -> tuple[object, ...]:
     """What a retry must have in common with its task to remain the same job."""
-    headers = message["headers"]
-    return headers["id"], headers["task"], message["queue"], message["properties"].get("priority", 0)
+    headers, priority = message["headers"], message["properties"].get("priority", 0)
+    return headers["id"], headers["task"], message["queue"], priority
 
 
 @dataclass
@@ -32,10 +33,10 @@ class Run:
     retries: int
     identity: tuple[object, ...] | None  # None if the job has no attempt left for a retry
     log_fd: int  # a datagram socket, which the worker's main process reads
+    worker_pid: int = field(default_factory=os.getpid)
     unsent_log: bytes = b""
     retry: Envelope | None = None  # the message of the next attempt
     retry_at: float = 0
-    sent_keys: set[str] = field(default_factory=set)
 
     @property
     def job_id(self) -> str:
@@ -88,8 +89,9 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced:
     earlier = current_run.set(run)
     try:
         return Traced(run, tracer(*arguments))
-    except Exception:  # the pools threads and gevent would never report it
+    except (Exception, WorkerShutdown, WorkerTerminate):
+        if os.getpid() != run.worker_pid:  # prefork reports these, but the other pools never would
+            raise
         return Traced(run, (1, ExceptionInfo(), 0))
     finally:
         current_run.reset(earlier)
-        run.sent_keys.clear()

@@ -28,6 +28,8 @@ def _as_kombu_errors() -> Iterator[None]:
 
 
 def _refuse_consumer(queue: str) -> NoReturn:
+    if str(current_app.conf.result_backend).startswith("rpc"):
+        raise ImproperlyConfigured(NO_RPC)
     if queue.startswith(current_app.conf.event_queue_prefix):
         raise ImproperlyConfigured("muster drops Celery's events, so Flower and `celery events` "
                                    "cannot work; use muster's page, or `muster monitor`")
@@ -75,12 +77,10 @@ class Channel(virtual.Channel):
 
     def basic_consume(self, queue: str, no_ack: bool, *rest: Any, **options: Any) -> None:
         if queue not in self.connection.served_queues and not queue.endswith(".pidbox"):
-            self._get(queue)
+            _refuse_consumer(queue)
         super().basic_consume(queue, True, *rest, **options)
 
     def _get(self, queue: str, timeout: float | None = None) -> NoReturn:
-        if str(current_app.conf.result_backend).startswith("rpc"):
-            raise ImproperlyConfigured(NO_RPC)
         _refuse_consumer(queue)
 
     def basic_ack(self, *arguments: Any, **options: Any) -> None:
