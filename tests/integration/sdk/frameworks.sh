@@ -4,6 +4,7 @@
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/django5/  Django 5.2, likewise
 #   build/frameworks/drivers/  Django 5.2, SQLAlchemy and PostgreSQL's drivers, likewise
+#   build/frameworks/celery/   the newest Celery, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 #   build/frameworks/cron/     sidekiq-cron for Sidekiq 6: Debian 12's packages, unpacked
 # usage: frameworks.sh
@@ -36,6 +37,10 @@ get_django5() {
 # These have a folder of their own, because they are not built for the newest Python.
 get_drivers() {
     from_conda_forge "$1" django=5.2 sqlalchemy=2 greenlet asyncpg psycopg psycopg2
+}
+
+get_celery() {
+    from_conda_forge "$1" celery redis-py gevent sentry-sdk sqlalchemy pytest
 }
 
 # Sentry for Sidekiq 7 is kept apart, since the tests of Rails use the installed one.
@@ -73,3 +78,4 @@ provide cron "sidekiq-cron"
 provide python "Django 6"
 provide django5 "Django 5.2"
 provide drivers "SQLAlchemy"
+provide celery "the newest Celery"

@@ -1,0 +1,26 @@
+"""How the applications tell a test what they have seen, and wait for it."""
+import json
+import os
+import time
+
+
+def note(topic, *values):
+    with open("notes", "a", encoding="utf-8") as file:
+        file.write(json.dumps([topic, *values], default=repr) + "\n")
+
+
+def has_note(topic, *values):
+    with open("notes", encoding="utf-8") as file:
+        return json.dumps([topic, *values]) + "\n" in file
+
+
+def until(condition):
+    deadline = time.monotonic() + 120
+    while not (value := condition()):
+        assert time.monotonic() < deadline, "it has not happened"
+        time.sleep(0.02)
+    return value
+
+
+def await_gate(name):
+    until(lambda: os.path.exists(name))

@@ -1,0 +1,100 @@
+"""A plain Celery application for the tests of what muster adds. SETTINGS is JSON for app.conf."""
+import json
+import logging
+import os
+import signal
+
+from celery import Celery, chain, chord, signals  # noqa: F401  (the tests' code uses them)
+from notes import await_gate, note, until  # noqa: F401
+
+app = Celery("shop")
+app.conf.update(worker_lost_wait=0.2, **json.loads(os.environ.get("SETTINGS", "{}")))
+
+
+@signals.task_revoked.connect
+def note_revoked(request, **_):
+    note("revoked", request.id)
+
+
+@app.task
+def mark(*values, **_):
+    note("mark", *values)
+
+
+def note_and_wait(self, gate):
+    note("start", gate, bool(self.request.delivery_info.get("redelivered")), os.getpid())
+    logging.warning("waiting for %s", gate)
+    await_gate(gate)
+    return gate
+
+
+wait = app.task(name="shop.wait", bind=True)(note_and_wait)
+wait_late = app.task(name="shop.wait_late", bind=True, acks_late=True)(note_and_wait)
+
+
+def wait_after_success(self, gate, *_):
+    """Celery has sent the chain's next task by now."""
+    note("start", gate)
+    await_gate(gate)
+
+
+@app.task(acks_late=True, on_success=wait_after_success)
+def send_then_wait(gate):
+    mark.apply_async(["its own", os.getpid()], task_id="reused")
+    return gate
+
+
+@app.task(bind=True, autoretry_for=(OSError,), max_retries=2, default_retry_delay=0.01)
+def flaky(self, gate):
+    if not os.path.exists(gate):
+        raise ConnectionError("the bank is busy")
+    return self.request.retries
+
+
+@app.task(bind=True)
+def retry_later(self, number):
+    note("try", number, self.request.retries)
+    if not self.request.retries:
+        raise self.retry(countdown=900)
+    return number
+
+
+@app.task(acks_late=True, reject_on_worker_lost=True)
+def die():
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+@app.task
+def leave():
+    raise SystemExit(3)
+
+
+@app.task(rate_limit="1/h")
+def limited():
+    note("limited")
+
+
+def count_step(self, earlier, flow, step):
+    """Every third flow retries its first step once."""
+    note("step", flow, step, self.request.retries, self.acks_late, os.getpid())
+    if step == "a" and flow % 3 == 0 and not self.request.retries:
+        raise self.retry(countdown=0, exc=OSError("again"))
+    until(lambda: step != "b" or flow < os.path.getsize("gate"))
+    total = 1 + (sum(earlier) if isinstance(earlier, list) else earlier)
+    if step == "c":
+        note("done", flow, total)
+    return total
+
+
+step = app.task(name="shop.step", bind=True)(count_step)
+step_late = app.task(name="shop.step_late", bind=True, acks_late=True,
+                     reject_on_worker_lost=True)(count_step)
+
+
+def start_flow(flow):
+    """A chain or a chord whose result is 3. In every fifth, the middle step has acks_late."""
+    middle = step if flow % 5 else step_late
+    if flow % 2:
+        chain(step.s(0, flow, "a"), middle.s(flow, "b"), step.s(flow, "c"))()
+    else:
+        chord([step.s(0, flow, "a"), middle.s(0, flow, "b")])(step.s(flow, "c"))
