@@ -10,7 +10,7 @@ set(short_suite broker bulk commands crash_loop duplicates exec first_job handsh
 set(long conformance conformance_steps crash_loop data_sync django nextjs package postgres
          postgres_away rails released released_conformance released_data released_libraries ruby
          salvage salvage_seeded schedule_kills scheduler sdk_command sdk_shards sql_views waiting
-         sidekiq sidekiq_kills sidekiq_unchanged
+         sidekiq sidekiq_kills sidekiq_unchanged celery celery_compared celery_kills celery_move
          web_events web_history web_lost web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.

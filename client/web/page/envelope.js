@@ -12,6 +12,9 @@ const CELERY_OWN = /^((root_|parent_)?id|group(_index)?|eta|expires|retries)$/;
 /** @param {any} value */
 const isObject = value => value?.constructor === Object;
 
+/** @param {any} value */
+const isEmpty = value => Object.keys(value ?? {}).length === 0;
+
 /** @param {object} fields @param {RegExp} keys */
 const without = (fields, keys) =>
     Object.fromEntries(Object.entries(fields).filter(([key]) => !keys.test(key)));
@@ -29,10 +32,11 @@ const openSidekiq = ({ args, sidekiq }) => ({
 /** Celery's own text for the arguments is shown if the body is not JSON, or if the application has
  * chosen that text to hide secrets. A copy drops the chain or chord, unless the body is opaque.
  * @param {any} stored @returns {Envelope} */
-function openCelery({ celery, canvas, ...body }) {
+function openCelery({ celery, canvas, retry_of: _, ...body }) {
     const { headers = {}, properties = {} } = celery;
     const asText = "body" in body || "argsrepr" in properties || "kwargsrepr" in properties;
-    const args = asText ? { args: headers.argsrepr, kwargs: headers.kwargsrepr } : body;
+    const parts = asText ? { args: headers.argsrepr, kwargs: headers.kwargsrepr } : body;
+    const args = Object.fromEntries(Object.entries(parts).filter(([, part]) => !isEmpty(part)));
     const kept = without(headers, CELERY_OWN);
     const copied = { ...celery, headers: asText ? kept : without(kept, /argsrepr$/) };
     return {
@@ -40,7 +44,8 @@ function openCelery({ celery, canvas, ...body }) {
         copyWith(edited) {
             if (asText && JSON.stringify(edited) !== JSON.stringify(args))
                 throw new Error("These args are only Celery's description, and cannot be edited");
-            if (!asText && !(Array.isArray(edited?.args) && isObject(edited.kwargs)))
+            const { args: list = [], kwargs = {}, ...others } = edited ?? {};
+            if (!asText && !(Array.isArray(list) && isObject(kwargs) && isEmpty(others)))
                 throw new Error('The args of a Celery task are like {"args": [], "kwargs": {}}');
             return { ...(asText ? body : edited), celery: copied };
         }
@@ -61,6 +66,9 @@ export const isCeleryTask = job => job.on_failure === "celery.cancelled";
 
 /** @param {Job} job @returns {unknown} */
 export const shownArgs = job => openEnvelope(job)?.args ?? job.args;
+
+/** A Celery task's checkpoint is the envelope of its retry. @param {Job} job */
+export const shownCheckpoint = job => shownArgs({ ...job, args: job.checkpoint });
 
 /** Returns what to submit so that a copy of `job` gets `args`, or throws an error for the user.
  * @param {Job} job @param {unknown} args */

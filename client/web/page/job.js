@@ -5,7 +5,7 @@ import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./agai
 import { AttemptLog, Attempts } from "./attempts.js";
 import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
-import { isCeleryTask, openEnvelope, shownArgs } from "./envelope.js";
+import { isCeleryTask, openEnvelope, shownArgs, shownCheckpoint } from "./envelope.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DefinitionList, LoadingOrError, PageHeading,
@@ -226,7 +226,7 @@ function JobFacts({ job }) {
         ["Timeout", `${job.run_timeout} per attempt${
             job.stall ? `, ${job.stall} without progress or output` : ""}${
             job.total_timeout ? `, ${job.total_timeout} in all` : ""}`],
-        ["Checkpoint", job.checkpoint !== null && toOneLine(job.checkpoint)],
+        ["Checkpoint", job.checkpoint !== null && toOneLine(shownCheckpoint(job))],
         ["Actions", orders.length > 0 && orders.map(one => html`<div>${one}</div>`)],
         ["Expires", job.expires_at && formatExactTime(job.expires_at)],
         ["Meta", job.meta && toOneLine(job.meta)],

@@ -99,6 +99,16 @@ class Browser(WebCase):
         copies = [job["args"] for job in self.get("/v1/jobs")["jobs"] if job["id"] not in jobs]
         self.assertEqual(copies, [{"args": ["bob"], "sidekiq": kept}])
 
+    def test_celery_task(self):
+        headers = {"task": "shop.mail", "id": "b4a5", "retries": 1, "argsrepr": "('secret',)"}
+        jobs = [self.submit("WelcomeJob", json.dumps({**body, "celery": {"headers": headers}}),
+                            "--max-attempts=1000000", "--on-failure=celery.cancelled")
+                for body in ({"args": [], "kwargs": {"password": "secret"}, "canvas": {}},
+                             {"body": "eJwDAAAAAAE="})]
+        self.run_browser_script("celery.js", *jobs)
+        copies = [job["args"] for job in self.get("/v1/jobs")["jobs"] if job["id"] not in jobs]
+        self.assertEqual(copies, [{"args": ["bob"], "celery": {"headers": {"task": "shop.mail"}}}])
+
 
 if __name__ == "__main__":
     main(browser=True)
