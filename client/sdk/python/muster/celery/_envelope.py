@@ -23,7 +23,9 @@ Envelope = dict[str, Any]
 JSON_CONTENT = {"content-type": "application/json", "content-encoding": "utf-8"}
 _NO_CANVAS = dict.fromkeys(["callbacks", "errbacks", "chain", "chord"])
 _BODY_MAX = 256 << 20  # bytes, uncompressed
-_MAY_NOT_BE_STORABLE = re.compile(r"NaN|Infinity|[0-9]{19}|\\u(?:0000|d)")
+_DIGITS_AS_ZEROS = str.maketrans("123456789", "0" * 9)
+# Signs of values that muster may not store exactly. Finding them is faster than a walk or a regex.
+_DOUBTFUL = "NaN", "Infinity", "0" * 19, "\\u0000", "\\ud"
 _SURELY_SHALLOW = 28  # arrays and objects
 
 
@@ -37,9 +39,9 @@ def to_name(text: str) -> str:
 
 def _parse_storable(text: str) -> Any:
     """Parses JSON in ASCII. Raises ValueError if muster would not store it exactly, as with NaN."""
-    value = json.loads(text)
-    if _MAY_NOT_BE_STORABLE.search(text) or text.count("[") + text.count("{") > _SURELY_SHALLOW:
-        dump_lossless(value, Any, "the task", depth=1)  # this raises, but takes longer
+    value, shape = json.loads(text), text.translate(_DIGITS_AS_ZEROS)
+    if any(sign in shape for sign in _DOUBTFUL) or sum(map(text.count, "[{")) > _SURELY_SHALLOW:
+        dump_lossless(value, Any, "the task", depth=1)
     return value
 
 
@@ -53,28 +55,30 @@ def _split_json_body(body: str | bytes) -> Envelope | None:
     return None
 
 
-def _compress_body(body: str | bytes) -> Envelope:
+def _compress(body: str | bytes) -> str:
     data = body.encode() if isinstance(body, str) else body
     if len(data) > _BODY_MAX:
         raise InvalidError(f"the task has {len(data)} bytes; pass an ID or a file's name instead")
-    return {"body": base64.b64encode(zlib.compress(data)).decode()}
+    return base64.b64encode(zlib.compress(data)).decode()
 
 
-def _decompress_body(text: str) -> bytes:
+def _decompress(text: str) -> bytes:
     decompressor = zlib.decompressobj()
     body = decompressor.decompress(base64.b64decode(text), _BODY_MAX + 1)
     if not decompressor.eof:
-        raise InvalidError(f"the task's body is cut off, or has more than {_BODY_MAX} bytes")
+        raise InvalidError(f"the task is cut off, or has more than {_BODY_MAX} bytes")
     return body
 
 
 def pack(message: Message, *, compress: bool = False) -> Envelope:
     is_json = message["content-type"] == "application/json" and not compress
     parts = _split_json_body(message["body"]) if is_json else None
-    stored = dumps({key: value for key, value in message.items() if key != "body"})
-    with suppress(ValueError):  # otherwise they remain text
-        stored = _parse_storable(stored)
-    return {**(parts or _compress_body(message["body"])), "celery": stored}
+    text = dumps({key: value for key, value in message.items() if key != "body"})
+    try:
+        fields = _parse_storable(text)
+    except ValueError:
+        fields = _compress(text)
+    return {**(parts or {"body": _compress(message["body"])}), "celery": fields}
 
 
 def unpack(job: dict[str, Any]) -> Message:
@@ -85,13 +89,13 @@ def unpack(job: dict[str, Any]) -> Message:
         raise InvalidError('the args of a Celery task are like {"args": [1], "kwargs": {"a": 2}}')
     fields = envelope.get("celery", {})
     message = {**JSON_CONTENT, "queue": job["queue"],
-               **loads(fields if isinstance(fields, str) else json.dumps(fields))}
+               **loads(_decompress(fields) if isinstance(fields, str) else json.dumps(fields))}
     message["headers"] = {"task": job["kind"], "id": job["id"], **message.get("headers", {})}
     delivery_info = {"exchange": "", "routing_key": message["queue"]}
     message["properties"] = {"delivery_tag": job["id"], "delivery_info": delivery_info,
                              **message.get("properties", {})}
     if "body" in envelope:
-        message["body"] = _decompress_body(envelope["body"])
+        message["body"] = _decompress(envelope["body"])
     else:
         message["body"] = json.dumps([envelope.get("args", []), envelope.get("kwargs", {}),
                                       envelope.get("canvas", _NO_CANVAS)])

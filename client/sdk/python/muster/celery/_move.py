@@ -18,7 +18,7 @@ from .._errors import MusterError
 from .._http import REFUSED_CODES
 from ._envelope import JSON_CONTENT, Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Job, ask, find_jobs, find_tasks, was_interrupted
-from ._publish import SubmitTries, key_for, submit_with_retries, to_job
+from ._publish import SubmitTries, key_for, to_job
 from ._transport import muster_priority
 
 _PAGE = 100
@@ -100,7 +100,7 @@ class Move:
             for key in task_id, f"{task_id}/{message['properties']['delivery_tag']}":
                 job = to_job(message, priority)
                 submit = SubmitTries(job, message, key_for(key), may_spool=False)
-                if submit_with_retries(submit, wait_forever=False):
+                if submit.store(wait_forever=False):
                     return True
             raise MusterError("another job has its key")
         except (MusterError, ValueError) as error:

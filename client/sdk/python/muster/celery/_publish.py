@@ -23,7 +23,7 @@ LONGEST_RUN = f"{49 * 86_400_000}ms"  # 49 days
 # Celery decides about retries and time limits, so muster's are at their maximum.
 _TASK_OPTIONS = {"max_attempts": 1_000_000, "run_timeout": LONGEST_RUN,
                  "on_failure": CANCEL_HANDLER, "handle_cancelled": True}
-_WAIT_FOREVER: dict[str, Any] = {"interval_start": 0.1, "interval_step": 0.1, "interval_max": 2}
+_PAUSES = {"interval_start": 0.1, "interval_step": 0.1, "interval_max": 2}
 _KEY_MAX = 256  # bytes
 
 
@@ -65,14 +65,18 @@ class SubmitTries:
         self._spool = get_spool() if may_spool else None
         self._may_exist = False
 
-    def try_once(self) -> None:
+    def store(self, *, wait_forever: bool) -> bool:
+        """Returns False if another job has the key. It normally gives up when Celery would."""
         try:
-            self._send()
+            retry_over_time(self._send, _TemporaryError, **_retry_policy(wait_forever))
         except MusterError as error:
+            if error.code == "key_conflict":
+                return False
             if error.code != "too_big" or "body" in self._job["args"]:
                 raise
             self._job["args"] = pack(self._message, compress=True)
-            self._send()
+            return self.store(wait_forever=wait_forever)
+        return True
 
     def renew_key(self) -> None:
         self._key, self._may_exist = secrets.token_hex(16), False
@@ -100,18 +104,11 @@ def _warn_of_outage(error: MusterError, pauses: Any, retries: int) -> float:
     return float(next(pauses))
 
 
-def submit_with_retries(submit: SubmitTries, *, wait_forever: bool) -> bool:
-    """Returns False if another job has the key. It normally gives up as Celery would."""
+def _retry_policy(wait_forever: bool) -> dict[str, Any]:
+    if wait_forever:
+        return {**_PAUSES, "errback": _warn_of_outage}
     policy = current_app.conf.task_publish_retry_policy
-    retries = {**_WAIT_FOREVER, "errback": _warn_of_outage} if wait_forever else {
-        name: policy[name] for name in ("max_retries", *_WAIT_FOREVER) if name in policy}
-    try:
-        retry_over_time(submit.try_once, _TemporaryError, **retries)
-    except MusterError as error:
-        if error.code != "key_conflict":
-            raise
-        return False
-    return True
+    return {name: policy[name] for name in ("max_retries", *_PAUSES) if name in policy}
 
 
 def _task_ids(canvas: object) -> Iterator[object]:
@@ -141,8 +138,8 @@ def publish(message: Message, priority: int) -> None:
         job["meta"] = f"sent by job {run.job_id}"
     submit = SubmitTries(job, message, key_for(task_id), may_spool=not run)
     in_task = run is not None  # it waits for muster, or its chain would break
-    if submit_with_retries(submit, wait_forever=in_task):
+    if submit.store(wait_forever=in_task):
         return
     if not (in_task and _is_repeated_successor(job, task_id)):
         submit.renew_key()  # Celery may reuse a task's ID
-        submit_with_retries(submit, wait_forever=in_task)
+        submit.store(wait_forever=in_task)
