@@ -43,7 +43,7 @@ refused("at most 1022", lambda: start(1023))
 """
 
 
-class Newest(CeleryCase):
+class Shop(CeleryCase):
     flags = ("--hide=password",)
 
     def wait_job(self, kind, state, index=0):
@@ -57,23 +57,8 @@ class Newest(CeleryCase):
         for pid in worker.tree():
             os.kill(pid, signal.SIGKILL)
 
-    def test_retries_are_attempts_and_a_parked_chain_continues(self):
-        self.start_worker()
-        self.run_python("(flaky.s('mended') | mark.s()).delay()")
-        job = self.wait_job("flaky", "parked")
-        self.assertEqual((job["failures"], job["error"]["code"]), (3, "ConnectionError"))
-        self.assertIn("Traceback", job["attempts"][-1]["log"])
-        self.open_gate("mended")
-        self.post(f"/v1/jobs/{job['id']}/retry")
-        self.assertEqual(self.await_notes("mark"), [[2]])
-        self.assertEqual(self.json("list", "--kind=celery.cancelled"), [])
 
-        self.run_python("mark.apply_async(['now'], countdown=900)")
-        self.muster("run-now", self.jobs("mark")[-1]["id"])
-        self.await_notes("mark", 2)
-        self.post("/v1/jobs", {"kind": "shop.mark", "queue": "celery", "args": {"args": [5]}}, 201)
-        self.assertEqual(self.await_notes("mark", 3)[-1], [5])
-
+class Workers(Shop):
     def test_without_acks_late_a_task_never_starts_twice(self):
         """Celery's main process, muster-worker or both are killed, as its child or its parent."""
         def kill_celery(worker):
@@ -143,6 +128,36 @@ class Newest(CeleryCase):
             self.assertEqual(self.show(self.jobs("mark")[-1]["id"])["attempts"], [])
             self.muster("cancel", "--kind=shop.mark")
         self.assertIn("waiting up to 49d", worker.log())
+
+
+class Tasks(Shop):
+    def test_retries_are_attempts_and_a_parked_chain_continues(self):
+        self.start_worker()
+        self.run_python("(flaky.s('mended') | mark.s()).delay()")
+        job = self.wait_job("flaky", "parked")
+        self.assertEqual((job["failures"], job["error"]["code"]), (3, "ConnectionError"))
+        self.assertIn("Traceback", job["attempts"][-1]["log"])
+        self.open_gate("mended")
+        self.post(f"/v1/jobs/{job['id']}/retry")
+        self.assertEqual(self.await_notes("mark"), [[2]])
+        self.assertEqual(self.json("list", "--kind=celery.cancelled"), [])
+
+        self.run_python("mark.apply_async(['now'], countdown=900)")
+        self.muster("run-now", self.jobs("mark")[-1]["id"])
+        self.await_notes("mark", 2)
+        self.post("/v1/jobs", {"kind": "shop.mark", "queue": "celery", "args": {"args": [5]}}, 201)
+        self.assertEqual(self.await_notes("mark", 3)[-1], [5])
+
+    def test_a_chord_body_starts_once_whichever_member_sends_it(self):
+        """Members that are retried after they were counted can each find the chord full."""
+        self.run_python(textwrap.dedent("""
+            body = mark.s().set(task_id="body")
+            for n in range(2):
+                send_body.apply_async([n], group_id="both", chord=body, ignore_result=True)"""))
+        self.start_worker()
+        for index in 0, 1:
+            self.wait_job("send_body", "completed", index)
+        self.assertEqual(len(self.jobs("mark")), 1)
 
     def test_a_cancel_reaches_the_result_and_the_chord(self):
         self.start_worker()
@@ -255,7 +270,11 @@ class Newest(CeleryCase):
         self.assertEqual(alone.wait(), 0)
 
 
-class Installed(Newest):
+class OlderWorkers(Workers):
+    python = INSTALLED
+
+
+class OlderTasks(Tasks):
     python = INSTALLED
 
 

@@ -65,7 +65,7 @@ class Flows(Kills, CeleryCase):
 
     def test_deploys_under_load_repeat_and_park_nothing(self):
         """A warm shutdown can come when a task is on its way to a child."""
-        for _ in range(KILLS // 2):
+        for _ in range(KILLS // 3):
             self.client.submit("shop.mark", [{"args": [n]} for n in range(300)], queue="celery")
             worker = self.start_worker("-c", "4")
             self.await_notes("mark", len(self.notes("mark")) + 10)

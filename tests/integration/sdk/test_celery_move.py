@@ -8,7 +8,7 @@ from lib.celery import INSTALLED, CeleryCase
 from lib.main import main
 from lib.programs import wait_for
 
-TASKS = 120  # more than a move reads at once
+TASKS = 24
 SETTINGS = json.dumps({"broker_transport_options": {"global_keyprefix": "shop:"},
                        "accept_content": ["json", "pickle"]})
 SEND = f"""
@@ -28,6 +28,7 @@ def dying(function, is_removal):
         left[0] -= is_removal(args)
         return function(*args) if left[0] else os.kill(os.getpid(), 9)
     return call
+move._PAGE = 10  # so that it reads several
 redis.Redis.lrem = dying(redis.Redis.lrem, bool)
 move.ask = dying(move.ask, lambda args: args[0] == "POST")
 muster.cli.main()
@@ -50,7 +51,7 @@ class Newest(CeleryCase):
         on_redis = {"CELERY_BROKER_URL": self.redis}
         self.run_python(SEND, **on_redis)
         self.query_redis("lpush", "shop:own", "the application's own list")
-        self.move("--from", -signal.SIGKILL, KILL_AT="30")
+        self.move("--from", -signal.SIGKILL, KILL_AT="15")
         self.assertIn("max-payload", self.move("--from", 1))
         self.assertEqual([self.query_redis("llen", f"shop:{key}") for key in ("own", "celery")],
                          ["1", "1"])
@@ -66,7 +67,7 @@ class Newest(CeleryCase):
         self.await_notes("try", TASKS)
         self.assertIn("is still on muster", self.move("--to", 1))
         self.assertEqual(worker.stop(), 0)
-        self.move("--to", -signal.SIGKILL, KILL_AT="30")
+        self.move("--to", -signal.SIGKILL, KILL_AT="15")
         self.move("--to")
         for state in "ready", "scheduled":
             self.assertEqual(self.json("list", f"--state={state}"), [])

@@ -44,6 +44,11 @@ def send_then_wait(gate):
     return gate
 
 
+@app.task(bind=True)
+def send_body(self, value):
+    app.signature(self.request.chord).delay(value)
+
+
 @app.task(bind=True, autoretry_for=(OSError,), max_retries=2, default_retry_delay=0.01)
 def flaky(self, gate):
     if not os.path.exists(gate):

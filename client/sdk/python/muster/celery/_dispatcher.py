@@ -21,7 +21,7 @@ from ._control import control_queue, run_command
 from ._envelope import Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Attempt, ask, was_interrupted
 from ._link import Link
-from ._run import Run, Traced, identify, trace
+from ._run import Run, Traced, identify, task_ids, trace
 
 _HISTORY_TIMEOUT = 1  # seconds for which asking about a job may block Celery's loop
 _RATE_WAIT_MAX = 0.1  # seconds for which a task may keep its slot while it waits for its rate_limit
@@ -174,8 +174,10 @@ class Dispatcher:
     # ---- from Celery to muster ----
 
     def _on_received(self, request: Any, **_: Any) -> None:
-        if job := self._job_of(request.message.properties):
+        if (job := self._job_of(request.message.properties)) and job.run:
             job.request = request
+            job.run.successor_ids = tuple(task_ids(request.message.payload[2]))
+            job.run.sender = f"group {request.group}" if request.chord else f"job {job.line['id']}"
             request.request_dict["eta"] = job.eta
             request.on_reject = lambda logger, errors, requeue: setattr(job, "requeued", requeue)
 

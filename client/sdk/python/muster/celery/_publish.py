@@ -2,11 +2,10 @@
 import hashlib
 import logging
 import secrets
-from collections.abc import Iterator
 from datetime import datetime
 from typing import Any
 
-from celery import current_app, current_task
+from celery import current_app
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils.functional import retry_over_time
 
@@ -17,7 +16,7 @@ from .._outbox import Entry, get_outbox
 from .._spool import get_spool
 from ._envelope import Message, pack, to_name
 from ._jobs import CANCEL_HANDLER, Job, find_jobs
-from ._run import current_run
+from ._run import Run, current_run
 
 LONGEST_RUN = f"{49 * 86_400_000}ms"  # 49 days
 # Celery decides about retries and time limits, so muster's are at their maximum.
@@ -111,19 +110,9 @@ def _retry_policy(wait_forever: bool) -> dict[str, Any]:
     return {name: policy[name] for name in ("max_retries", *_PAUSES) if name in policy}
 
 
-def _task_ids(canvas: object) -> Iterator[object]:
-    if isinstance(canvas, dict):
-        yield canvas.get("task_id")
-        canvas = list(canvas.values())
-    if isinstance(canvas, (list, tuple)):
-        for part in canvas:
-            yield from _task_ids(part)
-
-
-def _is_repeated_successor(job: Job, task_id: object) -> bool:
+def _is_repeated_successor(job: Job, task_id: object, run: Run) -> bool:
     """A task that runs again sends the next task of its chain again, which must not start twice."""
-    request = current_task.request if current_task else None
-    if not request or task_id not in _task_ids([request.chain, request.callbacks, request.chord]):
+    if task_id not in run.successor_ids:
         return False
     earlier = find_jobs(idempotency_key=key_for(task_id), queue=job["queue"])
     return any(one["meta"] == job["meta"] for one in earlier)
@@ -135,11 +124,11 @@ def publish(message: Message, priority: int) -> None:
     if run and run.take_retry(message, job["args"], eta_of(message)):
         return
     if run:
-        job["meta"] = f"sent by job {run.job_id}"
+        job["meta"] = f"sent by {run.sender}"
     submit = SubmitTries(job, message, key_for(task_id), may_spool=not run)
     in_task = run is not None  # it waits for muster, or its chain would break
     if submit.store(wait_forever=in_task):
         return
-    if not (in_task and _is_repeated_successor(job, task_id)):
+    if not (run and _is_repeated_successor(job, task_id, run)):
         submit.renew_key()  # Celery may reuse a task's ID
         submit.store(wait_forever=in_task)

@@ -2,7 +2,7 @@
 import logging
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -25,6 +25,16 @@ def identify(message: Message) -> tuple[object, ...]:
     return headers["id"], headers["task"], message["queue"], priority
 
 
+def task_ids(canvas: object) -> Iterator[object]:
+    if isinstance(canvas, dict):
+        if "task_id" in canvas:
+            yield canvas["task_id"]
+        canvas = list(canvas.values())
+    if isinstance(canvas, (list, tuple)):
+        for part in canvas:
+            yield from task_ids(part)
+
+
 @dataclass
 class Run:
     """It travels to the pool with the task, and back with the result."""
@@ -34,13 +44,11 @@ class Run:
     identity: tuple[object, ...] | None  # None if the job has no attempt left for a retry
     log_fd: int  # a datagram socket, which the worker's main process reads
     worker_pid: int = field(default_factory=os.getpid)
+    sender: str = ""  # who sends its successors: its job, or any member of its chord
+    successor_ids: tuple[object, ...] = ()  # of the tasks in its chain, callbacks and chord
     unsent_log: bytes = b""
     retry: Envelope | None = None  # the message of the next attempt
     retry_at: float = 0
-
-    @property
-    def job_id(self) -> str:
-        return self.token.partition(".")[0]
 
     def take_retry(self, message: Message, envelope: Envelope, eta: datetime | None) -> bool:
         """Keeps the message if it is this task's retry, and can be the job's checkpoint.
