@@ -7,7 +7,7 @@ import urllib.request
 
 from lib.main import main
 from lib.pages import TOP
-from lib.programs import wait_for
+from lib.programs import marked, wait_for
 from lib.web import WebCase
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -40,6 +40,8 @@ class Spool(WebCase):
         program = self.start_python("-m", "spooling", "killed_with_the_lock")
         wait_for(lambda: self.stored() == ["left"], program.log)
         program.wait()
+        # If muster were killed before the child has its answer, the child would wait for muster.
+        wait_for(lambda: "spooling" not in str(marked(self.cluster.marker)), "the child has exited")
 
     def test_a_child_does_not_fail_fast(self):
         self.run_application("fail_fast_ends_at_a_fork")
