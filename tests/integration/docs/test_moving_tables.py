@@ -23,7 +23,8 @@ class Tables(WebCase):
     def test_emptying_a_queue_leaves_only_running_jobs(self):
         running = self.submit_job("hold")
         self.wait_state(running, "running")
-        for guide, name in ("bullmq", "drain()"), ("celery", "purge()"), ("sidekiq", "Queue#clear"):
+        for guide, name in (("bullmq", "drain()"), ("celery", "control.purge()"),
+                            ("sidekiq", "Queue#clear")):
             with self.subTest(guide):
                 self.submit_job("unhandled")
                 for n in range(9):

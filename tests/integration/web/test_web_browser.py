@@ -106,7 +106,8 @@ class Browser(WebCase):
                 for body in ({"args": [], "kwargs": {"password": "secret"}, "canvas": {}},
                              {"body": "eJwDAAAAAAE="})]
         self.run_browser_script("celery.js", *jobs)
-        copies = [job["args"] for job in self.get("/v1/jobs")["jobs"] if job["id"] not in jobs]
+        copies = [job["args"] for job in self.get("/v1/jobs?kind=WelcomeJob")["jobs"]
+                  if job["id"] not in jobs]
         self.assertEqual(copies, [{"args": ["bob"], "celery": {"headers": {"task": "shop.mail"}}}])
 
 
