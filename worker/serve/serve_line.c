@@ -337,7 +337,8 @@ static int read_flag(struct wire_reader *r, bool *ret)
     return wire_skip(r, &skipped);
 }
 
-/* A wrong value is no error here, since only --app-fd knows this key. */
+/* Only --app-fd uses "slots", and other workers must ignore it. So an invalid value is not rejected
+ * here; parent_set_slots() does that. */
 static int read_slots(struct wire_reader *r, struct process_request *ret)
 {
     struct wire_reader ahead = *r;

@@ -491,8 +491,11 @@ void change_complete_row(struct core *core, struct job *job, struct end_row *row
 }
 
 /* A parked job has had its handler, and one that was not needed counts as a success. */
-static bool end_needs_handler(const struct job *job, enum job_event event)
+static bool end_needs_handler(const struct job *job, enum job_event event,
+                              const struct run_end *end)
 {
+    if (end && end->handled)
+        return false;
     bool not_needed = event == JOB_EV_DISCARD && job->head.flags & JOB_NOT_NEEDED;
     return job->spec->handle_cancelled && job->spec->on_failure.len && event != JOB_EV_COMPLETE &&
            job->head.state != JOB_PARKED && !not_needed;
@@ -503,7 +506,7 @@ void change_end(struct core *core, struct job *job, enum job_event event, const 
     static const uint8_t outcomes[JOB_EV_COUNT] = {[JOB_EV_COMPLETE] = ATTEMPT_COMPLETED,
                                                    [JOB_EV_DISCARD] = ATTEMPT_CANCELLED,
                                                    [JOB_EV_CANCEL] = ATTEMPT_CANCELLED};
-    bool needs_handler = end_needs_handler(job, event) && !(end && end->handled);
+    bool needs_handler = end_needs_handler(job, event, end);
     if (!job_move(core, job, event))
         return;
     if (needs_handler) {

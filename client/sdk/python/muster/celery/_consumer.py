@@ -19,7 +19,7 @@ from ._envelope import to_name
 from ._jobs import CANCEL_HANDLER
 from ._link import Link
 from ._publish import LONGEST_RUN
-from ._transport import NO_RPC, Channel
+from ._transport import Channel, check_result_backend
 
 _KINDS_MAX = 1024  # of a hello
 _ACCEPT_TIMEOUT = 10  # seconds
@@ -40,8 +40,7 @@ def _check_application(consumer: Any) -> None:
         for name in names:
             if not hasattr(owners[owner], name):
                 raise ImproperlyConfigured(f"this Celery lacks {owner}.{name}; update muster-jobs")
-    if str(consumer.app.conf.result_backend).startswith("rpc"):
-        raise ImproperlyConfigured(NO_RPC)
+    check_result_backend(consumer.app)
     if len(consumer.app.tasks) + 2 > _KINDS_MAX:
         raise ImproperlyConfigured(f"a worker of muster runs at most {_KINDS_MAX - 2} tasks, and "
                                    f"this one has {len(consumer.app.tasks)}; import fewer in each")

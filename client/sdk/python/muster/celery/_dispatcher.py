@@ -62,7 +62,7 @@ class Dispatcher:
         self._node = Pidbox(consumer).node
         self._jobs: dict[str, OpenJob] = {}
         consumer.pool.on_apply = partial(self._on_apply, consumer.pool.on_apply)
-        # Without an ID, Celery takes the methods of two workers in one process for the same.
+        # Without a dispatch_uid, Celery would not connect a second worker in the same process.
         signals.task_received.connect(self._on_received, dispatch_uid=uuid4())
         signals.task_revoked.connect(self._on_revoked, dispatch_uid=uuid4())
 

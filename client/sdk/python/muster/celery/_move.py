@@ -96,9 +96,9 @@ class Move:
         message["queue"], task_id = queue, message["headers"]["id"]
         priority = muster_priority(self._channel, message, self._app.conf.broker_transport_options)
         try:
+            job = to_job(message, priority)
             # Both keys are the same when the move is repeated. The second is for a reused ID.
             for key in task_id, f"{task_id}/{message['properties']['delivery_tag']}":
-                job = to_job(message, priority)
                 submit = SubmitTries(job, message, key_for(key), may_spool=False)
                 if submit.store(wait_forever=False):
                     return True

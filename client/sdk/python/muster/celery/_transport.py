@@ -16,8 +16,6 @@ from ._envelope import JSON_CONTENT, Message, to_name
 from ._jobs import CANCEL_HANDLER, ask
 from ._publish import publish
 
-NO_RPC = "muster cannot carry rpc:// results; use another result backend, such as db+postgresql://"
-
 
 @contextmanager
 def _as_kombu_errors() -> Iterator[None]:
@@ -27,9 +25,14 @@ def _as_kombu_errors() -> Iterator[None]:
         raise OperationalError(f"muster: {error}") from error
 
 
+def check_result_backend(app: Any) -> None:
+    if str(app.conf.result_backend).startswith("rpc"):
+        raise ImproperlyConfigured("muster cannot carry rpc:// results; use another result "
+                                   "backend, such as db+postgresql://")
+
+
 def _refuse_consumer(queue: str) -> NoReturn:
-    if str(current_app.conf.result_backend).startswith("rpc"):
-        raise ImproperlyConfigured(NO_RPC)
+    check_result_backend(current_app)
     if queue.startswith(current_app.conf.event_queue_prefix):
         raise ImproperlyConfigured("muster drops Celery's events, so Flower and `celery events` "
                                    "cannot work; use muster's page, or `muster monitor`")
