@@ -33,6 +33,7 @@ static const struct {
     {"s", "shard"},          {"st", "strict"},
     {"q", "queue"},          {"qu", "queue"},
     {"que", "queue"},        {"queu", "queue"},
+    {"app-", "app-listen"},
 };
 #define RELEASED_COUNT (sizeof released / sizeof released[0])
 
