@@ -36,8 +36,8 @@ class CeleryCase(WebCase):
         (self.folder / "notes").touch()
         socket = self.folder / "redis.sock"
         self.redis = f"redis+socket://{socket}"
-        self.cluster.start("redis", ["redis-server", "--port", "0", "--unixsocket", socket,
-                                     "--save", ""])
+        self.redis_server = self.cluster.start(
+            "redis", ["redis-server", "--port", "0", "--unixsocket", socket, "--save", ""])
         wait_for(socket.exists, "Redis listens")
         self.environment = {
             "PYTHONPATH": f"{APPLICATIONS}:{TOP}/client/sdk/python", "C_FORCE_ROOT": "1",

@@ -129,8 +129,35 @@ class Workers(Shop):
             self.muster("cancel", "--kind=shop.mark")
         self.assertIn("waiting up to 49d", worker.log())
 
+    def test_many_revokes_and_a_remote_shutdown(self):
+        """A new worker says hello to learn what is revoked, which may be more than fits a reply."""
+        old = self.start_worker("-n", "old@test")
+        wait_for(lambda: "old:test" in [one["name"] for one in self.json("workers")], "joined", 90)
+        self.run_python(textwrap.dedent("""
+            import time
+            def hello(ids):
+                revoked = {one: time.monotonic() for one in ids}
+                return app.control.inspect(timeout=60).hello("new@test", revoked)
+            hello(f"{n:036}" for n in range(4000))
+            assert "newest" in hello(["newest"])["old@test"]["revoked"]
+            assert hello(f"{n:0200}" for n in range(1000)) is None"""))
+        old.signal(signal.SIGSTOP)
+        self.run_python("app.control.shutdown(['old@test']); mark.delay()")
+        job_id = self.wait_job("mark", "running")["id"]
+        old.signal(signal.SIGCONT)
+        old.wait()
+        self.assertIn([attempt["outcome"] for attempt in self.show(job_id)["attempts"]],
+                      (["released"], ["completed"]))
+
 
 class Tasks(Shop):
+    def await_live_log(self):
+        """Returns the ID of the job that waits for the gate "never"."""
+        self.await_notes("start")
+        job_id = self.jobs("wait")[0]["id"]
+        wait_for(lambda: "waiting for never" in self.muster("logs", job_id).out, "the live log")
+        return job_id
+
     def test_retries_are_attempts_and_a_parked_chain_continues(self):
         self.start_worker()
         self.run_python("(flaky.s('mended') | mark.s()).delay()")
@@ -169,10 +196,7 @@ class Tasks(Shop):
             print(type(body.get(90, propagate=False)).__name__)
             print(type(running.get(90, propagate=False)).__name__)"""))
         self.await_notes("sent")
-        self.await_notes("start")
-        running = self.jobs("wait")[0]["id"]
-        wait_for(lambda: "waiting for never" in self.muster("logs", running).out, "the live log")
-        self.muster("cancel", running, self.jobs("mark")[0]["id"])
+        self.muster("cancel", self.await_live_log(), self.jobs("mark")[0]["id"])
         self.assertEqual((client.wait(), client.out()), (0, "ChordError\nTaskRevokedError\n"))
         handlers = "list", "--kind=celery.cancelled", "--state=completed"
         wait_for(lambda: len(self.json(*handlers)) == 2, "both handlers have run")
@@ -191,6 +215,31 @@ class Tasks(Shop):
         self.assertEqual(self.wait_job("mark", "parked")["error"]["code"], "refused")
         self.assertEqual(self.wait_job("die", "parked")["failures"], 5)
         self.await_notes("limited", 3)
+
+    def test_no_odd_failure_keeps_a_slot(self):
+        for pool in "prefork", "threads":
+            first = len(self.jobs("odd"))
+            self.run_python("misdeclared.delay()\n"
+                            "for way in 'unpicklable', 'expected', 'unprintable', 'retry':\n"
+                            "    odd.delay(way)")
+            worker = self.start_worker("-c", "1", "-P", pool)
+            self.wait_job("odd", "completed", -1)
+            self.assertEqual([job["state"] for job in self.jobs("odd")[first + 1:-1]],
+                             ["cancelled", "parked"])
+            self.assertEqual(self.jobs("misdeclared")[-1]["state"], "parked")
+            self.assertEqual(worker.stop(), 0)
+        self.assertEqual(self.jobs("odd")[0]["error"]["code"], "TypeError")
+
+    def test_a_cancel_without_the_result_backend(self):
+        settings = {"result_backend_transport_options": {"retry_policy": {"max_retries": 0}}}
+        self.run_python("wait.delay('never')")
+        worker = self.start_worker("-c", "1", SETTINGS=json.dumps(settings))
+        job_id = self.await_live_log()
+        self.redis_server.kill()
+        self.muster("cancel", job_id)
+        self.run_python("mark.apply_async(ignore_result=True)", CELERY_RESULT_BACKEND="")
+        self.await_notes("mark")
+        self.assertIn("was not revoked cleanly", worker.log())
 
     def test_outages(self):
         self.start_worker()

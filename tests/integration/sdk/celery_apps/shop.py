@@ -3,6 +3,7 @@ import json
 import logging
 import os
 import signal
+import threading
 
 from celery import Celery, chain, chord, signals  # noqa: F401  (the tests' code uses them)
 from notes import await_gate, note, until  # noqa: F401
@@ -72,6 +73,35 @@ def die():
 @app.task
 def leave():
     raise SystemExit(3)
+
+
+class OddError(Exception):
+    """It cannot be pickled or printed."""
+
+    def __init__(self):
+        self.lock = threading.Lock()
+
+    def __str__(self):
+        return None
+
+
+@app.task(bind=True, throws=KeyError)
+def odd(self, way):
+    if way == "retry" and not self.request.retries:
+        raise self.retry(exc=OSError(threading.Lock()), countdown=0)
+    if way != "retry":
+        raise {"expected": KeyError, "unprintable": OddError}[way]()
+
+
+@app.task(throws=[KeyError])
+def misdeclared():
+    raise KeyError()
+
+
+@signals.task_received.connect
+def spoil_request(request, **_):
+    if request.args == ["unpicklable"]:
+        request.request_dict["lock"] = threading.Lock()
 
 
 @app.task(rate_limit="1/h")

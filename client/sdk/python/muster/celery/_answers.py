@@ -4,9 +4,9 @@ from typing import Any
 
 from celery.exceptions import Ignore, Reject, Retry
 
-from .._run import Line
+from .._run import Line, _error_message
 from ._jobs import Attempt
-from ._run import Traced
+from ._run import Traced, exception_of
 
 _DEATHS_MAX = 5  # in a row, of the process that runs a task with reject_on_worker_lost
 
@@ -26,13 +26,7 @@ def milliseconds(seconds: float) -> str:
 
 def describe(error: BaseException) -> dict[str, str]:
     code = getattr(error, "exc_cls_name", type(error).__name__)  # for one that cannot be pickled
-    return {"code": code, "message": (str(error) or code)[:1024]}
-
-
-def exception_of(info: Any) -> BaseException:
-    wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since Celery 5.3
-    error: BaseException = info.exception.exc if wrapped else info.exception
-    return error
+    return {"code": code, "message": _error_message(error, code)[:1024]}
 
 
 def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
@@ -50,7 +44,7 @@ def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
         return {"release": True}
     if isinstance(error, Reject) and isinstance(error.reason, BaseException):
         error = error.reason
-    return {"discard" if isinstance(error, tuple(task.throws)) else "park": describe(error)}
+    return {"discard" if isinstance(error, task.throws or ()) else "park": describe(error)}
 
 
 def answer_for_kill(error: BaseException, attempts: list[Attempt], requeued: bool) -> Line:

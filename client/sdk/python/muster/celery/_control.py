@@ -1,9 +1,11 @@
 """Celery's inspect and control: a command is one job for each worker, whose result is the reply."""
+import heapq
 import json
 import logging
 import time
 from collections import deque
 from collections.abc import Iterator
+from contextlib import contextmanager
 from copy import copy
 from typing import Any
 
@@ -19,6 +21,7 @@ from ._jobs import Job, ask, find_jobs, find_tasks
 from ._publish import LONGEST_RUN, key_for
 
 _WORKERS_TIMEOUT = 1  # seconds; a web request may be waiting
+_REVOKED_MAX = 2000  # IDs that a new worker is told; as UUIDs, they fit the default max-payload
 _COMMAND_OPTIONS = {"max_attempts": 1, "discard_failed": True, "expires_in": "5m",
                     "run_timeout": LONGEST_RUN}
 _RESIZE = "restart the worker with another size, or use `muster limit set`"
@@ -44,25 +47,42 @@ def control_kind(queue: str, hostname: str) -> str:
     return f"{queue}/{worker_name(hostname)}"[:110] + "/"
 
 
+@contextmanager
+def _optional_if_hello(method: str) -> Iterator[None]:
+    """A new worker says hello to the others, and must start even if that fails."""
+    try:
+        yield
+    except MusterError as error:
+        if method != "hello":
+            raise
+        logging.getLogger("muster").warning("cannot ask other workers what is revoked: %s", error)
+
+
 class Replies:
     """The replies to one command."""
 
-    def __init__(self, job_ids: list[str], scheduled: list[dict[str, Any]]) -> None:
-        self._job_ids, self._scheduled = deque(job_ids), scheduled
+    def __init__(self, method: str, job_ids: list[str]) -> None:
+        self._method, self._job_ids = method, deque(job_ids)
+        scheduled = find_tasks(state="scheduled") if method == "scheduled" else ()
+        self._scheduled = [*map(_describe_scheduled, scheduled)]
 
     def take(self, timeout: float | None) -> dict[str, Any] | None:
         """Returns another worker's reply, or None if there is none within `timeout` seconds."""
         deadline = time.monotonic() + (timeout or 1)
         while self._job_ids:
-            wait = max(0, deadline - time.monotonic())
-            job: Job = request("GET", f"/v1/jobs/{self._job_ids.popleft()}", copy, wait)
-            if isinstance(job["result"], str):
-                raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
-            if reply := job["result"]:
-                if self._scheduled:  # no worker holds them, so the first one lists all
-                    reply, self._scheduled = dict.fromkeys(reply, self._scheduled), []
-                return dict(reply)
+            with _optional_if_hello(self._method):
+                if reply := _await_reply(self._job_ids.popleft(), deadline):
+                    if self._scheduled:  # no worker holds them, so the first one lists all
+                        reply, self._scheduled = dict.fromkeys(reply, self._scheduled), []
+                    return dict(reply)
         return None
+
+
+def _await_reply(job_id: str, deadline: float) -> Any:
+    job: Job = request("GET", f"/v1/jobs/{job_id}", copy, max(0, deadline - time.monotonic()))
+    if isinstance(job["result"], str):
+        raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
+    return job["result"]
 
 
 def _describe_scheduled(job: Job) -> dict[str, Any]:
@@ -110,19 +130,12 @@ def broadcast(exchange: str, message: Message) -> None:
     method = command["method"]
     if method in _INSTEAD:
         raise ImproperlyConfigured(f"muster does not support {method}; {_INSTEAD[method]}")
-    try:
+    with _optional_if_hello(method):
         job_ids = _submit_command(control_queue(exchange), command["destination"], message)
-    except MusterError as error:
-        if method != "hello":  # a worker must be able to start during an outage
-            raise
-        logging.getLogger("muster").warning("cannot ask other workers what is revoked: %s", error)
-        return
-    if method == "revoke":
-        _cancel_scheduled(command["arguments"]["task_id"])
-    if reply_to := command.get("reply_to"):
-        scheduled = find_tasks(state="scheduled") if method == "scheduled" else ()
-        awaited[f"{reply_to['routing_key']}.{reply_to['exchange']}"] = Replies(
-            job_ids, [*map(_describe_scheduled, scheduled)])
+        if method == "revoke":
+            _cancel_scheduled(command["arguments"]["task_id"])
+        if reply_to := command.get("reply_to"):
+            awaited[f"{reply_to['routing_key']}.{reply_to['exchange']}"] = Replies(method, job_ids)
 
 
 def run_command(node: Any, message: Any) -> object:
@@ -130,5 +143,9 @@ def run_command(node: Any, message: Any) -> object:
     message.accept = serialization.prepare_accept_content(node.mailbox.accept)
     command = message.decode()
     wants_reply = command.pop("reply_to", None)
-    hostname_reply = {node.hostname: node.handle_message(command, message)}
-    return json.loads(dumps(hostname_reply), parse_constant=str) if wants_reply else None
+    reply = node.handle_message(command, message)
+    if command["method"] == "hello" and reply and "revoked" in reply:
+        revoked = reply["revoked"]  # by ID, each with its time first
+        newest = heapq.nlargest(_REVOKED_MAX, revoked, key=lambda one: float(revoked[one][0]))
+        reply["revoked"] = {one: revoked[one] for one in newest}
+    return json.loads(dumps({node.hostname: reply}), parse_constant=str) if wants_reply else None

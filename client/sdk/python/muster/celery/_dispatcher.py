@@ -2,7 +2,6 @@
 import json
 import logging
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -21,7 +20,7 @@ from ._control import control_queue, run_command
 from ._envelope import Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Attempt, ask, was_interrupted
 from ._link import Link
-from ._run import Run, Traced, identify, task_ids, trace
+from ._run import Run, Traced, exception_of, identify, task_ids, trace
 
 _HISTORY_TIMEOUT = 1  # seconds for which asking about a job may block Celery's loop
 _RATE_WAIT_MAX = 0.1  # seconds for which a task may keep its slot while it waits for its rate_limit
@@ -71,16 +70,23 @@ class Dispatcher:
         if self._jobs.pop(job.token, None):
             self._link.answer(job.token, line)
 
+    def _park(self, job: OpenJob, error: Exception) -> None:
+        logger.exception("job %s is parked", job.line["id"])
+        self._answer(job, {"park": _answers.describe(error)})
+
+    def _open_jobs(self, lines: list[Line]) -> None:
+        self._jobs |= {line["token"]: OpenJob(line) for line in lines if "kind" in line}
+
     def _job_of(self, properties: Any) -> OpenJob | None:
         return self._jobs.get((properties or {}).get("delivery_tag", ""))
 
     # ---- from muster to Celery ----
 
     def on_lines(self, lines: list[Line]) -> None:
+        self._open_jobs(lines)  # all at once, so that a shutdown in between releases the rest
         for line in lines:
             if "kind" in line:
-                self._jobs[line["token"]] = job = OpenJob(line)
-                self._start_or_park(job)
+                self._start_or_park(self._jobs[line["token"]])
             elif "stop" in line and line["token"] in self._jobs:
                 self._stop(self._jobs[line["token"]], line["stop"])
 
@@ -95,8 +101,7 @@ class Dispatcher:
             else:
                 self._start_task(job)
         except Exception as error:
-            logger.exception("job %s cannot start", job.line["id"])
-            self._answer(job, {"park": _answers.describe(error)})
+            self._park(job, error)
 
     def _run_command(self, job: OpenJob) -> None:
         channel = self._consumer.task_consumer.channel
@@ -167,8 +172,10 @@ class Dispatcher:
         if reason == "drain":
             return
         if job.is_in_pool and reason != "abandon" and job.request.id not in state.revoked:
-            with suppress(NotImplementedError):  # threads cannot be ended
+            try:
                 job.request.terminate(self._consumer.pool)
+            except Exception as error:  # threads cannot be ended, and the backend may be down
+                logger.warning("job %s was not revoked cleanly: %r", job.line["id"], error)
         self._answer(job, {"release": True})
 
     # ---- from Celery to muster ----
@@ -180,11 +187,22 @@ class Dispatcher:
             job.run.sender = f"group {request.group}" if request.chord else f"job {job.line['id']}"
             request.request_dict["eta"] = job.eta
             request.on_reject = lambda logger, errors, requeue: setattr(job, "requeued", requeue)
+            request.execute_using_pool = partial(self._execute, job, request.execute_using_pool)
 
     def _on_revoked(self, request: Any, **_: Any) -> None:
         job = self._job_of(request.properties)
         if job and job.line["kind"] != CANCEL_HANDLER:
             self._answer(job, {"discard": True})
+
+    def _execute(self, job: OpenJob, execute: Callable[..., Any], pool: Any) -> Any:
+        """If a task cannot enter the pool, only TaskRevokedError makes Celery free its place."""
+        try:
+            return execute(pool)
+        except Exception as error:
+            if not isinstance(error, TaskRevokedError):
+                self._park(job, error)
+            state.task_ready(job.request)
+            raise TaskRevokedError(job.request.id) from error
 
     def _on_apply(self, apply: Callable[..., Any], tracer: Any, arguments: Any, kwargs: Any,
                   **options: Any) -> Any:
@@ -193,8 +211,6 @@ class Dispatcher:
             return apply(tracer, arguments, kwargs, **options)
         _, task_id, request, *_ = arguments
         if not (job := self._job_of(request["properties"])):  # it was stopped while it waited
-            if waiting := state.requests.get(task_id):
-                state.task_ready(waiting)
             raise TaskRevokedError(task_id)
         job.is_in_pool = True
         options["callback"] = partial(self._on_result, job, options["callback"])
@@ -211,14 +227,21 @@ class Dispatcher:
             try:
                 callback(traced.result)
             finally:
-                answer = _answers.answer_for_result(traced, job.request.task, job.requeued)
-                self._answer(job, {**answer, "log": traced.run.unsent_log.decode(errors="replace")})
+                self._answer_result(job, traced)
+
+    def _answer_result(self, job: OpenJob, traced: Traced) -> None:
+        try:
+            answer = _answers.answer_for_result(traced, job.request.task, job.requeued)
+        except Exception as error:  # as when `throws` is a list
+            self._park(job, error)
+        else:
+            self._answer(job, {**answer, "log": traced.run.unsent_log.decode(errors="replace")})
 
     def _on_error(self, job: OpenJob, callback: Callable[..., Any], info: Any) -> None:
         try:
             callback(info)
         finally:
-            self._answer_kill(job, _answers.exception_of(info))
+            self._answer_kill(job, exception_of(info))
 
     def _on_timeout(self, job: OpenJob, callback: Callable[..., Any], soft: bool,
                     timeout: float) -> None:
@@ -240,7 +263,7 @@ class Dispatcher:
         self._jobs.clear()
 
     def release_unstarted(self, unread: list[Line]) -> None:
-        self._jobs |= {line["token"]: OpenJob(line) for line in unread if "kind" in line}
+        self._open_jobs(unread)
         for job in list(self._jobs.values()):
             if not job.is_in_pool:
                 self._answer(job, {"release": True})

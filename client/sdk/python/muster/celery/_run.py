@@ -10,7 +10,8 @@ from datetime import datetime
 from typing import Any
 
 from billiard.einfo import ExceptionInfo
-from celery.exceptions import WorkerShutdown, WorkerTerminate
+from celery.exceptions import Retry, WorkerShutdown, WorkerTerminate
+from celery.utils.serialization import get_pickleable_exception
 
 from .._values import to_json
 from ._envelope import Envelope, Message
@@ -47,7 +48,7 @@ class Run:
     sender: str = ""  # who sends its successors: its job, or any member of its chord
     successor_ids: tuple[object, ...] = ()  # of the tasks in its chain, callbacks and chord
     unsent_log: bytes = b""
-    retry: Envelope | None = None  # the message of the next attempt
+    retry: Envelope | None = field(default=None, repr=False)  # the message of the next attempt
     retry_at: float = 0
 
     def take_retry(self, message: Message, envelope: Envelope, eta: datetime | None) -> bool:
@@ -89,6 +90,12 @@ class Traced:
     result: tuple[int, Any, Any]  # whether the task has failed, its value or error, and its time
 
 
+def exception_of(info: Any) -> BaseException:
+    wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since billiard 4
+    error: BaseException = info.exception.exc if wrapped else info.exception
+    return error
+
+
 def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced:
     """Calls Celery's tracer, which runs the task."""
     logging.root.addHandler(_job_log)
@@ -96,7 +103,10 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced:
         task_logger.addHandler(_job_log)
     earlier = current_run.set(run)
     try:
-        return Traced(run, tracer(*arguments))
+        result = tracer(*arguments)
+        if result[0] and isinstance(retry := exception_of(result[1]), Retry):
+            retry.exc = get_pickleable_exception(retry.exc)  # Celery 5.2 does not see to this
+        return Traced(run, result)
     except (Exception, WorkerShutdown, WorkerTerminate):
         if os.getpid() != run.worker_pid:  # prefork reports these, but the other pools never would
             raise
