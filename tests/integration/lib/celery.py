@@ -41,8 +41,8 @@ class CeleryCase(WebCase):
         wait_for(socket.exists, "Redis listens")
         self.environment = {
             "PYTHONPATH": f"{APPLICATIONS}:{TOP}/client/sdk/python", "C_FORCE_ROOT": "1",
-            "PYTHONPYCACHEPREFIX": str(TOP / "build/pycache"), "CELERY_BROKER_URL": MUSTER,
-            "CELERY_RESULT_BACKEND": f"{self.redis}?virtual_host=1", "MUSTER_URL": self.url,
+            "CELERY_BROKER_URL": MUSTER, "MUSTER_URL": self.url,
+            "CELERY_RESULT_BACKEND": f"{self.redis}?virtual_host=1",
             "MUSTER_BIN": str(bin_folder()), "MUSTER_BACKEND": self.cluster.endpoints["backend"]}
 
     def start_web(self, *flags: str, **more: Any) -> None:

@@ -47,6 +47,8 @@ def main(browser=False, downloads=False):
     `downloads`: the test installs from npm's registry."""
     if not downloads:  # Reading the certificates triples the time that Node.js needs to start.
         os.environ.pop("NODE_EXTRA_CA_CERTS", None)
+    # Many images set this, and then each start of Python would compile our library again.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     if browser:
         enter_own_network()
     if len(sys.argv) > 1 and os.path.isdir(sys.argv[1]):
