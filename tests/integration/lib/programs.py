@@ -129,6 +129,12 @@ class Program:
                     pids += map(int, file.read_text().split())
         return pids
 
+    def signal_tree(self, number):
+        """Signals it and all its descendants, some of which may end with their parent first."""
+        for pid in self.tree():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
     def kill(self):
         """Sends SIGKILL to this process only; under ./run coverage, a broker saves its counts."""
         try:  # see tests/coverage/save_counts.c

@@ -107,8 +107,7 @@ class Npm(Installed):
         command = "node_modules/.bin/muster", "dev", "jobs.ts"
         dev = self.start_server(*command)
         job = self.post_job("word", delay="1h")
-        for pid in dev.tree():
-            os.kill(pid, signal.SIGKILL)
+        dev.signal_tree(signal.SIGKILL)
         self.assertNothingRuns()
         self.start_server(*command)
         self.call_api(f"jobs/{job}/run-now", {})

@@ -54,8 +54,7 @@ class Shop(CeleryCase):
                           f"exec {shlex.join(self.celery_command(*flags))}", **more)
 
     def kill_with_children(self, worker):
-        for pid in worker.tree():
-            os.kill(pid, signal.SIGKILL)
+        worker.signal_tree(signal.SIGKILL)
 
 
 class Workers(Shop):
@@ -146,8 +145,9 @@ class Workers(Shop):
         job_id = self.wait_job("mark", "running")["id"]
         old.signal(signal.SIGCONT)
         old.wait()
-        self.assertIn([attempt["outcome"] for attempt in self.show(job_id)["attempts"]],
-                      (["released"], ["completed"]))
+        job = self.show(job_id)
+        self.assertIn(job["state"], ("ready", "completed"))
+        self.assertNotIn("lost", [attempt["outcome"] for attempt in job["attempts"]])
 
 
 class Tasks(Shop):

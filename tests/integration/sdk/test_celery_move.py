@@ -1,6 +1,5 @@
 """Moves waiting tasks from Redis to muster and back, with a kill in each direction."""
 import json
-import os
 import signal
 import subprocess
 
@@ -94,8 +93,7 @@ class Newest(CeleryCase):
         worker = self.start_worker()
         self.await_notes("start")
         self.cluster.broker.kill()
-        for pid in worker.tree():
-            os.kill(pid, signal.SIGKILL)
+        worker.signal_tree(signal.SIGKILL)
         self.cluster.start_broker(restart_grace="1h")
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "web has reconnected")
         self.assertIn("it may have been running", self.move("--to", 1))

@@ -337,8 +337,7 @@ class Real(WebCase, Checks):
     def test_sigterm_to_every_process(self):
         for subject, client in self.each_language():
             job = self.start_gated_job(client, "hold")
-            for pid in self.running.tree():
-                os.kill(pid, signal.SIGTERM)
+            self.running.signal_tree(signal.SIGTERM)
             wait_for(lambda: "waiting up to" in self.running.log(), "the drain")
             self.gate.touch()
             self.assertEqual(self.running.wait(), 0)

@@ -7,7 +7,6 @@ import uuid
 import sentry_sdk
 from celery import Celery, Task, chain, chord, group, signals
 from celery.exceptions import Ignore, Reject, SoftTimeLimitExceeded
-from celery.worker import state as worker_state
 from celery.worker.control import inspect_command
 from kombu import Exchange, Queue
 from notes import await_gate, has_note, note, until
@@ -46,13 +45,6 @@ signals.after_task_publish.connect(note_signal)
 @signals.task_revoked.connect
 def note_revoked(request, terminated, expired, **_):
     note("revoke(countdown)" if request.id == "later" else "revoked", terminated, expired)
-
-
-@signals.worker_shutting_down.connect
-def remember_shutdown(exitcode, **_):
-    """Celery 5.2 stops by raising from its signal handler, and Python drops the exception if a
-    finalizer or a fork hook is running. Newer versions set this flag themselves."""
-    worker_state.should_stop = exitcode
 
 
 @inspect_command()

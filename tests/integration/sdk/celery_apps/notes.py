@@ -1,7 +1,10 @@
-"""How the applications tell a test what they have seen, and wait for it."""
+"""How the applications tell a test what they have seen, wait for it, and stop for it."""
 import json
 import os
 import time
+
+from celery import signals
+from celery.worker import state
 
 
 def note(topic, *values):
@@ -24,3 +27,10 @@ def until(condition):
 
 def await_gate(name):
     until(lambda: os.path.exists(name))
+
+
+@signals.worker_shutting_down.connect
+def remember_shutdown(exitcode, **_):
+    """Celery 5.2 stops by raising from its signal handler, and Python drops the exception if a
+    finalizer or a fork hook is running. Newer versions set this flag themselves."""
+    state.should_stop = exitcode
