@@ -51,6 +51,8 @@ export interface JobOptions<Input = unknown> {
   discardFailed?: boolean | undefined;
   /** Also submit `onFailure` when the job is cancelled or expires. */
   handleCancelled?: boolean | undefined;
+  /** Keep the finished job and its args this long, within the broker's limits. May be "0s". */
+  retainFor?: Duration | undefined;
   /** With a spool: use it in an outage (true, the default), "always", or never, to get an ID. */
   spool?: SpoolMode | undefined;
 }
@@ -60,6 +62,12 @@ export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   at?: Date | string | undefined;
   /** Submit only once in 24 hours. With `submitMany()`, job n has KEY/n, counted from 1. */
   idempotencyKey?: string | undefined;
+  /**
+   * With `idempotencyKey`: the job holds the key until it has "ended", or is "deleted", instead of
+   * for 24 hours. Meanwhile any submit with the key is a duplicate. A parked job keeps the key,
+   * and a cancelled one frees it.
+   */
+  idempotencyUntil?: "ended" | "deleted" | undefined;
   /** W3C trace context for the handler. */
   traceparent?: string | undefined;
   /** Make the job a member of this batch. The first member creates the batch. */
@@ -107,12 +115,15 @@ export const OPTIONS = {
   onFailure: ["on_failure", "text"],
   discardFailed: ["discard_failed", "boolean"],
   handleCancelled: ["handle_cancelled", "boolean"],
+  idempotencyUntil: ["idempotency_until", "text"],
+  retainFor: ["retain_for", "interval"],
 } as const satisfies Record<OptionName, readonly [string, string]>;
 
 /** The options that a definition cannot have. */
 export const SUBMIT_ONLY_OPTIONS = [
   "at",
   "idempotencyKey",
+  "idempotencyUntil",
   "traceparent",
   "batch",
   "after",
