@@ -111,6 +111,7 @@ struct event {
             struct job_request asked;
             uint64_t at_ms; /* 0: now */
             bool notify, temporary_keys, in_order;
+            uint8_t key_until; /* enum key_until */
             uint32_t count;
             struct slice arg_lengths, args, key_lengths, keys;
             struct job_keys job_keys;
@@ -128,10 +129,11 @@ struct event {
         struct {
             uint64_t number;
         } done_ack;
-        struct {               /* GET, WAIT, CANCEL, PARKED by ids */
-            struct slice ids;  /* COL64 */
-            uint32_t hold_ms;  /* WAIT */
-            struct slice step; /* GET */
+        struct {                 /* GET, WAIT, CANCEL, PARKED by ids */
+            struct slice ids;    /* COL64 */
+            uint32_t hold_ms;    /* WAIT */
+            struct slice step;   /* GET */
+            bool unless_running; /* CANCEL */
         } ids;
         struct {
             int state; /* enum job_state, or -1 for any */

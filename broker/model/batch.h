@@ -235,6 +235,7 @@ struct op {
             struct slice key_lengths, keys; /* empty: no idempotency keys */
             struct job_keys job_keys;       /* in the same blob as args */
             bool temporary_keys, in_order;  /* as in SUBMIT */
+            uint8_t key_until;              /* enum key_until */
             bool whole; /* its client cannot be told that only some jobs found the queue full */
             uint64_t max_waiting; /* the queue's, plus its jobs at workers; 0: no limit */
             uint64_t call_room;   /* beyond that, for the jobs of an open call */
@@ -331,6 +332,7 @@ struct op {
             uint32_t count;
             bool lane_probe;        /* also look for plain waiting jobs in every lane */
             bool with_steps;        /* also read the steps of the jobs */
+            bool after_order;       /* it answers an order, which may just have ended these jobs */
             struct slice step;      /* in the arena: the step whose value is read whole */
             struct job_view *views; /* out: one per ID */
         } jobs;

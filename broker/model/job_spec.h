@@ -8,6 +8,7 @@
 #include "proto/base/blob.h"
 #include "proto/base/limits.h"
 #include "proto/model/backoff.h"
+#include "proto/model/job_options.h"
 
 struct job_spec {
     uint32_t refs; /* in memory only */

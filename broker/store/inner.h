@@ -284,6 +284,7 @@ struct claim {
     struct slice queue, key, kind, args;
     uint64_t id;
     bool settled, temporary; /* as in OP_SUBMIT */
+    uint8_t until;           /* enum key_until */
     bool only_asks;          /* a free key stays free */
 };
 /* *ret_outcome is an enum submit_outcome; *ret_id is the job that holds the key. */
@@ -298,7 +299,8 @@ int key_free(struct store *s, const struct job_head *head, bool runs) MUSTER_MUS
 /* As OP_STOPPED says; the job need not have a key. */
 int key_stopped(struct store *s, uint64_t id, bool goes_on) MUSTER_MUSTCHECK;
 /* Whether a row of the table can be deleted. A key lasts a day, or 10 minutes if it is temporary,
- * and as long as its job exists or runs. */
+ * and as long as its job exists or runs. One that is tied to its job lasts as long as that job is
+ * kept. */
 int key_is_over(struct store *s, struct slice key, const struct key_record *r,
                 bool *ret) MUSTER_MUSTCHECK;
 

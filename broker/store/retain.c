@@ -180,7 +180,9 @@ static int sweep_clients(struct store *s)
 
 int retain(struct store *s)
 {
-    int error = history_trim(s);
+    int error = history_sweep(s);
+    if (!error)
+        error = history_trim(s);
     if (!error)
         error = trim_parked(s);
     if (!error)

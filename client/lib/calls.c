@@ -29,10 +29,20 @@ static uint64_t schedules_need(const struct msg_schedule_put *put)
         struct slice one = slice_of(at, slice_u32_at(put->lengths, i));
         if (!wire_decode_schedule(one, &s, NULL, 0))
             needed |= (s.on_failure.len || s.discard_failed ? CAN_ON_FAILURE : 0) |
-                      (s.handle_cancelled ? CAN_SAGAS : 0);
+                      (s.handle_cancelled ? CAN_SAGAS : 0) |
+                      (s.has & MSG_BIT(schedule, retain_for_ms) ? CAN_LIFETIME : 0);
         at += one.len;
     }
     return needed;
+}
+
+static uint64_t defaults_need(const struct msg_defaults_set *set)
+{
+    if (set->has & MSG_BIT(defaults_set, retain_for_ms))
+        return CAN_LIFETIME;
+    if (set->handle_cancelled)
+        return CAN_SAGAS;
+    return set->on_failure.len || set->discard_failed ? CAN_ON_FAILURE : CAN_DEFAULTS;
 }
 
 /* Returns the capabilities that a request needs beyond the first release. */
@@ -58,7 +68,8 @@ static uint64_t needs(const struct msg *request)
         return request->workers.lost ? CAN_FAILING : 0;
     case MSG_CANCEL:
         return (request->cancel.group_key.len ? CAN_FLOW : 0) |
-               (request->cancel.batch.len ? CAN_BATCHES : 0);
+               (request->cancel.batch.len ? CAN_BATCHES : 0) |
+               (request->cancel.unless_running ? CAN_LIFETIME : 0);
     case MSG_BATCHES:
     case MSG_BATCH_RESULTS:
         return CAN_BATCHES;
@@ -74,10 +85,7 @@ static uint64_t needs(const struct msg *request)
     case MSG_SCHEDULE_PUT:
         return schedules_need(&request->schedule_put);
     case MSG_DEFAULTS_SET:
-        return request->defaults_set.handle_cancelled ? CAN_SAGAS
-               : request->defaults_set.on_failure.len || request->defaults_set.discard_failed
-                   ? CAN_ON_FAILURE
-                   : CAN_DEFAULTS;
+        return defaults_need(&request->defaults_set);
     case MSG_DEFAULTS:
         return CAN_DEFAULTS;
     case MSG_DELETE:

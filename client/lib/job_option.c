@@ -25,19 +25,20 @@
     {                                                                                              \
         NULL, unsaid                                                                               \
     }
-#define UNSET_NUMBER   UNSET_VALUE
-#define UNSET_DURATION UNSET_VALUE
-#define UNSET_TIME     UNSET_VALUE
-#define UNSET_FLAG     UNSET_VALUE
-#define UNSET_UNTIL    UNSET_VALUE
-#define UNSET_BACKOFF  UNSET_VALUE
-#define UNSET_KEY      UNSET_VALUE
-#define UNSET_META     UNSET_VALUE
-#define UNSET_TRACE    UNSET_VALUE
-#define UNSET_RUN_IF   UNSET_VALUE
-#define UNSET_BATCH    UNSET_VALUE
-#define UNSET_BATCHES  UNSET_VALUE
-#define UNSET_HANDLER  UNSET_VALUE
+#define UNSET_NUMBER    UNSET_VALUE
+#define UNSET_DURATION  UNSET_VALUE
+#define UNSET_TIME      UNSET_VALUE
+#define UNSET_FLAG      UNSET_VALUE
+#define UNSET_UNTIL     UNSET_VALUE
+#define UNSET_KEY_UNTIL UNSET_VALUE
+#define UNSET_BACKOFF   UNSET_VALUE
+#define UNSET_KEY       UNSET_VALUE
+#define UNSET_META      UNSET_VALUE
+#define UNSET_TRACE     UNSET_VALUE
+#define UNSET_RUN_IF    UNSET_VALUE
+#define UNSET_BATCH     UNSET_VALUE
+#define UNSET_BATCHES   UNSET_VALUE
+#define UNSET_HANDLER   UNSET_VALUE
 
 const struct job_options job_options_none = {.values = {
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
@@ -84,6 +85,13 @@ static int parse_choice(const char *text, const char *const words[3], uint64_t *
     (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be %s%s%s or %s, not \"%.100s\"", words[0],
                    words[2] ? ", " : "", words[2] ? words[1] : "", words[*ret - 1], text);
     return MUSTER_EINVAL;
+}
+
+static int parse_key_until(const char *text, uint64_t *ret, char *why)
+{
+    int error = parse_choice(text, (const char *[3]){"ended", "deleted"}, ret, why);
+    *ret += KEY_UNTIL_ENDED;
+    return error;
 }
 
 static int check_name(const char *text, char *why)
@@ -137,6 +145,8 @@ static int parse_value(const struct job_option_row *row, const char *text, struc
         return parse_choice(text, (const char *[3]){"false", "true"}, &ret->number, why);
     case JOB_OPTION_IS_UNTIL:
         return parse_choice(text, (const char *[3]){"started", "ended"}, &ret->number, why);
+    case JOB_OPTION_IS_KEY_UNTIL:
+        return parse_key_until(text, &ret->number, why);
     case JOB_OPTION_IS_RUN_IF:
         return parse_choice(text, (const char *[3]){"completed", "ended", "failed"}, &ret->number,
                             why);
@@ -182,13 +192,15 @@ void job_option_unset(struct job_options *options, enum job_option option)
 
 /* ---- all options of a job ---- */
 
-int job_options_check_conflicts(const struct job_options *options, bool flags,
-                                char why[JOB_OPTIONS_CONFLICT_SIZE])
+/* `assumed` has the bits of options that count as given. */
+static int check_conflicts(const struct job_options *options, uint32_t assumed, bool flags,
+                           char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     const struct job_value *values = options->values;
-    if (!options->flow && !options->own)
+    if (!options->flow && !options->own && !values[JOB_OPTION_idempotency_until].number)
         return 0;
-    struct job_options_given given = {.own = options->own,
+    struct job_options_given given = {.options = assumed,
+                                      .own = options->own,
                                       .debounce_ms = values[JOB_OPTION_debounce].number,
                                       .debounce_max_ms = values[JOB_OPTION_debounce_max].number,
                                       .batch = job_option_text(options, JOB_OPTION_batch),
@@ -197,6 +209,18 @@ int job_options_check_conflicts(const struct job_options *options, bool flags,
         if (values[i].number != job_option_rows[i].unsaid)
             given.options |= JOB_OPTION_BIT(i);
     return job_options_check_given(given, flags, why);
+}
+
+int job_options_check_conflicts(const struct job_options *options, bool flags,
+                                char why[JOB_OPTIONS_CONFLICT_SIZE])
+{
+    return check_conflicts(options, 0, flags, why);
+}
+
+int job_options_check_before_key(const struct job_options *options,
+                                 char why[JOB_OPTIONS_CONFLICT_SIZE])
+{
+    return check_conflicts(options, JOB_OPTION_BIT(JOB_OPTION_idempotency_key), false, why);
 }
 
 /* Order also matters for a unique key without a group, which makes the job ordered, and for
@@ -222,6 +246,10 @@ const char *job_options_why_unsupported(const struct job_options *options, uint6
         return "the broker is too old for on_failure and discard_failed; upgrade it";
     if (options->values[JOB_OPTION_handle_cancelled].number && !(capabilities & CAN_SAGAS))
         return "the broker is too old for handle_cancelled; upgrade it";
+    bool has_lifetime = options->values[JOB_OPTION_idempotency_until].number ||
+                        options->values[JOB_OPTION_retain_for].number != RETAIN_FOR_UNSET;
+    if (has_lifetime && !(capabilities & CAN_LIFETIME))
+        return "the broker is too old for idempotency_until and retain_for; upgrade it";
     return NULL;
 }
 
@@ -231,7 +259,7 @@ static int check_option_value(const struct job_value *value, const struct job_op
     switch (row->kind) {
     case JOB_OPTION_IS_NUMBER:
     case JOB_OPTION_IS_DURATION:
-        return value->number > row->most ? MUSTER_EINVAL : 0;
+        return value->number > row->most && value->number != row->unsaid ? MUSTER_EINVAL : 0;
     case JOB_OPTION_IS_NAME:
         return name_valid(slice_of(value->text, value->number)) ? 0 : MUSTER_EINVAL;
     case JOB_OPTION_IS_BACKOFF:
@@ -243,6 +271,7 @@ static int check_option_value(const struct job_value *value, const struct job_op
     /* Only job_option_set() can set the following kinds, and it has checked them. */
     case JOB_OPTION_IS_FLAG:
     case JOB_OPTION_IS_UNTIL:
+    case JOB_OPTION_IS_KEY_UNTIL:
     case JOB_OPTION_IS_TRACE:
     case JOB_OPTION_IS_RUN_IF:
     case JOB_OPTION_IS_BATCH:

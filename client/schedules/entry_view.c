@@ -4,6 +4,7 @@
 #include "client/schedules/entry.h"
 #include "proto/base/text/text.h"
 #include "proto/model/backoff.h"
+#include "proto/model/job_options.h"
 #include "proto/wire/wire.h"
 
 #define META_BUF (META_MAX_BYTES + 16)
@@ -52,6 +53,8 @@ static json_t *view_duration(const struct viewed *v)
 {
     uint64_t ms = number_of(v) * (v->row->kind == ENTRY_KIND_EVERY ? 1000 : 1);
     char text[DURATION_TEXT_BYTES];
+    if (ms == RETAIN_FOR_UNSET)
+        return json_null();
     if (ms == 0)
         return v->row->least ? json_null() : json_string("0s");
     duration_format(ms, text);
@@ -129,6 +132,7 @@ static struct msg_schedule with_defaults(const struct msg_schedule *schedule)
     ABSENT(backoff_base_ms, backoff.base_ms);
     ABSENT(backoff_cap_ms, backoff.cap_ms);
     ABSENT(run_timeout_ms, RUN_TIMEOUT_DEFAULT_MS);
+    ABSENT(retain_for_ms, RETAIN_FOR_UNSET);
     ABSENT(catch_up_window_ms, CATCH_UP_WINDOW_DEFAULT_MS);
 #undef ABSENT
     return s;

@@ -91,7 +91,7 @@ GOODBYE 4
 UNKNOWN 5 1:epoch:NUM
 ERROR 6 1:code:STR 2:text:STR
 CANCEL 7 1:ids:COL64 2:runs:COL32 3:all:NUM 4:queue:STR 5:kind:STR 6:state:STR 7:cursor:BIN
-    8:group_key:STR 9:batch:STR
+    8:group_key:STR 9:batch:STR 10:unless_running:NUM
 CREDIT 8 1:hello:NUM 2:credit:NUM
 JOBS 9 1:epoch:NUM 2:hello:NUM 3:count:NUM 4:first_id:NUM 5:ids:COL64 6:runs:COL32 7:queues:STRS
     8:kinds:STRS 9:lanes:COL32 10:attempts:COL32 11:run_timeouts_ms:COL32 12:arg_lengths:COL32
@@ -114,7 +114,8 @@ SUBMIT 16 1:number:NUM 2:confirmed:NUM 3:queue:STR 4:kind:STR 5:priority:NUM 6:d
     22:keys:BIN 23:group_lengths:COL32 24:group_keys:BIN 25:ordered:NUM 26:skip_parked:NUM
     27:unique_lengths:COL32 28:unique_keys:BIN 29:unique_until:NUM 30:debounce_ms:NUM
     31:debounce_max_ms:NUM 32:in_order:NUM 33:batch:STR 34:after:STR 35:run_if:NUM 36:expect:NUM
-    37:keep_result:NUM 38:source:NUM 39:position:NUM 40:seal:NUM
+    37:keep_result:NUM 38:source:NUM 39:position:NUM 40:seal:NUM 41:idempotency_until:NUM
+    42:retain_for_ms:NUM
 SUBMIT_ACK 17 1:number:NUM 2:count:NUM 3:first_id:NUM 4:ids:COL64 5:outcomes:COL8
 BUSY 18 1:number:NUM 2:reason:STR 3:retry_ms:NUM 4:text:STR
 DONE 19 1:number:NUM 2:count:NUM 3:ids:COL64 4:states:COL8 5:result_lengths:COL32 6:results:BIN
@@ -147,7 +148,7 @@ SCHEDULE_FILE 44 1:source:STR 2:hash:NUM 3:changed:NUM
 DRAIN 45 1:worker:STR 2:drained:NUM
 DEFAULTS_SET 46 3:queue:STR 4:kind:STR 5:priority:NUM 6:delay_ms:NUM 8:max_attempts:NUM
     9:backoff_kind:NUM 10:backoff_base_ms:NUM 11:backoff_cap_ms:NUM 12:backoff_jitter_permille:NUM
-    13:run_timeout_ms:NUM 14:expires_in_ms:NUM 16:meta:BIN 17:unset:NUM
+    13:run_timeout_ms:NUM 14:expires_in_ms:NUM 16:meta:BIN 17:unset:NUM 42:retain_for_ms:NUM
 DEFAULTS 47
 LOG 48 1:id:NUM 2:attempt:NUM 3:run:NUM 4:offset:NUM 5:hold_ms:NUM
 HANDOVER 50

@@ -12,20 +12,21 @@
         offsetof(struct msg_##message, member), MSG_BIT(message, member)                           \
     }
 
-#define NAME_AT(message, member)     PLACE(message, member)
-#define HANDLER_AT(message, member)  PLACE(message, member)
-#define NUMBER_AT(message, member)   PLACE(message, member)
-#define DURATION_AT(message, member) PLACE(message, member)
-#define TIME_AT(message, member)     PLACE(message, member)
-#define BACKOFF_AT(message, member)  PLACE(message, member##_kind)
-#define KEY_AT(message, member)      PLACE(message, member)
-#define FLAG_AT(message, member)     PLACE(message, member)
-#define UNTIL_AT(message, member)    PLACE(message, member)
-#define META_AT(message, member)     PLACE(message, member)
-#define TRACE_AT(message, member)    PLACE(message, member)
-#define RUN_IF_AT(message, member)   PLACE(message, member)
-#define BATCH_AT(message, member)    PLACE(message, member)
-#define BATCHES_AT(message, member)  PLACE(message, member)
+#define NAME_AT(message, member)      PLACE(message, member)
+#define HANDLER_AT(message, member)   PLACE(message, member)
+#define NUMBER_AT(message, member)    PLACE(message, member)
+#define DURATION_AT(message, member)  PLACE(message, member)
+#define TIME_AT(message, member)      PLACE(message, member)
+#define BACKOFF_AT(message, member)   PLACE(message, member##_kind)
+#define KEY_AT(message, member)       PLACE(message, member)
+#define FLAG_AT(message, member)      PLACE(message, member)
+#define UNTIL_AT(message, member)     PLACE(message, member)
+#define KEY_UNTIL_AT(message, member) PLACE(message, member)
+#define META_AT(message, member)      PLACE(message, member)
+#define TRACE_AT(message, member)     PLACE(message, member)
+#define RUN_IF_AT(message, member)    PLACE(message, member)
+#define BATCH_AT(message, member)     PLACE(message, member)
+#define BATCHES_AT(message, member)   PLACE(message, member)
 
 #define SCHEDULE_KEPT(KIND, member) KIND##_AT(schedule, member)
 #define SCHEDULE_BOTH(KIND, member) KIND##_AT(schedule, member)
@@ -109,6 +110,7 @@ static const struct rule {
     {                                                                                              \
         JOB_OPTION_##first, JOB_OPTION_##second, false, "cannot be combined with", rest            \
     }
+    NEEDS(idempotency_until, idempotency_key, ", the key that the job is to hold"),
     NEEDS(ordered, group_key, ": jobs are ordered within a group"),
     NEEDS(skip_parked, ordered, ": only an ordered job holds up its group when it is parked"),
     NEEDS(unique_until, unique_key, ", which says which submits are merged"),

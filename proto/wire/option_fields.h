@@ -21,6 +21,7 @@ enum job_option_kind {
     JOB_OPTION_IS_TIME,
     JOB_OPTION_IS_FLAG,
     JOB_OPTION_IS_UNTIL,
+    JOB_OPTION_IS_KEY_UNTIL,
     JOB_OPTION_IS_BACKOFF,
     JOB_OPTION_IS_KEY,
     JOB_OPTION_IS_META,
@@ -34,7 +35,8 @@ enum job_option_kind {
 #define JOB_OPTION_HAS_TEXT(kind)                                                                  \
     ((kind) != JOB_OPTION_IS_NUMBER && (kind) != JOB_OPTION_IS_DURATION &&                         \
      (kind) != JOB_OPTION_IS_TIME && (kind) != JOB_OPTION_IS_FLAG &&                               \
-     (kind) != JOB_OPTION_IS_UNTIL && (kind) != JOB_OPTION_IS_RUN_IF)
+     (kind) != JOB_OPTION_IS_UNTIL && (kind) != JOB_OPTION_IS_KEY_UNTIL &&                         \
+     (kind) != JOB_OPTION_IS_RUN_IF)
 
 /* Position in a message's struct. A backoff has four members, of which this is the first. */
 struct job_option_place {

@@ -42,6 +42,7 @@ void request_read_jobs_from_store(struct core *core, struct request *r, const ui
     op->jobs.lane_probe = true;
     op->jobs.with_steps = (r->type == EV_GET || r->type == EV_WAIT) && r->route != 0;
     op->jobs.step = r->step;
+    op->jobs.after_order = r->effects.len > 0;
     op->owner = r;
     core_add_read_cost(core, count + core->lane_count);
 }

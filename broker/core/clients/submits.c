@@ -168,6 +168,7 @@ static void fill_op(struct core *core, struct op *op, const struct client *c, co
         op->submit.call_room = CALL_ROOM(lane->queue->limiter->row.limit.max_waiting);
     op->access = job_has_batches(note->spec) ? access_for_store(core, e->access) : NULL;
     op->submit.temporary_keys = e->submit.temporary_keys;
+    op->submit.key_until = e->submit.key_until;
     op->submit.settled = core->grace_until == 0 && core->not_resident == 0;
     op->owner = note;
     if (c) {

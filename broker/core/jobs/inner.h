@@ -107,6 +107,7 @@ struct request {
     struct slice text;    /* for a LIST of running jobs: the words to search for */
     struct slice step;    /* for GET: the step whose value is wanted whole */
     bool no_values;       /* that search leaves out args and results */
+    bool unless_running;  /* for CANCEL: jobs that a worker may have are left alone */
     struct list asked;    /* for STATS: in core->stats_asked until it is answered */
 };
 /* Allocates the request for an event in the open batch. Returns NULL if the core has failed. */

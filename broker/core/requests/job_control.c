@@ -34,7 +34,9 @@ bool apply_order_to_job(struct core *core, const struct request *r, const struct
         return false;
     }
     uint32_t before = job->changes;
-    if (r->type == EV_CANCEL)
+    if (r->unless_running && (job->place == PLACE_OUT || job->place == PLACE_DOUBT))
+        report_ignored(core, WHY_AT_WORKER, view->id, 0);
+    else if (r->type == EV_CANCEL)
         cancel_job(core, job);
     else
         retry_run_or_delete_job(core, job, r->action);

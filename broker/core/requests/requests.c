@@ -20,6 +20,7 @@ static struct request *ask_by_ids(struct core *core, const struct event *e, stru
         ids[i] = slice_u64_at(column, i);
     if (e->type == EV_GET)
         r->step = core_keep(core, e->ids.step);
+    r->unless_running = e->type == EV_CANCEL && e->ids.unless_running;
     request_read_jobs_from_store(core, r, ids, count);
     return r;
 }

@@ -102,9 +102,12 @@ int take_cancel(struct translation *r)
                cancel->batch);
     if ((cancel->ids.len != 0) == (cancel->all != 0))
         return record_refusal(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
+    if (cancel->all && cancel->unless_running)
+        return record_refusal(r, MUSTER_EINVAL, "unless_running needs ids; a filter has state");
     if (cancel->all)
         return take_cancel_all(r);
     r->event->ids.ids = cancel->ids;
+    r->event->ids.unless_running = cancel->unless_running != 0;
     return 0;
 }
 

@@ -57,14 +57,19 @@ static int check_conflicts(struct translation *r, const struct msg_submit *m, st
                       GIVEN(debounce_max, m->debounce_max_ms) | GIVEN(batch, m->batch.len) |
                       GIVEN(after, m->after.len) | GIVEN(run_if, m->run_if) |
                       GIVEN(keep_result, m->keep_result) |
+                      GIVEN(idempotency_until, m->idempotency_until) |
                       GIVEN(expect, r->event->submit.terms.expect != 1);
     if (!shared)
         return 0;
     shared |= GIVEN(delay, m->delay_ms) | GIVEN(at, m->at_ms);
-    for (uint32_t i = 0; i < (job_keys_exist(&r->event->submit.job_keys) ? m->count : 1); i++) {
+    struct slice key_lengths = m->key_lengths, keys = m->keys;
+    bool differ = job_keys_exist(&rest) || m->idempotency_until;
+    for (uint32_t i = 0; i < (differ ? m->count : 1); i++) {
+        struct slice key = column_shift(&key_lengths, &keys);
         struct slice group = column_shift(&rest.group_lengths, &rest.group_keys);
         struct slice unique = column_shift(&rest.unique_lengths, &rest.unique_keys);
-        given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len);
+        given.options = shared | GIVEN(group_key, group.len) | GIVEN(unique_key, unique.len) |
+                        GIVEN(idempotency_key, key.len);
         if (job_options_check_given(given, false, why))
             return record_refusal(r, MUSTER_EINVAL, "%s", why);
     }
@@ -152,6 +157,7 @@ int take_submit(struct translation *r)
     event->submit.key_lengths = submit->key_lengths;
     event->submit.keys = submit->keys;
     event->submit.temporary_keys = submit->temporary_keys != 0;
+    event->submit.key_until = (uint8_t)submit->idempotency_until;
     event->submit.frame = r->frame;
     int error = check_template(r, submit);
     if (!error)

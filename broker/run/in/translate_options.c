@@ -128,6 +128,7 @@ static int parse_option(struct translation *r, enum job_option option,
     case JOB_OPTION_IS_NAME:
     case JOB_OPTION_IS_TIME:
     case JOB_OPTION_IS_UNTIL:
+    case JOB_OPTION_IS_KEY_UNTIL:
     case JOB_OPTION_IS_KEY:
     case JOB_OPTION_IS_RUN_IF:
     case JOB_OPTION_IS_BATCH:

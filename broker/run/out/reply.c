@@ -153,10 +153,11 @@ static void put_meta(struct map_writer *map, const char *key, struct slice meta)
     wire_bin(put_key(map, key), meta);
 }
 
-static void put_duration(struct map_writer *map, const char *key, uint64_t ms)
+static void put_duration(struct map_writer *map, const char *key, uint64_t ms, uint64_t none)
 {
-    char text[DURATION_TEXT_BYTES];
-    duration_format(ms, text);
+    char text[DURATION_TEXT_BYTES] = "";
+    if (ms != none)
+        duration_format(ms, text);
     put_text(map, key, slice_str(text));
 }
 
@@ -172,14 +173,14 @@ static void put_backoff(struct map_writer *map, const char *key, struct backoff 
     put_text(map, key, slice_str(text));
 }
 
-/* The job's options, as in a submit. */
-#define PUT_NUMBER   put_number
-#define PUT_DURATION put_duration
-#define PUT_BACKOFF  put_backoff
-#define PUT_META     put_meta
-#define PUT_TRACE    put_text
-#define PUT_HANDLER  put_text
-#define PUT_FLAG     put_bool
+/* The job's options, as in a submit. A duration that is `none` is nil. */
+#define PUT_NUMBER(map, key, value, none)   put_number(map, key, value)
+#define PUT_DURATION(map, key, value, none) put_duration(map, key, value, none)
+#define PUT_BACKOFF(map, key, value, none)  put_backoff(map, key, value)
+#define PUT_META(map, key, value, none)     put_meta(map, key, value)
+#define PUT_TRACE(map, key, value, none)    put_text(map, key, value)
+#define PUT_HANDLER(map, key, value, none)  put_text(map, key, value)
+#define PUT_FLAG(map, key, value, none)     put_bool(map, key, value)
 
 /* Where each option comes from that has an unusual value or a default. */
 static void put_set_by(struct map_writer *map, const struct job_view *view)
@@ -203,31 +204,18 @@ static void put_set_by(struct map_writer *map, const struct job_view *view)
     wire_map_end(&inner);
 }
 
-/* 0 means no limit, which is nil. */
-static void put_limit(struct map_writer *map, const char *key, uint64_t ms)
-{
-    if (ms)
-        put_duration(map, key, ms);
-    else
-        put_text(map, key, SLICE_EMPTY);
-}
-
 static void put_spec(struct map_writer *map, const struct job_view *view)
 {
     const struct job_spec *spec = &view->spec;
-#undef PUT_DURATION
-#define PUT_DURATION put_limit
 #define IF_KEPT(...) __VA_ARGS__
 #define IF_ALONE     IF_KEPT
 #define IF_BOTH(...)
 #define IF_SUBMIT(...)
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
-    IF_##place(PUT_##KIND(map, #key, spec->member);)
+    IF_##place(PUT_##KIND(map, #key, spec->member, unsaid);)
 #include "proto/model/job_options.def"
     put_time(map, "expires_at", spec->expires_ms);
     put_set_by(map, view);
-#undef PUT_DURATION
-#define PUT_DURATION put_duration
 }
 
 static void put_group_and_unique(struct map_writer *map, const struct job_spec *spec)
@@ -238,8 +226,8 @@ static void put_group_and_unique(struct map_writer *map, const struct job_spec *
     put_bool(map, "skip_parked", spec->skip_parked);
     put_text(map, "unique_key", spec->unique_key);
     put_cstr(map, "unique_until", spec->unique_key.len ? until : NULL);
-    put_limit(map, "debounce", spec->debounce_ms);
-    put_limit(map, "debounce_max", spec->debounce_max_ms);
+    put_duration(map, "debounce", spec->debounce_ms, 0);
+    put_duration(map, "debounce_max", spec->debounce_max_ms, 0);
 }
 
 static void put_batches(struct map_writer *map, const struct job_spec *spec)
@@ -349,8 +337,9 @@ void reply_defaults(struct buf *out, const struct defaults *d)
 {
     struct map_writer map = wire_map_begin(out);
     put_text(&map, d->of_kind ? "kind" : "queue", d->name);
-#define DEFAULT_KEPT(KIND, key, member) PUT_##KIND(&map, key, d->asked.spec.member);
-#define DEFAULT_BOTH(KIND, key, member) REQUEST_##KIND(PUT_##KIND(&map, key, d->asked.member);)
+#define DEFAULT_KEPT(KIND, key, member) PUT_##KIND(&map, key, d->asked.spec.member, UINT64_MAX);
+#define DEFAULT_BOTH(KIND, key, member)                                                            \
+    REQUEST_##KIND(PUT_##KIND(&map, key, d->asked.member, UINT64_MAX);)
 #define DEFAULT_SUBMIT(KIND, key, member)
 #define DEFAULT_ALONE(KIND, key, member)
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \

@@ -11,8 +11,10 @@ struct store_options {
     uint64_t retain_age_ms; /* this and the next two limit the history of finished jobs */
     uint64_t retain_jobs;
     uint64_t retain_bytes;
-    uint64_t retain_args;   /* per job; larger args are deleted when it ends */
-    bool speed_before_args; /* keep no args in the history while history_turns_over() */
+    uint64_t retain_args; /* per job; larger args are deleted when it ends */
+    /* retain_args is only a default: no args are kept while history_turns_over(), but all those of
+     * jobs with retain_for */
+    bool speed_before_args;
     uint64_t parked_age_ms;
     uint64_t parked_bytes; /* 0: a quarter of the filesystem */
     uint64_t disk_reserve; /* bytes kept free for completions */

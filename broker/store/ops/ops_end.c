@@ -12,6 +12,7 @@ struct ending {
     struct history_job history;
     uint8_t notify[SESSION_ID_BYTES];
     bool has_row, tell;
+    bool unkept; /* it does not go to the history */
 };
 
 static struct history_job history_of(const struct end_row *r, struct lane *lane)
@@ -20,6 +21,7 @@ static struct history_job history_of(const struct end_row *r, struct lane *lane)
                                 .created_ms = r->created_ms,
                                 .started_ms = r->started_ms,
                                 .finished_ms = r->finished_ms,
+                                .lapse_ms = UINT64_MAX,
                                 .run = r->run,
                                 .failures = r->cause == CAUSE_FAILED,
                                 .losses = r->cause == CAUSE_LOST,
@@ -39,6 +41,9 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
     if (!job_spec_non_default_bits(spec))
         return 0;
     memcpy(x->notify, spec->notify, sizeof(x->notify));
+    x->history.lapse_ms = history_lapse_ms(spec, x->row->finished_ms);
+    /* The answer to a cancel shows the job, however briefly it is kept. */
+    x->unkept = spec->retain_for_ms == 0 && !x->row->by_hand;
     uint8_t *place = buf_reserve(&s->gather, spec_bound(spec));
     if (!place)
         return store_nomem(s);
@@ -50,13 +55,23 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
     return 0;
 }
 
+/* A job with retain_for has asked for its args. They only move from its row to the history, so they
+ * need no share of args_room. */
+static bool take_room_for_args(struct store *s, const struct ending *x, size_t bytes)
+{
+    if (x->history.lapse_ms != UINT64_MAX && s->options.speed_before_args)
+        return !s->refuse && bytes <= s->options.retain_bytes;
+    if (bytes > s->options.retain_args || bytes > s->args_room)
+        return false;
+    s->args_room -= bytes;
+    return true;
+}
+
 /* Appended right after the spec. */
 static int keep_args(struct store *s, struct ending *x, struct slice args)
 {
-    if (args.len > s->options.retain_args || args.len > s->args_room ||
-        x->row->state == JOB_STATE_COUNT)
+    if (x->row->state == JOB_STATE_COUNT || x->unkept || !take_room_for_args(s, x, args.len))
         return 0;
-    s->args_room -= args.len;
     x->history.args = slice_of(NULL, args.len);
     return buf_append(&s->gather, args.data, args.len) ? store_nomem(s) : 0;
 }
@@ -235,7 +250,7 @@ static int end_one(struct store *s, struct end_row *r)
         return 0;
     if (x.tell)
         error = tell(s, &x);
-    return error ? error : add_history(s, &x);
+    return error || x.unkept ? error : add_history(s, &x);
 }
 
 static int by_place(const void *a, const void *b)

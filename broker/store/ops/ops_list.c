@@ -384,16 +384,19 @@ static int list_history(struct listing *l, const struct stream *x)
         return 0;
     if (search->ended && history_newest_ms(l->s, &x->entry) + ROW_SPREAD_MS < search->since_ms)
         return 0;
+    int error = history_check_kept(l->s, &x->entry);
+    if (error)
+        return error == MUSTER_ENOTFOUND ? 0 : error;
     if (op->list.state != LIST_ANY || op->list.queue.len || op->list.kind.len || op->access ||
         search->within || search->ended || search->group.len || search->batch.len ||
         l->words.count) {
-        int error = history_peek(l->s, &x->entry, &job);
+        error = history_peek(l->s, &x->entry, &job);
         if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind, job.group) ||
             !job_batch_filter_matches(search->batch, job.batch) || !end_fits(op, job.finished_ms) ||
             !history_has_words(l, &job))
             return error;
     }
-    int error = place_for_view(l, &view);
+    error = place_for_view(l, &view);
     if (!error)
         error = history_view(l->s, &x->entry, l->page, view);
     l->op->list.count += !error;

@@ -64,6 +64,7 @@ struct asking {
     struct wanted *wanted; /* each id once, in ascending order */
     uint32_t count;
     struct cursor cursor;
+    bool after_order;
 };
 
 /* Finds a job by id in its row or in history. If it is in neither, it may be a plain job in a
@@ -77,8 +78,12 @@ static int find_kept(struct asking *a, uint64_t id, struct job_view *ret)
         return view_of_record(a->s, &r, a->page, ret);
     if (error != MUSTER_ENOTFOUND)
         return error;
-    if (history_find(a->s, id, &entry))
-        return history_view(a->s, &entry, a->page, ret);
+    if (history_find(a->s, id, &entry)) {
+        bool just_ordered = a->after_order && history_is_new(&a->s->history, &entry);
+        error = just_ordered ? 0 : history_check_kept(a->s, &entry);
+    }
+    if (error != MUSTER_ENOTFOUND)
+        return error ? error : history_view(a->s, &entry, a->page, ret);
     *ret = (struct job_view){.id = id};
     ret->error = id <= a->s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND;
     return MUSTER_ENOTFOUND;
@@ -203,7 +208,7 @@ static int add_steps(struct asking *a, struct job_view *view, struct slice whole
 int op_jobs(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct asking a = {.s = s, .page = page_new()};
+    struct asking a = {.s = s, .page = page_new(), .after_order = op->jobs.after_order};
     if (a.page)
         a.views = page_alloc(a.page, ((size_t)op->jobs.count + 1) * sizeof(*a.views));
     int error = a.views ? history_flush(s) : store_nomem(s);

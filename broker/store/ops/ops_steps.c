@@ -363,16 +363,12 @@ static int answer_signal_without_change(struct step_edit *x, const struct step *
 static int answer_signal_for_ended_job(struct step_edit *x, uint64_t hash)
 {
     struct store *s = x->s;
-    struct history_entry entry;
     struct history_peek job;
     struct step_list list;
-    int error = history_flush(s);
-    bool kept = !error && history_find(s, x->request->id, &entry);
-    if (kept)
-        error = history_peek(s, &entry, &job);
-    if (error)
+    int error = history_peek_id(s, x->request->id, &job);
+    if (error && error != MUSTER_ENOTFOUND)
         return error;
-    if (!kept || !may_access(x, job.queue))
+    if (error || !may_access(x, job.queue))
         return refuse_step_request(
             x, x->request->id <= s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND, NULL);
     error = steps_unpack(s, job.steps, 0, x->page, &list);

@@ -231,6 +231,7 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
                                 .args = args,
                                 .settled = op->submit.settled,
                                 .temporary = op->submit.temporary_keys,
+                                .until = op->submit.key_until,
                                 .only_asks = admitted != SUBMIT_NEW};
         error = key_claim(s, &c, &outcome, &id);
     }

@@ -3,7 +3,10 @@
  * Jobs do not know their idempotency keys. When someone cancels or deletes a job that has one, a
  * row in the same table (empty queue name, job's id) marks the key as free. Its `hash` is the
  * broker epoch from which this applies, once the runs from before that epoch are settled; 0:
- * immediately. */
+ * immediately.
+ *
+ * A key with idempotency_until is tied to its job instead. Nothing is written when that job ends:
+ * whether the key is held follows from where the job is. */
 #include "broker/store/inner.h"
 #include "broker/store/tables/value_hash.h"
 
@@ -59,10 +62,35 @@ static int has_expired(struct store *s, const struct key_record *r, bool *ret)
     return error && !*ret ? store_failed(s, error) : 0;
 }
 
+/* The row stays while its job can be looked up, even if the key is free. */
+static int tied_is_over(struct store *s, const struct key_record *r, bool *ret)
+{
+    struct record job;
+    struct history_entry entry;
+    int error = job_get(s, r->id, &job);
+    *ret = error == MUSTER_ENOTFOUND && !history_find(s, r->id, &entry);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
+static int tied_is_free(struct store *s, const struct key_record *r, bool *ret)
+{
+    struct record job;
+    struct history_peek ended;
+    int error = job_get(s, r->id, &job);
+    *ret = error == MUSTER_ENOTFOUND;
+    if (*ret && r->until == KEY_UNTIL_DELETED) {
+        error = history_peek_id(s, r->id, &ended);
+        *ret = error || ended.state != JOB_COMPLETED;
+    }
+    return error == MUSTER_ENOTFOUND ? 0 : error;
+}
+
 int key_is_over(struct store *s, struct slice key, const struct key_record *r, bool *ret)
 {
     struct key k;
     struct key_record freed;
+    if (r->until)
+        return tied_is_over(s, r, ret);
     int error = has_expired(s, r, ret);
     if (error || !*ret || slice_eq(key, key_freed(&k, r->id)))
         return error;
@@ -76,6 +104,8 @@ static int is_free(struct store *s, const struct key_record *r, bool settled, bo
 {
     struct key k;
     struct key_record freed;
+    if (r->until)
+        return tied_is_free(s, r, ret);
     int error = get(s, key_freed(&k, r->id), &freed);
     if (error == MUSTER_ENOTFOUND)
         return has_expired(s, r, ret);
@@ -102,6 +132,13 @@ static uint64_t body_hash(const struct claim *c)
     return hash_bytes(slice_of(bytes, sizeof(bytes)));
 }
 
+static int put_tied(struct store *s, struct slice key, const struct claim *c)
+{
+    int error = format_need(s, STORE_FORMAT_LIFETIME);
+    return error ? error : put(s, key, &(struct key_record){.id = c->id, .until = c->until});
+}
+
+/* A key that is held follows the rules of the submit that took it, whatever this one asks for. */
 int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint64_t *ret_id)
 {
     struct key k;
@@ -113,6 +150,11 @@ int key_claim(struct store *s, const struct claim *c, uint8_t *ret_outcome, uint
         error = is_free(s, &r, c->settled, &free);
     if (error && error != MUSTER_ENOTFOUND)
         return error;
+    if (free ? c->until : r.until) { /* kind and args do not matter */
+        *ret_outcome = free ? SUBMIT_NEW : SUBMIT_DUPLICATE;
+        *ret_id = free ? c->id : r.id;
+        return free && !c->only_asks ? put_tied(s, key, c) : 0;
+    }
     struct key_record own = {.id = c->id, .hash = body_hash(c), .created_ms = created_ms(s, c)};
     bool same_bytes = !free && r.hash == own.hash;
     if (!same_bytes && value_hash(c->args, hash_bytes(c->kind), &own.value_hash))

@@ -17,6 +17,8 @@
 #define BUF_MAX     (256u << 20)
 #define TURNOVER_MS 60000
 #define TRIM_ROWS   64  /* deleted in one commit, besides as many as it writes */
+#define SWEEP_ROWS  4   /* read in one commit, besides twice as many as it writes */
+#define SWEEP_LOOKS 256 /* rows without a lapsed job that one commit passes */
 #define PLAIN_MAX   192 /* bytes of a job without its texts and values: at most */
 #define PLAIN_USUAL 64
 
@@ -65,6 +67,31 @@ uint32_t history_row_bytes(struct store *s, uint64_t id)
     return history_find(s, id, &entry) ? info_of(&s->history, entry.row)->bytes : 0;
 }
 
+bool history_is_new(const struct history *h, const struct history_entry *entry)
+{
+    return !history_row_gone(entry->row, (uint32_t)h->next_committed);
+}
+
+int history_check_kept(struct store *s, const struct history_entry *entry)
+{
+    struct history_peek job;
+    if (info_of(&s->history, entry->row)->lapse_ms > s->now_ms)
+        return 0;
+    int error = history_peek(s, entry, &job);
+    return !error && job.lapse_ms <= s->now_ms ? MUSTER_ENOTFOUND : error;
+}
+
+int history_peek_id(struct store *s, uint64_t id, struct history_peek *ret)
+{
+    struct history_entry entry;
+    if (!history_find(s, id, &entry))
+        return MUSTER_ENOTFOUND;
+    int error = entry.row == (uint32_t)s->history.next ? history_flush(s) : 0;
+    if (!error)
+        error = history_peek(s, &entry, ret);
+    return !error && ret->lapse_ms <= s->now_ms ? MUSTER_ENOTFOUND : error;
+}
+
 /* Makes space in the ring for all rows before `end`. */
 static int reserve_infos(struct store *s, uint64_t end)
 {
@@ -95,7 +122,10 @@ int history_know_row(struct store *s, uint64_t number, uint64_t newest_ms, uint3
     if (error)
         return error;
     *info_of(h, number) =
-        (struct history_row){.newest_ms = newest_ms, .jobs = jobs, .bytes = bytes};
+        (struct history_row){.newest_ms = newest_ms,
+                             .lapse_ms = s->format < STORE_FORMAT_LIFETIME ? UINT64_MAX : 0,
+                             .jobs = jobs,
+                             .bytes = bytes};
     h->next = h->next_committed = number + 1;
     h->jobs = h->jobs_new = h->jobs + jobs;
     h->bytes = h->bytes_new = h->bytes + bytes;
@@ -225,6 +255,8 @@ int history_add(struct store *s, const struct history_job *job)
         error = remember(s, job->id);
     if (error)
         return error;
+    if (!h->ids.len || job->lapse_ms < h->lapse_ms)
+        h->lapse_ms = job->lapse_ms;
     if (!h->ids.len)
         h->base_ms = s->now_ms;
     uint8_t *place = buf_reserve(&h->jobs_packed, bound);
@@ -273,8 +305,10 @@ int history_flush(struct store *s)
     error = row_put(s, &e, TABLE_HISTORY, key_u64(&k, h->next), PUT_NEW);
     if (error)
         return error;
-    *info_of(h, h->next) = (struct history_row){
-        .newest_ms = h->base_ms, .jobs = jobs, .bytes = (uint32_t)s->scratch.len};
+    *info_of(h, h->next) = (struct history_row){.newest_ms = h->base_ms,
+                                                .lapse_ms = h->lapse_ms,
+                                                .jobs = jobs,
+                                                .bytes = (uint32_t)s->scratch.len};
     h->jobs_new += jobs;
     h->bytes_new += s->scratch.len;
     h->next++;
@@ -282,16 +316,13 @@ int history_flush(struct store *s)
     return 0;
 }
 
-/* Writes a row again. `erased` is the ID of the job that it no longer has, or 0. */
-static int rewrite(struct store *s, const struct enc *e, uint64_t row, uint64_t erased)
+/* Counts a row that has just been written again. `erased` is the ID of a job that it no longer has,
+ * or 0. */
+static int note_edit(struct store *s, uint64_t row, uint64_t erased)
 {
     struct history *h = &s->history;
     struct history_row *info = info_of(h, row);
     const struct edit edit = {.row = row, .erased = erased, .before = *info};
-    struct key k;
-    int error = row_put(s, e, TABLE_HISTORY, key_u64(&k, row), PUT_SET);
-    if (error)
-        return error;
     if (buf_append(&h->edits, &edit, sizeof edit))
         return store_nomem(s);
     h->bytes_new = h->bytes_new - info->bytes + s->scratch.len;
@@ -299,6 +330,13 @@ static int rewrite(struct store *s, const struct enc *e, uint64_t row, uint64_t 
     info->bytes = (uint32_t)s->scratch.len;
     info->jobs -= erased != 0;
     return 0;
+}
+
+static int rewrite(struct store *s, const struct enc *e, uint64_t row, uint64_t erased)
+{
+    struct key k;
+    int error = row_put(s, e, TABLE_HISTORY, key_u64(&k, row), PUT_SET);
+    return error ? error : note_edit(s, row, erased);
 }
 
 int history_erase(struct store *s, const struct history_entry *entry)
@@ -346,6 +384,43 @@ int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log
     attempt_encode(&e, &last.attempt);
     enc_raw(&e, last.after);
     return rewrite(s, &e, last.number, 0);
+}
+
+static int sweep_row(struct store *s, uint64_t row)
+{
+    struct history *h = &s->history;
+    struct enc e;
+    uint64_t lapse_ms;
+    int error = history_encode_unlapsed(s, row, &e, &lapse_ms);
+    struct slice lapsed = buf_slice(&s->gather);
+    if (!error && lapsed.len)
+        error = rewrite(s, &e, row, 0);
+    for (size_t i = 0; !error && i < lapsed.len / sizeof(uint64_t); i++) {
+        error = note_edit(s, row, slice_u64_at(lapsed, i));
+        history_index_move(&h->index, slice_u64_at(lapsed, i), (uint32_t)h->first - 1);
+    }
+    if (!error)
+        info_of(h, row)->lapse_ms = lapse_ms;
+    return error;
+}
+
+int history_sweep(struct store *s)
+{
+    struct history *h = &s->history;
+    uint64_t reads = SWEEP_ROWS + 2 * (h->next - h->next_committed);
+    int error = 0;
+    if (s->format < STORE_FORMAT_LIFETIME)
+        return 0;
+    if (h->sweep_at < h->first_new || h->sweep_at >= h->next_committed)
+        h->sweep_at = h->first_new;
+    uint64_t end = h->sweep_at + SWEEP_LOOKS + reads;
+    for (; !error && reads && h->sweep_at < end && h->sweep_at < h->next_committed; h->sweep_at++) {
+        if (info_of(h, h->sweep_at)->lapse_ms > s->now_ms)
+            continue;
+        error = sweep_row(s, h->sweep_at);
+        reads--;
+    }
+    return error;
 }
 
 static int drop_oldest(struct store *s)

@@ -1,7 +1,10 @@
 /* history.h: finished jobs, packed into rows of many jobs, with an index of their ids in memory.
  *
  * A row contains the ids, offsets, each name that its jobs use, and the jobs. Rows are numbered in
- * the order in which they are written, and trimmed as a whole, oldest first. */
+ * the order in which they are written, and trimmed as a whole, oldest first.
+ *
+ * A job *lapses* when its retain_for is over. From then on readers skip it, until history_sweep()
+ * takes it out of its row. */
 #ifndef BROKER_STORE_TABLES_HISTORY_H
 #define BROKER_STORE_TABLES_HISTORY_H
 
@@ -25,6 +28,7 @@ struct history_name {
 /* A finished job to be added. */
 struct history_job {
     uint64_t id, created_ms, started_ms, finished_ms;
+    uint64_t lapse_ms; /* as history_lapse_ms() */
     uint32_t run, failures, losses, attempts;
     uint8_t priority, state;
     struct lane *lane;
@@ -46,6 +50,7 @@ struct history_last {
 
 struct history_row { /* for trimming */
     uint64_t newest_ms;
+    uint64_t lapse_ms; /* none of its jobs lapses before; 0 until a loaded row has been swept */
     uint32_t jobs, bytes;
 };
 
@@ -56,6 +61,7 @@ struct history {
     size_t info_cap;
     uint64_t jobs, bytes;
     uint64_t turned_ms; /* when a row that was less than a minute old was last trimmed */
+    uint64_t sweep_at;  /* the row with which history_sweep() continues */
     struct history_index index;
 
     /* for the current transaction */
@@ -66,7 +72,7 @@ struct history {
     bool pending_sorted;
 
     /* the row being packed */
-    uint64_t base_ms;
+    uint64_t base_ms, lapse_ms;
     struct buf ids, offsets, names, jobs_packed;
     struct buf edits; /* of rows by this transaction, to undo them */
     uint32_t name_count;
@@ -78,6 +84,12 @@ struct history {
 
     uint64_t checked[HISTORY_CHECKED]; /* rows whose checksum this transaction has verified */
 };
+
+/* When a job lapses; UINT64_MAX: never. */
+static inline uint64_t history_lapse_ms(const struct job_spec *spec, uint64_t finished_ms)
+{
+    return spec->retain_for_ms == RETAIN_FOR_UNSET ? UINT64_MAX : finished_ms + spec->retain_for_ms;
+}
 
 void history_init(struct history *h);
 void history_fini(struct history *h);
@@ -97,11 +109,17 @@ int history_erase(struct store *s, const struct history_entry *entry) MUSTER_MUS
 /* Begins a record with the job's row, whose number is *ret_number, but without that job. */
 int history_encode_without(struct store *s, const struct history_entry *entry, struct enc *ret,
                            uint64_t *ret_number) MUSTER_MUSTCHECK;
+/* Leaves the IDs of a row's lapsed jobs in s->gather. If there are any, begins a record with the
+ * row without them. *ret_lapse_ms is when the first of the others lapses. */
+int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
+                            uint64_t *ret_lapse_ms) MUSTER_MUSTCHECK;
 /* MUSTER_ENOTFOUND: the job shares its row, or only the times of its last attempt are recorded. */
 int history_last(struct store *s, const struct history_entry *entry,
                  struct history_last *ret) MUSTER_MUSTCHECK;
 /* Writes the row being packed. Call before reading, and at the end of the transaction. */
 int history_flush(struct store *s) MUSTER_MUSTCHECK;
+/* Removes lapsed jobs from a few more rows than this transaction has added. */
+int history_sweep(struct store *s) MUSTER_MUSTCHECK;
 /* Deletes the oldest rows that exceed the limits of age, count or size, but only a limited number
  * more per call than this transaction has added. */
 int history_trim(struct store *s) MUSTER_MUSTCHECK;
@@ -115,7 +133,7 @@ int history_committing(struct store *s) MUSTER_MUSTCHECK;
 void history_committed(struct store *s);
 void history_aborted(struct store *s);
 
-/* Whether a job is in the history. Call history_flush() first. */
+/* Whether a job is in the history, even if it has lapsed. Call history_flush() first. */
 bool history_find(struct store *s, uint64_t id, struct history_entry *ret);
 /* Finds the entry with the lowest id > after; false if there is none. */
 bool history_after(struct store *s, uint64_t after, struct history_entry *ret);
@@ -132,12 +150,18 @@ int history_view(struct store *s, const struct history_entry *entry, struct page
 /* The values that filters need; slices are valid until the next write. */
 struct history_peek {
     uint8_t state;
-    uint64_t finished_ms;
+    uint64_t finished_ms, lapse_ms;
     struct slice queue, kind, args, result, code, message, meta, group, batch, schedule, worker;
     struct slice steps; /* for steps_unpack() */
 };
 int history_peek(struct store *s, const struct history_entry *entry,
                  struct history_peek *ret) MUSTER_MUSTCHECK;
+/* The same by ID. MUSTER_ENOTFOUND: the job is not there, or has lapsed. */
+int history_peek_id(struct store *s, uint64_t id, struct history_peek *ret) MUSTER_MUSTCHECK;
+/* MUSTER_ENOTFOUND: the job has lapsed. */
+int history_check_kept(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
+/* Whether this transaction has added the job. */
+bool history_is_new(const struct history *h, const struct history_entry *entry);
 /* The size of the row that has the job; 0: none. */
 uint32_t history_row_bytes(struct store *s, uint64_t id);
 /* When the newest job of its row ended. */

@@ -177,6 +177,15 @@ bool history_before(struct store *s, uint64_t before, struct history_entry *ret)
     return true;
 }
 
+static struct job_spec spec_of(const struct history_job *j)
+{
+    struct dec d = dec_of(j->spec);
+    struct job_spec spec = job_spec_default;
+    if (j->spec.len)
+        spec_decode(&d, &spec);
+    return spec;
+}
+
 int history_peek(struct store *s, const struct history_entry *entry, struct history_peek *ret)
 {
     struct packed_row row;
@@ -185,12 +194,10 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
     int error = job_open(s, entry, &row, &p);
     if (error)
         return error;
-    struct dec d = dec_of(j->spec);
-    struct job_spec spec = {0};
-    if (j->spec.len)
-        spec_decode(&d, &spec);
+    const struct job_spec spec = spec_of(j);
     *ret = (struct history_peek){.state = j->state,
                                  .finished_ms = j->finished_ms,
+                                 .lapse_ms = history_lapse_ms(&spec, j->finished_ms),
                                  .queue = name_at(&row, p.queue),
                                  .kind = name_at(&row, p.kind),
                                  .args = j->args,
@@ -227,6 +234,11 @@ int history_last(struct store *s, const struct history_entry *entry, struct hist
     return 0;
 }
 
+static size_t row_bytes(const struct packed_row *row)
+{
+    return HISTORY_ROW_HEAD + row->ids.len + row->offsets.len + row->names.len + row->jobs.len;
+}
+
 int history_encode_without(struct store *s, const struct history_entry *entry, struct enc *ret,
                            uint64_t *ret_number)
 {
@@ -234,9 +246,7 @@ int history_encode_without(struct store *s, const struct history_entry *entry, s
     struct packed_job p;
     int error = job_open(s, entry, &row, &p);
     if (!error)
-        error = row_begin(
-            s, HISTORY_ROW_HEAD + row.ids.len + row.offsets.len + row.names.len + row.jobs.len,
-            ret);
+        error = row_begin(s, row_bytes(&row), ret);
     if (error)
         return error;
     size_t begin = (size_t)(p.packed.data - row.jobs.data), end = begin + p.packed.len;
@@ -255,6 +265,67 @@ int history_encode_without(struct store *s, const struct history_entry *entry, s
     enc_raw(ret, slice_of(row.jobs.data, begin));
     enc_raw(ret, slice_of(row.jobs.data + end, row.jobs.len - end));
     return 0;
+}
+
+/* Appends the IDs of the row's lapsed jobs to s->gather. */
+static int find_lapsed(struct store *s, uint64_t number, const struct packed_row *row,
+                       uint64_t *ret_lapse_ms)
+{
+    struct key k;
+    struct packed_job p;
+    *ret_lapse_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < row->count; i++) {
+        if (!job_parse(row, i, &p))
+            return store_damaged(s, TABLE_HISTORY, key_u64(&k, number));
+        const struct job_spec spec = spec_of(&p.job);
+        uint64_t lapse_ms = history_lapse_ms(&spec, p.job.finished_ms);
+        if (lapse_ms <= s->now_ms && buf_u64(&s->gather, p.job.id))
+            return store_nomem(s);
+        if (lapse_ms > s->now_ms && lapse_ms < *ret_lapse_ms)
+            *ret_lapse_ms = lapse_ms;
+    }
+    return 0;
+}
+
+/* Copies a row whose jobs can all be parsed, except for `omitted`: IDs in the order of the row. */
+static void encode_row_omitting(struct enc *e, const struct packed_row *row, struct slice omitted)
+{
+    size_t count = row->count - omitted.len / sizeof(uint64_t);
+    enc_u32(e, (uint32_t)count);
+    enc_u32(e, (uint32_t)row->names.len);
+    enc_u64(e, row->base_ms);
+    enc_u64(e, row->newest_ms);
+    struct enc ids = *e, offsets = {ids.at + count * sizeof(uint64_t)};
+    e->at = offsets.at + count * sizeof(uint32_t);
+    enc_raw(e, row->names);
+    const uint8_t *jobs = e->at;
+    for (uint32_t i = 0; i < row->count; i++) {
+        struct packed_job p;
+        (void)job_parse(row, i, &p);
+        if (omitted.len && slice_u64_at(omitted, 0) == p.job.id) {
+            slice_skip(&omitted, sizeof(uint64_t));
+            continue;
+        }
+        enc_u64(&ids, p.job.id);
+        enc_u32(&offsets, (uint32_t)(e->at - jobs));
+        enc_raw(e, p.packed);
+    }
+}
+
+int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
+                            uint64_t *ret_lapse_ms)
+{
+    struct packed_row row;
+    buf_reset(&s->gather);
+    int error = row_open(s, number, &row);
+    if (!error)
+        error = find_lapsed(s, number, &row, ret_lapse_ms);
+    if (error || !s->gather.len)
+        return error;
+    error = row_begin(s, row_bytes(&row), ret);
+    if (!error)
+        encode_row_omitting(ret, &row, buf_slice(&s->gather));
+    return error;
 }
 
 static void copy_attempt(struct page *page, const struct attempt *from, struct attempt *to)
@@ -321,7 +392,7 @@ int history_view(struct store *s, const struct history_entry *entry, struct page
     *ret = (struct job_view){.id = j->id,
                              .started_ms = j->started_ms,
                              .finished_ms = j->finished_ms,
-                             .spec = job_spec_default};
+                             .spec = spec_of(j)};
     ret->head = (struct job_head){.id = j->id,
                                   .seq = j->id,
                                   .created_ms = j->created_ms,
@@ -331,9 +402,6 @@ int history_view(struct store *s, const struct history_entry *entry, struct page
                                   .attempts = j->attempts,
                                   .priority = j->priority,
                                   .state = j->state};
-    struct dec d = dec_of(j->spec);
-    if (j->spec.len)
-        spec_decode(&d, &ret->spec);
     page_spec(page, &ret->spec);
     ret->queue = page_copy(page, name_at(&row, p.queue));
     ret->kind = page_copy(page, name_at(&row, p.kind));

@@ -137,7 +137,6 @@ int ledger_sweep(struct store *s)
 static int read_run(struct store *s, const struct ledger_row *row, struct job_head *ret)
 {
     struct record r;
-    struct history_entry entry;
     struct history_peek ended;
     *ret = (struct job_head){0};
     int error = row->verdict == VERDICT_FIRED ? job_get(s, row->job, &r) : MUSTER_ENOTFOUND;
@@ -145,12 +144,11 @@ static int read_run(struct store *s, const struct ledger_row *row, struct job_he
         *ret = r.head;
     if (error != MUSTER_ENOTFOUND)
         return error;
-    if (row->verdict != VERDICT_FIRED || !history_find(s, row->job, &entry))
-        return 0;
-    error = history_peek(s, &entry, &ended);
+    if (row->verdict == VERDICT_FIRED)
+        error = history_peek_id(s, row->job, &ended);
     if (!error)
         *ret = (struct job_head){.id = row->job, .state = ended.state};
-    return error;
+    return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 static int read_back(struct store *s, struct op *op, struct cursor *c)

@@ -17,7 +17,7 @@
 #define HEAD_BITS  9
 #define HEAD_BOUND 128
 
-#define SPEC_BOUND 224
+#define SPEC_BOUND 240
 
 static const uint32_t spec_bits = 0
 #define SPEC_NUMBER(bit, type, member, usual) | 1u << (bit)
@@ -36,7 +36,8 @@ size_t spec_bound(const struct job_spec *spec)
 uint64_t spec_format(const struct job_spec *spec)
 {
     uint64_t bits = job_spec_non_default_bits(spec);
-    return bits >> 28   ? STORE_FORMAT_SAGAS
+    return bits >> 29   ? STORE_FORMAT_LIFETIME
+           : bits >> 28 ? STORE_FORMAT_SAGAS
            : bits >> 26 ? STORE_FORMAT_FAILURES
            : bits >> 14 ? STORE_FORMAT_FLOW
            : bits >> 11 ? STORE_FORMAT_LONG_WORK
@@ -335,8 +336,10 @@ void key_encode(struct enc *e, const struct key_record *r)
     enc_u64(e, r->id);
     enc_u64(e, r->hash);
     enc_var(e, r->created_ms);
-    if (r->value_hash)
+    if (r->value_hash || r->until)
         enc_u64(e, r->value_hash);
+    if (r->until)
+        enc_var(e, r->until);
 }
 
 bool key_decode(struct dec *d, struct key_record *ret)
@@ -345,6 +348,7 @@ bool key_decode(struct dec *d, struct key_record *ret)
     ret->hash = dec_u64(d);
     ret->created_ms = dec_var(d);
     ret->value_hash = d->at != d->end ? dec_u64(d) : 0;
+    ret->until = d->at != d->end ? (uint8_t)dec_upto(d, KEY_UNTIL_DELETED) : KEY_UNTIL_AGED;
     return !d->bad;
 }
 

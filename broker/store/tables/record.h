@@ -27,6 +27,7 @@
 #define STORE_FORMAT_FAILURES    8  /* on_failure and discard_failed */
 #define STORE_FORMAT_STEPS       9  /* durable steps */
 #define STORE_FORMAT_SAGAS       10 /* waits that name their signals; handle_cancelled */
+#define STORE_FORMAT_LIFETIME    10 /* idempotency_until and retain_for */
 
 /* The first byte of a READY or JOB record. */
 enum row_kind {
@@ -58,6 +59,7 @@ struct key_record {
     uint64_t created_ms; /* backdated for a temporary key (claim.c) */
     /* of kind and the value of the args; 0: none. Older programs ignore it, and write none. */
     uint64_t value_hash;
+    uint8_t until; /* enum key_until; a key that is tied to its job needs only `id` */
 };
 
 struct parked_record {

@@ -191,11 +191,11 @@ MUSTER_API int muster_job_new(const char *kind, muster_job_t **ret_job);
 /* Sets an option: "queue", "priority", "delay", "at", "max_attempts", "backoff", "run_timeout",
  * "expires_in", "idempotency_key", "meta", "stall", "total_timeout", "traceparent", "group_key",
  * "ordered", "skip_parked", "unique_key", "unique_until", "debounce", "debounce_max", "on_failure",
- * "discard_failed" or "handle_cancelled". Values are written as on the command line: "5", "1h30m",
- * "exponential:2s:1h"; a flag is "true" or "false". "none" selects muster's own value instead of
- * the broker's default for the kind or queue; for options that are names or texts, it is an
- * ordinary text. On MUSTER_EINVAL and MUSTER_ETOOBIG the option is unchanged, and `why` (unless
- * why_bytes is 0) says what is wrong. */
+ * "discard_failed", "handle_cancelled", "idempotency_until" or "retain_for". Values are written as
+ * on the command line: "5", "1h30m", "exponential:2s:1h"; a flag is "true" or "false". "none"
+ * selects muster's own value instead of the broker's default for the kind or queue; for options
+ * that are names or texts, it is an ordinary text. On MUSTER_EINVAL and MUSTER_ETOOBIG the option
+ * is unchanged, and `why` (unless why_bytes is 0) says what is wrong. */
 MUSTER_API int muster_job_set(muster_job_t *job, const char *name, const char *value, char *why,
                               size_t why_bytes);
 /* Sets the args, a msgpack value; an empty map by default. On MUSTER_EINVAL, MUSTER_ETOOBIG and

@@ -323,8 +323,8 @@ void web_delete_finished(struct request *r)
 static void write_export_line(struct slice job, struct buf *map, struct buf *out)
 {
     static const char *const keys[] = {
-        "priority", "max_attempts", "backoff",    "run_timeout",    "total_timeout",
-        "stall",    "meta",         "on_failure", "discard_failed", "handle_cancelled"};
+        "priority", "max_attempts", "backoff",        "run_timeout",      "total_timeout", "stall",
+        "meta",     "on_failure",   "discard_failed", "handle_cancelled", "retain_for"};
     struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
     struct map_writer line = wire_map_begin(map);

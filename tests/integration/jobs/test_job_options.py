@@ -113,7 +113,7 @@ class JobOptions(Case):
         text = (wire.SOURCE / "proto/model/job_options.def").read_text()
         self.assertEqual(len(wire.JOB_OPTIONS), len(re.findall("^JOB_OPTION", text, re.M)))
         for key, flag, kind, member, place in wire.JOB_OPTIONS:
-            if kind == "KEY" or key in FLOW:
+            if kind.startswith("KEY") or key in FLOW:
                 continue  # No job shows a key; see test_duplicates.py. Class Flow tests the others.
             option = {"key": key, "words": sample_flag_args(flag, kind), "kind": kind,
                       "member": member}
@@ -179,6 +179,8 @@ class Flow(WebCase):
     def test_wrong_ones_are_refused(self):
         unique = {"unique_key": "a", "debounce": "5s"}
         for options, words in (
+                ({"idempotency_until": "ended"}, "{idempotency_until} needs {idempotency_key}"),
+                ({"idempotency_until": "started"}, "{idempotency_until}: must be ended or deleted"),
                 ({"ordered": True}, "{ordered} needs {group_key}"),
                 ({"group_key": "g", "skip_parked": True}, "{skip_parked} needs {ordered}"),
                 ({"unique_until": "ended"}, "{unique_until} needs {unique_key}"),
@@ -217,6 +219,7 @@ class Flow(WebCase):
                                ({"after": ["a", 1]}, "after: not an array of strings"),
                                ({"after": ["a,b"]}, '"a,b" is not a name'),
                                ({"after": ["a" * 128] * 40}, "more than 32 batches"),
+                               ({"idempotency_until": "ended"}, "needs idempotency_key"),
                                ({"after": [], "expect": 2}, "expect needs after"),
                                ({"ordered": True}, "ordered needs group_key")):
             for way in self.submit_by_line, self.submit_by_post, self.submit_by_bulk:
@@ -235,6 +238,10 @@ class Flow(WebCase):
                     shown = self.get(f"/v1/jobs/{job}")
                     self.assertEqual({name: shown[name] for name in options}, options)
                     self.assertEqual(way(options), job)
+            tied = {"idempotency_key": key, "idempotency_until": "ended", "retain_for": "0s"}
+            job = way(tied)
+            self.assertEqual(self.show(job)["retain_for"], "0ms")
+            self.assertEqual(self.submit("other-kind", "--idempotency-key", key), job)
         job = self.submit("k", "--unique=b")
         self.assertEqual(self.muster("submit", "k", "--unique=b").err, f"{job} duplicate: ready\n")
 

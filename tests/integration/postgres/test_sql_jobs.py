@@ -161,7 +161,7 @@ class Arguments(FromSql):
     def test_each_is_as_by_flag(self):
         self.cluster.start_broker()
         for key, flag, kind, *_ in wire.JOB_OPTIONS:
-            if kind == "KEY" or key in FLOW:
+            if kind.startswith("KEY") or key in FLOW:
                 continue  # test_sql_groups.py tests these options.
             with self.subTest(key):
                 text = SAMPLES[kind][0]

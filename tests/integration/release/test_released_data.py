@@ -225,10 +225,13 @@ class Format8(Format7):
 
 
 class Format10(Case):
-    """The fourth release would ignore handle_cancelled, so it must never get the option."""
+    """The fourth release does not know these options, so it must never get them."""
 
     broker_first = False
-    COMMANDS = ("submit", "k"), ("defaults", "set", "--kind=k")
+    FLAGS = "--handle-cancelled", "--retain-for=0s"
+    COMMANDS = (("submit", "k", "--idempotency-key=k", "--idempotency-until=ended"),
+                *(("submit", "k", flag) for flag in FLAGS),
+                *(("defaults", "set", "--kind=k", flag) for flag in FLAGS))
 
     def make_cluster(self) -> Mixed:
         return Mixed(FOURTH)
@@ -236,16 +239,17 @@ class Format10(Case):
     def test_requests_are_refused(self) -> None:
         self.cluster.old = frozenset(["musterd"])
         self.cluster.start_broker()
-        for command in *self.COMMANDS, ("schedule", "put", "s", "--every=1h", "--kind=k"):
-            self.assertIn("too old", self.cluster.muster(*command, "--handle-cancelled").err)
+        schedule = "schedule", "put", "s", "--every=1h", "--kind=k"
+        for command in *self.COMMANDS, *((*schedule, flag) for flag in self.FLAGS):
+            self.assertIn("too old", self.cluster.muster(*command).err)
         self.assertEqual(self.json("list") + self.json("schedule", "list"), [])
 
     def test_data_is_refused(self) -> None:
         cluster = self.cluster
-        for command in self.COMMANDS:
-            cluster.old, cluster.data = NEW, cluster.folder / command[0]
+        for number, command in enumerate(self.COMMANDS):
+            cluster.old, cluster.data = NEW, cluster.folder / f"data{number}"
             cluster.start_broker()
-            self.muster(*command, "--handle-cancelled")
+            self.muster(*command)
             self.assertEqual(cluster.broker.stop(), 0)
             cluster.old = OLD
             fourth = cluster.start("musterd", cluster.broker_command())

@@ -441,6 +441,7 @@ static void test_each_option_parts_batches(void **state)
         [JOB_OPTION_IS_TIME] = {"none", NULL},
         [JOB_OPTION_IS_FLAG] = {"true", "false"},
         [JOB_OPTION_IS_UNTIL] = {"ended", "started"},
+        [JOB_OPTION_IS_KEY_UNTIL] = {"ended", "deleted"},
         [JOB_OPTION_IS_BACKOFF] = {"fixed:3s", "none"},
         [JOB_OPTION_IS_RUN_IF] = {"ended", "failed"},
         [JOB_OPTION_IS_BATCH] = {"a", "b"},

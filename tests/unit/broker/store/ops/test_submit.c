@@ -37,6 +37,7 @@ static void options_of_a_job_come_back(void **state)
     fx_lane(fx, 1, "default", "mail");
     struct op *op = fx_submit(fx, 1, 2, "");
     *op->submit.spec = (struct job_spec){.max_attempts = 3,
+                                         .retain_for_ms = RETAIN_FOR_UNSET,
                                          .run_timeout_ms = RUN_TIMEOUT_MAX_MS,
                                          .backoff = {BACKOFF_LINEAR, 7, 1000, 60000},
                                          .expires_ms = UINT64_MAX,

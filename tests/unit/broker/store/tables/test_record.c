@@ -54,6 +54,7 @@ static void format_1_stays(void **state)
     full.flags = JOB_HAS_ROW | JOB_NOTIFY;
     full.state = JOB_SCHEDULED;
     struct job_spec special = {.max_attempts = 7,
+                               .retain_for_ms = RETAIN_FOR_UNSET,
                                .run_timeout_ms = 1000,
                                .backoff = {BACKOFF_FIXED, 0, 30000, 30000},
                                .expires_ms = 1800000000000,
