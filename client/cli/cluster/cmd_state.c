@@ -118,7 +118,8 @@ static int run_stats(struct cli *cli, const void *values, char **args, int count
     return status;
 }
 
-static int set_paused(struct cli *cli, const char *command, const char *queue, bool paused)
+static int set_paused(struct cli *cli, const char *command, const char *queue, bool paused,
+                      bool create)
 {
     char meant[QUEUE_MEANT_BYTES];
     muster_reply_t *reply;
@@ -127,7 +128,9 @@ static int set_paused(struct cli *cli, const char *command, const char *queue, b
     int status = cli_open(cli);
     if (status)
         return status;
-    int error = muster_pause(cli->client, queue, paused, cli_timeout_ms(cli), &reply);
+    struct ask everywhere = ask_pause_rest(queue, 0);
+    int error = create ? question_ask(cli->client, &everywhere, cli_timeout_ms(cli), &reply)
+                       : muster_pause(cli->client, queue, paused, cli_timeout_ms(cli), &reply);
     if (error == MUSTER_ENOTFOUND && queue_is_missing(cli, queue, meant))
         status = cli_error(cli, error,
                            "there is no queue %s%s; a queue is created when its first job is "
@@ -145,16 +148,16 @@ static int set_paused(struct cli *cli, const char *command, const char *queue, b
 
 static int run_pause(struct cli *cli, const void *values, char **args, int count)
 {
-    (void)values;
+    const bool *create = values;
     (void)count;
-    return set_paused(cli, "pause", args[0], true);
+    return set_paused(cli, "pause", args[0], true, *create);
 }
 
 static int run_resume(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
     (void)count;
-    return set_paused(cli, "resume", args[0], false);
+    return set_paused(cli, "resume", args[0], false, false);
 }
 
 static int run_delete(struct cli *cli, const void *values, char **args, int count)
@@ -211,7 +214,13 @@ const struct cli_command cmd_stats = {
         "docs/operations.md says which of them to watch. To follow them, use muster monitor\n"
         "broker.stats. disk_free_bytes is about the broker's own disk, not PostgreSQL's.",
 };
+static const struct option_row pause_rows[] = {
+    {"create", OPTION_FLAG, NULL, "also if the queue has never had a job", 0, 0, 0},
+    {0},
+};
 const struct cli_command cmd_pause = {
+    .rows = pause_rows,
+    .values_size = sizeof(bool),
     .min_args = 1,
     .max_args = 1,
     .run = run_pause,

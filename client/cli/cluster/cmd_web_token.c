@@ -11,7 +11,7 @@
 
 struct token_values {
     const char *role, *queues, *schedules, *file;
-    bool manage;
+    bool manage_schedules, manage_queues;
 };
 
 static const struct option_row rows[] = {
@@ -23,7 +23,10 @@ static const struct option_row rows[] = {
     {"schedule", OPTION_TEXT, "PATTERNS", "schedules it may use, and nothing else",
      offsetof(struct token_values, schedules), 0, 0},
     {"manage-schedules", OPTION_FLAG, NULL, "with the role submit: it may put and delete schedules",
-     offsetof(struct token_values, manage), 0, 0},
+     offsetof(struct token_values, manage_schedules), 0, 0},
+    {"manage-queues", OPTION_FLAG, NULL,
+     "with the role submit: it may pause and limit queues, retry and delete jobs",
+     offsetof(struct token_values, manage_queues), 0, 0},
     {"tokens", OPTION_TEXT, "FILE", "the file that muster web reads; created if missing",
      offsetof(struct token_values, file), 0, 0},
     {0},
@@ -50,9 +53,11 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
         status = patterns_option_parse(cli, COMMAND, "schedule", v->schedules, &schedules);
     if (status)
         return status;
-    if (v->manage && (role == WEB_ROLE_READ || v->schedules))
-        return cli_usage(cli, COMMAND, "--manage-schedules needs --role submit, and no --schedule");
-    token.manages_schedules = v->manage;
+    if ((v->manage_schedules || v->manage_queues) && (role == WEB_ROLE_READ || v->schedules))
+        return cli_usage(cli, COMMAND, "--manage-%s needs --role submit, and no --schedule",
+                         v->manage_schedules ? "schedules" : "queues");
+    token.manages_schedules = v->manage_schedules;
+    token.manages_queues = v->manage_queues;
     (void)snprintf(token.name, sizeof token.name, "%s", args[0]);
     token.role = (enum web_role)role;
     token.queues = (struct access){.patterns = queues.each, .count = queues.count};

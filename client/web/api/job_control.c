@@ -35,15 +35,21 @@ static void answer_job_or_conflict(struct request *r, int error, muster_reply_t 
 
 static void on_cancel_reply(struct request *r, int error, muster_reply_t *reply)
 {
-    answer_job_or_conflict(r, error, reply, 1u << JOB_CANCELLED, "there is nothing to cancel");
+    bool unfinished = field_job_state(field_first_entry(reply)) <= JOB_RUNNING;
+    answer_job_or_conflict(r, error, reply, 1u << JOB_CANCELLED,
+                           unfinished
+                               ? "a worker has it, or may have; cancel it without unless_running"
+                               : "there is nothing to cancel");
 }
 
 void web_cancel(struct request *r)
 {
     uint64_t id;
-    if (!param_parse_path_id(r, &id))
+    bool unless_running = false;
+    if (!param_parse_path_id(r, &id) || !param_flag(r, "unless_running", &unless_running))
         return;
     struct ask a = ask_cancel(&id, 1);
+    a.request.cancel.unless_running = unless_running;
     pending_ask(r, &a, on_cancel_reply);
 }
 
@@ -314,9 +320,11 @@ static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
 
 void web_pause(struct request *r)
 {
-    if (!param_check_path_name(r, "a queue's name"))
+    bool create = false;
+    if (!param_check_path_name(r, "a queue's name") || !param_flag(r, "create", &create))
         return;
     struct ask a = ask_pause(r->name, true);
+    a.request.pause.create = create;
     pending_ask(r, &a, answer_or_pause_remaining_shards);
 }
 

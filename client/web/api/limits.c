@@ -30,6 +30,8 @@ static void check_and_send_limit(struct request *r, const struct limit_texts *li
         answer_problem(r, MUSTER_EINVAL, "%s", why);
         return;
     }
+    if (limit->kind && !token_scope_require_operator(r, "the limit of a kind"))
+        return;
     bool allowed = limit->kind
                        ? token_scope_require_all_queues(r, "the limit of a kind is for jobs")
                        : token_scope_require_queue(r, limit->queue);

@@ -216,14 +216,16 @@ static bool check_role_or_watch_token(const struct access_request *r, struct acc
             v, 403, "the token %s is limited by --schedule, so it cannot change schedules",
             token->name);
     if (rights[r->right].roles[token->role] ||
-        (r->right == RIGHT_SCHEDULE && token->manages_schedules))
+        (r->right == RIGHT_SCHEDULE && token->manages_schedules) ||
+        (r->right == RIGHT_MANAGE && token->manages_queues))
         return true;
-    if (r->right == RIGHT_SCHEDULE)
+    if (r->right == RIGHT_SCHEDULE || r->right == RIGHT_MANAGE)
         return set_denial_verdict(
             v, 403,
             "the token %s has the role %s, and this needs operate, or a token from "
-            "`muster web token NAME --role submit --manage-schedules`",
-            token->name, web_role_names[token->role]);
+            "`muster web token NAME --role submit --manage-%s`",
+            token->name, web_role_names[token->role],
+            r->right == RIGHT_MANAGE ? "queues" : "schedules");
     return set_denial_verdict(v, 403, "the token %s has the role %s, and this needs %s",
                               token->name, web_role_names[token->role], least_role_name(r->right));
 }

@@ -57,6 +57,7 @@ static struct slice token_name(const struct token *token)
 static bool is_same_token(const struct token *a, const struct token *b)
 {
     return a->role == b->role && a->manages_schedules == b->manages_schedules &&
+           a->manages_queues == b->manages_queues &&
            memcmp(a->hash, b->hash, sizeof a->hash) == 0 && access_same(&a->queues, &b->queues) &&
            access_same(&a->schedules, &b->schedules);
 }
@@ -106,11 +107,14 @@ static int parse_token_scope(struct access_file *f, struct slice line, struct to
     struct patterns queues = {.count = 0}, schedules = {.count = 0};
     const size_t before = strlen(SCHEDULE);
     for (struct slice word; (word = word_take(&line)).len;) {
-        if (slice_is(word, TOKEN_MANAGES)) {
+        bool *right = slice_is(word, TOKEN_MANAGES_SCHEDULES) ? &token->manages_schedules
+                      : slice_is(word, TOKEN_MANAGES_QUEUES)  ? &token->manages_queues
+                                                              : NULL;
+        if (right) {
             if (token->role == WEB_ROLE_READ)
-                return access_file_refuse(f, "%s: " TOKEN_MANAGES " needs the role submit",
-                                          token->name);
-            token->manages_schedules = true;
+                return access_file_refuse(f, "%s: %.*s needs the role submit", token->name,
+                                          SLICE_FMT(word));
+            *right = true;
             continue;
         }
         bool schedule = word.len > before && memcmp(word.data, SCHEDULE, before) == 0;

@@ -1,5 +1,5 @@
 /* tokens.h: bearer tokens for muster-web's API. A file contains only their hashes, one per line:
- * NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...] [+manage-schedules].
+ * NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...] [+manage-schedules] [+manage-queues].
  *
  * A token is 256 random bits as text. To keep a struct token beyond one turn of the loop, hold a
  * reference, and check whether it was revoked. Each table is used by one thread. */
@@ -15,9 +15,12 @@
 #define TOKEN_PREFIX     "muster_" /* so that people and secret scanners recognize tokens */
 #define TOKEN_TEXT_BYTES 72        /* the prefix, 64 hex digits, and NUL */
 #define TOKEN_HASH_BYTES 32
-#define TOKENS_MAX       10000               /* limited, since a token is compared with each */
-#define TOKEN_MANAGES    "+manage-schedules" /* in the file; no pattern begins with + */
+#define TOKENS_MAX       10000 /* limited, since a token is compared with each */
 #define TOKEN_VARIABLE   "MUSTER_WEB_ADMIN_TOKEN"
+
+/* In the file; no pattern begins with +. */
+#define TOKEN_MANAGES_SCHEDULES "+manage-schedules"
+#define TOKEN_MANAGES_QUEUES    "+manage-queues"
 
 enum web_role {
 #define ROLE(symbol, name) WEB_ROLE_##symbol,
@@ -29,6 +32,7 @@ struct token {
     char name[NAME_MAX_BYTES + 1];
     enum web_role role;
     bool manages_schedules; /* it may put and delete the schedules of applications */
+    bool manages_queues;    /* it may pause and limit its queues, and retry and delete their jobs */
     struct access queues, schedules;
     uint8_t hash[TOKEN_HASH_BYTES]; /* SHA-256 of its text */
     uint8_t key[32];                /* signs watch tokens and sessions (signed_token.h) */

@@ -66,7 +66,8 @@ static int build_content_with_token(const struct file_update *a, const struct to
     (void)buf_printf(text, "%s %s %s", token->name, web_role_names[token->role], hash);
     append_patterns(text, "", &token->queues);
     append_patterns(text, "schedule=", &token->schedules);
-    (void)buf_printf(text, "%s\n", token->manages_schedules ? " " TOKEN_MANAGES : "");
+    (void)buf_printf(text, "%s%s\n", token->manages_schedules ? " " TOKEN_MANAGES_SCHEDULES : "",
+                     token->manages_queues ? " " TOKEN_MANAGES_QUEUES : "");
     return error ? error : text->error;
 }
 

@@ -76,6 +76,18 @@ bool token_scope_require_all_queues(struct request *r, const char *what)
     return false;
 }
 
+bool token_scope_require_operator(struct request *r, const char *what)
+{
+    char why[ACCESS_WHY_BYTES];
+    if (r->grant.token->role == WEB_ROLE_OPERATE)
+        return true;
+    (void)snprintf(why, sizeof why, "%s needs the role operate; the token %s manages only queues",
+                   what, grant_token_name(&r->grant));
+    admission_log_refusal(r, why);
+    answer_problem(r, MUSTER_EDENIED, "%s", why);
+    return false;
+}
+
 bool token_scope_allows_submit(const struct request *r, const struct new_job *job, char *why,
                                size_t why_size)
 {

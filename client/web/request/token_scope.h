@@ -16,6 +16,8 @@ bool token_scope_require_queue(struct request *r, const char *queue);
 /* Requires an unrestricted token, for statistics and orders that belong to no queue, or to all.
  * `what` begins the error message, for example "workers are". */
 bool token_scope_require_all_queues(struct request *r, const char *what);
+/* Requires the role operate, for the part of a route that --manage-queues does not allow. */
+bool token_scope_require_operator(struct request *r, const char *what);
 /* Whether the token is for a queue. If not, logs that and sets `why`, but does not answer. */
 bool token_scope_allows_queue(const struct request *r, struct slice queue, char *why,
                               size_t why_size);

@@ -335,7 +335,7 @@ static void each_role_has_exactly_its_rights(void **state)
         [RIGHT_ANYONE] = {true, true, true},     [RIGHT_WATCH] = {true, true, true},
         [RIGHT_READ] = {true, true, true},       [RIGHT_SUBMIT] = {false, true, true},
         [RIGHT_ORDER] = {false, true, true},     [RIGHT_OPERATE] = {false, false, true},
-        [RIGHT_SCHEDULE] = {false, false, true},
+        [RIGHT_SCHEDULE] = {false, false, true}, [RIGHT_MANAGE] = {false, false, true},
     };
     for (enum right right = RIGHT_WATCH; right < RIGHT_COUNT; right++) {
         for (size_t who = 0; who < 3; who++) {
