@@ -86,6 +86,19 @@ class Checks:
         self.assertFits(client.ask("submit", kind="two words", args=1),
                         {"thrown": {"code": "invalid"}})
 
+    def check_tied_keys(self, client, prefix):
+        def submit(kind, args, **options):
+            return client.ask("submit", kind=kind, args=args, options=options)
+        for number, (kind, until, retain_for, is_held) in enumerate(cases.TIED_KEYS):
+            with self.subTest(kind, until=until, retain_for=retain_for):
+                key = {"idempotency_key": f"{prefix}/{number}", "idempotency_until": until}
+                first = submit(kind, {}, **key, retain_for=retain_for)["id"]
+                client.ask("wait", id=first)
+                second = submit("log", {"text": "another kind and other args"}, **key)
+                self.assertEqual([second["id"] == first, second["duplicate"]], [is_held] * 2)
+        without_own_key = submit("echo", 1, idempotency_until="ended")
+        self.assertFits(without_own_key, {"thrown": {"code": "invalid"}})
+
     def check_unique_key_merges(self, client, key):
         for options, kept in cases.MERGES:
             with self.subTest(**options):
@@ -201,6 +214,7 @@ class Scripted(Case, Checks):
                 self.check_outcomes(client)
                 self.check_unstorable_result_errors(client, "results")
                 self.check_keys_get_and_cancel(client, "key")
+                self.check_tied_keys(client, "tied")
                 self.check_unique_key_merges(client, "key")
                 self.check_ordered_group(client, "group")
                 self.check_batches(client, "batch")
@@ -252,6 +266,7 @@ class Real(WebCase, Checks):
                 self.check_outcomes(self.start_client(subject))
             self.check_unstorable_result_errors(own, f"results-{own.program.pid}")
             self.check_keys_get_and_cancel(own, f"key-{own.program.pid}")
+            self.check_tied_keys(own, f"tied-{own.program.pid}")
             self.check_unique_key_merges(own, f"key-{own.program.pid}")
             self.check_ordered_group(own, f"group-{own.program.pid}")
             self.check_batches(own, f"batch-{own.program.pid}")

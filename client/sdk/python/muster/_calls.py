@@ -89,7 +89,8 @@ def _list_unfinished_calls(id: str) -> list[str]:
 def check_child(child: object) -> Submission[Any]:
     if not isinstance(child, Submission):
         raise InvalidError(f"{child!r} is not a prepared job; use JOB.prepare(...)")
-    if taken := child.options.keys() & {"batch", "idempotency_key", "unique_key"}:
+    if taken := child.options.keys() & {"batch", "idempotency_key", "idempotency_until",
+                                        "unique_key"}:
         raise InvalidError(f"a job that is called cannot have the option {min(taken)}")
     return child
 

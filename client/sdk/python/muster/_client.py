@@ -152,6 +152,9 @@ def _enter_submit_hooks(submissions: list[Submission[R]]) -> Iterator[list[Submi
 
 
 def _to_job(submission: Submission[R]) -> dict[str, Any]:
+    # muster cannot tell, since a job without a key is sent with a generated one.
+    if "idempotency_until" in submission.options and "idempotency_key" not in submission.options:
+        raise InvalidError(f"{submission.kind}: idempotency_until needs idempotency_key")
     job = {"kind": submission.kind, **submission._defaults, **submission.options,
            "args": submission.args}
     for name in LOCAL_OPTIONS:

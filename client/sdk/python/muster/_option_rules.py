@@ -12,20 +12,20 @@ from ._values import to_json
 
 _NEEDS = {"ordered": "group_key", "skip_parked": "ordered", "unique_until": "unique_key",
           "debounce": "unique_key", "debounce_max": "debounce", "run_if": "after",
-          "expect": "after", "keep_result": "batch"}
+          "expect": "after", "keep_result": "batch", "idempotency_until": "idempotency_key"}
 _EXCLUDES = {"debounce": ("unique_until", "delay", "at"), "unique_key": ("batch", "after"),
              "delay": ("at",)}
 _UNSET_VALUES: list[object] = [False, "false", "0ms", [], "none", "started"]
-_ALWAYS_SET = "group_key", "unique_key", "batch", "run_if", "expect"
+_ALWAYS_SET = "group_key", "unique_key", "batch", "run_if", "expect", "idempotency_key"
 _TEN_YEARS = 315_360_000_000  # ms
 _RANGES = {**dict.fromkeys(DURATIONS, (1, _TEN_YEARS)), "delay": (0, _TEN_YEARS),
            "run_timeout": (1, 2**32 - 2), "stall": (1, 2**32 - 2), "priority": (0, 9),
-           "max_attempts": (1, 10**6), "expect": (0, 10**12)}
+           "max_attempts": (1, 10**6), "expect": (0, 10**12), "retain_for": (0, _TEN_YEARS)}
 _PATTERNS = {
     **dict.fromkeys(("ordered", "skip_parked", "keep_result", "discard_failed", "handle_cancelled"),
                     "true|false"),
     "unique_until": "started|ended", "run_if": "completed|ended|failed", "on_failure": NAME.pattern,
-    "backoff": "(exponential|linear|fixed)(:[^:]{1,31}){1,2}",
+    "backoff": "(exponential|linear|fixed)(:[^:]{1,31}){1,2}", "idempotency_until": "ended|deleted",
     "traceparent": r"(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}",
     "at": r"(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d)(?::(?:[0-5]\d|60)(?:\.\d+)?)?([Zz]|[+-]\d\d:?\d\d)"}
 _MAX_BYTES = {"idempotency_key": 256, "group_key": 256, "unique_key": 256, "meta": 1024}

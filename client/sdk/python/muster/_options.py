@@ -39,6 +39,7 @@ class JobOptions(TypedDict, total=False):
     on_failure: str | None
     discard_failed: bool | None
     handle_cancelled: bool | None
+    retain_for: Duration
     spool: SpoolMode | None
     sql: bool | None
 
@@ -48,6 +49,7 @@ class Options(JobOptions, total=False):
 
     at: datetime | str | None
     idempotency_key: Key
+    idempotency_until: Literal["ended", "deleted"] | None
     traceparent: str | None
     batch: str | None | KeyOfArguments
     after: str | Sequence[str] | None | KeyOfArguments

@@ -14,7 +14,7 @@ from ._options import LOCAL_OPTIONS, Duration, JobOptions, check_name, normalize
 
 _FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
 _DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",
-                      "keep_result", "run_if", "expect"}
+                      "keep_result", "run_if", "expect", "idempotency_until"}
 
 
 class Schedule(JobOptions, total=False):

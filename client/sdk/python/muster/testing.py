@@ -68,6 +68,11 @@ class FakeJob(JobInfo):
     def _is_ordered(self) -> bool:
         return self.options.get("ordered") or self._is_grouped_by_unique_key
 
+    def _has_freed_key(self, until: str | None) -> bool:
+        """Whether the job has freed a key that was tied to it. No time passes in the fake."""
+        is_over = until == "ended" or self.options.get("retain_for") == "0ms"
+        return bool(until) and (self.state == "cancelled" or self.state == "completed" and is_over)
+
     @property
     def _holds_up_its_group(self) -> bool:
         if self.state == "parked":
@@ -120,7 +125,7 @@ class Fake:
         self._sources: dict[str, str] = {}  # the source of each schedule
         self._raised: dict[str, BaseException | None] = {}  # what each job's last attempt raised
         self._jobs: dict[str, FakeJob] = {}
-        self._keys: dict[tuple[str, str], tuple[FakeJob, object]] = {}
+        self._keys: dict[tuple[str, str], tuple[FakeJob, object, str | None]] = {}
         self._unique: dict[tuple[str, str, str | None], FakeJob] = {}
         self._groups: defaultdict[tuple[str, str | None], list[FakeJob]] = defaultdict(list)
         self._members: defaultdict[str, list[FakeJob]] = defaultdict(list)
@@ -319,10 +324,11 @@ class Fake:
         if "idempotency_key" not in options:
             return self._add_or_merge(job)
         key = job.queue, options["idempotency_key"]
-        if key not in self._keys:
-            self._keys[key] = self._add_or_merge(job), (kind, args)
-        stored, request = self._keys[key]
-        if request != (kind, args):
+        stored, request, until = self._keys.get(key, (None, None, None))
+        if not stored or stored._has_freed_key(until):
+            stored = self._add_or_merge(job)
+            self._keys[key] = stored, (kind, args), get("idempotency_until")
+        elif request != (kind, args) and not until:
             raise MusterError("the idempotency key was used for another job", "key_conflict")
         return stored
 
@@ -398,6 +404,9 @@ class Fake:
     def _list_jobs(self, filter: dict[str, str]) -> list[JobInfo]:
         def matches(job: FakeJob) -> bool:
             values = job.options | vars(job) | ({"unique_key": None} if job.ended else {})
+            key = job.queue, job.options.get("idempotency_key", "")
+            if key in self._keys and self._keys[key][0] is not job:
+                del values["idempotency_key"]  # a later job has it
             return all(job.id < value if name == "before" else values.get(name) == value
                        for name, value in filter.items())
         return [self._copy_job(job.id) for job in reversed(self.all) if matches(job)]

@@ -76,8 +76,8 @@ export async function submitChildrenAndCollector(
   const { priority } = await getJob(id);
   const ids: string[] = [];
   for (const [i, { job, args, options }] of groups.entries()) {
-    const idempotencyKey = i ? `${batch}+${i}` : batch;
-    const all = { ...options, batch, keepResult: true, spool: false, idempotencyKey };
+    const key = { idempotencyKey: i ? `${batch}+${i}` : batch, idempotencyUntil: undefined };
+    const all = { ...options, batch, keepResult: true, spool: false, ...key };
     for (const child of await job.submitMany(args, all)) ids.push(child.id);
   }
   const collection: Collection = { id, name, ids };

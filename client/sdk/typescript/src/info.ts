@@ -69,6 +69,8 @@ export interface JobInfo<Result = unknown> {
   createdAt: string;
   startedAt: string | null;
   finishedAt: string | null;
+  /** The option `retainFor`, if the job has it. */
+  retainFor?: string | null;
 }
 
 /** A queue's jobs by state. Completed, cancelled and expired are totals since its creation. */

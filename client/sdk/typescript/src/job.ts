@@ -170,6 +170,9 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     const submission = { kind, args: all, options: merged };
     return runInsideHooks("submit", submission, async () => {
       const options = checkOptions(kind, submission.options);
+      // muster cannot tell, since a job without a key is sent with a generated one.
+      if (options.idempotencyUntil && !options.idempotencyKey)
+        throw invalidError(`${kind}: idempotencyUntil needs idempotencyKey`);
       const jsonb = sql !== undefined;
       const args: string[] = [];
       for (const [i, value = {}] of all.entries()) {

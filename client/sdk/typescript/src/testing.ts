@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Filter } from "./api.js";
 import type { ResultPage, SteppingRun } from "./client.js";
+import { parseDuration } from "./duration.js";
 import { MusterError, SubmitError } from "./errors.js";
 import { FakeBatch, waiterVerdict } from "./fake-batch.js";
 import { FakeSchedules } from "./fake-schedules.js";
@@ -57,6 +58,9 @@ interface Entry {
   steps?: FakeSteps;
 }
 
+/** The job of an idempotency key, and the args and `idempotencyUntil` of the key's first submit. */
+type KeyUse = { job: FakeJob; args: unknown; until: unknown };
+
 const MAX_ATTEMPTS = 25;
 const RUNS_MAX = 10_000;
 const SNOOZES_MAX = 100;
@@ -95,6 +99,12 @@ function acceptsDuplicates({ state, startedAt, options }: FakeJob): boolean {
   return !hasEnded(state) && (!startedAt || options.uniqueUntil === "ended");
 }
 
+/** Whether the job has freed a key that was tied to it. No time passes in the fake. */
+function isFree({ job: { state, options }, until }: KeyUse): boolean {
+  const isOver = until === "ended" || parseDuration(options.retainFor ?? "1s", "retainFor") === 0;
+  return Boolean(until) && (state === "cancelled" || (state === "completed" && isOver));
+}
+
 /** The job that has to run first: the entry itself, or an earlier one of its group. */
 function firstInGroup(entry: Entry): Entry {
   const goesOn = (job: FakeJob) => job.options.skipParked || isGroupedByUniqueKey(job);
@@ -128,7 +138,7 @@ function applyAnswer(job: FakeJob, attempt: Attempt, [type, json]: Answer): void
 class Fake implements FakeBackend {
   readonly entries = new Map<string, Entry>();
   readonly schedules = new FakeSchedules();
-  readonly #byKey = new Map<string, { job: FakeJob; args: unknown }>();
+  readonly #byKey = new Map<string, KeyUse>();
   readonly #byUniqueKey = new Map<string, Entry>();
   readonly #orderedGroups = new Map<string, Entry[]>();
   readonly #batches = new Map<string, FakeBatch<FakeJob>>();
@@ -179,15 +189,19 @@ class Fake implements FakeBackend {
       const own = newJob(id, definition.kind, args, { ...jobs.options, ...jobs.keys?.[i] });
       const key = idempotencyKeyOf(jobs, i);
       const place = `${own.queue} ${key}`;
-      const known = this.#byKey.get(place);
-      if (known && (known.job.kind !== own.kind || !isDeepStrictEqual(known.args, own.args))) {
+      const last = this.#byKey.get(place);
+      if (last?.job.after) this.settleWaiters();
+      const known = last && !isFree(last) ? last : undefined;
+      const isSame = known?.job.kind === own.kind && isDeepStrictEqual(known.args, own.args);
+      if (known && !isSame && !known.until) {
         const message = "the idempotency key was used with another kind or other args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
       const refusal = !known && this.#findBatchRefusal(own);
       if (refusal) return new SubmitError(refusal, false, key ?? id);
       const job = known?.job ?? this.#addOrMerge({ job: own, definition, args });
-      if (key !== undefined) this.#byKey.set(place, { job, args: own.args });
+      if (key !== undefined && !known)
+        this.#byKey.set(place, { job, args: own.args, until: own.options.idempotencyUntil });
       const batchWatchToken = own.batch ? `fake-${own.batch}` : undefined;
       return { id: job.id, watchToken: `fake-${job.id}`, batchWatchToken, duplicate: job !== own };
     });

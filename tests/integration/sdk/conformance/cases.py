@@ -225,6 +225,13 @@ OUTCOMES = [
 MERGES = [({"delay": "1h"}, 1), ({"delay": "1h", "unique_until": "ended"}, 1),
           ({"debounce": "1h"}, 2)]
 
+# ---- keys that are tied to their job, with the real programs and with the fake ----
+# The job's kind, `idempotency_until` and `retain_for`, and whether it holds its key after its end.
+
+TIED_KEYS = [("echo", "ended", "1h", False), ("echo", "deleted", "1h", True),
+             ("echo", "deleted", "0s", False), ("park", "ended", "0s", True),
+             ("discard", "deleted", "1h", False)]
+
 # ---- batches, with the real programs and with the fake ----
 # The kind of the last member, the batch's state, and how the waiters of each `run_if` end.
 
@@ -250,13 +257,14 @@ SUPERVISED = [
 OPTION_VALUES = {"NAME": "other", "NUMBER": 7, "DURATION": "90s", "TIME": "2090-01-31T09:00:00Z",
                  "BACKOFF": "linear:5s:10m", "KEY": "order-é", "META": "a note",
                  "TRACE": TRACEPARENT, "FLAG": True, "UNTIL": "ended", "RUN_IF": "ended",
-                 "BATCH": "options", "BATCHES": ["full"], "HANDLER": "idle:failed"}
+                 "BATCH": "options", "BATCHES": ["full"], "HANDLER": "idle:failed",
+                 "KEY_UNTIL": "deleted"}
 # The other options that some options require.
 BESIDE = {"ordered": {"group_key": "g"}, "skip_parked": {"group_key": "g", "ordered": True},
           "unique_until": {"unique_key": "until"}, "debounce": {"unique_key": "debounce"},
           "debounce_max": {"unique_key": "max", "debounce": "1m"},
           "run_if": {"after": "full"}, "expect": {"after": "full"},
-          "keep_result": {"batch": "kept"}}
+          "keep_result": {"batch": "kept"}, "idempotency_until": {"idempotency_key": "tied"}}
 
 # ---- failure handlers ----
 # The args and options of a `guarded` job, its state in the end, and the failure that its one

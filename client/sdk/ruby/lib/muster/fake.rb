@@ -109,15 +109,21 @@ module Muster
     end
 
     def store_job(job, key)
-      known, request = @keys[[job.queue, key]]
-      if known && request != [job.kind, job.args]
-        raise Error.new("the idempotency key has another kind or other args", code: "key_conflict")
-      end
-
+      known = find_key_holder(job, key)
       stored = known || merge_duplicate(job) || add_job(job)
-      @keys[[job.queue, key]] = [stored, [job.kind, job.args]] if key
+      use = [stored, [job.kind, job.args], job.options[:idempotency_until]]
+      @keys[[job.queue, key]] = use if key && !known
       Submitted.new(id: stored.id, idempotency_key: key, duplicate: !stored.equal?(job),
                     watch_token: "fake", batch_watch_token: job.batch && "fake")
+    end
+
+    def find_key_holder(job, key)
+      known, request, tied_until = @keys[[job.queue, key]]
+      settle_waiters if known&.waiting
+      return if !known || (tied_until && known.freed_key?(tied_until))
+      return known if tied_until || request == [job.kind, job.args]
+
+      raise Error.new("the idempotency key has another kind or other args", code: "key_conflict")
     end
 
     def merge_duplicate(job)

@@ -6,7 +6,8 @@ module Muster
   # proto/vectors/job_options.txt keeps these rules the same as the broker's.
   module OptionRules
     RANGES = {
-      priority: 0..9, max_attempts: 1..1_000_000, expect: 0..(10**12), delay: 0..315_360_000_000,
+      priority: 0..9, max_attempts: 1..1_000_000, expect: 0..(10**12),
+      **%i[delay retain_for].to_h { [_1, 0..315_360_000_000] },
       **%i[run_timeout stall].to_h { [_1, 1..4_294_967_294] },
       **%i[expires_in total_timeout debounce debounce_max].to_h { [_1, 1..315_360_000_000] }
     }.freeze
@@ -17,6 +18,7 @@ module Muster
     FORMATS = {
       at: [TIME, "a Time from 1970 on, or text like 2030-01-31T09:00:00Z"],
       unique_until: [/\A(started|ended)\z/, "started or ended"],
+      idempotency_until: [/\A(ended|deleted)\z/, "ended or deleted"],
       run_if: [/\A(completed|ended|failed)\z/, "completed, ended or failed"],
       backoff: [/\A(fixed|linear|exponential)(:[^:]{1,31}){1,2}\z/,
                 "one like fixed:30s, or linear:5s:10m with the shorter delay first"],
@@ -25,11 +27,12 @@ module Muster
     }.freeze
     NEEDS = { ordered: :group_key, skip_parked: :ordered, unique_until: :unique_key,
               debounce: :unique_key, debounce_max: :debounce, run_if: :after, expect: :after,
-              keep_result: :batch }.freeze
+              keep_result: :batch, idempotency_until: :idempotency_key }.freeze
     EXCLUDES = [%i[delay at], %i[debounce unique_until], %i[debounce delay], %i[debounce at],
                 %i[unique_key batch], %i[unique_key after]].freeze
     # These values say the same as leaving the option out.
-    UNSET = { delay: ["0ms"], at: ["none"], unique_until: %w[started none], after: [[]] }.freeze
+    UNSET = { delay: ["0ms"], at: ["none"], unique_until: %w[started none], after: [[]],
+              idempotency_until: ["none"] }.freeze
 
     class << self
       # Raises if the broker would refuse these options, which Options.normalize has returned.
@@ -43,6 +46,13 @@ module Muster
         end
         check_combinations(given)
         check_after_and_debounce_max(given)
+      end
+
+      # The broker cannot check this, since a job without a key is sent with a generated one.
+      def check_own_key(options)
+        return if options[:idempotency_key] || !options[:idempotency_until]
+
+        raise Error, "idempotency_until needs idempotency_key"
       end
 
       private

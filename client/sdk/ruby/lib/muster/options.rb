@@ -9,10 +9,11 @@ module Muster
       names: %i[after],
       handler: %i[on_failure],
       key: %i[idempotency_key group_key unique_key],
-      text: %i[backoff meta traceparent unique_until run_if],
+      text: %i[backoff meta traceparent unique_until idempotency_until run_if],
       number: %i[priority max_attempts expect],
       flag: %i[ordered skip_parked keep_result discard_failed handle_cancelled after_commit],
-      duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max],
+      duration: %i[delay run_timeout expires_in stall total_timeout debounce debounce_max
+                   retain_for],
       spool_mode: %i[spool],
       time: %i[at]
     }.flat_map { |type, names| names.product([type]) }.to_h.freeze

@@ -6,7 +6,8 @@ module Muster
     FIELDS = %i[cron every timezone overlap catch_up catch_up_window jitter start end paused
                 description].freeze
     JOB_OPTIONS = %i[queue priority delay expires_in max_attempts backoff run_timeout stall
-                     total_timeout meta on_failure discard_failed handle_cancelled].freeze
+                     total_timeout meta on_failure discard_failed handle_cancelled
+                     retain_for].freeze
     LIBRARY_OPTIONS = %i[sql after_commit spool].freeze
 
     class << self

@@ -21,7 +21,7 @@ module Muster
     # Returns a Submitted or a SubmitError for each submission, or nil for one that waits.
     def submit_all(submissions)
       config.within_hooks(:submit, submissions) do
-        submissions.each(&:finalize_options)
+        submissions.each(&:finalize_options).each { OptionRules.check_own_key(_1.options) }
         Database.adopt(submissions) if config.sql_database && !@fake
         # A job that waits for a commit is checked now, while the application can still roll back.
         refusals = @after_commit&.defer(submissions) { backend.find_refusal(_1) unless @fake } || {}

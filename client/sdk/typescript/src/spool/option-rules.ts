@@ -51,6 +51,7 @@ const RULES: ByOption<Rule> = {
   totalTimeout: range("1ms", "3650d"),
   debounce: range("1ms", "3650d"),
   debounceMax: range("1ms", "3650d"),
+  retainFor: range("0s", "3650d"),
   idempotencyKey: bytes(256),
   groupKey: bytes(256),
   uniqueKey: bytes(256),
@@ -59,6 +60,7 @@ const RULES: ByOption<Rule> = {
   backoff: [isBackoff, "one like fixed:30s, or linear:5s:10m with the shorter delay first"],
   traceparent: [(text) => TRACEPARENT.test(text), "00-TRACEID-PARENTID-FLAGS"],
   uniqueUntil: [(text) => text === "ended", "started or ended"],
+  idempotencyUntil: [(text) => /^(ended|deleted)$/.test(text), "ended or deleted"],
   runIf: [(text) => /^(completed|ended|failed)$/.test(text), "completed, ended or failed"],
   batch: [areBatches, "a name that is not the ID of a job"],
   after: [areBatches, "up to 32 names of batches, each once"],
@@ -72,6 +74,7 @@ const NEEDS: ByOption<Name> = {
   runIf: "after",
   expect: "after",
   keepResult: "batch",
+  idempotencyUntil: "idempotencyKey",
 };
 const EXCLUDES: ByOption<Name[]> = {
   delay: ["at"],
@@ -79,8 +82,7 @@ const EXCLUDES: ByOption<Name[]> = {
   uniqueKey: ["batch", "after"],
 };
 /** These values say the same as leaving the option out. */
-const UNSET =
-  /^((at|backoff|traceparent|uniqueUntil)=none|uniqueUntil=started|delay=[0a-z]+|after=)$/;
+const UNSET = /^((at|backoff|traceparent|\w+Until)=none|uniqueUntil=started|delay=[0a-z]+|after=)$/;
 
 function checkOption(kind: string, name: Name, given: CheckedOptions): void {
   const [isValid, advice] = RULES[name] ?? [];

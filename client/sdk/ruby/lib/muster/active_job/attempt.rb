@@ -9,8 +9,8 @@ module Muster
     class Attempt
       MAX_STATE = 16 << 10 # bytes; well within a checkpoint
       # A retry's own submit must neither wait again nor be merged into the job that it continues.
-      FIRST_SUBMIT_ONLY = %i[idempotency_key unique_key unique_until debounce debounce_max delay at
-                             after run_if expect group_key].freeze
+      FIRST_SUBMIT_ONLY = %i[idempotency_key idempotency_until unique_key unique_until debounce
+                             debounce_max delay at after run_if expect group_key].freeze
 
       # Parks the job. Error trackers get the original error, which Active Job has shown them too.
       class GivenUp < Park

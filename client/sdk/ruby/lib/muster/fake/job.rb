@@ -57,6 +57,12 @@ module Muster
           (!started_at || options[:unique_until] == "ended")
       end
 
+      # Whether the job has freed a key that was tied to it. No time passes in the fake.
+      def freed_key?(tied_until)
+        over = tied_until == "ended" || options[:retain_for] == "0ms"
+        state == "cancelled" || (state == "completed" && over)
+      end
+
       def matches?(filter)
         own = { **options, **to_h }
         filter.all? { |key, value| key == :before ? id < value.to_s : own[key] == value.to_s }

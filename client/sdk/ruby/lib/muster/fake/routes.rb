@@ -46,6 +46,7 @@ module Muster
         raise Error, "the fake cannot list jobs by #{unknown}" unless unknown.empty?
 
         jobs = all.reverse.select { _1.matches?(filter) }
+        jobs.uniq!(&:queue) if filter[:idempotency_key] # a freed key finds only its latest job
         (filter[:unique_key] ? jobs.reject(&:ended?).first(1) : jobs).each(&block)
       end
 

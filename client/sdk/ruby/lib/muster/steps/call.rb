@@ -61,7 +61,7 @@ module Muster
 
         @children.each.with_index(1) do |child, number|
           child.options.merge!(batch:, keep_result: true, idempotency_key: "#{batch}/#{number}",
-                               sql: nil)
+                               idempotency_until: nil, sql: nil)
         end
         ids = SubmitManyError.raise_if_any(Muster.submit_all(@children)).map(&:id)
         args = { id: @run.id, name: row[:name], ids:, if_failed: @if_failed }.compact
