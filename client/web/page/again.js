@@ -1,7 +1,7 @@
 // Submits a copy of a job, with the same or edited args, or writes the command that does so.
 
 import { countHiddenValues, parseUserJson, post } from "./api.js";
-import { argsForCopy, openEnvelope, shownArgs } from "./envelope.js";
+import { argsForCopy, metaForCopy, openEnvelope, shownArgs, shownName } from "./envelope.js";
 import { ActionButton, closeOnEscape, html, shellQuote } from "./parts.js";
 import { navigate, viewUrl } from "./router.js";
 import { pluralize } from "./text.js";
@@ -12,7 +12,7 @@ import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
  * it gets the current defaults of its kind and queue. */
 const OPTIONS = /** @type {const} */ ([
     "priority", "max_attempts", "backoff", "run_timeout", "stall", "total_timeout", "meta",
-    "on_failure", "discard_failed", "handle_cancelled"
+    "on_failure", "discard_failed", "handle_cancelled", "retain_for"
 ]);
 
 /** These options have no defaults, so a copy inherits each one that the old job has. */
@@ -25,7 +25,8 @@ const WORD_MAX = 100000;
 /** @param {Job} job */
 const inheritedOptions = job => ({ queue: job.queue, ...Object.fromEntries([
     ...OPTIONS.filter(name => job.set_by?.[name] === "submit" && job[name] !== null),
-    ...FLOW.filter(name => job[name])].map(name => [name, job[name]])) });
+    ...FLOW.filter(name => job[name])]
+    .map(name => [name, name === "meta" ? metaForCopy(job) : job[name]])) });
 
 export const NOT_KEPT = "They were null, or were not kept after the job finished. The broker " +
     "drops args larger than retain-args, and any while it is very busy or short of disk space.";
@@ -76,8 +77,8 @@ export function RunAgainForm({ job, close }) {
             placeholder="Args as JSON"
             onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
         <div class="head under"><div><${ActionButton} class="go" need="submit" run=${submit}
-                label=${edited || !kept ? `Run ${job.kind} with these args`
-                    : `Run ${job.kind} again`} />${" "}
+                label=${edited || !kept ? `Run ${shownName(job)} with these args`
+                    : `Run ${shownName(job)} again`} />${" "}
             <button class="quiet" onClick=${close}>Close</button></div>
             <small>This submits a new job to queue ${job.queue}; the old one stays as it is.${" "}
                 ${job.steps && "The new job runs every step again. "}

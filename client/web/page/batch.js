@@ -3,6 +3,7 @@
 
 import { apiPath, post } from "./api.js";
 import { BatchProgressBar, batchDisplayState, formatBatchCounts, useTimeLeft } from "./batches.js";
+import { shownName } from "./envelope.js";
 import { BatchGraph } from "./graph.js";
 import { ActionButton, ConfirmPrompt, DefinitionList, LoadingOrError, PageHeading, html,
     orderWarningText, toOneLine } from "./parts.js";
@@ -38,7 +39,8 @@ function MemberRow({ member }) {
         : job.error && ["parked", "retry"].includes(state) ? job.error.message || job.error.code
         : job.waits ? describeWaitReason(job) : "";
     return html`<tr><td data-state=${state}>${state.replace("_", " ")}</td>
-        <th scope="row"><a href=${viewUrl("job", { id: member.id })}>${member.kind}</a></th>
+        <th scope="row"><a href=${viewUrl("job", { id: member.id })}>${
+            shownName(data ?? member)}</a></th>
         <td class="cut fill"><small>${toOneLine(why)}</small></td>
         <td class="wide"><code>${member.id}</code></td></tr>`;
 }

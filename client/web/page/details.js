@@ -1,7 +1,7 @@
 // The details of a job in one line of a list: its error and its args, with what matches the search
 // first.
 
-import { openEnvelope, shownArgs } from "./envelope.js";
+import { bullMqMeta, openEnvelope, shownArgs, shownResult } from "./envelope.js";
 import { escapeControls, html, toOneLine } from "./parts.js";
 import { formatProgress } from "./text.js";
 
@@ -58,8 +58,9 @@ const HighlightedField = ({ field, words }) => words.some(word => matchesField(f
  * no word matches. @param {Job} job @param {string[]} words @returns {Field[]} */
 function fieldsToShow(job, words) {
     if (!words.length) return [];
-    const { result, meta, worker, schedule, batch, group_key: group } = job;
-    const values = Object.entries({ args: shownArgs(job), result, meta })
+    const { worker, schedule, batch, group_key: group } = job;
+    const meta = bullMqMeta(job) ? null : job.meta;
+    const values = Object.entries({ args: shownArgs(job), result: shownResult(job), meta })
         .flatMap(([name, value]) => value === null ? [] : flattenFields(value, name));
     const facts = Object.entries({ worker, schedule, group, batch })
         .map(([name, text]) => ({ name, text: text ?? "" }));
@@ -84,7 +85,7 @@ export function JobDetailsCell({ job, words }) {
         html`${i ? ", " : ""}<${HighlightedField} field=${field} words=${words} />`)
         : [toOneLine(shownArgs(job)),
             formatProgress(job.state === "running" ? job.progress : null),
-            toOneLine(job.result)].filter(Boolean).join(": ");
+            toOneLine(shownResult(job))].filter(Boolean).join(": ");
     return html`<td class="cut fill"><div class="pair">${
         errorText && html`<span>${errorText}</span>`}${
         rest && html`<small>${rest}</small>`}</div></td>`;

@@ -1,6 +1,11 @@
 // A job of another library has its arguments in an envelope, next to that library's own fields:
 // {"args": [...], "sidekiq": {...}} or {"args": [...], "kwargs": {...}, "celery": {...}}. The page
-// shows and edits the arguments.
+// shows and edits the arguments. A job of BullMQ has plain args, and its name and options in its
+// meta: {"bullmq": NAME, "opts": {...}, "at": MS}.
+
+import { parseJson } from "./api.js";
+import { toOneLine } from "./parts.js";
+import { brokerNow } from "./text.js";
 
 /** @typedef {{library: string, args: unknown, fields: unknown,
  *     copyWith: (args: any) => unknown}} Envelope */
@@ -52,9 +57,22 @@ function openCelery({ celery, canvas, retry_of: _, ...body }) {
     };
 }
 
-/** Returns the parts of a job's envelope, or null if it has none. @param {Job} job */
+/** Returns the parsed meta of a job or schedule of BullMQ, or else null.
+ * @param {{meta?: string | null}} job @returns {{bullmq: string, opts?: any} | null} */
+export function bullMqMeta({ meta }) {
+    try {
+        return meta?.startsWith('{"bullmq":"') ? parseJson(meta) : null;
+    } catch {
+        return null;  // anybody can write a meta
+    }
+}
+
+/** Returns the parts of a job's envelope, or null if it has none.
+ * @param {Job} job @returns {Envelope | null} */
 export function openEnvelope(job) {
-    const stored = /** @type {any} */ (job.args);
+    const stored = /** @type {any} */ (job.args), bullMq = bullMqMeta(job);
+    if (bullMq)
+        return { library: "BullMQ", args: stored, fields: bullMq.opts ?? {}, copyWith: all => all };
     if (isObject(stored?.celery?.headers)) return openCelery(stored);
     const isSidekiq = Array.isArray(stored?.args) && isObject(stored.sidekiq) &&
         Object.keys(stored).length === 2;
@@ -63,6 +81,19 @@ export function openEnvelope(job) {
 
 /** Its failure handler runs only after a cancel. @param {Job} job */
 export const isCeleryTask = job => job.on_failure === "celery.cancelled";
+
+/** The kind of a job of BullMQ is only the name of its queue. Its own name may be any text, so it
+ * is cut to what fits a column.
+ * @param {{kind: string, meta?: string | null}} job */
+export const shownName = job =>
+    toOneLine(bullMqMeta(job)?.bullmq.trim().replace(/^(.{40}).+/su, "$1…")) || job.kind;
+
+/** The result of a job of BullMQ may have the job's saved state beside the return value.
+ * @param {Job} job @returns {unknown} */
+export function shownResult(job) {
+    const stored = /** @type {any} */ (job.result);
+    return bullMqMeta(job) && stored?.$bullmq ? stored.returnvalue ?? null : stored;
+}
 
 /** @param {Job} job @returns {unknown} */
 export const shownArgs = job => openEnvelope(job)?.args ?? job.args;
@@ -73,3 +104,10 @@ export const shownCheckpoint = job => shownArgs({ ...job, args: job.checkpoint }
 /** Returns what to submit so that a copy of `job` gets `args`, or throws an error for the user.
  * @param {Job} job @param {unknown} args */
 export const argsForCopy = (job, args) => openEnvelope(job)?.copyWith(args) ?? args;
+
+/** A copy of a job of BullMQ gets an ID and a time of its own. @param {Job} job */
+export function metaForCopy(job) {
+    const meta = bullMqMeta(job), at = Math.round(brokerNow());
+    if (!meta) return job.meta;
+    return JSON.stringify({ ...meta, opts: without(meta.opts ?? {}, /^jobId$/), at });
+}

@@ -5,7 +5,8 @@ import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./agai
 import { AttemptLog, Attempts } from "./attempts.js";
 import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
-import { isCeleryTask, openEnvelope, shownArgs, shownCheckpoint } from "./envelope.js";
+import { bullMqMeta, isCeleryTask, openEnvelope, shownArgs, shownCheckpoint, shownName,
+    shownResult } from "./envelope.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
 import { ActionButton, ConfirmPrompt, CopyButton, DefinitionList, LoadingOrError, PageHeading,
@@ -48,13 +49,13 @@ function estimatePace(progress) {
     return { left: Math.max(left, 0), each: total ? part / 100 * total / ms * 1000 : 0 };
 }
 
-/** Returns the median and the longest run time of the latest completed jobs of a kind, or null if
- * there are too few. @param {string} kind */
-async function readUsualDuration(kind) {
+/** Returns the median and the longest run time of the latest completed jobs with this job's kind
+ * and name, or null if there are too few. @param {Job} like */
+async function readUsualDuration(like) {
     const { jobs } = /** @type {Jobs} */ (
-        await get("jobs", { kind, state: "completed", limit: PAST }));
-    const took = jobs.map(job => msBetween(job.started_at, job.finished_at) ?? 0)
-        .sort((a, b) => a - b);
+        await get("jobs", { kind: like.kind, state: "completed", limit: PAST }));
+    const took = jobs.filter(job => shownName(job) === shownName(like))
+        .map(job => msBetween(job.started_at, job.finished_at) ?? 0).sort((a, b) => a - b);
     return took.length < 3 ? null
         : { middle: took[took.length >> 1], most: took[took.length - 1], number: took.length };
 }
@@ -90,25 +91,26 @@ function failedForGood({ attempts, error }) {
 
 /** @param {Job} job */
 function jobTitle(job) {
-    const { kind, error } = job, failed = error?.message || error?.code || "no reason given";
-    if (job.stopping) return `${kind} is stopping`;
-    if (stepWaitState(job)) return `${kind} is ${describeStepWait(job)}`;
+    const { error } = job, name = shownName(job);
+    const failed = error?.message || error?.code || "no reason given";
+    if (job.stopping) return `${name} is stopping`;
+    if (stepWaitState(job)) return `${name} is ${describeStepWait(job)}`;
     switch (displayState(job)) {
     case "running": {
         const left = estimatePace(job.progress)?.left;
-        return left ? `${kind} is running, about ${formatDuration(left)} left`
-            : `${kind} is running, started at ${formatClockTime(firstStartTime(job))}`;
+        return left ? `${name} is running, about ${formatDuration(left)} left`
+            : `${name} is running, started at ${formatClockTime(firstStartTime(job))}`;
     }
-    case "scheduled": return `${kind} starts at ${formatClockTime(job.run_at)}`;
-    case "retry": return `${kind} retries at ${formatClockTime(job.run_at)}, attempt ${
+    case "scheduled": return `${name} starts at ${formatClockTime(job.run_at)}`;
+    case "retry": return `${name} retries at ${formatClockTime(job.run_at)}, attempt ${
         job.failures + 1}${ofMaxAttempts(job)}`;
-    case "completed": return `${kind} completed in ${
+    case "completed": return `${name} completed in ${
         formatDuration(msBetween(firstStartTime(job), job.finished_at) ?? 0)}`;
-    case "parked": return `${kind} failed: ${toOneLine(failed)}`;
+    case "parked": return `${name} failed: ${toOneLine(failed)}`;
     case "cancelled": return failedForGood(job)
-        ? `${kind} failed and was discarded: ${toOneLine(failed)}` : `${kind} was cancelled`;
-    case "expired": return `${kind} expired before it ran`;
-    default: return `${kind} is waiting: ${describeWaitReason(job)}`;
+        ? `${name} failed and was discarded: ${toOneLine(failed)}` : `${name} was cancelled`;
+    case "expired": return `${name} expired before it ran`;
+    default: return `${name} is waiting: ${describeWaitReason(job)}`;
     }
 }
 
@@ -189,12 +191,14 @@ function EnvelopeFields({ job }) {
 /** @param {{job: Job}} $ */
 function JobFacts({ job }) {
     const { data: past } =
-        useCachedRead(`usual ${job.kind}`, () => readUsualDuration(job.kind), 30000);
-    const orders = useJobOrderTexts(job.id);
+        useCachedRead(`usual ${job.kind} ${shownName(job)}`, () => readUsualDuration(job), 30000);
+    const orders = useJobOrderTexts(job.id), bullMq = bullMqMeta(job);
     const began = job.failures + job.losses === 0
         ? msBetween(job.created_at, firstStartTime(job)) : null;
     const rows = /** @type {[string, any][]} */ ([
         ["ID", html`<code>${job.id}</code>`],
+        ["Name", toOneLine(bullMq?.bullmq)],
+        ["jobId", toOneLine(bullMq?.opts?.jobId)],
         ["Kind", html`<a href=${viewUrl("jobs", { q: `kind:${job.kind}` })}>${job.kind}</a>`],
         ["Queue", html`<a href=${viewUrl("queue", { name: job.queue })}>
             ${job.queue}</a>, priority ${job.priority}`],
@@ -223,13 +227,14 @@ function JobFacts({ job }) {
             job.discard_failed && "is discarded"].filter(Boolean).join(", ")],
         ["If cancelled", job.handle_cancelled && job.on_failure &&
             `runs ${job.on_failure}, as it does on expiry`],
-        ["Timeout", `${job.run_timeout} per attempt${
+        ["Timeout", !bullMq && `${job.run_timeout} per attempt${
             job.stall ? `, ${job.stall} without progress or output` : ""}${
             job.total_timeout ? `, ${job.total_timeout} in all` : ""}`],
         ["Checkpoint", job.checkpoint !== null && toOneLine(shownCheckpoint(job))],
         ["Actions", orders.length > 0 && orders.map(one => html`<div>${one}</div>`)],
         ["Expires", job.expires_at && formatExactTime(job.expires_at)],
-        ["Meta", job.meta && toOneLine(job.meta)],
+        ["Kept for", job.retain_for && `${job.retain_for} after it has finished`],
+        ["Meta", !bullMq && toOneLine(job.meta)],
     ]);
     return html`<div class="head"><h2>Job</h2>
             <a href=${`v1/${apiPath("jobs", job.id)}`} target="_blank">JSON</a></div>
@@ -264,8 +269,8 @@ function JobView({ id }) {
     if (over !== every > 1000) setEvery(over ? 30000 : 1000);  // an ended job rarely changes
     const waits = !isEndedOrParked(job) && job.state !== "running";
     const state = displayState(job).replace("_", " "), percent = job.progress?.percent;
-    const tab = job.state === "running" && percent ? `${Math.floor(percent)} % of ${job.kind}`
-        : `${job.kind}: ${state}`;
+    const tab = job.state === "running" && percent ? `${Math.floor(percent)} % of ${shownName(job)}`
+        : `${shownName(job)}: ${state}`;
     const close = () => setOpen(""), step = awaitedStep(job);
     return html`<${PageHeading} title=${jobTitle(job)} tab=${tab} quiet=${job.state === "running"}>
             <${JobActions} job=${job} open=${open}
@@ -286,7 +291,7 @@ function JobView({ id }) {
             <section>
                 ${waits && !stepWaitState(job) && html`<${StartConditions} job=${job} />`}
                 ${job.state === "completed" && html`<${ValueBlock} title="Result"
-                    value=${job.result} none="No result." />`}
+                    value=${shownResult(job)} none="No result." />`}
                 <${Attempts} job=${job} />
                 <${AttemptLog} job=${job} lines=${lines} />
             </section>

@@ -3,6 +3,7 @@
 
 import { getNewestJobs, post } from "./api.js";
 import { HighlightedText, JobDetailsCell } from "./details.js";
+import { shownName } from "./envelope.js";
 import { STATES, correctFilterKeys, formatFilter, formatWidenedFilter } from "./find.js";
 import { NewJobForm } from "./new.js";
 import { DONE, applyJobAction } from "./orders.js";
@@ -86,7 +87,7 @@ function JobRow({ job, words, selected, select }) {
             stepWaitState(job) && html` <small>${formatWaitDeadline(job)}</small>`}</td>
         ${ms === undefined ? html`<td class="n mid"></td>` : html`<${DurationCell}
             class="mid" ms=${ms} />`}
-        <td><a href=${viewUrl("job", { id: job.id })}><${HighlightedText} text=${job.kind}
+        <td><a href=${viewUrl("job", { id: job.id })}><${HighlightedText} text=${shownName(job)}
             words=${words} /></a></td>
         <${JobDetailsCell} job=${job} words=${words} />
         <td class="mid"><a href=${viewUrl("queue", { name: job.queue })}>${job.queue}</a></td>

@@ -5,7 +5,7 @@ import { apiPath, callApi, get, getOldestReadyJobs, post } from "./api.js";
 import { countQueued, drainForecast, growthPerSecond, isGrowing,
     isHeldByLimits } from "./attention.js";
 import { Chart, UNITS, loadStyleSheet } from "./charts.js";
-import { shownArgs } from "./envelope.js";
+import { shownArgs, shownName } from "./envelope.js";
 import { GroupsTable, QueueLimits } from "./limits.js";
 import { SPANS, shownDataTime } from "./past.js";
 import { ActionButton, ChoiceButtons, ConfirmPrompt, DurationCell, LoadingOrError, PageHeading,
@@ -174,7 +174,7 @@ function JobRow({ job }) {
     return html`<tr>
         <td data-state=${state}>${state.replace("_", " ")}</td><${DurationCell}
             class="mid" ms=${took} />
-        <td><a href=${viewUrl("job", { id: job.id })}>${job.kind}</a></td>
+        <td><a href=${viewUrl("job", { id: job.id })}>${shownName(job)}</a></td>
         <td class="cut fill"><small>${
             toOneLine(failed ? failed.message || failed.code : shownArgs(job))}</small></td>
         <td class="n">${formatTime(job.created_at)}</td></tr>`;

@@ -143,9 +143,10 @@ export const retryLabel = group =>
 /** envelope.js is loaded only now, to keep the home page small.
  * @param {Record<string, any>} asked */
 async function readGroup(asked) {
-    const [{ groups }, { shownArgs }] =
+    const [{ groups }, { shownArgs, shownName }] =
         await Promise.all([get("errors", asked), import("./envelope.js")]);
-    for (const job of groups[0]?.jobs ?? []) job.args = shownArgs(job);
+    for (const job of groups[0]?.jobs ?? [])
+        job.args = [shownName(job) === job.kind ? null : shownName(job), shownArgs(job)];
     return groups[0];
 }
 

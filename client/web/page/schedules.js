@@ -3,6 +3,7 @@
 import { apiPath, get, getNewestJobs, post } from "./api.js";
 import { isScheduleLate } from "./attention.js";
 import { BackfillForm, BackfillPreviewPanel, RunTimeItem, browserTimeZone } from "./backfill.js";
+import { shownName } from "./envelope.js";
 import { ActionButton, CopyableCommand, FilterField, LoadingOrError, PageHeading, escapeControls,
     html } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
@@ -215,7 +216,7 @@ function ScheduleDetails({ name }) {
         ${schedule.error && html`<p role="alert">${schedule.error}</p>`}
         ${entry?.description && html`<p>${escapeControls(entry.description)}</p>`}
         <p><small>Runs</small> <a href=${viewUrl("jobs", { q: `kind:${entry?.kind}` })}>
-            ${entry?.kind}</a>${" "}<small>in queue ${entry?.queue}, ${
+            ${entry && shownName(entry)}</a>${" "}<small>in queue ${entry?.queue}, ${
                 describeRecurrence(schedule)}.
             ${` Source: ${source}`}</small></p>
         <div class="two"><section class="ask"><small>Last runs</small>
@@ -332,7 +333,8 @@ function MissedRuns({ all }) {
 
 /** @param {Past} past @param {string} words */
 const matchesFilter = ({ schedule: { name, state, source, entry } }, words) =>
-    hasAllWords(`${name} ${state} ${source} ${entry?.kind} ${entry?.queue}`, words);
+    hasAllWords(`${name} ${state} ${source} ${entry?.kind} ${entry && shownName(entry)} ${
+        entry?.queue}`, words);
 
 /** @param {Past[]} past @param {string} date */
 const countSchedulesMissedOn = (past, date) =>

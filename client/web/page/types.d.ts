@@ -64,6 +64,7 @@ interface Job {
     on_failure: string | null;
     discard_failed: boolean;
     handle_cancelled: boolean;
+    retain_for?: string | null;
     expires_at: string | null;
     failures: number;
     losses: number;
@@ -290,6 +291,7 @@ interface Schedule {
         timezone: string;
         kind: string;
         queue: string;
+        meta?: string | null;
         description: string | null;
     } | null;
     error: string | null;

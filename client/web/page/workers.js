@@ -2,6 +2,7 @@
 // problems come first, and the others are grouped by host.
 
 import { apiPath, get, getNewestJobs, post } from "./api.js";
+import { shownName } from "./envelope.js";
 import { ActionButton, CopyableCommand, FilterField, LoadingOrError, PageHeading, escapeControls,
     html } from "./parts.js";
 import { BusyChart, Legend, laneCountForSlots, sumWorkerActivity } from "./roster.js";
@@ -44,9 +45,9 @@ async function readRunsAndFailStreaks() {
     const [now, last] = await Promise.all([readRunningJobs(), getNewestJobs({}, LOOKED)]);
     /** @type {Map<string, Piece[]>} */
     const runs = new Map();
-    for (const { id, kind, worker, started_at: begin } of now)
+    for (const { id, kind, meta, worker, started_at: begin } of now)
         if (worker && begin) runs.set(worker, [...runs.get(worker) ?? [],
-            { kind, job: id, begin: Date.parse(begin), end: Infinity }]);
+            { kind: shownName({ kind, meta }), job: id, begin: Date.parse(begin), end: Infinity }]);
     /** @type {Map<string, {begin: number, end: number, failed: boolean}[]>} */
     const ends = new Map();
     for (const job of last.jobs)
@@ -158,7 +159,7 @@ function DrainButton({ worker: { session, drained, running }, class: look = "qui
 /** @param {{job: Job}} $ */
 const RunningJobRow = ({ job }) => html`<tr>
     <th scope="row" data-state="running"><a href=${viewUrl("job", { id: job.id })}>${
-        job.kind}</a></th>
+        shownName(job)}</a></th>
     <td><small>since ${formatTime(job.started_at ?? brokerNow())}</small></td>
     <td class="n">${formatDuration(brokerNow() - Date.parse(job.started_at ?? ""))}</td>
     <td class="fill">${typeof job.progress?.percent === "number" && html`<progress max="100"

@@ -76,7 +76,7 @@ class Browser(WebCase):
     # The handler fails the first time only.
     kinds = {"mail.send": f"mkdir tried && {{ echo '{MESSAGE}' >&2; exit 1; }}; "
                           "echo '\"sent after all\"'",
-             "WelcomeJob": "exit 65"}
+             "WelcomeJob": "exit 65", "mail": "cat"}
 
     def run_browser_script(self, script, *words):
         done = subprocess.run(["node", PAGE / script, self.url, *words], capture_output=True,
@@ -109,6 +109,21 @@ class Browser(WebCase):
         copies = [job["args"] for job in self.get("/v1/jobs?kind=WelcomeJob")["jobs"]
                   if job["id"] not in jobs]
         self.assertEqual(copies, [{"args": ["bob"], "celery": {"headers": {"task": "shop.mail"}}}])
+
+    def test_bullmq_job(self):
+        def submit(kind, args, name, **opts):
+            meta = json.dumps({"bullmq": name, "opts": opts, "at": 1, "v": 2}, separators=",:")
+            return self.submit(kind, json.dumps(args), "--max-attempts=1000000", f"--meta={meta}")
+        # The handler returns its args, so these stand for a result with saved state.
+        jobs = [submit("mail", {"$bullmq": {"attemptsMade": 2}, "returnvalue": "sent"},
+                       "<b>welcome</b>", attempts=3, jobId="welcome-7"),
+                submit("mail", {}, ""), submit("WelcomeJob", {"to": "ann"}, "007"),
+                self.submit("mail", "{}", '--meta={"bullmq":"cut')]
+        self.run_browser_script("bullmq.js", jobs[0])
+        [copy] = [json.loads(job["meta"]) for job in self.get("/v1/jobs?kind=mail")["jobs"]
+                  if job["id"] not in jobs]
+        self.assertGreater(copy.pop("at"), 1)
+        self.assertEqual(copy, {"bullmq": "<b>welcome</b>", "opts": {"attempts": 3}, "v": 2})
 
 
 if __name__ == "__main__":
