@@ -12,20 +12,23 @@ const dist = resolve(process.argv[2] ?? join(root, "dist"));
 const [rootDir, esm, cjs] = [join(root, "src"), join(dist, "esm"), join(dist, "cjs")];
 const { config } = ts.readConfigFile(join(root, "tsconfig.json"), ts.sys.readFile);
 const { options, fileNames } = ts.parseJsonConfigFileContent(config, ts.sys, root);
+const OWN_URL_IN_CJS = 'require("node:url").pathToFileURL(__filename).href';
 
 /** @type {import("typescript").WriteFileCallback} */
 function writeEsmAndCjs(path, text) {
-  ts.sys.writeFile(path, text);
   const name = relative(esm, path);
+  // Like BullMQ, its backend is CommonJS for `import` too, so that a process has one copy of it.
+  if (!name.startsWith("bullmq/")) ts.sys.writeFile(path, text);
   if (name.startsWith("cli/")) return;
   const compilerOptions = {
     module: ts.ModuleKind.CommonJS,
     target: options.target,
     esModuleInterop: true,
   };
+  const source = text.replaceAll("import.meta.url", OWN_URL_IN_CJS);
   ts.sys.writeFile(
     join(cjs, name),
-    name.endsWith(".js") ? ts.transpileModule(text, { compilerOptions }).outputText : text,
+    name.endsWith(".js") ? ts.transpileModule(source, { compilerOptions }).outputText : text,
   );
 }
 

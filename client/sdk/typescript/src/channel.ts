@@ -2,9 +2,20 @@
 import { fstatSync } from "node:fs";
 import net from "node:net";
 import { invalidError } from "./errors.js";
-import { decode } from "./json.js";
-import type { Answer, Report, Reporter } from "./run.js";
+import { decodeWithReaderOrFalse } from "./json.js";
+import type { Answer, JobLine, Report, Reporter } from "./run.js";
 import { redirectSigtermToDrain } from "./shutdown.js";
+
+/** A line from the worker. */
+export interface Message extends Partial<JobLine> {
+  stop?: string;
+  interrupt?: boolean;
+  stored?: boolean;
+  draining?: boolean;
+  refused?: string;
+}
+
+export type OnMessage = (message: Message, channel: Channel) => void;
 
 const BACKLOG_MAX_BYTES = 1 << 20;
 
@@ -20,11 +31,7 @@ function isInheritedSocket(fd: number): boolean {
   }
 }
 
-function connect(address: string | undefined, socketName: string | undefined): net.Socket {
-  if (!address)
-    throw invalidError(
-      "work() needs a worker: use `muster work FILE` or `muster-worker --app COMMAND`",
-    );
+function connect(address: string, socketName: string | undefined): net.Socket {
   if (/^\d+$/.test(address)) {
     const fd = Number(address);
     return socketName && !isInheritedSocket(fd)
@@ -41,40 +48,50 @@ function exitWithError(message: string): never {
   process.exit(1);
 }
 
+/** Connects to the worker at `address`, which is in charge: any error ends this process. */
+export function connectToWorker(
+  address: string,
+  hello: object,
+  onMessage: OnMessage,
+  onClose: () => void,
+): Channel {
+  const socket = connect(address, process.env.MUSTER_CHANNEL_SOCKET);
+  // The variables are removed, so that programs that a job starts do not use this channel.
+  delete process.env.MUSTER_CHANNEL;
+  delete process.env.MUSTER_CHANNEL_SOCKET;
+  const channel = new Channel(socket, onMessage, exitWithError);
+  socket.on("end", onClose);
+  socket.on("error", (error) => exitWithError(`no connection to the worker: ${error.message}`));
+  process.on("exit", channel.flush);
+  const isRemote = address.startsWith("tcp:");
+  if (!isRemote) redirectSigtermToDrain(() => channel.send({ draining: true }));
+  channel.send(isRemote ? { ...hello, token: process.env.MUSTER_CHANNEL_TOKEN } : hello);
+  return channel;
+}
+
 export class Channel implements Reporter {
   draining = false;
 
   readonly #socket: net.Socket;
   #unsent = "";
 
-  constructor(hello: object, onMessage: (message: object) => void, onClose: () => void) {
-    const { MUSTER_CHANNEL: address, MUSTER_CHANNEL_TOKEN: token } = process.env;
-    this.#socket = connect(address, process.env.MUSTER_CHANNEL_SOCKET);
-    // The variables are removed, so that programs that a job starts do not use this channel.
-    delete process.env.MUSTER_CHANNEL;
-    delete process.env.MUSTER_CHANNEL_SOCKET;
+  constructor(socket: net.Socket, onMessage: OnMessage, onError: (message: string) => void) {
+    this.#socket = socket;
     let rest = "";
-    this.#socket.setEncoding("utf8").on("data", (part: string) => {
+    socket.setEncoding("utf8").on("data", (part: string) => {
       const lines = part.split("\n");
       lines[0] = rest + lines[0];
       rest = lines.pop() as string;
       for (const line of lines) {
         if (!line.trim()) continue;
         const message = parseLine(line);
-        if ("refused" in message)
-          exitWithError(`the worker refused this process: ${message.refused}`);
-        if ("draining" in message) this.draining = true;
-        onMessage(message);
+        if (!message)
+          return onError(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
+        if (message.refused) return onError(`the worker refused this process: ${message.refused}`);
+        if (message.draining) this.draining = true;
+        onMessage(message, this);
       }
     });
-    this.#socket.on("end", onClose);
-    this.#socket.on("error", (error) =>
-      exitWithError(`no connection to the worker: ${error.message}`),
-    );
-    process.on("exit", this.#flush);
-    const isRemote = address?.startsWith("tcp:");
-    if (!isRemote) redirectSigtermToDrain(() => this.#send('{"draining":true}\n'));
-    this.#socket.write(`${JSON.stringify(isRemote ? { ...hello, token } : hello)}\n`);
   }
 
   /** Whether output piles up, because the worker reads too slowly or the event loop is blocked. */
@@ -84,35 +101,41 @@ export class Channel implements Reporter {
 
   /** Buffers a job's answer, so that those of one turn of the event loop share a system call. */
   bufferAnswer(token: string, answer: Answer): void {
-    if (!this.#unsent) setImmediate(this.#flush);
-    this.#unsent += formatLine(token, answer);
+    this.bufferLine(formatLine(token, answer));
+  }
+
+  /** Buffers any line of JSON in the same way. */
+  bufferLine(line: string): void {
+    if (!this.#unsent) setImmediate(this.flush);
+    this.#unsent += `${line}\n`;
   }
 
   /** Sends a report at once, since the job may go on to block or crash the process. */
   report(token: string, report: Report): void {
-    this.#send(formatLine(token, report));
+    this.#unsent += `${formatLine(token, report)}\n`;
+    this.flush();
   }
 
-  #send(line: string): void {
-    this.#unsent += line;
-    this.#flush();
+  send(message: object): void {
+    this.#unsent += `${JSON.stringify(message)}\n`;
+    this.flush();
   }
 
-  readonly #flush = (): void => {
+  readonly flush = (): void => {
     if (this.#unsent && this.#socket.writable) this.#socket.write(this.#unsent);
     this.#unsent = "";
   };
+
+  end(): void {
+    this.flush();
+    this.#socket.end();
+  }
 }
 
 function formatLine(token: string, [type, json, scope]: Answer | Report): string {
   const more = scope ? `,"scope":"${scope}"` : "";
-  return `{"token":${JSON.stringify(token)},"${type}":${json}${more}}\n`;
+  return `{"token":${JSON.stringify(token)},"${type}":${json}${more}}`;
 }
 
-function parseLine(line: string): object {
-  try {
-    const message = decode(line);
-    if (typeof message === "object" && message) return message;
-  } catch {} // not JSON
-  return exitWithError(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
-}
+const parseLine = (line: string) =>
+  decodeWithReaderOrFalse<Message>((json) => typeof json === "object" && json, line);

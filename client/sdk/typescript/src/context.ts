@@ -53,7 +53,7 @@ export function printFailure({ id, kind, attempt }: Run, error: Error): void {
 }
 
 /** Makes an unhandled rejection fail only the job that caused it, and not the whole process. */
-export function catchUnhandledErrors(): void {
+export function catchUnhandledRejections(): void {
   process.on("unhandledRejection", (error) => {
     const run = currentRun.getStore();
     if (run?.ended) {
@@ -66,7 +66,10 @@ export function catchUnhandledErrors(): void {
       throw error; // as Node does without a listener
     }
   });
-  // After an uncaught exception nothing can be trusted, so the process still ends.
+}
+
+/** After an uncaught exception nothing can be trusted, so the process still ends. */
+export function logUncaughtExceptions(): void {
   process.on("uncaughtExceptionMonitor", (error) => {
     runningJob()?.log(toBareError(error));
     if (process.listenerCount("uncaughtException") === 0)

@@ -33,6 +33,8 @@ interface CallOptions extends Partial<Wait> {
   /** Each URL gets at most one request, so no time is kept back for a retry. */
   singleTry?: boolean;
   background?: boolean;
+  /** The jobs of a bulk submit are stored in their order. */
+  inOrder?: boolean | undefined;
 }
 
 export interface Failure {

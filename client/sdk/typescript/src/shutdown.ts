@@ -17,26 +17,23 @@ export function redirectSigtermToDrain(drain: () => void): void {
   });
 }
 
-export async function runStartHooks(): Promise<void> {
+/** Returns false if a hook has failed. Those before it have then been passed to `stop`. */
+export async function runStartHooks(stop: typeof runStopHooks): Promise<boolean> {
   const started: Hooks[] = [];
   try {
     for (const hooks of state.config.hooks ?? []) {
       await hooks.start?.();
       started.push(hooks);
     }
+    return true;
   } catch (error) {
     console.error("muster: a start hook failed:", toBareError(error));
-    await runStopHooks(started);
-    process.exit(1);
+    await stop(started);
+    return false;
   }
 }
 
-async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
-  // The worker kills the process after this time, but it may be gone or on another host.
-  const timer = setTimeout(() => {
-    console.error(`muster: a stop hook has not ended within ${SHUTDOWN_MS / 1000} s`);
-    process.exit(1);
-  }, SHUTDOWN_MS + 250);
+export async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
   for (const hooks of all.toReversed()) {
     try {
       await hooks.stop?.();
@@ -44,11 +41,21 @@ async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
       console.error("muster: a stop hook failed:", toBareError(error));
     }
   }
+}
+
+/** Runs the stop hooks, and exits if they take too long. */
+export async function runStopHooksInTime(all: readonly Hooks[] = []): Promise<void> {
+  // The worker kills the process after this time, but it may be gone or on another host.
+  const timer = setTimeout(() => {
+    console.error(`muster: a stop hook has not ended within ${SHUTDOWN_MS / 1000} s`);
+    process.exit(1);
+  }, SHUTDOWN_MS + 250);
+  await runStopHooks(all);
   clearTimeout(timer);
 }
 
 export async function runStopHooksAndExit(): Promise<void> {
-  await runStopHooks(state.config.hooks);
+  await runStopHooksInTime(state.config.hooks);
   if (deferred.length === 0) process.exit();
   setTimeout(() => process.exit(), SHUTDOWN_MS).unref();
   for (const listener of deferred) listener.call(process, "SIGTERM");

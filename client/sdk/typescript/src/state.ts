@@ -49,8 +49,10 @@ interface State {
   config: Config;
   transport?: Transport;
   fake?: FakeBackend | undefined;
-  /** In a process of handlers: the job whose code is calling. */
+  /** After `work()`: the job whose code is calling. */
   runningJob?: () => Run | undefined;
+  /** The process only runs handlers, so every submit comes from one. */
+  isWorkerProcess?: boolean;
   /** The number of times that a URL has failed, which selects the one in use. */
   failovers: number;
   outages?: Record<string, Outage>;

@@ -17,6 +17,8 @@ export interface NewJobs {
   /** From `submitMany()`: each job's number is appended to the idempotency key. */
   many: boolean;
   spool?: SpoolMode | undefined;
+  /** They get their IDs after all earlier jobs with this flag, and are never spooled. */
+  inOrder?: boolean;
 }
 
 export interface Stored {
@@ -56,6 +58,8 @@ interface Mode {
   temporary: boolean;
   /** They come from handlers, which hold up no web request, and so never fail fast. */
   patient: boolean;
+  /** They are stored in their order, even if their options differ. */
+  inOrder?: boolean;
 }
 
 const FAIL_FAST_MS = 500;
@@ -114,7 +118,8 @@ export async function postLines(
   const body = lines.join("\n");
   // Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
   const isBulk = lines.length > 1 || (call.options.background && body.length > CHARACTERS_MAX);
-  const route = isBulk ? "/v1/jobs/bulk?watch_tokens=true&" : "/v1/jobs?";
+  const order = call.options.inOrder ? "in_order=true&" : "";
+  const route = isBulk ? `/v1/jobs/bulk?watch_tokens=true&${order}` : "/v1/jobs?";
   const reply = await call.send("POST", `${route}temporary_key=${temporary}`, body);
   const answers = typeof reply === "string" ? parseAnswers(reply, lines.length, call.url) : [reply];
   if (answers.some((answer) => "id" in answer || isFromBroker(answer)))
@@ -168,10 +173,10 @@ export async function tryEachUrl(
  */
 async function sendUntilSettled(
   entries: Entry[],
-  { temporary, patient }: Mode,
+  { temporary, patient, inOrder }: Mode,
   waitForShards: boolean,
 ): Promise<MusterError | undefined> {
-  const call = new Call();
+  const call = new Call({ inOrder });
   const outage = outageOf(call);
   const failsFast = () => !patient && outage.failsFast;
   // During an outage, one job at a time probes whether a broker answers.
@@ -190,7 +195,7 @@ async function sendUntilSettled(
     const again = await sendOnce(call, open.slice(0, count), temporary);
     open = [...again.map(([entry]) => entry), ...open.slice(count)];
     const away = again.filter(([entry, failure]) => isShardAway(failure) && !entry.mayExist);
-    const movable = away.filter(([entry]) => temporary && !entry.grouped);
+    const movable = away.filter(([entry]) => temporary && !entry.hasOwnKey && !entry.grouped);
     for (const [entry] of movable) renewKey(entry);
     if (!waitForShards && !movable.length && away.length === open.length) return undefined;
     last = again[0]?.[1];
@@ -298,8 +303,8 @@ const outboxes: Record<string, Outbox<Entry>> = {};
 
 /** Sends the entries of one submit without the spool. */
 export function sendDirectly(entries: readonly Entry[], mode: Mode): void {
-  const key = `${mode.temporary} ${mode.patient}`;
-  outboxes[key] ??= new Outbox((all) => sendAllInOrder(all, mode));
+  const key = `${mode.temporary} ${mode.patient} ${mode.inOrder}`;
+  outboxes[key] ??= new Outbox((all) => sendAllInOrder(all, mode), { overlap: !mode.inOrder });
   for (const entry of entries) outboxes[key].add(entry);
 }
 
@@ -324,7 +329,7 @@ export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
   const grouped = GROUPING.some((name) => String(options[name] ?? ""));
   const isInHandler = Boolean(state.runningJob?.());
   // No submit of a worker spools, since a callback of a handler can lose its context.
-  const spool = !state.runningJob && state.spool?.();
+  const spool = !state.isWorkerProcess && !isInHandler && state.spool?.();
   return new Promise((resolve) => {
     const outcomes = new Array<Outcome>(jobs.args.length);
     let open = outcomes.length;
@@ -348,7 +353,9 @@ export function submitOverHttp(jobs: NewJobs): Promise<Outcome[]> {
         },
       };
     });
-    if (spool) spool.submit(jobs, entries);
+    // Their own keys last as long as their jobs, so they can share a request with temporary ones.
+    if (jobs.inOrder) sendDirectly(entries, { temporary: true, patient: true, inOrder: true });
+    else if (spool) spool.submit(jobs, entries);
     else sendDirectly(entries, { temporary: !options.idempotencyKey, patient: isInHandler });
   });
 }

@@ -1,10 +1,13 @@
-// Runs jobs as a child of muster-worker, which takes care of leases, time limits and reconnects.
+// Runs the jobs that muster-worker hands out. That program is this process's parent or its child,
+// and takes care of leases, time limits and reconnects.
 import { AsyncResource } from "node:async_hooks";
 import { collector } from "./call.js";
-import { Channel } from "./channel.js";
+import { type Channel, connectToWorker, type Message } from "./channel.js";
+import { ChildWorker } from "./child/child-worker.js";
 import {
-  catchUnhandledErrors,
+  catchUnhandledRejections,
   currentRun,
+  logUncaughtExceptions,
   printFailure,
   runningJob,
   teeConsole,
@@ -14,7 +17,12 @@ import { type AnyJob, isJob } from "./job.js";
 import { isPlainObject } from "./json.js";
 import { checkCount, checkName } from "./options.js";
 import { indexByKind, type JobLine, JobRun } from "./run.js";
-import { runStartHooks, runStopHooksAndExit } from "./shutdown.js";
+import {
+  runStartHooks,
+  runStopHooks,
+  runStopHooksAndExit,
+  runStopHooksInTime,
+} from "./shutdown.js";
 import { state } from "./state.js";
 
 export { isJob };
@@ -28,7 +36,10 @@ export interface WorkOptions {
   queues?: readonly string[] | undefined;
 }
 
-type Message = Partial<JobLine> & { stop?: string; interrupt?: boolean };
+export interface RunningWorker {
+  /** Takes no more jobs. Resolves when the running ones have ended, and their results are stored. */
+  close(): Promise<void>;
+}
 
 function buildHello(
   kinds: Map<string, AnyJob>,
@@ -66,45 +77,126 @@ function runInJobContext<T>(run: JobRun, action: () => T): T {
   return new AsyncResource("muster.job").runInAsyncScope(() => currentRun.run(run, action));
 }
 
-function serveChannel(kinds: Map<string, AnyJob>, greeting: object): void {
-  const running = new Map<string, JobRun>();
+/** The jobs that run in this process. */
+class Runs {
+  readonly #running = new Map<string, JobRun>();
 
-  function startRun(line: JobLine): void {
+  constructor(private readonly kinds: Map<string, AnyJob>) {}
+
+  get count(): number {
+    return this.#running.size;
+  }
+
+  readonly onMessage = (message: Message, channel: Channel): void => {
+    const { token, stop, interrupt, kind } = message;
+    if (token === undefined) return;
+    const run = stop ? this.#running.get(token) : undefined;
+    if (stop && run)
+      runInJobContext(run, () => (interrupt ? run.interrupt(stop, printFailure) : run.stop(stop)));
+    else if (!stop && kind) this.#start(message as JobLine, channel);
+  };
+
+  #start(line: JobLine, channel: Channel): void {
     const run = new JobRun(line, channel);
-    const job = run.kind === collector.kind ? collector : kinds.get(run.kind);
-    running.set(run.token, run);
+    const job = run.kind === collector.kind ? collector : this.kinds.get(run.kind);
+    this.#running.set(run.token, run);
     void runInJobContext(run, () => run.perform(job, printFailure)).then((answer) => {
-      running.delete(run.token);
+      this.#running.delete(run.token);
       channel.bufferAnswer(run.token, answer);
     });
   }
 
-  function onMessage(message: Message): void {
-    const { token, stop, interrupt, kind } = message;
-    if (token === undefined) return;
-    const run = stop ? running.get(token) : undefined;
-    if (stop && run)
-      runInJobContext(run, () => (interrupt ? run.interrupt(stop, printFailure) : run.stop(stop)));
-    else if (!stop && kind) startRun(message as JobLine);
+  abandonAll(): void {
+    for (const run of this.#running.values()) runInJobContext(run, () => run.stop("abandon"));
   }
+}
 
-  // Jobs that have lost their channel run again elsewhere, so they must end at once.
-  const onClose = () => (running.size > 0 ? process.exit() : runStopHooksAndExit());
-  const channel = new Channel(greeting, onMessage, onClose);
+let tracksJobs = false;
+
+/** Lets logs, rejections and submits know which job they come from. */
+function trackJobs(): void {
+  if (tracksJobs) return;
+  tracksJobs = true;
   teeConsole();
-  catchUnhandledErrors();
+  catchUnhandledRejections();
   state.runningJob = runningJob;
 }
 
+/** Serves a worker that has started this process, or that listens for it. */
+function workUnderWorker(address: string, runs: Runs, hello: object): RunningWorker {
+  let channel: Channel | undefined;
+  let markClosed = (): void => {};
+  const closed = new Promise<void>((resolve) => {
+    markClosed = resolve;
+  });
+
+  function onClose(): void {
+    // Jobs that have lost their channel run again elsewhere, so they must end at once.
+    if (runs.count > 0) process.exit();
+    markClosed();
+    void runStopHooksAndExit();
+  }
+
+  function serve(): void {
+    channel = connectToWorker(address, hello, runs.onMessage, onClose);
+    trackJobs();
+    logUncaughtExceptions();
+    state.isWorkerProcess = true;
+  }
+
+  const hasStartHooks = state.config.hooks?.some(({ start }) => start);
+  const started = hasStartHooks
+    ? runStartHooks(runStopHooksInTime).then((ok) => (ok ? serve() : process.exit(1)))
+    : serve();
+  return {
+    async close() {
+      await started;
+      channel?.send({ draining: true });
+      await closed;
+    },
+  };
+}
+
+/** Starts a worker as a child, and leaves signals and the exit to the application. */
+function workInsideApplication(runs: Runs, hello: object): RunningWorker {
+  const child = new ChildWorker([], {
+    onStart: (channel) => channel.send(hello),
+    onMessage: runs.onMessage,
+    onExit(error) {
+      if (error) console.error(`muster: ${error.message}`);
+      runs.abandonAll();
+    },
+  });
+  trackJobs();
+  const flush = () => child.channel?.flush();
+  process.on("exit", flush);
+  const started = runStartHooks(runStopHooks).then((ok) => ok && child.start());
+  let closed: Promise<void> | undefined;
+
+  async function close(): Promise<void> {
+    const isRunning = (await started) !== false;
+    await child.drain();
+    process.off("exit", flush);
+    if (isRunning) await runStopHooks(state.config.hooks);
+  }
+
+  return { close: () => (closed ??= close()) };
+}
+
 /**
- * Runs those of the jobs that have a handler. Call it once. It returns at once, and the process
- * exits when the worker is done with it.
+ * Runs those of the jobs that have a handler, and returns at once.
+ *
+ * In a process that a worker has started, call it once; the process exits when the worker is done
+ * with it. In any other process, it starts `muster-worker` as a child, which connects to
+ * MUSTER_BACKEND. Call `close()` before such a process exits.
  */
-export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): void {
+export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): RunningWorker {
   if (!Array.isArray(jobs) || !jobs.every(isJob))
     throw invalidError("work() needs an array of jobs that were made by job()");
   const kinds = indexByKind(jobs);
-  const greeting = buildHello(kinds, options);
-  if (!state.config.hooks?.some(({ start }) => start)) serveChannel(kinds, greeting);
-  else void runStartHooks().then(() => serveChannel(kinds, greeting));
+  const [runs, hello] = [new Runs(kinds), buildHello(kinds, options)];
+  const address = process.env.MUSTER_CHANNEL;
+  if (address) return workUnderWorker(address, runs, hello);
+  if (state.isWorkerProcess) throw invalidError("work() was called before; pass it all jobs");
+  return workInsideApplication(runs, hello);
 }
