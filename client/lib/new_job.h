@@ -22,6 +22,7 @@ struct new_job {
     struct job_source source;
     const struct access *within; /* the queues whose batches the job may name; NULL allows all */
     bool temporary_key;          /* as temporary_keys in SUBMIT */
+    bool in_order;               /* it must not overtake earlier jobs with this flag */
     bool nonblocking;            /* return MUSTER_EFULL instead of waiting for room */
     bool awaited;                /* a thread waits for its acknowledgement */
     muster_ack_fn *on_ack;

@@ -59,8 +59,8 @@ void outbox_fini(struct outbox *o)
 static bool template_fits(const struct outbox_template *t, const struct new_job *job)
 {
     return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
-           t->source.hash == job->source.hash && strcmp(t->kind, job->kind) == 0 &&
-           job_options_equal(&t->options, &job->options) &&
+           (t->in_order || !job->in_order) && t->source.hash == job->source.hash &&
+           strcmp(t->kind, job->kind) == 0 && job_options_equal(&t->options, &job->options) &&
            (job->within ? access_same(&t->within, job->within) : !t->within.count);
 }
 
@@ -87,7 +87,7 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     t->notify = job->on_end != NULL;
     t->temporary_keys = job->temporary_key;
     t->source = job->source;
-    t->in_order = job->source.hash || job_options_need_submit_order(&job->options);
+    t->in_order = job->in_order || job->source.hash || job_options_need_submit_order(&job->options);
     return 0;
 }
 

@@ -77,7 +77,7 @@ struct bulk {
     struct buf texts;         /* error texts, each with its NUL; the first is empty */
     struct idempotency_keys keys;
     char key[KEY_MAX_BYTES + 1];
-    bool temporary_keys;
+    bool temporary_keys, in_order;
     bool watch_tokens;  /* only on request, since they take a quarter of the time */
     struct buf batches; /* for watch tokens: submit_batch_name_hash() of each member */
     size_t out_batches;
@@ -277,6 +277,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
         error = job_batch_scope_check(&b->scope, b->request, &line->job, why, sizeof why);
     if (!error) {
         line->job.temporary_key = b->temporary_keys;
+        line->job.in_order = b->in_order;
         line->job.on_ack = on_ack;
         line->job.user = e;
         error = submit_send(b->web, &line->job, why, sizeof why);
@@ -498,6 +499,7 @@ void web_bulk(struct request *r)
     }
     if (!submit_parse_idempotency_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||
         !param_flag(r, "temporary_key", &b->temporary_keys) ||
+        !param_flag(r, "in_order", &b->in_order) ||
         !param_flag(r, "watch_tokens", &b->watch_tokens)) {
         free(b);
         return;
