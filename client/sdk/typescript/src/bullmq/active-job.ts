@@ -1,0 +1,144 @@
+// A job that a Worker of this process is running: what it reports, and how it ends.
+import type { JobJson, JobProgress } from "bullmq";
+import { invalidError } from "../errors.js";
+import { FOR_LINE } from "../json.js";
+import { formatNotStoredNote } from "../result.js";
+import { missingLock } from "./errors.js";
+import { lineToJson, metaOf, packResult, packSaved, type Saved, savedOf } from "./format.js";
+import { STACK_HEADING, toDuration } from "./format.js";
+import { readJob } from "./remote-queue.js";
+import type { Delivery, Supply } from "./supply.js";
+
+/** What BullMQ says about a failed attempt. `stacktrace` is a JSON array with one for each. */
+export interface Failure {
+  failedReason?: unknown;
+  stacktrace?: string;
+}
+
+// A checkpoint has 64 KiB. The rest is for failures, at up to 4 bytes for each character.
+const UPDATES_MAX_BYTES = 40 * 1024;
+const REASON_MAX = 2000;
+const TRACES_MAX = 4000;
+const TRACES_COUNT_MAX = 20;
+const LOG_ROW_MAX = 65_536;
+const PROGRESS_TEXT_BYTES = 200;
+const POLL_MAX_MS = 100;
+const GIVEN_BACK = ["released", "snoozed"];
+
+/** Cuts text without leaving half of a surrogate pair, which the worker would not accept. */
+const cut = (text: string, max: number) => text.slice(0, max).replace(/\p{Surrogate}/gu, "\ufffd");
+
+function newestTraces(json = "[]"): string[] {
+  const traces = (JSON.parse(json) as unknown[]).map((trace) => cut(`${trace}`, TRACES_MAX));
+  const kept = traces.slice(-TRACES_COUNT_MAX);
+  while (kept.join("").length > TRACES_MAX) kept.shift();
+  return kept;
+}
+
+export class ActiveJob {
+  readonly json: JobJson;
+  #saved: Saved;
+  #logRows = 0;
+
+  constructor(
+    private readonly supply: Supply,
+    readonly delivery: Delivery,
+    /** BullMQ's token for the job. */
+    readonly lock: string,
+  ) {
+    this.#saved = savedOf(delivery.line);
+    this.json = lineToJson(delivery.line, metaOf(delivery.line), this.#saved);
+  }
+
+  /**
+   * With `maxStalledCount: 0`, a job whose run was lost must fail instead of running again. Returns
+   * false if the broker cannot be asked, and the job was given back.
+   */
+  async checkForLostRun(): Promise<boolean> {
+    const { token, line } = this.delivery;
+    if (token === `${line.id}.${this.json.attemptsStarted}`) return true; // each run has answered
+    const row = await readJob(line.id).catch(() => undefined);
+    if (!row) await this.supply.answer(this.delivery, '"snooze":"1s"');
+    const last = row?.attempts.findLast(({ outcome }) => !GIVEN_BACK.includes(outcome));
+    // With the code "lost", the broker has parked the job, and somebody has retried it.
+    if (last?.outcome === "lost" && last.code !== "lost")
+      this.json.deferredFailure = "job stalled more than allowable limit";
+    return row !== undefined;
+  }
+
+  #update(change: Saved, call: string): void {
+    if (this.delivery.isLost) throw missingLock(this.json.id, call);
+    const { data, progress } = { ...this.#saved, ...change };
+    if (Buffer.byteLength(packSaved({ data, progress })) > UPDATES_MAX_BYTES)
+      throw invalidError(`${call}() can save 40 KiB of data and progress; store more elsewhere`);
+    // The values are copied, since the processor may go on to change them.
+    Object.assign(this.#saved, JSON.parse(JSON.stringify(change)));
+    this.#report("checkpoint", packSaved(this.#saved));
+  }
+
+  #report(type: "checkpoint" | "progress" | "log", json: string): void {
+    this.delivery.channel.report(this.delivery.token, [type, json]);
+  }
+
+  /** Resolves when the data is stored. The channel does not tell that, so the broker is asked. */
+  async updateData(data: unknown): Promise<void> {
+    const updates = (this.#saved.updates ?? 0) + 1;
+    this.#update({ data: data === undefined ? {} : data, updates }, "updateData");
+    for (let pauseMs = 2; !this.delivery.onSettled; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      const row = await readJob(this.delivery.line.id);
+      if (row && (savedOf(row).updates ?? 0) >= updates) return;
+      if (this.delivery.isLost || row?.state === "cancelled" || !row)
+        throw missingLock(this.json.id, "updateData");
+    }
+  }
+
+  updateProgress(progress: JobProgress): void {
+    this.#update({ progress }, "updateProgress");
+    const percent = typeof progress === "number" ? Math.max(0, Math.min(progress || 0, 100)) : 0;
+    const json = JSON.stringify(progress) ?? "0";
+    const text = Buffer.byteLength(json) <= PROGRESS_TEXT_BYTES ? json : undefined;
+    this.#report("progress", JSON.stringify({ percent, text }));
+  }
+
+  /** Returns the number of rows that this attempt has logged. */
+  log(row: string): number {
+    this.#report("log", JSON.stringify(`${cut(`${row}`, LOG_ROW_MAX)}\n`));
+    return ++this.#logRows;
+  }
+
+  complete(value: unknown, more: Saved): Promise<void> {
+    const json = packResult(value, { ...this.#saved, ...more });
+    const fits = Buffer.byteLength(json) <= (FOR_LINE.maxBytes as number);
+    return this.#answer(`"ok":${fits ? json : `"${formatNotStoredNote("it exceeds 15 MiB")}"`}`);
+  }
+
+  /** For the type "error", `more.delay` is the time until the next attempt. */
+  fail(type: "error" | "park" | "discard", failure: Failure, more: Saved): Promise<void> {
+    const stacktrace = newestTraces(failure.stacktrace);
+    const failedReason = cut(`${failure.failedReason ?? ""}`, REASON_MAX);
+    const stack = stacktrace.at(-1);
+    const code = /^\w{1,64}(?=:|$)/m.exec(stack?.split("\n")[0] ?? "")?.[0] ?? "Error";
+    const retry = type === "error" && { retry_after: toDuration(more.delay ?? 0) };
+    const error = JSON.stringify({ code, message: failedReason, ...retry });
+    if (stack) this.log(STACK_HEADING + stack);
+    const failures = (this.#saved.failures ?? 0) + 1;
+    return this.#endRun(`"${type}":${error}`, { failedReason, stacktrace, failures, ...more });
+  }
+
+  postpone(delay: number): Promise<void> {
+    return this.#endRun(delay > 0 ? `"snooze":"${toDuration(delay)}"` : '"release":true', {
+      delay,
+    });
+  }
+
+  #endRun(fields: string, change: Saved): Promise<void> {
+    const saved = { ...this.#saved, ...change, runs: this.json.attemptsStarted };
+    return this.#answer(`${fields},"checkpoint":${packSaved(saved)}`);
+  }
+
+  async #answer(fields: string): Promise<void> {
+    if (!(await this.supply.answer(this.delivery, fields)))
+      throw missingLock(this.json.id, "moveToFinished");
+  }
+}

@@ -1,0 +1,121 @@
+// Adds jobs: BullMQ's options become muster's.
+import type { IQueueBackend, JobJson, JobsOptions } from "bullmq";
+import type { Submitted } from "../client.js";
+import { invalidError } from "../errors.js";
+import { storeJobs } from "../job.js";
+import type { CheckedOptions } from "../options.js";
+import { REFUSED_OPTIONS, refuse } from "./errors.js";
+import { type Meta, pack, toDuration, toKeep } from "./format.js";
+import { type RemoteQueue, readJob } from "./remote-queue.js";
+import { deleteIfSurplus } from "./retention.js";
+
+/** Adds the scheduler for a job with the option `repeat` of BullMQ 5, and returns the job's ID. */
+type AddRepeatable = (job: JobJson) => Promise<string>;
+
+const META_MAX_BYTES = 1024;
+const FOREVER_S = 3650 * 86_400;
+const LINGER_S = 60;
+/** The highest of BullMQ's priorities at each of muster's. 0 stands for none. */
+const PRIORITY_LEVELS = [0, 1, 2, 3, 4, 5, 10, 20, 100, Infinity];
+
+const firstPriorities = new Map<string, number>();
+let hasWarnedOfPriorities = false;
+
+function toPriority(queue: string, priority = 0): number {
+  const level = Math.max(
+    0,
+    PRIORITY_LEVELS.findIndex((highest) => priority <= highest),
+  );
+  if (priority <= 5 || hasWarnedOfPriorities) return level;
+  const key = `${level} ${queue}`;
+  const other = firstPriorities.get(key) ?? priority;
+  firstPriorities.set(key, other);
+  hasWarnedOfPriorities = other !== priority;
+  if (hasWarnedOfPriorities)
+    console.warn(
+      `muster: the priorities ${other} and ${priority} are equal in the queue ${queue}; muster ` +
+        "tells apart 1, 2, 3, 4, 5, up to 10, up to 20, up to 100, and the rest",
+    );
+  return level;
+}
+
+const REFUSED_PATHS = Object.entries(REFUSED_OPTIONS).map(
+  ([name, advice]) => [name, name.split("."), advice] as const,
+);
+
+function checkSupported(opts: JobsOptions): void {
+  for (const [name, path, advice] of REFUSED_PATHS)
+    if (path.reduce((value, key) => Object(value)[key], opts)) refuse(`the option ${name}`, advice);
+  if (opts.jobId && opts.deduplication)
+    refuse("jobId together with deduplication", "use one of them");
+}
+
+/** The options that a job has in common with a schedule. BullMQ itself decides about retries. */
+export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
+  const { opts } = meta;
+  checkSupported(opts);
+  const text = JSON.stringify(meta);
+  if (3 * text.length > META_MAX_BYTES && Buffer.byteLength(text) > META_MAX_BYTES)
+    throw invalidError("a job's name and options exceed 1 KiB; move long values into its data");
+  const { count, age = FOREVER_S } = toKeep(opts.removeOnComplete);
+  return {
+    queue,
+    meta: text,
+    priority: toPriority(queue, opts.priority),
+    maxAttempts: 1_000_000,
+    runTimeout: "49d",
+    retainFor: toDuration(1000 * (count === 0 ? LINGER_S : Math.min(age, FOREVER_S))),
+    discardFailed: toKeep(opts.removeOnFail).count === 0,
+  };
+}
+
+function toOptions(queue: string, { name, opts, timestamp }: JobJson): CheckedOptions {
+  const options = sharedOptions(queue, { bullmq: name, opts, at: timestamp });
+  const delay = Number(opts.delay) + (opts.timestamp ? opts.timestamp - Date.now() : 0);
+  if (Number(opts.delay) > 0 && delay > 0) options.delay = toDuration(delay);
+  if (opts.jobId) {
+    options.idempotencyKey = opts.jobId;
+    options.idempotencyUntil = toKeep(opts.removeOnComplete).count === 0 ? "ended" : "deleted";
+  } else if (opts.deduplication) {
+    options.uniqueKey = String(opts.deduplication.id);
+    options.uniqueUntil = "ended";
+  }
+  return options;
+}
+
+export function addingMethods(queue: RemoteQueue, addRepeatable: AddRepeatable) {
+  const definition = { kind: queue.name, options: {}, schema: undefined, handler: undefined };
+
+  async function submit(job: JobJson, options: CheckedOptions): Promise<string> {
+    const args = [pack(job.data ?? "{}")];
+    const jobs = { definition, args, options, keys: undefined, many: false, inOrder: true };
+    const [{ id, duplicate }] = (await storeJobs(jobs)) as [Submitted];
+    if (!job.opts.jobId) return id;
+    // The job that has the ID may only be waiting for its deletion.
+    const holder = duplicate && (await readJob(id));
+    const isFreed = duplicate && (!holder || (await deleteIfSurplus(queue, holder)));
+    return isFreed ? submit(job, options) : job.opts.jobId;
+  }
+
+  /** Throws if the job is refused, and otherwise returns a function that adds it. */
+  function prepare(job: JobJson): () => Promise<string> {
+    if (Object(job.opts).repeat && !job.repeatJobKey) return () => addRepeatable(job);
+    const options = toOptions(queue.name, job);
+    return () => submit(job, options);
+  }
+
+  return {
+    addJob: async (job) => prepare(job)(),
+
+    async addJobs(entries, onJobAdded) {
+      const adds = entries.map(({ job }) => prepare(job));
+      const results = await Promise.allSettled(adds.map((add) => add()));
+      for (const [i, result] of results.entries())
+        if (result.status === "fulfilled") onJobAdded?.(i, result.value);
+      return results.map((result) => {
+        if (result.status === "rejected") throw result.reason;
+        return result.value;
+      });
+    },
+  } satisfies Partial<IQueueBackend>;
+}

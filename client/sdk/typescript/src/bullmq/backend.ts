@@ -1,0 +1,71 @@
+// Puts the parts of BullMQ's IQueueBackend together.
+import { EventEmitter } from "node:events";
+import type { IQueueBackend, QueueEvents, QueueOptions, Worker } from "bullmq";
+import { addingMethods } from "./adding.js";
+import { REFUSED_CALLS, refuse } from "./errors.js";
+import { EventReader } from "./events.js";
+import { toQueueName } from "./format.js";
+import { limitMethods } from "./limits.js";
+import { managingMethods } from "./managing.js";
+import { readingMethods } from "./reading.js";
+import { RemoteQueue } from "./remote-queue.js";
+import { Runner, runningMethods } from "./running.js";
+import { schedulerMethods } from "./schedulers.js";
+
+type Options = Pick<QueueOptions, "prefix" | "settings">;
+
+/** The object that a backend is for, unless it is a Queue. */
+export interface Owner {
+  worker?: Worker;
+  queueEvents?: QueueEvents;
+}
+
+const refusedMethods = Object.fromEntries(
+  Object.entries(REFUSED_CALLS).map(([method, [what, advice]]) => [
+    method,
+    async () => refuse(what, advice),
+  ]),
+) as Record<keyof typeof REFUSED_CALLS, () => Promise<never>>;
+
+export function createBackend(name: string, opts: Options, owner: Owner): IQueueBackend {
+  const { prefix = "bull", settings } = opts;
+  const queue = new RemoteQueue(toQueueName(prefix, name));
+  const runner = owner.worker && new Runner(queue, owner.worker);
+  const events = owner.queueEvents && new EventReader(queue, owner.queueEvents);
+  const schedulers = schedulerMethods(queue, Boolean(settings?.repeatStrategy));
+
+  function close(force = false): Promise<void> {
+    events?.stream.close();
+    backend.closing ??= Promise.resolve(runner?.close(force));
+    return backend.closing;
+  }
+
+  const ownMethods = {
+    keys: {},
+    minimumBlockTimeout: 0.001,
+    qualifiedName: `${prefix}:${name}`,
+    toKey: (type) => `${prefix}:${name}:${type}`,
+    clientName: (suffix = "") => queue.name + suffix,
+    parseNodeKey: () => refuse(...REFUSED_CALLS.addFlow),
+    forQueue: (other, otherPrefix = prefix) =>
+      createBackend(other, { ...opts, prefix: otherPrefix }, {}),
+    waitUntilReady: async () => void (await events?.stream.opened),
+    setName: async () => {},
+    close,
+    disconnect: () => close(true),
+    readEvents: async () => events?.read() ?? [],
+  } satisfies Partial<IQueueBackend>;
+
+  const backend = Object.assign(new EventEmitter(), {
+    closing: undefined as Promise<void> | undefined,
+    ...ownMethods,
+    ...refusedMethods,
+    ...schedulers.methods,
+    ...addingMethods(queue, schedulers.addRepeatable),
+    ...runningMethods(queue, runner),
+    ...readingMethods(queue),
+    ...managingMethods(queue, schedulers.removeAll),
+    ...limitMethods(queue),
+  });
+  return backend;
+}

@@ -1,0 +1,61 @@
+// What the backend refuses, and the errors that BullMQ's own backends raise.
+import { ErrorCode } from "bullmq";
+import { MusterError } from "../errors.js";
+
+const FLOWS = "use muster's batches, or add the next job from a processor";
+const READD = "remove the job, and add it again";
+const ONLY_ID = "use deduplication: { id }, or muster's debounce";
+
+/** The backend's methods that only throw: the name that the application knows, and the advice. */
+export const REFUSED_CALLS = {
+  addFlow: ["FlowProducer", FLOWS],
+  moveToWaitingChildren: ["moveToWaitingChildren()", FLOWS],
+  removeChildDependency: ["removeChildDependency()", FLOWS],
+  removeUnprocessedChildren: ["removeUnprocessedChildren()", FLOWS],
+  paginate: ["queue.getDependencies()", FLOWS],
+  changeDelay: ["changeDelay()", READD],
+  changePriority: ["changePriority()", READD],
+  clearLogs: ["clearLogs()", "logs are cut to size without it"],
+  removeDeduplicationKey: ["removeDeduplicationKey()", "remove the job that has the key"],
+  deleteDeduplicationKey: ["removeDeduplicationKey()", "remove the job that has the key"],
+  getMetrics: ["getMetrics()", "read /metrics of muster web"],
+  getCountsPerPriority: ["getCountsPerPriority()", "use getWaitingCount()"],
+  publishEvent: ["custom events", "add a job to a queue for them"],
+} as const;
+
+export const REFUSED_OPTIONS = {
+  parent: FLOWS,
+  lifo: "give urgent jobs no priority, and the others priority 1",
+  "deduplication.ttl": ONLY_ID,
+  "deduplication.replace": ONLY_ID,
+  "deduplication.keepLastIfActive": ONLY_ID,
+} as const;
+
+export function refuse(what: string, advice: string): never {
+  const message = `muster does not support ${what}; ${advice}. See docs/moving/bullmq.md in muster`;
+  throw new MusterError("unsupported", message);
+}
+
+/** Applications test the `code` and the text of these errors. */
+function bullError(code: ErrorCode, message: string): Error {
+  return Object.assign(new Error(message), { code });
+}
+
+export const missingJob = (id: string, command: string): Error =>
+  bullError(ErrorCode.JobNotExist, `Missing key for job ${id}. ${command}`);
+
+export const missingLock = (id: string, command: string): Error =>
+  bullError(ErrorCode.JobLockNotExist, `Missing lock for job ${id}. ${command}`);
+
+export const lockMismatch = (id: string, command: string): Error =>
+  bullError(ErrorCode.JobLockMismatch, `Lock mismatch for job ${id}. Cmd ${command} from active`);
+
+export const notInState = (id: string, state: string, command: string): Error =>
+  bullError(ErrorCode.JobNotInState, `Job ${id} is not in the ${state} state. ${command}`);
+
+/** Returns a handler for `catch()` that swallows muster's errors with these codes. */
+export function ignoring(...codes: string[]): (error: MusterError) => undefined {
+  return (error) => {
+    if (!codes.includes(error.code)) throw error;
+  };
+}

@@ -1,0 +1,136 @@
+// QueueEvents. muster's events have neither a job's name nor its result, so the job is read for
+// those that have a listener.
+import type { JobJson, QueueEvents, StreamReadRaw } from "bullmq";
+import { MusterError } from "../errors.js";
+import { refuse } from "./errors.js";
+import { EventStream, type FeedEvent } from "./event-stream.js";
+import { type Row, rowToJson, savedOf, toMillis } from "./format.js";
+import { hasFailed, outcomeOf } from "./reading.js";
+import { type RemoteQueue, readJob } from "./remote-queue.js";
+
+type BullEvent = { event: string } & Record<string, unknown>;
+type Translate = (job: JobJson, row: Row, event: FeedEvent) => BullEvent[];
+
+const WAITING_AGAIN = { event: "waiting", prev: "active" };
+
+const added: Translate = ({ name, opts: { delay }, timestamp }) => [
+  { event: "added", name },
+  delay && delay > 0 ? { event: "delayed", delay: timestamp + delay } : { event: "waiting" },
+];
+
+/** Progress events are thinned out, so the last value is repeated. */
+const completed: Translate = ({ returnvalue, progress }) => [
+  ...(progress ? [{ event: "progress", data: JSON.stringify(progress) }] : []),
+  { event: "completed", returnvalue, prev: "active" },
+];
+
+const failed: Translate = ({ failedReason, attemptsMade, opts }) => [
+  { event: "failed", failedReason, prev: "active" },
+  ...(attemptsMade >= (opts.attempts ?? 0)
+    ? [{ event: "retries-exhausted", attemptsMade: `${attemptsMade}` }]
+    : []),
+];
+
+const postponed: Translate = (_job, row) => [
+  savedOf(row).delay
+    ? { event: "delayed", delay: toMillis(row.run_at) ?? Date.now() }
+    : WAITING_AGAIN,
+];
+
+/** For each of muster's topics: the events of BullMQ that it can become, and how. */
+const TOPICS: Record<string, [string[], Translate]> = {
+  "job.submitted": [["added", "waiting", "delayed"], added],
+  "job.started": [["active"], () => [{ event: "active", prev: "waiting" }]],
+  "job.completed": [["completed", "progress"], completed],
+  "job.parked": [["failed", "retries-exhausted"], failed],
+  "job.snoozed": [["waiting", "delayed"], postponed],
+  "job.released": [["waiting"], () => [WAITING_AGAIN]],
+  "job.lost": [["waiting", "stalled"], () => [WAITING_AGAIN, { event: "stalled" }]],
+  "job.failed": [
+    ["waiting", "delayed"],
+    (job, row, event) =>
+      hasFailed(row) && event.attempt === row.failures ? [] : postponed(job, row, event),
+  ],
+  "job.cancelled": [
+    ["failed", "retries-exhausted", "removed"],
+    (job, row, event) => (hasFailed(row) ? failed(job, row, event) : [{ event: "removed" }]),
+  ],
+  progress: [
+    ["progress"],
+    (job, _row, { progress }) => [
+      { event: "progress", data: progress?.text ?? JSON.stringify(job.progress) },
+    ],
+  ],
+};
+const QUEUE_TOPICS = ["queue.paused", "queue.resumed"];
+
+export class EventReader {
+  readonly stream: EventStream;
+  #count = 0;
+
+  constructor(
+    private readonly queue: RemoteQueue,
+    private readonly listeners: QueueEvents,
+  ) {
+    const { lastEventId = "$" } = listeners.opts as { lastEventId?: string };
+    if (lastEventId !== "$")
+      refuse("lastEventId", "read the jobs that you have missed by getJobs()");
+    const topics = [...Object.keys(TOPICS), ...QUEUE_TOPICS].map((one) => `${one}.${queue.name}`);
+    this.stream = new EventStream(topics, (error) => listeners.emit("error", error));
+  }
+
+  /** Returns the next events, in the form of Redis's XREAD. */
+  async read(): Promise<StreamReadRaw> {
+    const batch = await this.stream.next();
+    const names = this.listeners.eventNames().map(String);
+    const heard = new Set(names.map((name) => name.split(":")[0]));
+    const rows = new Map<string, Promise<Row | undefined>>();
+    const translated = await Promise.all(batch.map((event) => this.#translate(event, heard, rows)));
+    const hasGap = batch.some(({ topic, id }) => !id && !topic.startsWith("queue."));
+    if (hasGap) await this.#recoverFromGap(names);
+    const entries = translated
+      .flat()
+      .map((event) => [`${Date.now()}-${this.#count++}`, Object.entries(event).flat()]);
+    return [["events", entries]] as StreamReadRaw;
+  }
+
+  async #translate(
+    event: FeedEvent,
+    heard: Set<string | undefined>,
+    rows: Map<string, Promise<Row | undefined>>,
+  ): Promise<BullEvent[]> {
+    // A topic is a prefix, so events of queues with longer names arrive too.
+    const topic = /^((?:job|queue)\.\w+|progress)\.(.*)$/.exec(event.topic);
+    if (topic?.[2] !== this.queue.name) return [];
+    if (QUEUE_TOPICS.includes(`${topic[1]}`))
+      return [{ event: `${topic[1]}`.slice("queue.".length) }];
+    const [becomes = [], translate] = TOPICS[`${topic[1]}`] ?? [];
+    if (!event.id || !translate || !becomes.some((name) => heard.has(name))) return [];
+    if (!rows.has(event.id)) rows.set(event.id, readJob(event.id));
+    const row = await rows.get(event.id);
+    if (row?.kind !== this.queue.name) return [];
+    const job = rowToJson(row);
+    if (row.state === "completed") this.#failWaiters(job.id, row);
+    return translate(job, row, event).map((fields) => ({ jobId: job.id, ...fields }));
+  }
+
+  /** `waitUntilFinished()` must not return a result that was cut. */
+  #failWaiters(jobId: string, row: Row): void {
+    if (outcomeOf(jobId, row)[0] !== 1) this.#settleWaiters(jobId, row);
+  }
+
+  #settleWaiters(jobId: string, row: Row | undefined): void {
+    const [status, value] = outcomeOf(jobId, row);
+    const emit = this.listeners.emit.bind(this.listeners) as (name: string, args: object) => void;
+    if (status === 1) emit(`completed:${jobId}`, { jobId, returnvalue: JSON.parse(value) });
+    else if (status) emit(`failed:${jobId}`, { jobId, failedReason: value });
+  }
+
+  async #recoverFromGap(names: string[]): Promise<void> {
+    const message = `some events of the queue ${this.queue.name} may have been missed`;
+    this.listeners.emit("error", new MusterError("gap", message));
+    const awaited = names.filter((name) => name.startsWith("completed:"));
+    for (const id of awaited.map((name) => name.slice("completed:".length)))
+      this.#settleWaiters(id, await this.queue.findAny(id));
+  }
+}

@@ -1,0 +1,215 @@
+// How a BullMQ job is stored. Its data is the args, its name and options are the meta, and what
+// changes while it runs is the checkpoint.
+import { createHash } from "node:crypto";
+import type { JobJson, JobProgress, JobState, JobsOptions } from "bullmq";
+import type { Attempt, JobState as MusterState } from "../info.js";
+import { encode } from "../json.js";
+
+/** Which finished jobs stay: the newest `count`, for `age` seconds. */
+export interface Keep {
+  count?: number | undefined;
+  age?: number | undefined;
+}
+
+export interface Meta {
+  /** The job's name. The page knows BullMQ's jobs by this first key. */
+  bullmq: string;
+  opts: JobsOptions;
+  at?: number;
+  scheduler?: string;
+}
+
+/** What has changed since the job was added. A completed job has it in its result. */
+export interface Saved {
+  data?: unknown;
+  progress?: JobProgress;
+  /** How many runs have failed, and how many have ended in any way. */
+  failures?: number;
+  runs?: number;
+  failedReason?: string | undefined;
+  stacktrace?: string[];
+  delay?: number;
+  /** The Worker's `removeOnComplete` or `removeOnFail`, if the job has none. */
+  keep?: Keep;
+  /** Counts the calls of `updateData()`, to tell when one is stored. */
+  updates?: number;
+}
+
+/** A job on the channel. */
+export interface Line {
+  id: string;
+  kind: string;
+  args: unknown;
+  meta?: string | null | undefined;
+  checkpoint?: unknown;
+  nominal_time?: string | null;
+}
+
+/** A job of the HTTP API. */
+export interface Row extends Line {
+  queue: string;
+  state: MusterState;
+  blocked: boolean;
+  result: unknown;
+  error: { code: string; message: string | null } | null;
+  failures: number;
+  losses: number;
+  created_at: string;
+  run_at: string | null;
+  started_at: string | null;
+  finished_at: string | null;
+  attempts: (Attempt & { started_at: string | null; ended_at: string | null })[];
+}
+
+/** In an attempt's log, this separates the rows of `job.log()` from the error. */
+export const STACK_HEADING = "--- stack trace ---\n";
+
+export const toDuration = (ms: number): string => `${Math.max(0, Math.round(ms))}ms`;
+export const toMillis = (time: string | null | undefined): number | undefined =>
+  time ? Date.parse(time) : undefined;
+export const shortHash = (text: string): string =>
+  createHash("sha256").update(text).digest("hex").slice(0, 12);
+
+/** Turns any text into a name for muster. Two of them fit into the name of a schedule. */
+export function toName(text: string): string {
+  if (/^[a-z0-9][\w.:-]{0,62}$/i.test(text)) return text;
+  const readable = text.replace(/[^a-z0-9]+/gi, "-").replace(/^-|-$/g, "");
+  return `${readable.slice(0, 48) || "x"}.${shortHash(text)}`;
+}
+
+export function toQueueName(prefix: string, name: string): string {
+  const [head, tail] = [prefix, name].map((part) => part.replace(/^\{(.+)\}$/, "$1")); // hash tags
+  return toName(head === "bull" ? `${tail}` : `${head}:${tail}`);
+}
+
+/**
+ * Returns BullMQ's JSON as muster accepts it. A value that muster would refuse, such as half of an
+ * emoji, is wrapped as text, and so is one that could be mistaken for a wrapper.
+ */
+export function pack(json: string): string {
+  if (!json.includes('"$json"') && !json.includes('"$bullmq"')) {
+    try {
+      return encode(JSON.parse(json), "value");
+    } catch {} // refused
+  }
+  return JSON.stringify({ $json: json });
+}
+
+/** The reverse of `pack()`, for a value that has been parsed. */
+export function unpack(value: unknown): string {
+  const text: unknown = Object(value).$json;
+  if (typeof text === "string") return text;
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // Another library has submitted an integer beyond 2^53.
+    return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? Number(inner) : inner));
+  }
+}
+
+/** A job that another library has submitted to the queue is named after its kind. */
+export function metaOf({ meta, kind }: Pick<Line, "meta" | "kind">): Meta {
+  try {
+    const parsed = meta?.startsWith('{"bullmq":') && JSON.parse(meta);
+    if (parsed?.opts) return parsed;
+  } catch {} // not JSON
+  return { bullmq: kind, opts: {} };
+}
+
+export const idOf = (job: Line): string => metaOf(job).opts.jobId || job.id;
+
+export function savedOf(job: Line | Row): Saved {
+  const saved = job.checkpoint ?? Object((job as Row).result).$bullmq;
+  return saved ? Object(JSON.parse(unpack(saved))) : {};
+}
+
+export const packSaved = (saved: Saved): string => pack(JSON.stringify(saved));
+
+export function packResult(value: unknown, saved: Saved): string {
+  const json = pack(JSON.stringify(value) ?? "null");
+  if (!Object.keys(saved).length) return json;
+  return `{"$bullmq":${packSaved(saved)},"returnvalue":${json}}`;
+}
+
+export function returnValueOf({ result }: Row): string {
+  return unpack(Object(result).$bullmq ? Object(result).returnvalue : result);
+}
+
+/** Normalizes `removeOnComplete` or `removeOnFail`. A count of 0 removes the job as it ends. */
+export function toKeep(option: JobsOptions["removeOnFail"]): Keep {
+  if (!option && option !== 0) return {};
+  const { count, age }: Keep = typeof option === "object" ? option : { count: +option };
+  if (option === true || age === 0) return { count: 0 };
+  return { count: count !== undefined && count >= 0 ? count : undefined, age };
+}
+
+export function keepOf(row: Row): Keep {
+  const { opts } = metaOf(row);
+  const own = row.state === "completed" ? opts.removeOnComplete : opts.removeOnFail;
+  return savedOf(row).keep ?? toKeep(own);
+}
+
+export function stateOf(row: Row | undefined): JobState | "unknown" {
+  switch (row?.state) {
+    case "scheduled":
+      return row.blocked ? "waiting" : "delayed";
+    case "ready":
+      return "waiting";
+    case "running":
+      return "active";
+    case "parked":
+      return "failed";
+    case "completed": // a removed job lingers, so that QueueEvents can read its result
+      return keepOf(row).count === 0 ? "unknown" : "completed";
+    default:
+      return "unknown";
+  }
+}
+
+export const finishedOn = (row: Row): number | undefined =>
+  toMillis(row.finished_at ?? (row.state === "parked" ? row.attempts.at(-1)?.ended_at : null));
+
+/** The job as it starts. */
+export function lineToJson(line: Line, { bullmq: name, opts, at, scheduler }: Meta, saved: Saved) {
+  const now = Date.now();
+  return {
+    id: opts.jobId || line.id,
+    name,
+    opts,
+    data: "data" in saved ? JSON.stringify(saved.data) : unpack(line.args),
+    timestamp: at ?? toMillis(line.nominal_time) ?? now,
+    priority: opts.priority ?? 0,
+    delay: 0,
+    progress: saved.progress ?? 0,
+    attemptsMade: saved.failures ?? 0,
+    attemptsStarted: (saved.runs ?? 0) + 1,
+    failedReason: saved.failedReason,
+    stacktrace: saved.stacktrace && JSON.stringify(saved.stacktrace),
+    processedOn: now,
+    repeatJobKey: scheduler,
+  } as JobJson;
+}
+
+export function rowToJson(row: Row): JobJson {
+  const [meta, saved] = [metaOf(row), savedOf(row)];
+  const json = lineToJson(row, meta, saved);
+  const isCompleted = row.state === "completed";
+  return {
+    ...json,
+    timestamp: meta.at ?? toMillis(row.nominal_time ?? row.created_at),
+    delay: stateOf(row) === "delayed" ? (saved.delay ?? meta.opts.delay ?? 0) : 0,
+    attemptsMade: json.attemptsMade + Number(isCompleted),
+    attemptsStarted: (saved.runs ?? 0) + Number(isCompleted || row.state === "running"),
+    stalledCounter: row.losses,
+    failedReason: failedReasonOf(row, saved),
+    returnvalue: isCompleted ? returnValueOf(row) : undefined,
+    processedOn: toMillis(row.started_at ?? row.attempts.at(-1)?.started_at),
+    finishedOn: finishedOn(row),
+  } as JobJson;
+}
+
+/** muster keeps less of a message than the checkpoint does, but alone knows of lost workers. */
+function failedReasonOf({ error }: Row, { failedReason }: Saved): string | undefined {
+  const own = error?.message ?? error?.code;
+  return error?.code === "lost" ? own : (failedReason ?? own);
+}

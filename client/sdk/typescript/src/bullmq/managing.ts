@@ -1,0 +1,105 @@
+// Orders about a queue and its jobs: pause, remove, retry, promote and clean.
+import type { IQueueBackend } from "bullmq";
+import { api } from "../api.js";
+import { ignoring, missingJob, notInState, refuse } from "./errors.js";
+import { finishedOn, idOf, type Row, rowToJson, stateOf } from "./format.js";
+import { type RemoteQueue, withQuery, write } from "./remote-queue.js";
+import { deleteVerb } from "./retention.js";
+
+const musterIds = (rows: Row[]) => rows.map(({ id }) => id);
+
+function checkRetry(state: string, isReset: unknown = false): void {
+  const advice = "add a new job with the same data";
+  if (state !== "failed") refuse("retrying a completed job", advice);
+  if (isReset) refuse("resetAttemptsMade and resetAttemptsStarted", advice);
+}
+
+export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Promise<void>) {
+  const orderAll = (verb: string, query = {}) =>
+    api("POST", withQuery(`jobs/${verb}`, { ...queue.filter, ...query }));
+
+  async function orderOne(id: string, state: string, verb: string, command: string) {
+    const row = await queue.find(id);
+    if (!row) throw missingJob(id, command);
+    const order = () => api("POST", `jobs/${row.id}/${verb}`).catch(ignoring("wrong_state"));
+    if (stateOf(row) !== state || !(await order())) throw notInState(id, state, command);
+  }
+
+  async function pause(on: boolean): Promise<void> {
+    const order = write("POST", `queues/${queue.name}/${on ? "pause?create=true" : "resume"}`);
+    await (on ? order : order.catch(ignoring("not_found")));
+  }
+
+  /** Returns the jobs that it has removed, which are not those that have started meanwhile. */
+  async function removeEach(rows: Row[]): Promise<Row[]> {
+    const removed: Row[] = [];
+    for (const row of rows) if (await queue.remove(row)) removed.push(row);
+    return removed;
+  }
+
+  return {
+    pause,
+
+    async remove(id) {
+      const row = await queue.find(id);
+      return Number(!row || (await queue.remove(row)));
+    },
+
+    promote: (id) => orderOne(id, "delayed", "run-now", "promote"),
+
+    async promoteJobs() {
+      for (const { id } of await queue.list("delayed", { oldestFirst: true }))
+        await write("POST", `jobs/${id}/run-now`).catch(ignoring("wrong_state", "gone"));
+      return 0;
+    },
+
+    async retryFinishedJob({ id }, state, options) {
+      checkRetry(state, options?.resetAttemptsMade || options?.resetAttemptsStarted);
+      await orderOne(`${id}`, "failed", "retry", "reprocessJob");
+    },
+
+    async retryFinishedJobs(state = "failed", _count, until = Infinity) {
+      checkRetry(state);
+      const test = (row: Row) => (finishedOn(row) ?? 0) <= until;
+      await queue.order(
+        "retry",
+        musterIds(await queue.list("failed", { test, oldestFirst: true })),
+      );
+      return 0;
+    },
+
+    async drain(withDelayed) {
+      await orderAll("cancel", { state: "ready" });
+      // Jobs with `deduplication` may count as scheduled while they wait.
+      if (withDelayed) await orderAll("cancel", { state: "scheduled" });
+      else if ((await queue.totals()).blocked) await removeEach(await queue.list("waiting"));
+    },
+
+    async cleanJobsByState(state, before, limit) {
+      const test = (row: Row) => (finishedOn(row) ?? rowToJson(row).timestamp) <= before;
+      const rows = await queue.list(state, { test, max: limit || Infinity, oldestFirst: true });
+      if (state !== "completed" && state !== "failed") return (await removeEach(rows)).map(idOf);
+      await queue.order(deleteVerb(state), musterIds(rows));
+      return rows.map(idOf);
+    },
+
+    async obliterate({ force }) {
+      if (!force && (await queue.totals()).running)
+        throw new Error("Cannot obliterate queue with active jobs");
+      await removeSchedulers();
+      await orderAll("cancel");
+      await orderAll("delete");
+      const completed: string[] = [];
+      for await (const { id } of queue.scan("completed")) completed.push(id);
+      await queue.order("delete-finished", completed);
+      await write("DELETE", `limits?queue=${queue.name}`).catch(ignoring("not_found"));
+      await pause(false);
+      return 0;
+    },
+
+    // These tidy up what only Redis has.
+    trimEvents: async () => 0,
+    removeOrphanedJobs: async () => 0,
+    removeDeprecatedPriorityKey: async () => 0,
+  } satisfies Partial<IQueueBackend>;
+}

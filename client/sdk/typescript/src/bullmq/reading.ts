@@ -1,0 +1,121 @@
+// Reads jobs, their counts and the queue's workers.
+import type { IQueueBackend, JobType } from "bullmq";
+import { errorIfResultNotStored } from "../result.js";
+import { missingJob } from "./errors.js";
+import { idOf, type Row, rowToJson, STACK_HEADING, stateOf, toMillis } from "./format.js";
+import { PAGE_MAX, type RemoteQueue, read, readJob } from "./remote-queue.js";
+
+/** These are lists in Redis, and BullMQ reverses them itself for an ascending range. */
+const REVERSED_TYPES = ["wait", "waiting", "active"];
+
+function logRowsOf({ attempts }: Row): string[] {
+  const texts = attempts.map(({ log }) => log?.split(STACK_HEADING)[0] ?? "");
+  return texts.join("").split("\n").slice(0, -1);
+}
+
+export function readingMethods(queue: RemoteQueue) {
+  /** `getJobs()` asks for a range of IDs, and then for each job. The first answer has them all. */
+  let listed = new Map<string, Row>();
+
+  async function readRange(type: JobType, start: number, end: number, oldestFirst: boolean) {
+    const max = start < 0 || end < 0 ? Infinity : end + 1;
+    const rows = (await queue.list(type, { max, oldestFirst })).slice(start, end + 1 || undefined);
+    return oldestFirst && REVERSED_TYPES.includes(type) ? rows.reverse() : rows;
+  }
+
+  /** The broker counts all jobs that have ever completed, not those that it still keeps. */
+  async function countCompleted(ever = 0): Promise<number> {
+    const { length } = ever ? await queue.list("completed", { max: PAGE_MAX + 1 }) : [];
+    return length > PAGE_MAX ? ever : length;
+  }
+
+  async function countDelayed(before: number): Promise<number> {
+    const test = (row: Row) => (toMillis(row.run_at) ?? 0) < before;
+    return (await queue.list("delayed", { test })).length;
+  }
+
+  return {
+    async getJobData(id) {
+      if (listed.has(id)) return rowToJson(listed.get(id) as Row);
+      const row = await queue.find(id);
+      const error = errorIfResultNotStored(id, row?.result);
+      if (error) throw error;
+      return row && rowToJson(row);
+    },
+    getState: async (id) => stateOf(await queue.find(id)),
+    isJobInState: async (state, id) => stateOf(await queue.find(id)) === state,
+
+    /** The status is 1 for completed, 2 for failed, -1 for missing, and otherwise 0. */
+    async isFinished(id, withValue) {
+      const [status, value] = outcomeOf(id, await queue.findAny(id));
+      return withValue ? [status, value] : status;
+    },
+
+    async getRanges(types, start = 0, end = 1, ascending = false) {
+      const ranges = await Promise.all(types.map((type) => readRange(type, start, end, ascending)));
+      listed = new Map(ranges.flat().map((row) => [idOf(row), row]));
+      setImmediate(() => listed.clear());
+      return ranges.map((rows) => rows.map(idOf) as [string]);
+    },
+
+    async getCounts(types, delayedBefore) {
+      const {
+        ready = 0,
+        blocked = 0,
+        running,
+        scheduled,
+        parked,
+        completed,
+      } = await queue.totals();
+      const counts: Partial<Record<JobType, number | undefined>> = {
+        wait: ready + blocked,
+        waiting: ready + blocked,
+        active: running,
+        delayed: delayedBefore === undefined ? scheduled : await countDelayed(delayedBefore),
+        failed: parked,
+        completed: types.includes("completed") ? await countCompleted(completed) : 0,
+      };
+      return types.map((type) => counts[type] ?? 0);
+    },
+
+    async getJobLogs(id, start, end, ascending) {
+      const found = await queue.find(id);
+      const row = found && (await readJob(found.id)); // a list has only the ends of logs
+      const all = row ? logRowsOf(row).slice(-(rowToJson(row).opts.keepLogs ?? 0)) : [];
+      const logs = (ascending ? all : all.reverse()).slice(start, end + 1 || undefined);
+      return { logs, count: all.length };
+    },
+
+    async getDeduplicationJobId(key) {
+      return (await queue.lookUp({ unique_key: key }))[0]?.id ?? null;
+    },
+
+    /** Lists the workers as Redis's CLIENT LIST would, with the names that BullMQ looks for. */
+    async getClientList() {
+      const all = await read<{ name: string; host: string; queues: string[] }[]>("workers");
+      const own = all.filter(({ queues }) => queues.includes(queue.name));
+      const lines = own.map(({ name, host }) => `addr=${host} name=${queue.name}:w:${name}`);
+      return [[...new Set(lines)].join("\n")];
+    },
+
+    // No job has children.
+    getDependencies: async () => ({ processed: {}, unprocessed: [], failed: [], ignored: {} }),
+    getDependencyCounts: async (_id, types) => types.map(() => 0),
+    getProcessedChildrenValues: async () => ({}),
+    getIgnoredChildrenFailures: async () => ({}),
+  } satisfies Partial<IQueueBackend>;
+}
+
+/** A job that fails with `removeOnFail: true` ends as cancelled, with the error of its attempt. */
+export const hasFailed = ({ state, error }: Row): boolean =>
+  state === "parked" || (state === "cancelled" && error !== null && error.code !== "cancelled");
+
+/** Returns the status for `isFinished()`, and the return value or the reason of the failure. */
+export function outcomeOf(id: string, row: Row | undefined): [number, string] {
+  if (row?.state === "completed") {
+    const error = errorIfResultNotStored(id, row.result);
+    return error ? [2, error.message] : [1, rowToJson(row).returnvalue];
+  }
+  if (row && hasFailed(row)) return [2, rowToJson(row).failedReason];
+  return stateOf(row) === "unknown" ? [-1, missingJob(id, "isFinished").message] : [0, ""];
+}

@@ -1,0 +1,177 @@
+// What a Worker asks of its backend: to get jobs, and to end them.
+import type { IQueueBackend, JobsOptions, Worker } from "bullmq";
+import { ActiveJob } from "./active-job.js";
+import { lockMismatch, missingLock, refuse } from "./errors.js";
+import { toKeep } from "./format.js";
+import { applyLimiter } from "./limits.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import { Trimmer } from "./retention.js";
+import { Supply } from "./supply.js";
+
+const LIMITER_RETRY_MS = 5000;
+const HAND_OUT_MS = 2000;
+
+/** The jobs of all Workers of the process, so that any Queue or Job object can reach them. */
+const activeJobs = new Map<string, ActiveJob>();
+
+/** The part of the backend that only a Worker has. */
+export class Runner {
+  readonly supply: Supply;
+  readonly completed: Trimmer;
+  readonly parked: Trimmer;
+  #claims = 0;
+  #limiterTimer: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly queue: RemoteQueue,
+    readonly worker: Worker,
+  ) {
+    const onError = (error: Error) => void worker.emit("error", error);
+    this.supply = new Supply(queue.name, worker);
+    this.completed = new Trimmer(queue, "completed", onError);
+    this.parked = new Trimmer(queue, "parked", onError);
+    this.#checkDrainedEvents();
+    queueMicrotask(() => this.#start());
+  }
+
+  /** The Worker's constructor may have thrown since, and then the child must not start. */
+  #start(): void {
+    if (!this.worker.id || this.worker.closing) return;
+    const { limiter } = this.worker.opts;
+    if (!limiter) this.supply.start();
+    this.#applyLimiter(() => limiter && this.supply.start());
+  }
+
+  #applyLimiter(onApplied: () => void): void {
+    applyLimiter(this.queue, this.worker.opts.limiter).then(onApplied, (error: Error) => {
+      if (this.worker.closing) return;
+      error.message = `cannot update the limiter of ${this.queue.name}: ${error.message}`;
+      this.worker.emit("error", error);
+      this.#limiterTimer = setTimeout(() => this.#applyLimiter(onApplied), LIMITER_RETRY_MS);
+    });
+  }
+
+  /** BullMQ emits `drained` whenever it gets no job, but here one may be on its way. */
+  #checkDrainedEvents(): void {
+    const { worker } = this;
+    const emit = worker.emit.bind(worker) as (event: string, ...args: unknown[]) => boolean;
+    const emitIfDrained = async () => {
+      const claims = this.#claims;
+      const isDrained = !(await this.queue.hasWork()) && claims === this.#claims;
+      if (isDrained && !this.supply.hasJob && !worker.closing) emit("drained");
+    };
+    worker.emit = (event: string, ...args: unknown[]) => {
+      if (event !== "drained") return emit(event, ...args);
+      if (worker.listenerCount(event)) emitIfDrained().catch((error) => emit("error", error));
+      return true;
+    };
+  }
+
+  /** Returns the next job in the form of `moveToActive()`, or an empty array. */
+  async claim(lock: string): Promise<unknown[]> {
+    const delivery = this.supply.claim();
+    if (!delivery) return [];
+    this.#claims++;
+    const job = new ActiveJob(this.supply, delivery, lock);
+    const key = `${this.queue.name} ${job.json.id}`;
+    activeJobs.set(key, job);
+    delivery.onStop = (reason) => {
+      if (activeJobs.get(key) !== job) return;
+      if (delivery.isLost) activeJobs.delete(key);
+      this.worker.cancelJob(job.json.id, reason);
+    };
+    const mayStart = this.worker.opts.maxStalledCount !== 0 || (await job.checkForLostRun());
+    if (!mayStart) activeJobs.delete(key);
+    return mayStart ? [job.json, job.json.id, 0, 0] : [];
+  }
+
+  /** `getNextJob()` expects a job if the queue has one, but that must first be handed out. */
+  async moveToActive(lock: string): Promise<unknown[]> {
+    if (!this.worker.isRunning() && !this.supply.hasJob && (await this.queue.hasWork()))
+      await this.supply.waitForJob(HAND_OUT_MS);
+    return this.claim(lock);
+  }
+
+  async close(force: boolean): Promise<void> {
+    clearTimeout(this.#limiterTimer);
+    await this.supply.close(force);
+    if (!force) await Promise.all([this.completed.flush(), this.parked.flush()]);
+  }
+}
+
+export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
+  const keyOf = (id: string | undefined) => `${queue.name} ${id}`;
+
+  function ownJob(id: string | undefined, call: string): ActiveJob {
+    const advice = "keep what changes at other times in your database";
+    return activeJobs.get(keyOf(id)) ?? refuse(`${call}() outside of the job's processor`, advice);
+  }
+
+  /** Returns the active job, which the caller must end. BullMQ's token "0" matches any. */
+  function take(id = "", lock: string | undefined, command: string): ActiveJob {
+    const job = activeJobs.get(keyOf(id));
+    if (!job) throw missingLock(id, command);
+    if (lock && lock !== "0" && lock !== job.lock) throw lockMismatch(id, command);
+    activeJobs.delete(keyOf(id));
+    return job;
+  }
+
+  /** The job's own option wins. That of the Worker must be saved, since the job does not have it. */
+  function chooseKeep(own: JobsOptions["removeOnFail"], name: "removeOnComplete" | "removeOnFail") {
+    const inherited = own === undefined && runner?.worker.opts[name];
+    const keep = toKeep(inherited || own);
+    return { keep, saved: inherited ? { keep } : {} };
+  }
+
+  const nextJob = (lock = "", wanted = false) => (wanted ? runner?.claim(lock) : undefined);
+
+  const moveToDelayed: IQueueBackend["moveToDelayed"] = async (id, _now, delay, lock, options) => {
+    const job = take(id, lock, "moveToDelayed");
+    if (options?.skipAttempt) await job.postpone(delay);
+    else await job.fail("error", options?.fieldsToUpdate ?? {}, { delay });
+    return nextJob(lock, options?.fetchNext);
+  };
+
+  return {
+    moveToActive: async (lock) => runner?.moveToActive(lock) ?? [],
+    waitForJob: async (seconds) =>
+      runner?.supply.waitForJob(1000 * seconds).then(() => null) ?? null,
+    disconnectBlocking: async () => runner?.supply.adjust(),
+    reconnectBlocking: async () => {},
+
+    async moveToCompleted({ id }, value, remove, lock, fetchNext) {
+      const { keep, saved } = chooseKeep(remove, "removeOnComplete");
+      await take(id, lock, "moveToFinished").complete(value, saved);
+      // The broker itself removes a job by its age, or as it ends, if the job has said so.
+      if (saved.keep || keep.count) runner?.completed.schedule(keep);
+      return { finishedOn: Date.now(), result: await nextJob(lock, fetchNext) };
+    },
+
+    async moveToFailed({ id }, _reason, remove, lock, fetchNext, failure = {}) {
+      const { keep, saved } = chooseKeep(remove, "removeOnFail");
+      const job = take(id, lock, "moveToFinished");
+      await job.fail(keep.count === 0 ? "discard" : "park", failure, saved);
+      if (keep.count !== 0) runner?.parked.schedule(keep);
+      return { finishedOn: Date.now(), result: await nextJob(lock, fetchNext) };
+    },
+
+    moveToDelayed,
+    async retryJob(id, _lifo, lock, options) {
+      await moveToDelayed(id, 0, 0, lock, options);
+    },
+    /** Returns 0 as the time to wait, since the broker itself holds a queue that is rate limited. */
+    async moveJobFromActiveToWait(id, lock) {
+      await take(id, lock, "moveJobFromActiveToWait").postpone(0);
+      return 0;
+    },
+
+    updateData: async ({ id }, data) => ownJob(id, "updateData").updateData(data),
+    updateProgress: async (id, progress) => ownJob(id, "updateProgress").updateProgress(progress),
+    addLog: async (id, row) => ownJob(id, "log").log(row),
+
+    // The child holds the leases, and the broker finds lost jobs.
+    extendLock: async (id) => Number(activeJobs.has(keyOf(id))),
+    extendLocks: async () => [],
+    moveStalledJobsToWait: async () => [],
+  } satisfies Partial<IQueueBackend>;
+}

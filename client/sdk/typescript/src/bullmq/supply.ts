@@ -1,0 +1,195 @@
+// The jobs of one Worker. muster pushes jobs and BullMQ pulls them, so they wait here in between,
+// and the child's slots follow what the Worker can take.
+import { hostname } from "node:os";
+import type { Worker } from "bullmq";
+import type { Channel, Message } from "../channel.js";
+import { ChildWorker } from "../child/child-worker.js";
+import { type Line, toName } from "./format.js";
+
+/** One run of a job, from its arrival until its answer is stored. */
+export interface Delivery {
+  readonly line: Line;
+  readonly token: string;
+  readonly channel: Channel;
+  /** The job runs elsewhere, or will: its child has died, or its lease has ended. */
+  isLost: boolean;
+  onStop?: (reason: string) => void;
+  /** It is set once the job is answered. */
+  onSettled?: (isStored: boolean) => void;
+}
+
+const SLOTS_MAX = 65_536;
+/** A job that BullMQ has not pulled in this time goes back, so that another worker can run it. */
+const UNCLAIMED_MS = 1000;
+
+let workerCount = 0;
+
+export class Supply {
+  readonly #child: ChildWorker;
+  /** By fencing token. */
+  readonly #deliveries = new Map<string, Delivery>();
+  readonly #unclaimed: Delivery[] = [];
+  readonly #wakers = new Set<() => void>();
+  /** How many jobs BullMQ has pulled, and not yet answered. */
+  #claimed = 0;
+  #slots = 0;
+  #isBusy = false;
+  #isClosing = false;
+  #unclaimedTimer: NodeJS.Timeout | undefined;
+
+  constructor(
+    queue: string,
+    private readonly worker: Worker,
+  ) {
+    const name = `${toName(worker.opts.name ?? hostname())}-${process.pid}-${++workerCount}`;
+    this.#child = new ChildWorker([`--queue=${queue}`, `--name=${name}`], {
+      onStart: (channel) => {
+        channel.bufferLine(JSON.stringify({ hello: 1, kinds: [queue], stored: true }));
+        this.#slots = -1;
+        this.adjust();
+      },
+      onMessage: (message, channel) => this.#onMessage(message, channel),
+      onExit: (error) => {
+        for (const delivery of this.#deliveries.values()) this.#lose(delivery);
+        if (error) worker.emit("error", error);
+      },
+    });
+    worker.on("paused", () => this.adjust());
+    worker.on("closing", () => {
+      this.#isClosing = true;
+      this.adjust();
+    });
+  }
+
+  start(): void {
+    this.#child.start();
+  }
+
+  get hasJob(): boolean {
+    return this.#unclaimed.length > 0;
+  }
+
+  get isStopped(): boolean {
+    return this.#isClosing || this.worker.isPaused();
+  }
+
+  /** A Worker that does not run is asked for each job, with `getNextJob()`. */
+  get #wantedSlots(): number {
+    if (this.isStopped || this.#isBusy) return 0;
+    if (this.worker.isRunning()) return Math.min(Math.ceil(this.worker.concurrency), SLOTS_MAX);
+    return this.#wakers.size && this.#claimed + this.#wakers.size;
+  }
+
+  /** Tells the child how many jobs the Worker can take now, and gives back those that it cannot. */
+  adjust(): void {
+    const slots = this.#wantedSlots;
+    if (slots !== this.#slots) this.#child.channel?.bufferLine(`{"slots":${slots}}`);
+    this.#slots = slots;
+    if (slots > 0) return;
+    for (const delivery of this.#unclaimed.splice(0)) this.#release(delivery);
+    if (this.isStopped) this.#wake();
+  }
+
+  #release({ token, channel }: Delivery): void {
+    this.#deliveries.delete(token);
+    channel.bufferAnswer(token, ["release", "true"]);
+  }
+
+  #onMessage(message: Message, channel: Channel): void {
+    const { token = "", stop } = message;
+    if (message.kind) {
+      this.#receive({ line: message as Line, token, channel, isLost: false });
+      return;
+    }
+    const delivery = this.#deliveries.get(token);
+    if (!delivery) return;
+    if (message.stored) {
+      this.#deliveries.delete(token);
+      delivery.onSettled?.(true);
+    } else if (stop === "abandon" || (stop && this.#unclaimed.includes(delivery))) {
+      this.#lose(delivery);
+    } else if (stop && stop !== "drain") {
+      delivery.onStop?.(stop);
+    }
+  }
+
+  #receive(delivery: Delivery): void {
+    this.#deliveries.set(delivery.token, delivery);
+    this.#unclaimed.push(delivery);
+    if (this.#slots === 0) this.adjust();
+    this.#wake();
+    this.#watchUnclaimed();
+  }
+
+  #watchUnclaimed(): void {
+    const [first] = this.#unclaimed;
+    if (this.#unclaimedTimer || !first) return;
+    this.#unclaimedTimer = setTimeout(() => {
+      this.#unclaimedTimer = undefined;
+      this.#isBusy = this.#unclaimed[0] === first;
+      this.adjust();
+      this.#watchUnclaimed();
+    }, UNCLAIMED_MS).unref();
+  }
+
+  #lose(delivery: Delivery): void {
+    delivery.isLost = true;
+    this.#deliveries.delete(delivery.token);
+    if (delivery.onSettled) {
+      delivery.onSettled(false);
+      return;
+    }
+    const index = this.#unclaimed.indexOf(delivery);
+    if (index >= 0) this.#unclaimed.splice(index, 1);
+    else this.#claimed--;
+    this.#release(delivery);
+    delivery.onStop?.("abandon");
+  }
+
+  #wake(): void {
+    for (const wake of this.#wakers) wake();
+  }
+
+  /** Resolves when there is a job, when the Worker stops, or after `ms`. */
+  async waitForJob(ms: number): Promise<void> {
+    if (this.hasJob || this.isStopped) return;
+    let timer: NodeJS.Timeout | undefined;
+    let wake = (): void => {};
+    await new Promise<void>((resolve) => {
+      wake = resolve;
+      timer = setTimeout(resolve, ms);
+      this.#wakers.add(wake);
+      this.#isBusy = false;
+      this.adjust();
+    });
+    clearTimeout(timer);
+    this.#wakers.delete(wake);
+    if (!this.hasJob) this.adjust();
+  }
+
+  claim(): Delivery | undefined {
+    const delivery = this.isStopped ? undefined : this.#unclaimed.shift();
+    if (delivery) this.#claimed++;
+    this.#isBusy = false;
+    this.adjust();
+    return delivery;
+  }
+
+  /** Sends a job's last line, without its token. Resolves with whether the broker has stored it. */
+  answer(delivery: Delivery, fields: string): Promise<boolean> {
+    if (delivery.isLost) return Promise.resolve(false);
+    this.#claimed--;
+    this.adjust(); // the answer frees a slot, which may no longer be wanted
+    delivery.channel.bufferLine(`{"token":"${delivery.token}","handled":true,${fields}}`);
+    return new Promise((resolve) => {
+      delivery.onSettled = resolve;
+    });
+  }
+
+  /** Jobs that still have no answer are lost, as stalled jobs are on Redis. */
+  close(force: boolean): Promise<void> {
+    if (!force && this.#claimed === 0) return this.#child.drain();
+    void this.#child.disconnect();
+    return Promise.resolve();
+  }
+}
