@@ -312,7 +312,8 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
     }
     p.key = NULL;
     char conflict[JOB_OPTIONS_CONFLICT_SIZE];
-    if (job_options_check_before_key(&l->job.options, conflict))
+    if (l->gets_key ? job_options_check_before_key(&l->job.options, conflict)
+                    : job_options_check_conflicts(&l->job.options, false, conflict))
         return set_error(&p, MUSTER_EINVAL, "%s", conflict);
     return l->job.kind ? 0
                        : set_error(&p, MUSTER_EINVAL, "no \"kind\"%s",

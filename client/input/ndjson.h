@@ -16,6 +16,7 @@ struct ndjson_line {
     struct buf meta;   /* JSON text of a meta that is not a string */
     bool alone;        /* the text is a whole document, so errors give line numbers within it */
     bool only;         /* there is no command line that could supply the kind or options */
+    bool gets_key;     /* the caller gives the job an idempotency key if it has none */
 };
 
 /* `max_bytes` limits the memory for a line. */

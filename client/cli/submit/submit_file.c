@@ -433,6 +433,7 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     lines_init(&b->lines, fd, line_max);
     ndjson_init(&b->line, line_max);
     idempotency_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
+    b->line.gets_key = b->keys.key != NULL;
     line_errors_init(&b->refusals, b->cli, &b->progress);
     file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
     progress_begin(&b->progress, true, size, clock_ms());

@@ -263,6 +263,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
     const struct new_job template = submit_defaults_with_traceparent(b->request);
     char why[512] = "", key[KEY_MAX_BYTES + 1];
     line->alone = false;
+    line->gets_key = b->keys.key != NULL;
     int error = ndjson_parse(line, (const char *)text.data, text.len, &template, why, sizeof why);
     struct entry *e = append_line_result(b);
     if (!e)

@@ -228,6 +228,7 @@ static bool parse_and_authorize_job(struct request *r)
     const struct new_job template = submit_defaults_with_traceparent(r);
     char why[512];
     line->alone = true;
+    line->gets_key = http_header(r, "Idempotency-Key") != NULL;
     if (!r->body.len)
         answer_problem(
             r, MUSTER_EINVAL,

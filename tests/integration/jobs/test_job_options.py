@@ -245,6 +245,14 @@ class Flow(WebCase):
         job = self.submit("k", "--unique=b")
         self.assertEqual(self.muster("submit", "k", "--unique=b").err, f"{job} duplicate: ready\n")
 
+    def test_a_tied_key_may_come_from_a_header_or_a_flag(self):
+        tied = {"kind": "k", "idempotency_until": "ended"}
+        self.post("/v1/jobs", tied, 201, Idempotency_Key="one")
+        self.post("/v1/jobs/bulk", tied, Idempotency_Key="bulk")
+        self.muster("submit", "--file=-", "--idempotency-key=file", stdin=json.dumps(tied))
+        for key in "one", "bulk/1", "file/1":
+            self.post("/v1/jobs", {"kind": "another", "idempotency_key": key}, 200)
+
     def test_each_way_has_batches(self):
         for way in self.submit_methods():
             name = way.__name__

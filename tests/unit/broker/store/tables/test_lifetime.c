@@ -121,6 +121,7 @@ static void a_key_lasts_until_the_history_drops_its_job(void **state)
     end_job(fx, freed, JOB_COMPLETED);
     fx_commit(fx);
     fx->wall_ms += 6 * DAY_MS;
+    fx->options.retain_age_ms = 7 * DAY_MS;
     fx_reopen(fx);
     sweep(fx);
     assert_int_equal(try_key(fx, "held", KEY_UNTIL_DELETED), SUBMIT_DUPLICATE);

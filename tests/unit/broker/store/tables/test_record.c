@@ -327,7 +327,7 @@ static void each_option_is_kept(void **state)
     keep_spec(&b, &member, &back);                                                                 \
     assert_int_equal(job_spec_non_default_bits(&back), 1u << (bit));
 #define SPEC_NUMBER(bit, type, member, usual)                                                      \
-    ALONE(bit, member, member.member = (type) ~(type)0)                                            \
+    ALONE(bit, member, member.member = (type) ~(type)0 - ((usual) == (type) ~(type)0))             \
     assert_true(back.member == member.member);
 #define SPEC_BACKOFF(bit, member)                                                                  \
     ALONE(bit, member, member.member = rare)                                                       \
