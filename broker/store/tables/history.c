@@ -409,7 +409,7 @@ int history_sweep(struct store *s)
     struct history *h = &s->history;
     uint64_t reads = SWEEP_ROWS + 2 * (h->next - h->next_committed);
     int error = 0;
-    if (s->format < STORE_FORMAT_LIFETIME)
+    if (s->format < STORE_FORMAT_LIFETIME || s->refuse) /* a full disk has no room to copy rows */
         return 0;
     if (h->sweep_at < h->first_new || h->sweep_at >= h->next_committed)
         h->sweep_at = h->first_new;
