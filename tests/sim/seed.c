@@ -338,6 +338,8 @@ static void create_judges(void)
     world.model = calloc_or_fail(sizeof *world.model);
     model_init(world.model, on_model_violation, worker_each_run);
     world.model->workers = world.known_workers;
+    world.model->history_may_forget =
+        world.plan.forgets || world.plan.faults & FAULT_BIT(disk_full);
 }
 
 static void free_world(void)

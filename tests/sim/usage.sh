@@ -22,7 +22,7 @@ expect_refusal() {
 "$simulate" --seed 1 >"$folder/first"
 "$simulate" --seed 1 >"$folder/second"
 cmp "$folder/first" "$folder/second"
-grep -q 'broker1 *sends JOBS' "$folder/first"
+grep -q 'broker[0-9]* *sends JOBS' "$folder/first"
 
 for seed in '' x -1 1.5 ' 1' 99999999999999999999; do
     expect_refusal 'expected a whole number from 0' "$simulate" --seed "$seed"

@@ -11,7 +11,6 @@
 
 #define JOBS_MOST      6 /* submitted together */
 #define IDS_KEPT       64
-#define KEYS           12
 #define RECENT_BATCHES 4
 #define AFTER_MOST     3
 #define TEXT_BYTES     (AFTER_MOST * (size_t)BATCH_NAME_BYTES)
@@ -239,11 +238,16 @@ static void choose_batch_options(struct draft *d)
 static uint32_t choose_idempotency_key(struct draft *d)
 {
     job_option_unset(&d->job.options, JOB_OPTION_idempotency_key);
-    if (!USES(keys) || d->job.source.hash || !chance(25))
+    job_option_unset(&d->job.options, JOB_OPTION_idempotency_until);
+    bool tied = USES(tied_keys) && chance(40);
+    if (d->job.source.hash || !(tied || (USES(keys) && chance(25))))
         return 0;
-    SET(d, idempotency_key, "key%u",
-        HAS(d, unique_key) ? KEYS + known.key_count++ : random_index(KEYS));
-    return HAS(d, unique_key) ? 0 : FEATURE_BIT(keys);
+    /* Tied keys are fewer, so that they are often taken again. */
+    unsigned shared = random_index(tied ? MODEL_KEYS / 4 : MODEL_KEYS);
+    SET(d, idempotency_key, "key%u", HAS(d, unique_key) ? MODEL_KEYS + known.key_count++ : shared);
+    if (tied)
+        SET(d, idempotency_until, "%s", chance(50) ? "ended" : "deleted");
+    return (tied ? FEATURE_BIT(tied_keys) : 0) | (HAS(d, unique_key) ? 0 : FEATURE_BIT(keys));
 }
 
 static void choose_options(struct draft *d)
@@ -269,6 +273,10 @@ static void choose_options(struct draft *d)
         SET(d, on_failure, "%s", kind_names[random_index(world.plan.names)]);
     if (USES(failures) && chance(30))
         SET(d, discard_failed, "true");
+    if (USES(retention) && chance(50)) {
+        d->features |= FEATURE_BIT(retention);
+        SET(d, retain_for, "%" PRIu64 "ms", chance(30) ? 0 : random_ms(8 * world.plan.pace_ms));
+    }
 }
 
 /* Returns NO_NAME once half of the batches are used, which leaves the rest to other jobs. */

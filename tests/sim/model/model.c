@@ -11,6 +11,7 @@
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_failures.h"
 #include "tests/sim/model/model_flow.h"
+#include "tests/sim/model/model_lifetime.h"
 #include "tests/sim/model/model_schedules.h"
 #include "tests/sim/model/model_steps.h"
 
@@ -147,6 +148,7 @@ static struct known_job *add_job(struct model *m, const struct op *op, uint32_t 
     j->run = j->sealed_run = 1;
     j->flags = op->submit.flags;
     j->priority = op->submit.priority;
+    j->retain_for_ms = op->submit.spec->retain_for_ms;
     if (idmap_put(&m->jobs, id, j) != 0)
         model_fail("out of memory");
     model_batches_init_job(j, op->submit.spec);
@@ -192,6 +194,7 @@ static void on_submit_committed(struct model *m, const struct op *op)
             add_job(m, op, i, slice_of(args, len));
         else if (s->outcomes[i] != SUBMIT_QUEUE_FULL)
             model_flow_on_merge(m, model_find_job(m, s->ids[i]), op, i, slice_of(args, len));
+        model_lifetime_on_submit(m, op, i, s->outcomes[i], s->ids[i]);
         args += len;
     }
 }
@@ -278,6 +281,7 @@ static void on_end_committed(struct model *m, const struct end_row *row)
     model_failures_on_end(m, j, row);
     model_check_and_unlist_ended(m, j, row);
     model_batches_on_end(m, j, row);
+    model_lifetime_on_end(j, row);
     j->ended = true;
     j->state = row->state == JOB_STATE_COUNT ? JOB_CANCELLED : row->state;
     m->ended++;
@@ -292,6 +296,7 @@ void model_on_batch_committed(struct model *m, const struct batch *b)
     for (uint32_t i = 0; i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
         model_update_stopping_and_releasable(m, op);
+        model_lifetime_check_read(m, op);
         if (op->type == OP_SUBMIT && op->submit.verdict)
             on_schedule_run_committed(m, op);
         else if (op->type == OP_SUBMIT && op->submit.failed.id)

@@ -13,6 +13,7 @@
 #define MODEL_LANES   64
 #define MODEL_PEERS   512 /* processes in a run */
 #define MODEL_BATCHES 8   /* the most batches on their way to the store */
+#define MODEL_KEYS    12  /* idempotency keys that jobs share: key0, key1, ... */
 
 struct known_outcome {
     uint8_t state;
@@ -94,6 +95,8 @@ struct known_job {
     uint64_t handler_id,
         cancel_handler; /* the IDs of its last handler, and of that for its cancel */
     bool own_group;     /* it is a handler, in a group of which the model knows nothing else */
+    /* model_lifetime.c */
+    uint64_t retain_for_ms, lapse_ms; /* lapse_ms is set when it ends */
     /* model_steps.c and model_step_rows.c */
     struct known_step steps[STEP_NAMES];
     uint32_t step_count;
@@ -122,6 +125,12 @@ struct known_batch {
     struct {               /* counted anew from the jobs */
         uint64_t pending, parked, waiters, awaited;
     } alive;
+};
+
+/* The last job that has taken an idempotency key. */
+struct known_key {
+    const struct known_job *holder;
+    uint8_t until; /* enum key_until */
 };
 
 struct known_submit {
@@ -174,6 +183,9 @@ struct model {
     uint64_t group_changed_ms[NAMES][GROUP_NAMES]; /* when one of its jobs last changed */
     uint32_t fruitless;      /* commits in a row that only looked for jobs to unblock */
     uint32_t early_handlers; /* model_failures.c: jobs that are `handled` */
+    /* model_lifetime.c */
+    struct known_key keys[NAMES][MODEL_KEYS]; /* by queue */
+    bool history_may_forget;                  /* set by the simulator: it may drop jobs for space */
     /* model_steps.c */
     uint64_t step_writes;
     bool verify_due;

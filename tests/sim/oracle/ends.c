@@ -164,7 +164,9 @@ static bool may_be_missing_from_store(const struct oracle *o, const struct seen_
 {
     bool ended = has_reported(j, OUTCOME_COMPLETED) || is_end_explained(o, j, JOB_CANCELLED) ||
                  is_end_explained(o, j, JOB_EXPIRED);
-    return (ended && o->options.forgets) ||
+    bool may_lapse =
+        j->origin ? j->origin->options->has & MSG_BIT(submit, retain_for_ms) : o->retains;
+    return (ended && (o->options.forgets || may_lapse)) ||
            (may_have_received_order(j, DELETE) && may_be_parked(j));
 }
 

@@ -126,6 +126,7 @@ struct oracle {
     uint64_t lease_ms, fired;   /* fired: the number of nominal times in all FIREs */
     bool at_rest;
     bool clock_set, defaults_set; /* whether that has ever happened in this seed */
+    bool retains;                 /* a submit has had retain_for */
 };
 
 static inline uint64_t now_ms(const struct oracle *o)

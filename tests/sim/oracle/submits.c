@@ -43,6 +43,7 @@ void on_submit(struct oracle *o, struct seen_session *s, const struct msg_submit
     struct msg_submit rest = *m, *options = alloc_in_arena(o, sizeof *options);
     struct origin *all = alloc_in_arena(o, m->count * sizeof *all);
     *options = *m;
+    o->retains |= (m->has & MSG_BIT(submit, retain_for_ms)) != 0;
     options->queue = copy_to_arena(o, m->queue);
     options->kind = copy_to_arena(o, m->kind);
     options->batch = copy_to_arena(o, m->batch);
@@ -72,8 +73,8 @@ static void check_and_claim_idempotency_key(struct oracle *o, const struct origi
                                                        from->key, sizeof(struct seen_job *));
     const struct seen_job *first = *holder && (*holder)->id > j->id ? j : *holder;
     if (first && !may_have_received_order(first, CANCEL | DELETE) &&
-        !first->origin->options->temporary_keys && !o->clock_set &&
-        now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
+        !first->origin->options->temporary_keys && !first->origin->options->idempotency_until &&
+        !o->clock_set && now_ms(o) < first->origin->arrived_ms + KEY_KEPT_MS)
         fail_promise(o, PROMISE_ORIGIN, j->id, "is the second with the idempotency key %.*s",
                      SLICE_FMT(from->key));
     if (!first || first == *holder)
