@@ -74,7 +74,7 @@ run_subject() {
     shift
     need $BUILD_PACKAGES $UNIT_PACKAGES $(subject_packages "$subject")
     case $subject in web | postgres | sdk) need_browser ;; esac
-    [ "$subject" != sdk ] || need_npm $SDK
+    [ "$subject" != sdk ] || { need_npm $SDK && need_npm $BULLMQ_APPS; }
     # Their tests measure the memory of programs without sanitizers, or pack them.
     case $subject in broker | release | sdk) build_plain programs ;; esac
     configure_sanitized
@@ -115,6 +115,7 @@ build_for_full_suite() {
     need $TEST_PACKAGES $LINT_PACKAGES
     need_browser
     need_npm $SDK
+    need_npm $BULLMQ_APPS
     trap - EXIT
     kill $! 2>/dev/null || true # the build resumes below, with output
     wait

@@ -1,6 +1,7 @@
 muster_integration(conformance conformance_apps django nextjs python rails readme ruby sdk_command sdk_page sdk_unit)
 muster_integration(celery.Tasks celery.Workers celery.OlderTasks celery.OlderWorkers)
 muster_integration(celery_compared celery_kills celery_move.Newest celery_move.Installed)
+muster_integration(bullmq bullmq_compared bullmq_kills)
 muster_integration(sidekiq sidekiq_compared sidekiq_kills sidekiq_unchanged)
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
 muster_integration(conformance_outage conformance_spool conformance_spool_bad_input

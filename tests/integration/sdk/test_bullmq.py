@@ -1,0 +1,162 @@
+"""What BullMQ does on muster that has no counterpart on Redis, and `work()` in an application."""
+import os
+import signal
+
+from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.main import main
+from lib.programs import alive, let_time_pass, wait_for
+
+REFUSED = {
+    "FlowProducer": 'new FlowProducer({ connection }).add({ name: "x", queueName: "shop" })',
+    "parent": 'queue.add("x", {}, { parent: { id: "p", queue: "bull:shop" } })',
+    "lifo": 'queue.addBulk([{ name: "x" }, { name: "x", opts: { lifo: true } }])',
+    "deduplication.ttl": 'queue.add("x", {}, { deduplication: { id: "d", ttl: 9 } })',
+    "jobId together": 'queue.add("x", {}, { jobId: "j", deduplication: { id: "d" } })',
+    "changeDelay()": "job.changeDelay(1)",
+    "changePriority()": "job.changePriority({ priority: 1 })",
+    "updateData() outside": "job.updateData({})",
+    "updateProgress() outside": "job.updateProgress(1)",
+    "log() outside": 'job.log("x")',
+    "retrying a completed": 'job.retry("completed")',
+    "resetAttemptsMade": 'job.retry("failed", { resetAttemptsMade: true })',
+    "limit in": 'queue.upsertJobScheduler("s", { every: 1000, limit: 2 })',
+    "every: 1500": 'queue.upsertJobScheduler("s", { every: 1500 })',
+    "getMetrics()": 'queue.getMetrics("completed")',
+    "custom events": 'new QueueEventsProducer("shop", { connection }).publishEvent({})',
+    "lastEventId": 'new QueueEvents("shop", { connection, lastEventId: "0" })',
+}
+MESSAGES = """const messages = [];
+    for (const call of [%s])
+      try { await call(); messages.push("no error") } catch (e) { messages.push(e.message) }
+    return messages"""
+
+
+class Backend(BullmqCase):
+    settings = {"lease": "1s", "heartbeat": "200ms", "restart-grace": "1s"}
+
+    def messages(self, calls, before="", **more):
+        return self.evaluate(before + MESSAGES % ", ".join(f"() => {c}" for c in calls), **more)
+
+    def test_what_is_not_supported_is_refused_by_name_and_stores_nothing(self):
+        before = 'const job = await queue.add("x", {}, { delay: 1e6 });'
+        for name, message in zip(REFUSED, self.messages(REFUSED.values(), before), strict=True):
+            self.assertRegex(message, r"^muster does not support .*; .*docs/moving/bullmq\.md")
+            self.assertIn(name, message)
+        self.assertEqual((len(self.json("list")), self.get("/v1/schedules")), (1, []))
+
+    def test_an_older_bullmq_is_told_to_upgrade(self):
+        module = self.folder / "node_modules/bullmq"
+        module.unlink()
+        module.mkdir()
+        (module / "index.js").write_text("exports.Queue = class {};\n")
+        program = self.start_node(*ON_MUSTER, "-e", "")
+        self.assertEqual(program.wait(), 1)
+        self.assertIn("needs BullMQ 6; upgrade with: npm install bullmq@6", program.log())
+
+    def test_a_submit_token_runs_jobs_but_manages_nothing(self):
+        token = {"MUSTER_API_TOKEN": self.tokens["submit"]}
+        calls = ['queue.add("quick")', "queue.pause()", "queue.setGlobalConcurrency(1)"]
+        added, *denied = self.messages(calls, **token)
+        self.assertEqual(added, "no error")
+        for message in denied:
+            self.assertIn("--manage-queues", message)
+        limited = self.start_worker({"limiter": {"max": 1, "duration": 1000}}, **token)
+        self.assertRegex(self.await_notes("error")[0][0], "limiter of shop.*--manage-queues")
+        self.assertEqual((limited.tree(), limited.stop()), ([limited.pid], 0))
+        self.start_worker(**token)
+        self.await_notes("completed")
+
+    def test_an_operators_rate_outlasts_the_limiter(self):
+        self.muster("limit", "set", "--queue=shop", "--rate=500/s")
+        for options in ({"limiter": {"max": 1, "duration": 1000}}, {}):
+            worker = self.start_worker(options)
+            wait_for(lambda: self.children(worker), "it has joined")
+            self.assertEqual((worker.stop(), self.get("/v1/limits")[0]["rate"]), (0, "500/1s"))
+
+    def test_a_blocked_event_loop_keeps_its_job(self):
+        self.evaluate('await queue.add("blocking")')
+        self.start_worker()
+        self.await_notes("started")
+        self.start_worker()
+        let_time_pass(2, "twice the lease")
+        (self.folder / "gate").touch()
+        self.await_notes("completed")
+        self.assertEqual(len(self.notes("started")), 1)
+
+    def test_a_cancel_and_a_killed_child_abort_the_signal(self):
+        self.evaluate('await queue.add("stoppable")')
+        worker = self.start_worker()
+        job = self.await_notes("started")[0][0]
+        os.kill(self.children(worker)[0], signal.SIGKILL)
+        self.await_notes("started", 2)
+        self.muster("cancel", job)
+        self.assertEqual(self.await_notes("aborted", 2), [["abandon"], ["cancel"]])
+        self.assertEqual((worker.stop(), self.show(job)["state"]), (0, "cancelled"))
+
+    def test_with_max_stalled_count_0_a_lost_job_fails_until_it_is_retried(self):
+        (self.folder / "gate").touch()
+        self.evaluate('await queue.add("gated", 0, { attempts: 5 })')
+        worker = self.start_worker({"maxStalledCount": 0})
+        job = self.await_notes("started")[0][0]
+        self.cluster.broker.kill()
+        worker.signal_tree(signal.SIGKILL)
+        self.cluster.restart_broker()
+        os.truncate(self.folder / "gate", 1)
+        self.start_worker({"maxStalledCount": 0})
+        self.assertIn("stalled", self.wait_state(job, "parked", "completed")["error"]["message"])
+        self.assertEqual(len(self.notes("started")), 1)
+        self.muster("retry", job)
+        self.await_notes("completed")
+
+    def test_completed_waits_for_the_broker(self):
+        (self.folder / "gate").touch()
+        self.evaluate('await queue.add("gated", 0)')
+        worker = self.start_worker()
+        job = self.await_notes("started")[0][0]
+        self.cluster.broker.kill()
+        os.truncate(self.folder / "gate", 1)
+        worker.signal(signal.SIGTERM)
+        let_time_pass(0.5, "the job ends during an outage")
+        self.assertEqual((self.notes("completed"), worker.alive()), ([], True))
+        self.cluster.restart_broker()
+        self.assertEqual((worker.wait(), self.notes("completed")), (0, [[job]]))
+        self.assertEqual(self.show(job)["state"], "completed")
+
+    def test_wait_until_finished_outlasts_a_restart_of_muster_web(self):
+        waiter = self.start_node(*ON_MUSTER, "shop.cjs", "eval", """
+            const events = new QueueEvents("shop", { connection }).on("error", () => {});
+            await events.waitUntilReady();
+            const job = await queue.add("quick");
+            const result = job.waitUntilFinished(events);
+            note("waits", await job.getState());
+            return result.finally(() => events.close())""")
+        self.await_notes("waits")
+        self.web.kill()
+        self.start_worker()
+        self.await_notes("completed")
+        self.start_web(f"--listen=127.0.0.1:{self.port}")
+        self.assertEqual((waiter.wait(), waiter.out()), (0, '"done"\n'))
+
+    def test_work_inside_an_application(self):
+        job = self.submit("gated")
+        application = self.start_node("inside.mjs")
+        self.await_notes("started")
+        os.kill(self.children(application)[0], signal.SIGKILL)
+        self.await_notes("started", 2)
+        self.assertEqual(self.notes("aborted"), [["abandon"]])
+        processes = application.tree()
+        application.signal_tree(signal.SIGTERM)
+        self.await_notes("closing")
+        self.assertEqual(self.notes("closed"), [])
+        (self.folder / "gate").touch()
+        self.assertEqual(application.wait(), -signal.SIGTERM)
+        shown = self.show(job)
+        self.assertEqual(shown["result"], "passed")
+        self.assertEqual(shown["attempts"][-1]["log"], "at the gate\n")
+        self.assertEqual((self.notes("listeners"), self.notes("hook"), self.notes("closed")),
+                         ([[0]], [["start"], ["stop"]], [[]]))
+        wait_for(lambda: not any(map(alive, processes)), "no process stays")
+
+
+if __name__ == "__main__":
+    main()

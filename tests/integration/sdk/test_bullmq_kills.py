@@ -1,0 +1,76 @@
+"""Takes BullMQ's jobs through kills of the application, its child and the broker."""
+import collections
+import contextlib
+import os
+import signal
+
+from lib.bullmq import BullmqCase
+from lib.kills import KILLS, Kills
+from lib.main import main
+from lib.programs import alive, wait_for
+
+ROUND = 20
+ADD = """await queue.addBulk([...Array(%d).keys()].map((n) => n + %d).map((data) =>
+    ({ name: "gated", data, opts: { jobId: `job-${data}` } })))"""
+
+
+class Killed(Kills, BullmqCase):
+    def kill(self, number, application):
+        """Returns the application that runs afterwards."""
+        child = wait_for(lambda: self.children(application), "the child has joined")
+        self.processes |= set(application.tree())
+        victims = [[], child, [application.pid], application.tree(), [application.pid]][number % 5]
+        if number % 5 == 4:
+            self.cluster.broker.kill()
+        for pid in victims:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        if number % 5 in (0, 4):
+            self.kill_and_replace_broker()
+        return self.start_worker({"concurrency": 8}) if number % 5 > 1 else application
+
+    def test_no_job_is_lost_and_no_process_stays(self):
+        gate = self.folder / "gate"  # job n waits while the file has at most n bytes
+        gate.touch()
+        self.processes = set()
+        application = self.start_worker({"concurrency": 8})
+        for number in range(KILLS):
+            first = ROUND * number
+            os.truncate(gate, first + self.chance.randrange(ROUND))
+            self.evaluate(ADD % (ROUND, first))
+            goal = [f"job-{gate.stat().st_size}", application.pid]
+            wait_for(lambda: goal in self.notes("started"), f"{goal} has begun", 90)
+            application = self.kill(number, application)
+        os.truncate(gate, ROUND * KILLS)
+        wait_for(lambda: self.get("/v1/queues")[-1]["completed"] == ROUND * KILLS,
+                 lambda: self.get("/v1/queues"), 120)
+        self.processes |= set(application.tree())
+        self.assertEqual(application.stop(), 0)
+        wait_for(lambda: not any(map(alive, self.processes)), "no process stays", 60)
+        self.evaluate(ADD % (ROUND * KILLS, 0))  # each ID still belongs to its job
+        jobs = self.evaluate("return (await queue.getJobs()).map((j) => [j.id, j.returnvalue])")
+        self.assertEqual(sorted(jobs), sorted([f"job-{n}", n] for n in range(ROUND * KILLS)))
+        completions = collections.Counter(job for job, in self.notes("completed"))
+        self.assertEqual(max(completions.values()), 1)
+        print(f"{len(self.notes('started'))} runs of {len(jobs)} jobs")
+        self.verify_backup("backup")
+
+    def test_a_job_that_kills_its_process_is_parked(self):
+        self.evaluate('await queue.add("fatal", {}, { jobId: "f", attempts: 9 })')
+        application = self.start_worker()
+
+        def is_parked():
+            nonlocal application
+            if not application.alive():
+                application = self.start_worker()
+            return self.get("/v1/jobs?state=parked")["jobs"]
+
+        self.assertEqual(wait_for(is_parked, "it is parked", 120)[0]["error"]["code"], "lost")
+        self.assertEqual(len(self.notes("started")), 3)
+        failed = self.evaluate('const job = await queue.getJob("f");'
+                               "return [await job.getState(), job.stalledCounter]")
+        self.assertEqual(failed, ["failed", 3])
+
+
+if __name__ == "__main__":
+    main()
