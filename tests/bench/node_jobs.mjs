@@ -35,6 +35,7 @@ async function makeMusterDriver() {
 
 // Unlike muster, it keeps nothing of finished jobs and nearly no events, which makes it faster.
 async function makeBullmqDriver() {
+    if (settings.system === "muster") await import(`${settings.library}/../cjs/bullmq/index.js`);
     const { Queue, Worker } = createRequire(`${settings.modules}/`)("bullmq");
     // Pipelining would only delay a caller that pauses.
     const connection = { host: "127.0.0.1", port: settings.redis, enableAutoPipelining: !pauseMs };
@@ -127,6 +128,7 @@ async function workAndSaveTally(system) {
     console.log("working");
 }
 
-const makeDriver = { muster: makeMusterDriver, bullmq: makeBullmqDriver }[settings.system];
+const usesBullmq = settings.system === "bullmq" || settings.unchanged;
+const makeDriver = usesBullmq ? makeBullmqDriver : makeMusterDriver;
 const roles = { submit: warmUpAndMeasure, work: workAndSaveTally, deliver: deliverSpool };
 await roles[role](await makeDriver());

@@ -178,7 +178,7 @@ def prepare_node(stage: Stage) -> None:
     if stage.settings["system"] == "muster":
         name = "muster-jobs" if stage.sdk == SDK else "muster-jobs-older"
         stage.settings["library"] = build_typescript(stage.sdk, found.folder / name)
-    else:
+    if stage.settings["system"] != "muster" or stage.settings.get("unchanged"):
         stage.settings["modules"] = str(found.npm("bullmq", "ioredis"))
 
 
@@ -250,8 +250,14 @@ def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
     web = stage.start("web", programs / "muster-web", "--listen=127.0.0.1:*",
                       f"--broker={frontend}")
     stage.environment["MUSTER_URL"] = web.wait_ready(r"ready url=(\S+)")[1]
-    stage.start_worker(programs / "muster-worker", f"--broker={backend}",
-                       "--app=exec " + shlex.join(language.command("work", stage)))
+    work = language.command("work", stage)
+    if language.peer == "bullmq" and stage.settings["unchanged"]:  # it starts muster-worker itself
+        stage.environment |= {"MUSTER_BIN": str(programs), "MUSTER_BACKEND": backend}
+        stage.start_worker(*work)
+        stage.pids |= {"worker": stage.pids["handler"], "handler": stage.pids["worker"]}
+    else:
+        stage.start_worker(programs / "muster-worker", f"--broker={backend}",
+                           "--app=exec " + shlex.join(work))
     if server:
         stage.pids["postgres"] = server.process_ids()
 
@@ -261,6 +267,7 @@ def start_redis_and_worker(stage: Stage, language: Language) -> None:
         servers.serving(stage.bench.packages, "redis-server", stage.folder,
                         stage.settings["appendfsync"]))
     stage.start_worker(*language.command("work", stage))
+    stage.pids["handler"] += stage.pids.pop("worker")
 
 
 def run_submitter_and_measure_cpu(stage: Stage, language: Language) -> tuple[str, dict[str, int]]:
@@ -314,7 +321,7 @@ def measure_figure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib
         raise servers.Failed(f"{tally['wrong']} jobs ran twice or never")
     if run.unit == "MB" and tally["at_once"] < min(load.slots, jobs):
         raise servers.Failed(f"only {tally['at_once']} jobs ran at once")
-    if load.system == "muster" and run.unit != "MB":
+    if (load.system == "muster" or load.unchanged) and run.unit != "MB":
         bench.processor_us[run.name].append(
             {name: spent[name] / 1000 / jobs for name in PROCESSES if name in spent})
     if load.pause_ms:

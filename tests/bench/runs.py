@@ -154,6 +154,12 @@ LIBRARY_RUNS = {
         *pair("node", "sleep", "200 slots that sleep 50 ms", (16_000, 16_000), 1, 1000, 200, 50),
         *pair("node", "memory", "the worker with 500 jobs at once", (2_000, 2_000), 1, 1000, 500,
               500, "MB"),
+        *pair("node", "unchanged-bulk", "unchanged: 1,000 in a call", (20_000, 20_000), 2, 1000, 50,
+              unchanged=True),
+        *pair("node", "unchanged-orders", "unchanged: orders of 1 KB, 1,000 in a call",
+              (12_000, 12_000), 2, 1000, 50, order_bytes=1000, unchanged=True),
+        *pair("node", "unchanged-one-slot", "unchanged: 1,000 in a call, one slot", (3_000, 3_000),
+              1, 1000, 1, unchanged=True),
     ),
     "ruby": (
         *pair("ruby", "bulk", "empty jobs, 1,000 in a call", (60_000, 20_000), 1, 1000, 10),
