@@ -30,6 +30,13 @@ MESSAGES = """const messages = [];
       try { await call(); messages.push("no error") } catch (e) { messages.push(e.message) }
     return messages"""
 
+WAIT = """const events = new QueueEvents("shop", { connection }).on("error", () => {});
+    await events.waitUntilReady();
+    const job = await queue.add("quick");
+    const result = job.waitUntilFinished(events);
+    note("waits", await job.getState());
+    return result.catch(String).finally(() => events.close())"""
+
 
 class Backend(BullmqCase):
     settings = {"lease": "1s", "heartbeat": "200ms", "restart-grace": "1s"}
@@ -108,6 +115,14 @@ class Backend(BullmqCase):
         self.muster("retry", job)
         self.await_notes("completed")
 
+    def test_a_job_that_bullmq_drops_fails_and_frees_its_slot(self):
+        self.evaluate('await queue.add("unknown", {}, { attempts: 2, backoff: { type: "typo" } });'
+                      'await queue.add("quick")')
+        self.start_worker()
+        self.await_notes("completed")
+        self.assertIn("typo", self.notes("error")[0][0])
+        self.assertEqual(len(self.json("list", "--state=parked")), 1)
+
     def test_completed_waits_for_the_broker(self):
         (self.folder / "gate").touch()
         self.evaluate('await queue.add("gated", 0)')
@@ -123,19 +138,23 @@ class Backend(BullmqCase):
         self.assertEqual(self.show(job)["state"], "completed")
 
     def test_wait_until_finished_outlasts_a_restart_of_muster_web(self):
-        waiter = self.start_node(*ON_MUSTER, "shop.cjs", "eval", """
-            const events = new QueueEvents("shop", { connection }).on("error", () => {});
-            await events.waitUntilReady();
-            const job = await queue.add("quick");
-            const result = job.waitUntilFinished(events);
-            note("waits", await job.getState());
-            return result.finally(() => events.close())""")
+        waiter = self.start_node(*ON_MUSTER, "shop.cjs", "eval", WAIT)
         self.await_notes("waits")
         self.web.kill()
         self.start_worker()
         self.await_notes("completed")
         self.start_web(f"--listen=127.0.0.1:{self.port}")
         self.assertEqual((waiter.wait(), waiter.out()), (0, '"done"\n'))
+
+    def test_wait_until_finished_ends_if_the_job_is_deleted_before_it_is_read(self):
+        waiter = self.start_node(*ON_MUSTER, "shop.cjs", "eval", WAIT)
+        self.await_notes("waits")
+        waiter.signal(signal.SIGSTOP)
+        self.start_worker()
+        self.muster("delete", self.await_notes("completed")[0][0])
+        waiter.signal(signal.SIGCONT)
+        self.assertEqual(waiter.wait(), 0)
+        self.assertIn("Missing key", waiter.out())
 
     def test_work_inside_an_application(self):
         job = self.submit("gated")

@@ -1,6 +1,8 @@
 // Runs the jobs that muster-worker hands out. That program is this process's parent or its child,
 // and takes care of leases, time limits and reconnects.
 import { AsyncResource } from "node:async_hooks";
+import { once } from "node:events";
+import { setTimeout as pause } from "node:timers/promises";
 import { collector } from "./call.js";
 import { type Channel, connectToWorker, type Message } from "./channel.js";
 import { ChildWorker } from "./child/child-worker.js";
@@ -40,6 +42,8 @@ export interface RunningWorker {
   /** Takes no more jobs. Resolves when the running ones have ended, and their results are stored. */
   close(): Promise<void>;
 }
+
+const START_RETRY_MS = 10_000;
 
 function buildHello(
   kinds: Map<string, AnyJob>,
@@ -170,17 +174,31 @@ function workInsideApplication(runs: Runs, hello: object): RunningWorker {
   trackJobs();
   const flush = () => child.channel?.flush();
   process.on("exit", flush);
-  const started = runStartHooks(runStopHooks).then((ok) => ok && child.start());
-  let closed: Promise<void> | undefined;
+  const closing = new AbortController();
 
-  async function close(): Promise<void> {
-    const isRunning = (await started) !== false;
-    await child.drain();
-    process.off("exit", flush);
-    if (isRunning) await runStopHooks(state.config.hooks);
+  /** Resolves with false if the worker was closed before all start hooks had succeeded. */
+  async function start(): Promise<boolean> {
+    while (!(await runStartHooks(runStopHooks)))
+      if (!(await pause(START_RETRY_MS, true, closing).catch(() => false))) return false;
+    child.start();
+    return true;
   }
 
-  return { close: () => (closed ??= close()) };
+  async function close(): Promise<void> {
+    const hasStarted = await started;
+    await child.drain();
+    process.off("exit", flush);
+    if (hasStarted) await runStopHooks(state.config.hooks);
+  }
+
+  const started = start();
+  const closed = once(closing.signal, "abort").then(close);
+  return {
+    close() {
+      closing.abort();
+      return closed;
+    },
+  };
 }
 
 /**

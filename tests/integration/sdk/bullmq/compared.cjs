@@ -115,11 +115,13 @@ const same = {
     const seen = [];
     work(async (job, token) => {
       if (job.data.step === 2) return "done";
+      const movesFirst = job.data.step === 1;
+      if (movesFirst) await job.moveToDelayed(Date.now() + 300, token);
       await job.updateData({ step: job.data.step + 1 });
       seen.push((await queue.getJob(job.id)).data);
       await job.updateProgress({ step: job.data.step });
       await job.log(`step ${job.data.step}`);
-      await job.moveToDelayed(Date.now() + 20, token);
+      if (!movesFirst) await job.moveToDelayed(Date.now() + 20, token);
       throw new DelayedError();
     });
     const { id } = await queue.add("x", { step: 0 });
@@ -179,6 +181,20 @@ const same = {
     }
     await until(async () => !(await queue.getJob("c")));
     return [removed, (await queue.getCompleted()).map(({ id }) => id)];
+  },
+
+  async "jobs that are removed as they end leave the others alone"({ queue, work }) {
+    const worker = work(async () => {}, { removeOnComplete: { count: 0 } });
+    await run(queue, worker, { jobId: "kept", removeOnComplete: false });
+    const end = Date.now() + 2100; // muster deletes no younger job
+    await until(() => Date.now() > end);
+    await run(queue, worker, {});
+    await worker.close();
+    const counting = work(async () => {});
+    for (const removeOnComplete of [true, true, 2])
+      await run(queue, counting, { removeOnComplete });
+    await counting.close();
+    return [await queue.getJobState("kept"), await queue.getCompletedCount()];
   },
 
   async "failed jobs beyond a count"({ queue, work }) {
@@ -317,7 +333,8 @@ const same = {
       queue.upsertJobScheduler("each second: €", { pattern: "* * * * * *", tz: "UTC" }, template);
     await upsert();
     await upsert();
-    await queue.upsertJobScheduler("daily", { every: 24 * HOUR });
+    await Promise.all(range(3).map(() => queue.upsertJobScheduler("daily", { every: 24 * HOUR })));
+    const firstJobs = (await queue.getWaiting()).filter(({ name }) => name === "daily");
     const seen = new Set();
     work(async (job) => seen.add(JSON.stringify([job.name, job.data, job.repeatJobKey])));
     await until(() => seen.size === 2);
@@ -331,7 +348,13 @@ const same = {
       template,
     ]);
     const removed = [await queue.removeJobScheduler("daily"), await queue.removeJobScheduler("no")];
-    return [[...seen].sort(), shown.sort(), removed, await queue.getJobSchedulersCount()];
+    return [
+      firstJobs.length,
+      [...seen].sort(),
+      shown.sort(),
+      removed,
+      await queue.getJobSchedulersCount(),
+    ];
   },
 
   async "global limits, and a limiter that is removed from the code"({ queue, work }) {

@@ -23,6 +23,7 @@ const TRACES_COUNT_MAX = 20;
 const LOG_ROW_MAX = 65_536;
 const PROGRESS_TEXT_BYTES = 200;
 const POLL_MAX_MS = 100;
+const DROPPED = "BullMQ could neither complete nor fail the job; see the Worker's errors";
 const GIVEN_BACK = ["released", "snoozed"];
 
 /** Cuts text without leaving half of a surrogate pair, which the worker would not accept. */
@@ -37,6 +38,10 @@ function newestTraces(json = "[]"): string[] {
 
 export class ActiveJob {
   readonly json: JobJson;
+  /** A Worker's processor has the job, rather than code that has called `getNextJob()`. */
+  isInProcessor = false;
+  /** When the job is to run again. Until its processor has ended, it can still be updated. */
+  postponedTo: number | undefined;
   #saved: Saved;
   #logRows = 0;
 
@@ -67,7 +72,6 @@ export class ActiveJob {
   }
 
   #update(change: Saved, call: string): void {
-    if (this.delivery.isLost) throw missingLock(this.json.id, call);
     const { data, progress } = { ...this.#saved, ...change };
     if (Buffer.byteLength(packSaved({ data, progress })) > UPDATES_MAX_BYTES)
       throw invalidError(`${call}() can save 40 KiB of data and progress; store more elsewhere`);
@@ -126,10 +130,18 @@ export class ActiveJob {
     return this.#endRun(`"${type}":${error}`, { failedReason, stacktrace, failures, ...more });
   }
 
-  postpone(delay: number): Promise<void> {
-    return this.#endRun(delay > 0 ? `"snooze":"${toDuration(delay)}"` : '"release":true', {
-      delay,
-    });
+  async postpone(delay: number): Promise<void> {
+    this.postponedTo = Date.now() + delay;
+    if (!this.isInProcessor) await this.answerIfOpen();
+  }
+
+  /** Answers the job if that has not happened yet. */
+  async answerIfOpen(): Promise<void> {
+    if (this.delivery.onSettled || this.delivery.isLost) return;
+    // BullMQ drops a job if, say, its backoff throws. On Redis it stalls, but here it would stay.
+    if (this.postponedTo === undefined) return this.fail("park", { failedReason: DROPPED }, {});
+    const delay = Math.max(0, this.postponedTo - Date.now());
+    return this.#endRun(delay ? `"snooze":"${toDuration(delay)}"` : '"release":true', { delay });
   }
 
   #endRun(fields: string, change: Saved): Promise<void> {

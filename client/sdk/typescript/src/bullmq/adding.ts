@@ -71,8 +71,9 @@ export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
 
 function toOptions(queue: string, { name, opts, timestamp }: JobJson): CheckedOptions {
   const options = sharedOptions(queue, { bullmq: name, opts, at: timestamp });
-  const delay = Number(opts.delay) + (opts.timestamp ? opts.timestamp - Date.now() : 0);
-  if (Number(opts.delay) > 0 && delay > 0) options.delay = toDuration(delay);
+  const delay = Number(opts.delay);
+  if (delay > 0 && opts.timestamp) options.at = new Date(timestamp + delay).toISOString();
+  else if (delay > 0) options.delay = toDuration(delay);
   if (opts.jobId) {
     options.idempotencyKey = opts.jobId;
     options.idempotencyUntil = toKeep(opts.removeOnComplete).count === 0 ? "ended" : "deleted";

@@ -2,6 +2,7 @@
 // those that have a listener.
 import type { JobJson, QueueEvents, StreamReadRaw } from "bullmq";
 import { MusterError } from "../errors.js";
+import { errorIfResultNotStored } from "../result.js";
 import { refuse } from "./errors.js";
 import { EventStream, type FeedEvent } from "./event-stream.js";
 import { type Row, rowToJson, savedOf, toMillis } from "./format.js";
@@ -11,6 +12,8 @@ import { type RemoteQueue, readJob } from "./remote-queue.js";
 type BullEvent = { event: string } & Record<string, unknown>;
 type Translate = (job: JobJson, row: Row, event: FeedEvent) => BullEvent[];
 
+/** Stands for the end of a job that was deleted before it could be read. */
+const MISSED: BullEvent[] = [];
 const WAITING_AGAIN = { event: "waiting", prev: "active" };
 
 const added: Translate = ({ name, opts: { delay }, timestamp }) => [
@@ -67,6 +70,8 @@ const QUEUE_TOPICS = ["queue.paused", "queue.resumed"];
 export class EventReader {
   readonly stream: EventStream;
   #count = 0;
+  /** It stays until it is translated, which may fail and be tried again. */
+  #batch: FeedEvent[] | undefined;
 
   constructor(
     private readonly queue: RemoteQueue,
@@ -81,13 +86,15 @@ export class EventReader {
 
   /** Returns the next events, in the form of Redis's XREAD. */
   async read(): Promise<StreamReadRaw> {
-    const batch = await this.stream.next();
+    this.#batch ??= await this.stream.next();
+    const batch = this.#batch;
     const names = this.listeners.eventNames().map(String);
     const heard = new Set(names.map((name) => name.split(":")[0]));
     const rows = new Map<string, Promise<Row | undefined>>();
     const translated = await Promise.all(batch.map((event) => this.#translate(event, heard, rows)));
     const hasGap = batch.some(({ topic, id }) => !id && !topic.startsWith("queue."));
-    if (hasGap) await this.#recoverFromGap(names);
+    if (hasGap || translated.includes(MISSED)) await this.#recoverFromGap(names);
+    this.#batch = undefined;
     const entries = translated
       .flat()
       .map((event) => [`${Date.now()}-${this.#count++}`, Object.entries(event).flat()]);
@@ -108,15 +115,12 @@ export class EventReader {
     if (!event.id || !translate || !becomes.some((name) => heard.has(name))) return [];
     if (!rows.has(event.id)) rows.set(event.id, readJob(event.id));
     const row = await rows.get(event.id);
-    if (row?.kind !== this.queue.name) return [];
+    if (!row) return becomes.includes("completed") || becomes.includes("failed") ? MISSED : [];
+    if (row.kind !== this.queue.name) return [];
     const job = rowToJson(row);
-    if (row.state === "completed") this.#failWaiters(job.id, row);
+    // waitUntilFinished() must not return a result that was cut.
+    if (errorIfResultNotStored(job.id, row.result)) this.#settleWaiters(job.id, row);
     return translate(job, row, event).map((fields) => ({ jobId: job.id, ...fields }));
-  }
-
-  /** `waitUntilFinished()` must not return a result that was cut. */
-  #failWaiters(jobId: string, row: Row): void {
-    if (outcomeOf(jobId, row)[0] !== 1) this.#settleWaiters(jobId, row);
   }
 
   #settleWaiters(jobId: string, row: Row | undefined): void {

@@ -3,7 +3,6 @@
 import { createHash } from "node:crypto";
 import type { JobJson, JobProgress, JobState, JobsOptions } from "bullmq";
 import type { Attempt, JobState as MusterState } from "../info.js";
-import { encode } from "../json.js";
 
 /** Which finished jobs stay: the newest `count`, for `age` seconds. */
 export interface Keep {
@@ -82,18 +81,26 @@ export function toQueueName(prefix: string, name: string): string {
   return toName(head === "bull" ? `${tail}` : `${head}:${tail}`);
 }
 
-/**
- * Returns BullMQ's JSON as muster accepts it. A value that muster would refuse, such as half of an
- * emoji, is wrapped as text, and so is one that could be mistaken for a wrapper.
- */
-export function pack(json: string): string {
-  if (!json.includes('"$json"') && !json.includes('"$bullmq"')) {
-    try {
-      return encode(JSON.parse(json), "value");
-    } catch {} // refused
+/** Half of an emoji, a NUL, an integer beyond 64 bits, or the key of a wrapper. */
+const UNFIT = /\\u(0000|d)|(^|[:,[])-?\d{19}|"\$(json|bullmq)"/;
+/** muster allows 32 levels, of which a line, a result and its wrapper take some. */
+const DEPTH_MAX = 28;
+
+function isTooDeep(json: string): boolean {
+  for (let i = 0, depth = 0, inString = false; i < json.length; i++) {
+    const character = json[i];
+    if (character === "\\") i++;
+    else if (character === '"') inString = !inString;
+    else if (inString) continue;
+    else if (character === "]" || character === "}") depth--;
+    else if ((character === "[" || character === "{") && ++depth > DEPTH_MAX) return true;
   }
-  return JSON.stringify({ $json: json });
+  return false;
 }
+
+/** Returns BullMQ's JSON as muster accepts it: as it is, or else wrapped as text. */
+export const pack = (json: string): string =>
+  UNFIT.test(json) || isTooDeep(json) ? JSON.stringify({ $json: json }) : json;
 
 /** The reverse of `pack()`, for a value that has been parsed. */
 export function unpack(value: unknown): string {
@@ -102,7 +109,7 @@ export function unpack(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch {
-    // Another library has submitted an integer beyond 2^53.
+    // An integer beyond 2^53 has become a BigInt.
     return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? Number(inner) : inner));
   }
 }

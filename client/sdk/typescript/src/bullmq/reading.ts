@@ -25,8 +25,12 @@ export function readingMethods(queue: RemoteQueue) {
 
   /** The broker counts all jobs that have ever completed, not those that it still keeps. */
   async function countCompleted(ever = 0): Promise<number> {
-    const { length } = ever ? await queue.list("completed", { max: PAGE_MAX + 1 }) : [];
-    return length > PAGE_MAX ? ever : length;
+    let [seen, kept] = [0, 0];
+    for await (const row of ever ? queue.scan("completed") : []) {
+      if (++seen > PAGE_MAX) return kept && ever;
+      kept += Number(stateOf(row) === "completed");
+    }
+    return kept;
   }
 
   async function countDelayed(before: number): Promise<number> {

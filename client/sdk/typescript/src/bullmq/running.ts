@@ -31,6 +31,7 @@ export class Runner {
     this.completed = new Trimmer(queue, "completed", onError);
     this.parked = new Trimmer(queue, "parked", onError);
     this.#checkDrainedEvents();
+    this.#followProcessors();
     queueMicrotask(() => this.#start());
   }
 
@@ -67,19 +68,30 @@ export class Runner {
     };
   }
 
+  /** Tells each job when its processor begins and ends. */
+  #followProcessors(): void {
+    const processJob = this.worker.processJob.bind(this.worker);
+    this.worker.processJob = (job, ...rest) => {
+      const key = `${this.queue.name} ${job.id}`;
+      const active = activeJobs.get(key);
+      if (active) active.isInProcessor = true;
+      return processJob(job, ...rest).finally(() => {
+        if (activeJobs.get(key) === active) activeJobs.delete(key);
+        return active?.answerIfOpen().catch((error) => this.worker.emit("error", error));
+      });
+    };
+  }
+
   /** Returns the next job in the form of `moveToActive()`, or an empty array. */
   async claim(lock: string): Promise<unknown[]> {
     const delivery = this.supply.claim();
     if (!delivery) return [];
     this.#claims++;
     const job = new ActiveJob(this.supply, delivery, lock);
+    job.json.processedBy = this.worker.opts.name;
     const key = `${this.queue.name} ${job.json.id}`;
     activeJobs.set(key, job);
-    delivery.onStop = (reason) => {
-      if (activeJobs.get(key) !== job) return;
-      if (delivery.isLost) activeJobs.delete(key);
-      this.worker.cancelJob(job.json.id, reason);
-    };
+    delivery.onStop = (reason) => this.worker.cancelJob(job.json.id, reason);
     const mayStart = this.worker.opts.maxStalledCount !== 0 || (await job.checkForLostRun());
     if (!mayStart) activeJobs.delete(key);
     return mayStart ? [job.json, job.json.id, 0, 0] : [];
@@ -103,16 +115,17 @@ export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
   const keyOf = (id: string | undefined) => `${queue.name} ${id}`;
 
   function ownJob(id: string | undefined, call: string): ActiveJob {
-    const advice = "keep what changes at other times in your database";
-    return activeJobs.get(keyOf(id)) ?? refuse(`${call}() outside of the job's processor`, advice);
+    const job = activeJobs.get(keyOf(id));
+    if (job && !job.delivery.onSettled) return job;
+    return refuse(`${call}() outside of the job's processor`, "keep that in your database");
   }
 
   /** Returns the active job, which the caller must end. BullMQ's token "0" matches any. */
   function take(id = "", lock: string | undefined, command: string): ActiveJob {
     const job = activeJobs.get(keyOf(id));
-    if (!job) throw missingLock(id, command);
+    if (!job || job.postponedTo !== undefined) throw missingLock(id, command);
     if (lock && lock !== "0" && lock !== job.lock) throw lockMismatch(id, command);
-    activeJobs.delete(keyOf(id));
+    if (!job.isInProcessor) activeJobs.delete(keyOf(id));
     return job;
   }
 
@@ -123,7 +136,7 @@ export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
     return { keep, saved: inherited ? { keep } : {} };
   }
 
-  const nextJob = (lock = "", wanted = false) => (wanted ? runner?.claim(lock) : undefined);
+  const nextJob = (lock = "", wanted = false) => (wanted && runner?.moveToActive(lock)) || [];
 
   const moveToDelayed: IQueueBackend["moveToDelayed"] = async (id, _now, delay, lock, options) => {
     const job = take(id, lock, "moveToDelayed");
@@ -170,7 +183,7 @@ export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
     addLog: async (id, row) => ownJob(id, "log").log(row),
 
     // The child holds the leases, and the broker finds lost jobs.
-    extendLock: async (id) => Number(activeJobs.has(keyOf(id))),
+    extendLock: async (id) => Number(activeJobs.get(keyOf(id))?.delivery.isLost === false),
     extendLocks: async () => [],
     moveStalledJobsToWait: async () => [],
   } satisfies Partial<IQueueBackend>;

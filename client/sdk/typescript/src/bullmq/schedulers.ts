@@ -2,7 +2,6 @@
 // chain of jobs that could break.
 import { defaultRepeatStrategy } from "bullmq";
 import type { IQueueBackend, JobJson, JobsOptions, RepeatableOptions } from "bullmq";
-import { api } from "../api.js";
 import { snakeCaseKeys } from "../options.js";
 import { sharedOptions } from "./adding.js";
 import { ignoring, refuse } from "./errors.js";
@@ -11,6 +10,8 @@ import { type RemoteQueue, read, write } from "./remote-queue.js";
 
 interface Schedule {
   name: string;
+  /** The time up to which its runs are decided; at first, that of its creation. */
+  through: string;
   next: { utc: string }[];
   entry: { kind: string; meta: string | null; args: unknown };
 }
@@ -65,11 +66,18 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     if (hasOwnStrategy) refuse("repeatStrategy", "use a pattern or every");
     const opts = { ...template, repeat: { ...repeat, offset: undefined } };
     const options = sharedOptions(queue.name, { bullmq: name, opts, scheduler: key });
-    const fields = JSON.stringify({ ...toTiming(repeat), ...snakeCaseKeys(options) });
-    const runsNow = startsNow && !(await find(key));
-    const body = `{"kind":"${queue.name}","args":${pack(data)},${fields.slice(1)}`;
-    const { next } = toHash((await write("PUT", pathOf(key), body)) as Schedule);
-    if (runsNow) await api("POST", `${pathOf(key)}/trigger`);
+    const job = `"kind":"${queue.name}","args":${pack(data)}`;
+    const body = (more: object) =>
+      `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
+    const timing = toTiming(repeat);
+    const old = startsNow ? await find(key) : undefined;
+    const runsNow = startsNow && (!old || Number(old.every ?? 0) !== (repeat.every ?? 0));
+    const schedule = (await write("PUT", pathOf(key), body(timing))) as Schedule;
+    // Replicas that start together get the same key, and so add only one first job.
+    const first = { idempotency_key: shortHash(`${key} ${repeat.every} ${schedule.through}`) };
+    if (runsNow)
+      await write("POST", "jobs?temporary_key=true", body(first)).catch(ignoring("key_conflict"));
+    const { next } = toHash(schedule);
     return [`repeat:${key}:${next}`, runsNow ? 0 : Math.max(0, Number(next) - Date.now())];
   }
 
@@ -101,7 +109,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
       return [hash && Object.entries(hash).flat(), hash?.next ?? null];
     },
     getJobSchedulerData: async (key) => (await find(key)) ?? {},
-    isJobScheduler: async (key) => Boolean(await find(key)),
+    isJobScheduler: async () => true, // only a Worker asks, about the key of a scheduler's job
     getJobSchedulersCount: async () => (await list()).length,
     async getJobSchedulersRange(start, end, ascending) {
       const all = (await list()).sort((a, b) => Number(a.next) - Number(b.next));

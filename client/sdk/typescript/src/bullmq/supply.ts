@@ -177,7 +177,7 @@ export class Supply {
 
   /** Sends a job's last line, without its token. Resolves with whether the broker has stored it. */
   answer(delivery: Delivery, fields: string): Promise<boolean> {
-    if (delivery.isLost) return Promise.resolve(false);
+    if (delivery.isLost || delivery.onSettled) return Promise.resolve(false);
     this.#claimed--;
     this.adjust(); // the answer frees a slot, which may no longer be wanted
     delivery.channel.bufferLine(`{"token":"${delivery.token}","handled":true,${fields}}`);
