@@ -156,7 +156,7 @@ static int open_store(struct parts *p, const struct config *c)
     options.retain_jobs = c->retain_jobs;
     options.retain_bytes = c->retain_bytes;
     options.retain_args = c->retain_args;
-    options.speed_before_args = !c->retain_args_given;
+    options.retain_args_is_default = !c->retain_args_given;
     options.parked_age_ms = c->parked_age;
     options.parked_bytes = c->parked_bytes;
     options.disk_reserve = c->disk_reserve;

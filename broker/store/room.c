@@ -239,7 +239,7 @@ uint64_t room_needed(struct store *s, struct batch *const *batches, size_t count
  * is wasted if they are gone before anybody can look. */
 static uint64_t args_at_most(const struct store *s, const struct need *n, uint64_t now_ms)
 {
-    if (s->options.speed_before_args && history_turns_over(&s->history, now_ms))
+    if (s->options.retain_args_is_default && history_turns_over(&s->history, now_ms))
         return 0;
     uint64_t most = n->ends * s->options.retain_args;
     return most < s->options.retain_bytes ? most : s->options.retain_bytes;

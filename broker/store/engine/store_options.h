@@ -12,9 +12,8 @@ struct store_options {
     uint64_t retain_jobs;
     uint64_t retain_bytes;
     uint64_t retain_args; /* per job; larger args are deleted when it ends */
-    /* retain_args is only a default: no args are kept while history_turns_over(), but all those of
-     * jobs with retain_for */
-    bool speed_before_args;
+    /* Then jobs with retain_for keep all args, and others none while history_turns_over(). */
+    bool retain_args_is_default;
     uint64_t parked_age_ms;
     uint64_t parked_bytes; /* 0: a quarter of the filesystem */
     uint64_t disk_reserve; /* bytes kept free for completions */

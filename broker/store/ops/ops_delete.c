@@ -65,8 +65,8 @@ static int delete_finished_job(struct store *s, const struct op *op, struct job_
 {
     struct history_entry entry;
     enum job_state state = view->head.state;
-    if (view->error)
-        return 0;
+    if (view->error) /* if the job has only lapsed, its bytes are still there */
+        return history_find(s, view->id, &entry) ? history_erase(s, &entry) : 0;
     bool finished = state == JOB_COMPLETED || state == JOB_CANCELLED || state == JOB_EXPIRED;
     bool visible = access_covers(op->access, view->queue);
     if (visible && !finished)

@@ -41,9 +41,9 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
     if (!job_spec_non_default_bits(spec))
         return 0;
     memcpy(x->notify, spec->notify, sizeof(x->notify));
-    x->history.lapse_ms = history_lapse_ms(spec, x->row->finished_ms);
+    x->history.lapse_ms = history_lapse_ms(&x->history, spec);
     /* The answer to a cancel shows the job, however briefly it is kept. */
-    x->unkept = spec->retain_for_ms == 0 && !x->row->by_hand;
+    x->unkept = x->history.lapse_ms == x->row->finished_ms && !x->row->by_hand;
     uint8_t *place = buf_reserve(&s->gather, spec_bound(spec));
     if (!place)
         return store_nomem(s);
@@ -59,7 +59,7 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
  * need no share of args_room. */
 static bool take_room_for_args(struct store *s, const struct ending *x, size_t bytes)
 {
-    if (x->history.lapse_ms != UINT64_MAX && s->options.speed_before_args)
+    if (x->history.lapse_ms != UINT64_MAX && s->options.retain_args_is_default)
         return !s->refuse && bytes <= s->options.retain_bytes;
     if (bytes > s->options.retain_args || bytes > s->args_room)
         return false;

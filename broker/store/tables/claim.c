@@ -5,8 +5,8 @@
  * broker epoch from which this applies, once the runs from before that epoch are settled; 0:
  * immediately.
  *
- * A key with idempotency_until is tied to its job instead. Nothing is written when that job ends:
- * whether the key is held follows from where the job is. */
+ * A key with idempotency_until is tied to its job instead, and needs no such mark: whether it is
+ * held follows from where the job is. */
 #include "broker/store/inner.h"
 #include "broker/store/tables/value_hash.h"
 

@@ -13,14 +13,15 @@
 
 /* Keeps rows small enough for LMDB to store them without contiguous overflow pages, which are hard
  * to find in a fragmented file. */
-#define ROW_TARGET  1900
-#define BUF_MAX     (256u << 20)
-#define TURNOVER_MS 60000
-#define TRIM_ROWS   64  /* deleted in one commit, besides as many as it writes */
-#define SWEEP_ROWS  4   /* read in one commit, besides twice as many as it writes */
-#define SWEEP_LOOKS 256 /* rows without a lapsed job that one commit passes */
-#define PLAIN_MAX   192 /* bytes of a job without its texts and values: at most */
-#define PLAIN_USUAL 64
+#define ROW_TARGET   1900
+#define BUF_MAX      (256u << 20)
+#define TURNOVER_MS  60000
+#define TRIM_ROWS    64  /* deleted in one commit, besides as many as it writes */
+#define SWEEP_ROWS   4   /* read in one commit, besides twice as many as it writes */
+#define SWEEP_LOOKS  256 /* rows without a lapsed job that one commit passes */
+#define ROWS_PER_JOB 4   /* of retain_jobs, at most: an emptied row stays until it is the oldest */
+#define PLAIN_MAX    192 /* bytes of a job without its texts and values: at most */
+#define PLAIN_USUAL  64
 
 struct edit { /* of a row that was written before */
     uint64_t row, erased;
@@ -415,7 +416,7 @@ int history_sweep(struct store *s)
         h->sweep_at = h->first_new;
     uint64_t end = h->sweep_at + SWEEP_LOOKS + reads;
     for (; !error && reads && h->sweep_at < end && h->sweep_at < h->next_committed; h->sweep_at++) {
-        if (info_of(h, h->sweep_at)->lapse_ms > s->now_ms)
+        if (!info_of(h, h->sweep_at)->jobs || info_of(h, h->sweep_at)->lapse_ms > s->now_ms)
             continue;
         error = sweep_row(s, h->sweep_at);
         reads--;
@@ -451,13 +452,14 @@ int history_trim(struct store *s)
     uint64_t most = TRIM_ROWS + h->next - h->next_committed;
     for (uint64_t n = 0; n < most && h->first_new < h->next; n++) {
         const struct history_row *info = info_of(h, h->first_new);
-        bool too_many = h->jobs_new > o->retain_jobs || h->bytes_new > o->retain_bytes;
-        if (!too_many && info->newest_ms >= oldest_ms)
+        bool too_many = h->jobs_new > o->retain_jobs || h->bytes_new > o->retain_bytes ||
+                        (h->next - h->first_new) / ROWS_PER_JOB > o->retain_jobs;
+        if (!too_many && info->jobs && info->newest_ms >= oldest_ms)
             break;
         int error = drop_oldest(s);
         if (error)
             return error;
-        if (s->now_ms - info->newest_ms < TURNOVER_MS)
+        if (info->jobs && s->now_ms - info->newest_ms < TURNOVER_MS)
             h->turned_ms = s->now_ms;
     }
     return 0;

@@ -85,10 +85,13 @@ struct history {
     uint64_t checked[HISTORY_CHECKED]; /* rows whose checksum this transaction has verified */
 };
 
-/* When a job lapses; UINT64_MAX: never. */
-static inline uint64_t history_lapse_ms(const struct job_spec *spec, uint64_t finished_ms)
+/* When a job lapses; UINT64_MAX: never. A job that owes its batch a result stays, since its caller
+ * has to find out why there is none, and which jobs it has called in turn. */
+static inline uint64_t history_lapse_ms(const struct history_job *job, const struct job_spec *spec)
 {
-    return spec->retain_for_ms == RETAIN_FOR_UNSET ? UINT64_MAX : finished_ms + spec->retain_for_ms;
+    bool owes_result = spec->keep_result && job->state != JOB_COMPLETED;
+    bool stays = spec->retain_for_ms == RETAIN_FOR_UNSET || owes_result;
+    return stays ? UINT64_MAX : job->finished_ms + spec->retain_for_ms;
 }
 
 void history_init(struct history *h);

@@ -154,10 +154,10 @@ void history_index_move(struct history_index *x, uint64_t id, uint32_t row)
     move(x->young, x->young_count, id, row);
 }
 
-static bool seek(const struct history_entry *entries, size_t count, uint64_t id, uint32_t first,
-                 struct history_entry *ret)
+static bool seek(const struct history_entry *entries, size_t count, uint64_t id, uint64_t last_id,
+                 uint32_t first, struct history_entry *ret)
 {
-    for (size_t i = history_place(entries, count, id); i < count; i++) {
+    for (size_t i = history_place(entries, count, id); i < count && entries[i].id <= last_id; i++) {
         if (!history_row_gone(entries[i].row, first)) {
             *ret = entries[i];
             return true;
@@ -166,12 +166,12 @@ static bool seek(const struct history_entry *entries, size_t count, uint64_t id,
     return false;
 }
 
-bool history_index_seek(const struct history_index *x, uint64_t id, uint32_t first,
-                        struct history_entry *ret)
+bool history_index_seek(const struct history_index *x, uint64_t id, uint64_t last_id,
+                        uint32_t first, struct history_entry *ret)
 {
     struct history_entry other;
-    bool found = seek(x->entries, x->count, id, first, ret);
-    if (!seek(x->young, x->young_count, id, first, &other))
+    bool found = seek(x->entries, x->count, id, last_id, first, ret);
+    if (!seek(x->young, x->young_count, id, last_id, first, &other))
         return found;
     if (!found || other.id < ret->id)
         *ret = other;

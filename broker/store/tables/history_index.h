@@ -37,9 +37,9 @@ int history_index_add(struct history_index *x, const struct history_entry *entri
 void history_index_trimmed(struct history_index *x, uint64_t jobs, uint32_t first);
 /* Changes the row of an entry. With one before `first`, the entry counts as deleted. */
 void history_index_move(struct history_index *x, uint64_t id, uint32_t row);
-/* Finds the entry with the lowest id >= `id` whose row still exists; false if there is none. */
-bool history_index_seek(const struct history_index *x, uint64_t id, uint32_t first,
-                        struct history_entry *ret);
+/* Finds the first entry from `id` to `last_id` whose row still exists; false if there is none. */
+bool history_index_seek(const struct history_index *x, uint64_t id, uint64_t last_id,
+                        uint32_t first, struct history_entry *ret);
 /* Finds the entry with the highest id < `id` whose row still exists; false if there is none. */
 bool history_index_before(const struct history_index *x, uint64_t id, uint32_t first,
                           struct history_entry *ret);

@@ -143,10 +143,10 @@ static void sort_pending(struct history *h)
 }
 
 /* Searches both committed rows and those written by this transaction. */
-static bool seek(struct store *s, uint64_t id, struct history_entry *ret)
+static bool seek(struct store *s, uint64_t id, uint64_t last_id, struct history_entry *ret)
 {
     struct history *h = &s->history;
-    bool found = history_index_seek(&h->index, id, (uint32_t)h->first_new, ret);
+    bool found = history_index_seek(&h->index, id, last_id, (uint32_t)h->first_new, ret);
     sort_pending(h);
     size_t at = history_place(h->pending, h->pending_count, id);
     if (at == h->pending_count || (found && ret->id < h->pending[at].id))
@@ -157,12 +157,12 @@ static bool seek(struct store *s, uint64_t id, struct history_entry *ret)
 
 bool history_find(struct store *s, uint64_t id, struct history_entry *ret)
 {
-    return seek(s, id, ret) && ret->id == id;
+    return seek(s, id, id, ret) && ret->id == id;
 }
 
 bool history_after(struct store *s, uint64_t after, struct history_entry *ret)
 {
-    return after != UINT64_MAX && seek(s, after + 1, ret);
+    return after != UINT64_MAX && seek(s, after + 1, UINT64_MAX, ret);
 }
 
 bool history_before(struct store *s, uint64_t before, struct history_entry *ret)
@@ -197,7 +197,7 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
     const struct job_spec spec = spec_of(j);
     *ret = (struct history_peek){.state = j->state,
                                  .finished_ms = j->finished_ms,
-                                 .lapse_ms = history_lapse_ms(&spec, j->finished_ms),
+                                 .lapse_ms = history_lapse_ms(j, &spec),
                                  .queue = name_at(&row, p.queue),
                                  .kind = name_at(&row, p.kind),
                                  .args = j->args,
@@ -234,9 +234,38 @@ int history_last(struct store *s, const struct history_entry *entry, struct hist
     return 0;
 }
 
-static size_t row_bytes(const struct packed_row *row)
+/* Begins a record with a copy of the row, except for `omitted`: IDs in the order of the row. */
+static int encode_omitting(struct store *s, uint64_t number, const struct packed_row *row,
+                           struct slice omitted, struct enc *e)
 {
-    return HISTORY_ROW_HEAD + row->ids.len + row->offsets.len + row->names.len + row->jobs.len;
+    size_t count = row->count - omitted.len / sizeof(uint64_t);
+    struct slice names = count ? row->names : SLICE_EMPTY;
+    int error = row_begin(
+        s, HISTORY_ROW_HEAD + row->ids.len + row->offsets.len + names.len + row->jobs.len, e);
+    if (error)
+        return error;
+    enc_u32(e, (uint32_t)count);
+    enc_u32(e, (uint32_t)names.len);
+    enc_u64(e, row->base_ms);
+    enc_u64(e, row->newest_ms);
+    struct enc ids = *e, offsets = {ids.at + count * sizeof(uint64_t)};
+    e->at = offsets.at + count * sizeof(uint32_t);
+    enc_raw(e, names);
+    const uint8_t *jobs = e->at;
+    for (uint32_t i = 0; i < row->count; i++) {
+        struct packed_job p;
+        struct key k;
+        if (!job_parse(row, i, &p))
+            return store_damaged(s, TABLE_HISTORY, key_u64(&k, number));
+        if (omitted.len && slice_u64_at(omitted, 0) == p.job.id) {
+            slice_skip(&omitted, sizeof(uint64_t));
+            continue;
+        }
+        enc_u64(&ids, p.job.id);
+        enc_u32(&offsets, (uint32_t)(e->at - jobs));
+        enc_raw(e, p.packed);
+    }
+    return 0;
 }
 
 int history_encode_without(struct store *s, const struct history_entry *entry, struct enc *ret,
@@ -245,26 +274,11 @@ int history_encode_without(struct store *s, const struct history_entry *entry, s
     struct packed_row row;
     struct packed_job p;
     int error = job_open(s, entry, &row, &p);
-    if (!error)
-        error = row_begin(s, row_bytes(&row), ret);
     if (error)
         return error;
-    size_t begin = (size_t)(p.packed.data - row.jobs.data), end = begin + p.packed.len;
     *ret_number = number_of(s, entry);
-    enc_u32(ret, row.count - 1);
-    enc_u32(ret, (uint32_t)row.names.len);
-    enc_u64(ret, row.base_ms);
-    enc_u64(ret, row.newest_ms);
-    for (uint32_t i = 0; i < row.count; i++)
-        if (i != p.place)
-            enc_u64(ret, slice_u64_at(row.ids, i));
-    for (uint32_t i = 0; i < row.count; i++)
-        if (i != p.place)
-            enc_u32(ret, slice_u32_at(row.offsets, i) - (i > p.place ? (uint32_t)p.packed.len : 0));
-    enc_raw(ret, row.names);
-    enc_raw(ret, slice_of(row.jobs.data, begin));
-    enc_raw(ret, slice_of(row.jobs.data + end, row.jobs.len - end));
-    return 0;
+    struct slice id = slice_of(row.ids.data + p.place * sizeof(uint64_t), sizeof(uint64_t));
+    return encode_omitting(s, *ret_number, &row, id, ret);
 }
 
 /* Appends the IDs of the row's lapsed jobs to s->gather. */
@@ -278,38 +292,13 @@ static int find_lapsed(struct store *s, uint64_t number, const struct packed_row
         if (!job_parse(row, i, &p))
             return store_damaged(s, TABLE_HISTORY, key_u64(&k, number));
         const struct job_spec spec = spec_of(&p.job);
-        uint64_t lapse_ms = history_lapse_ms(&spec, p.job.finished_ms);
+        uint64_t lapse_ms = history_lapse_ms(&p.job, &spec);
         if (lapse_ms <= s->now_ms && buf_u64(&s->gather, p.job.id))
             return store_nomem(s);
         if (lapse_ms > s->now_ms && lapse_ms < *ret_lapse_ms)
             *ret_lapse_ms = lapse_ms;
     }
     return 0;
-}
-
-/* Copies a row whose jobs can all be parsed, except for `omitted`: IDs in the order of the row. */
-static void encode_row_omitting(struct enc *e, const struct packed_row *row, struct slice omitted)
-{
-    size_t count = row->count - omitted.len / sizeof(uint64_t);
-    enc_u32(e, (uint32_t)count);
-    enc_u32(e, (uint32_t)row->names.len);
-    enc_u64(e, row->base_ms);
-    enc_u64(e, row->newest_ms);
-    struct enc ids = *e, offsets = {ids.at + count * sizeof(uint64_t)};
-    e->at = offsets.at + count * sizeof(uint32_t);
-    enc_raw(e, row->names);
-    const uint8_t *jobs = e->at;
-    for (uint32_t i = 0; i < row->count; i++) {
-        struct packed_job p;
-        (void)job_parse(row, i, &p);
-        if (omitted.len && slice_u64_at(omitted, 0) == p.job.id) {
-            slice_skip(&omitted, sizeof(uint64_t));
-            continue;
-        }
-        enc_u64(&ids, p.job.id);
-        enc_u32(&offsets, (uint32_t)(e->at - jobs));
-        enc_raw(e, p.packed);
-    }
 }
 
 int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
@@ -322,10 +311,7 @@ int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
         error = find_lapsed(s, number, &row, ret_lapse_ms);
     if (error || !s->gather.len)
         return error;
-    error = row_begin(s, row_bytes(&row), ret);
-    if (!error)
-        encode_row_omitting(ret, &row, buf_slice(&s->gather));
-    return error;
+    return encode_omitting(s, number, &row, buf_slice(&s->gather), ret);
 }
 
 static void copy_attempt(struct page *page, const struct attempt *from, struct attempt *to)

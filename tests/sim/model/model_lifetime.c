@@ -56,7 +56,8 @@ void model_lifetime_on_submit(struct model *m, const struct op *op, uint32_t at,
 
 void model_lifetime_on_end(struct known_job *j, const struct end_row *row)
 {
-    bool limited = j->retain_for_ms != RETAIN_FOR_UNSET;
+    bool owes_result = j->keep_result && row->state != JOB_COMPLETED;
+    bool limited = j->retain_for_ms != RETAIN_FOR_UNSET && !owes_result;
     j->lapse_ms = limited ? row->finished_ms + j->retain_for_ms : UINT64_MAX;
     if (row->state == JOB_STATE_COUNT)
         j->lapse_ms = 0;

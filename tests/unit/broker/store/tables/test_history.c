@@ -214,7 +214,7 @@ static void args_are_left_out_only_at_speed(void **state)
     fx_lane(fx, 1, "default", "mail");
     fx_commit(fx);
     for (int speed = 0; speed < 2; speed++) {
-        fx->options.speed_before_args = speed;
+        fx->options.retain_args_is_default = speed;
         fx_reopen(fx);
         for (int i = 0; i < 4; i++) { /* full, but slowly */
             fx->wall_ms += 60000;

@@ -53,7 +53,9 @@ static void check_seek(struct model *m, uint64_t id)
         if (m->all[i].id < id && (!before || m->all[i].id > before->id))
             before = &m->all[i];
     }
-    assert_int_equal(history_index_seek(&m->index, id, m->first, &found), best != NULL);
+    assert_int_equal(history_index_seek(&m->index, id, id, m->first, &found),
+                     best && best->id == id);
+    assert_int_equal(history_index_seek(&m->index, id, UINT64_MAX, m->first, &found), best != NULL);
     if (best)
         assert_int_equal(found.id, best->id);
     assert_int_equal(history_index_before(&m->index, id, m->first, &found), before != NULL);

@@ -168,6 +168,44 @@ static void a_job_lapses_exactly_and_its_space_is_reclaimed(void **state)
     fx_verify(fx);
 }
 
+static uint64_t complete_job(struct fixture *fx, uint64_t retain_for_ms)
+{
+    uint64_t id = add_job(fx, "k", KEY_UNTIL_ENDED, retain_for_ms);
+    end_job(fx, id, JOB_COMPLETED);
+    fx_commit(fx);
+    fx->wall_ms += 1;
+    return id;
+}
+
+static void emptied_rows_do_not_pile_up_even_behind_a_job_that_stays(void **state)
+{
+    struct fixture *fx = *state;
+    fx->options.retain_jobs = 3;
+    fx_reopen(fx);
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t kept = complete_job(fx, KEPT);
+    for (int i = 0; i < 10; i++)
+        complete_job(fx, 1);
+    assert_true(is_readable(fx, kept));
+    for (int i = 0; i < 10; i++)
+        complete_job(fx, 1);
+    sweep(fx);
+    sweep(fx);
+    assert_int_equal(fx_rows(fx, TABLE_HISTORY), 0);
+    fx_verify(fx);
+}
+
+static void a_delete_erases_a_job_that_has_lapsed(void **state)
+{
+    struct fixture *fx = *state;
+    uint8_t id[sizeof(uint64_t)];
+    fx_lane(fx, 1, "default", "mail");
+    enc_u64(&(struct enc){id}, complete_job(fx, 1));
+    fx_op(fx, OP_DELETE)->jobs.column = slice_of(id, sizeof id);
+    fx_commit(fx);
+    assert_int_equal(fx->store->history.jobs, 0);
+}
+
 static void args_are_kept_unless_the_operator_has_set_a_limit(void **state)
 {
     struct fixture *fx = *state;
@@ -175,7 +213,7 @@ static void args_are_kept_unless_the_operator_has_set_a_limit(void **state)
     fx_commit(fx);
     for (int unset = 0; unset < 2; unset++) {
         fx->options.retain_args = 1;
-        fx->options.speed_before_args = unset;
+        fx->options.retain_args_is_default = unset;
         fx_reopen(fx);
         for (int asks = 0; asks < 2; asks++) {
             uint64_t id = add_job(fx, "k", KEY_UNTIL_ENDED, asks ? DAY_MS : KEPT);
@@ -194,6 +232,8 @@ int main(void)
         BOTH(a_key_follows_the_submit_that_took_it),
         BOTH(a_key_lasts_until_the_history_drops_its_job),
         BOTH(a_job_lapses_exactly_and_its_space_is_reclaimed),
+        BOTH(emptied_rows_do_not_pile_up_even_behind_a_job_that_stays),
+        BOTH(a_delete_erases_a_job_that_has_lapsed),
         BOTH(args_are_kept_unless_the_operator_has_set_a_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
