@@ -215,7 +215,7 @@ const struct cli_command cmd_stats = {
         "broker.stats. disk_free_bytes is about the broker's own disk, not PostgreSQL's.",
 };
 static const struct option_row pause_rows[] = {
-    {"create", OPTION_FLAG, NULL, "also if the queue has never had a job", 0, 0, 0},
+    {"create", OPTION_FLAG, NULL, "even if the queue has never had a job", 0, 0, 0},
     {0},
 };
 const struct cli_command cmd_pause = {
