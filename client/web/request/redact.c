@@ -24,8 +24,9 @@ struct copy {
 static bool is_hidden_key(struct slice key)
 {
     struct slice one;
-    /* Celery repeats a task's arguments as text, in which no key could be found. */
-    if (hidden_keys && (slice_is(key, "argsrepr") || slice_is(key, "kwargsrepr")))
+    /* These have Celery's and BullMQ's data as text, in which no key could be found. */
+    if (hidden_keys &&
+        (slice_is(key, "argsrepr") || slice_is(key, "kwargsrepr") || slice_is(key, "$json")))
         return true;
     for (const char *keys = hidden_keys; item_take(&keys, &one);)
         if (one.len && one.len == key.len &&

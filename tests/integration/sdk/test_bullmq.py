@@ -21,6 +21,7 @@ REFUSED = {
     "resetAttemptsMade": 'job.retry("failed", { resetAttemptsMade: true })',
     "limit in": 'queue.upsertJobScheduler("s", { every: 1000, limit: 2 })',
     "every: 1500": 'queue.upsertJobScheduler("s", { every: 1500 })',
+    "together with every": 'queue.add("x", {}, { repeat: { every: 1000, pattern: "* * * * *" } })',
     "getMetrics()": 'queue.getMetrics("completed")',
     "custom events": 'new QueueEventsProducer("shop", { connection }).publishEvent({})',
     "lastEventId": 'new QueueEvents("shop", { connection, lastEventId: "0" })',
@@ -36,6 +37,19 @@ WAIT = """const events = new QueueEvents("shop", { connection }).on("error", () 
     const result = job.waitUntilFinished(events);
     note("waits", await job.getState());
     return result.catch(String).finally(() => events.close())"""
+
+# The events are read only once the second job with the ID is awaited.
+WAIT_AGAIN = """const events = new QueueEvents("shop", { connection, autorun: false });
+    await events.waitUntilReady();
+    const worker = new Worker("shop", async (job) => job.data, { connection });
+    const add = (data) => queue.add("x", data, { jobId: "a", removeOnComplete: true });
+    await Promise.all([add("first"), new Promise((done) => worker.once("completed", done))]);
+    await worker.pause();
+    const listens = new Promise((done) => events.once("newListener", done));
+    const result = (await add("second")).waitUntilFinished(events);
+    await listens;
+    events.once("completed", () => worker.resume()).run();
+    return result.finally(() => Promise.all([events.close(), worker.close()]))"""
 
 
 class Backend(BullmqCase):
@@ -59,6 +73,31 @@ class Backend(BullmqCase):
         program = self.start_node(*ON_MUSTER, "-e", "")
         self.assertEqual(program.wait(), 1)
         self.assertIn("needs BullMQ 6; upgrade with: npm install bullmq@6", program.log())
+
+    def test_a_queue_from_before_the_import_warns_that_it_uses_redis(self):
+        self.start_redis(self.folder)
+        program = self.start_node("shop.cjs", "eval", 'await import("muster-jobs/bullmq");'
+                                  'await queue.add("x"); await queue.add("x"); await queue.close()')
+        self.assertEqual(program.wait(), 0, program.log())
+        self.assertEqual(program.log().count("bull:shop still uses Redis"), 1)
+
+    def test_a_result_that_is_cut_costs_no_updated_data(self):
+        self.evaluate('await queue.add("large", { size: 300000 })')
+        self.start_worker()
+        self.await_notes("completed")
+        self.assertEqual(self.evaluate("return (await queue.getCompleted())[0].data"),
+                         {"size": 300_000, "returnvalue": "updated"})
+
+    def test_hide_covers_data_that_is_stored_as_text(self):
+        self.web.kill()
+        self.start_web("--hide=password")
+        self.evaluate('await queue.add("large", { size: 1, password: "sesame", nul: "\\0" })')
+        self.start_worker()
+        job = self.await_notes("completed")[0][0]
+        self.assertIn("sesame", str(self.show(job)))
+        self.assertNotIn("sesame", str(self.get(f"/v1/jobs/{job}")))
+        seen = self.evaluate(f'return queue.getJob("{job}")')
+        self.assertEqual((seen["data"], seen["returnvalue"]), ("[hidden]", "x"))
 
     def test_a_submit_token_runs_jobs_but_manages_nothing(self):
         token = {"MUSTER_API_TOKEN": self.tokens["submit"]}
@@ -155,6 +194,9 @@ class Backend(BullmqCase):
         waiter.signal(signal.SIGCONT)
         self.assertEqual(waiter.wait(), 0)
         self.assertIn("Missing key", waiter.out())
+
+    def test_wait_until_finished_ignores_an_earlier_job_with_the_same_id(self):
+        self.assertEqual(self.evaluate(WAIT_AGAIN), "second")
 
     def test_work_inside_an_application(self):
         job = self.submit("gated")

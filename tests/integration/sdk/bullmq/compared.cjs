@@ -203,6 +203,44 @@ const same = {
     return until(async () => (await queue.getFailedCount()) === 2);
   },
 
+  async "a count spares the jobs that finish later"({ queue, work }) {
+    const worker = work(fail("no"));
+    await run(queue, worker, { jobId: "0-old" }, "failed");
+    for (const removeOnFail of [{ count: 1, age: null }, false, false, false])
+      await run(queue, worker, { removeOnFail }, "failed");
+    const end = Date.now() + 2100; // muster deletes no younger job
+    await until(async () => Date.now() > end && !(await queue.getJob("0-old")));
+    await worker.close();
+    return queue.getFailedCount();
+  },
+
+  async "calls that nobody awaits"({ queue, open }) {
+    const hasty = open(queue.name);
+    await hasty.add("old", {}, { jobId: "a" });
+    await Promise.all([hasty.drain(true), hasty.add("after drain", {}, { jobId: "a" })]);
+    await hasty.add("old", {}, { jobId: "b" });
+    await Promise.all([hasty.remove("b"), hasty.add("after remove", {}, { jobId: "b" })]);
+    let isStored = false;
+    hasty.add("before close", {}).then(() => (isStored = true));
+    await hasty.close();
+    await new Promise(setImmediate);
+    return [isStored, (await queue.getWaiting()).map(({ name }) => name)];
+  },
+
+  async "a processor that pulls the next job by accident"({ queue, work }) {
+    await queue.addBulk(range(4).map(() => ({ name: "x" })));
+    const stalls = { lockDuration: 300, stalledInterval: 100, maxStalledCount: 99 };
+    const worker = work((job, token) => job.moveToCompleted("done", token), stalls);
+    worker.removeAllListeners("error").on("error", () => {}); // it completes each job again
+    return until(async () => (await queue.getCompletedCount()) === 4);
+  },
+
+  async "a backoff without an end"({ queue, work }) {
+    const worker = work(fail("no"), { settings: { backoffStrategy: () => Infinity } });
+    await run(queue, worker, { attempts: 2, backoff: { type: "own" } }, "failed");
+    return queue.getDelayedCount();
+  },
+
   async deduplication({ queue, work }) {
     const add = (data) => queue.add("x", data, { deduplication: { id: "d" } });
     const [first, second] = [await add(1), await add(2)];
@@ -314,6 +352,7 @@ const same = {
     for (const [i, name] of [..."xyz"].entries())
       await queue.add(name, {}, { delay: HOUR * (i + 1) });
     const seen = [await names("waiting", 1, 2, true), await names("wait"), await names("delayed")];
+    seen.push(await names("delayed", -2, -2), await names("delayed", -1, -1, true));
     await (await queue.getDelayed(0, 0))[0].promote();
     seen.push(await queue.count(), (await queue.clean(0, 1, "delayed")).length);
     await queue.promoteJobs();
@@ -325,6 +364,11 @@ const same = {
     await queue.add("x", {});
     await queue.obliterate();
     return [seen, await queue.getJobCounts(), await queue.isPaused()];
+  },
+
+  async "clean() tells prioritized jobs from waiting ones"({ queue }) {
+    for (const priority of [0, 1]) await queue.add("x", {}, { priority, jobId: `p${priority}` });
+    return [await queue.clean(0, 0, "wait"), await queue.clean(0, 0, "prioritized")];
   },
 
   async "job schedulers"({ queue, work }) {

@@ -7,6 +7,10 @@ const { connection, note, until } = require("./common.cjs");
 const jobs = {
   quick: () => "done",
   gated: ({ data }) => until(() => statSync("gate").size > data).then(() => data),
+  async large(job) {
+    await job.updateData({ ...job.data, returnvalue: "updated" });
+    return "x".repeat(job.data.size);
+  },
   fatal: () => process.kill(process.pid, "SIGKILL"),
   blocking() {
     while (!existsSync("gate")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);

@@ -26,8 +26,8 @@ const POLL_MAX_MS = 100;
 const DROPPED = "BullMQ could neither complete nor fail the job; see the Worker's errors";
 const GIVEN_BACK = ["released", "snoozed"];
 
-/** Cuts text without leaving half of a surrogate pair, which the worker would not accept. */
-const cut = (text: string, max: number) => text.slice(0, max).replace(/\p{Surrogate}/gu, "\ufffd");
+/** Cuts text, and replaces NULs and halves of surrogate pairs, which the worker would not accept. */
+const cut = (text: string, max: number) => text.slice(0, max).replace(/[\0\p{Cs}]/gu, "\ufffd");
 
 function newestTraces(json = "[]"): string[] {
   const traces = (JSON.parse(json) as unknown[]).map((trace) => cut(`${trace}`, TRACES_MAX));
@@ -40,13 +40,14 @@ export class ActiveJob {
   readonly json: JobJson;
   /** A Worker's processor has the job, rather than code that has called `getNextJob()`. */
   isInProcessor = false;
+  lockedUntil = 0;
   /** When the job is to run again. Until its processor has ended, it can still be updated. */
   postponedTo: number | undefined;
   #saved: Saved;
   #logRows = 0;
 
   constructor(
-    private readonly supply: Supply,
+    readonly supply: Supply,
     readonly delivery: Delivery,
     /** BullMQ's token for the job. */
     readonly lock: string,
@@ -71,11 +72,19 @@ export class ActiveJob {
     return row !== undefined;
   }
 
+  /** Returns 1, or 0 if the job is lost. */
+  extendLock(ms: number): number {
+    this.lockedUntil = Date.now() + ms;
+    return Number(!this.delivery.isLost);
+  }
+
   #update(change: Saved, call: string): void {
     const { data, progress } = { ...this.#saved, ...change };
-    if (Buffer.byteLength(packSaved({ data, progress })) > UPDATES_MAX_BYTES)
+    const json = packSaved({ data, progress });
+    const floats = json.match(/[:,[]-?\d+[.e]/g)?.length ?? 0; // msgpack makes 9 bytes of "0.5,"
+    if (Buffer.byteLength(json) + 5 * floats > UPDATES_MAX_BYTES)
       throw invalidError(`${call}() can save 40 KiB of data and progress; store more elsewhere`);
-    // The values are copied, since the processor may go on to change them.
+    // The values are copied, since the processor may change them later.
     Object.assign(this.#saved, JSON.parse(JSON.stringify(change)));
     this.#report("checkpoint", packSaved(this.#saved));
   }

@@ -7,13 +7,12 @@ import type { CheckedOptions } from "../options.js";
 import { REFUSED_OPTIONS, refuse } from "./errors.js";
 import { type Meta, pack, toDuration, toKeep } from "./format.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
-import { deleteIfSurplus } from "./retention.js";
+import type { Trimmers } from "./retention.js";
 
 /** Adds the scheduler for a job with the option `repeat` of BullMQ 5, and returns the job's ID. */
 type AddRepeatable = (job: JobJson) => Promise<string>;
 
 const META_MAX_BYTES = 1024;
-const FOREVER_S = 3650 * 86_400;
 const LINGER_S = 60;
 /** The highest of BullMQ's priorities at each of muster's. 0 stands for none. */
 const PRIORITY_LEVELS = [0, 1, 2, 3, 4, 5, 10, 20, 100, Infinity];
@@ -22,10 +21,7 @@ const firstPriorities = new Map<string, number>();
 let hasWarnedOfPriorities = false;
 
 function toPriority(queue: string, priority = 0): number {
-  const level = Math.max(
-    0,
-    PRIORITY_LEVELS.findIndex((highest) => priority <= highest),
-  );
+  const level = PRIORITY_LEVELS.findIndex((highest) => !(priority > highest)); // NaN is none
   if (priority <= 5 || hasWarnedOfPriorities) return level;
   const key = `${level} ${queue}`;
   const other = firstPriorities.get(key) ?? priority;
@@ -57,20 +53,20 @@ export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
   const text = JSON.stringify(meta);
   if (3 * text.length > META_MAX_BYTES && Buffer.byteLength(text) > META_MAX_BYTES)
     throw invalidError("a job's name and options exceed 1 KiB; move long values into its data");
-  const { count, age = FOREVER_S } = toKeep(opts.removeOnComplete);
+  const { count, age = Infinity } = toKeep(opts.removeOnComplete);
   return {
     queue,
     meta: text,
     priority: toPriority(queue, opts.priority),
     maxAttempts: 1_000_000,
     runTimeout: "49d",
-    retainFor: toDuration(1000 * (count === 0 ? LINGER_S : Math.min(age, FOREVER_S))),
+    retainFor: toDuration(1000 * (count === 0 ? LINGER_S : age)),
     discardFailed: toKeep(opts.removeOnFail).count === 0,
   };
 }
 
 function toOptions(queue: string, { name, opts, timestamp }: JobJson): CheckedOptions {
-  const options = sharedOptions(queue, { bullmq: name, opts, at: timestamp });
+  const options = sharedOptions(queue, { bullmq: `${name}`, opts, at: timestamp });
   const delay = Number(opts.delay);
   if (delay > 0 && opts.timestamp) options.at = new Date(timestamp + delay).toISOString();
   else if (delay > 0) options.delay = toDuration(delay);
@@ -84,18 +80,29 @@ function toOptions(queue: string, { name, opts, timestamp }: JobJson): CheckedOp
   return options;
 }
 
-export function addingMethods(queue: RemoteQueue, addRepeatable: AddRepeatable) {
+export function addingMethods(
+  queue: RemoteQueue,
+  trimmers: Trimmers,
+  addRepeatable: AddRepeatable,
+) {
   const definition = { kind: queue.name, options: {}, schema: undefined, handler: undefined };
 
-  async function submit(job: JobJson, options: CheckedOptions): Promise<string> {
+  /** The job that has a `jobId` may only be waiting for its deletion. */
+  async function freeJobId(holderId: string): Promise<boolean> {
+    const row = await readJob(holderId);
+    if (row?.state !== "completed" && row?.state !== "parked") return !row;
+    return trimmers[row.state].deleteIfSurplus(row);
+  }
+
+  async function submit(job: JobJson, options: CheckedOptions, freedId = ""): Promise<string> {
+    for (const key of ["drain", `remove ${job.opts.jobId}`])
+      if (queue.pending.has(key)) await queue.pending.get(key);
     const args = [pack(job.data ?? "{}")];
     const jobs = { definition, args, options, keys: undefined, many: false, inOrder: true };
     const [{ id, duplicate }] = (await storeJobs(jobs)) as [Submitted];
     if (!job.opts.jobId) return id;
-    // The job that has the ID may only be waiting for its deletion.
-    const holder = duplicate && (await readJob(id));
-    const isFreed = duplicate && (!holder || (await deleteIfSurplus(queue, holder)));
-    return isFreed ? submit(job, options) : job.opts.jobId;
+    if (id === freedId) throw invalidError(`${job.opts.jobId} is the idempotency key of job ${id}`);
+    return duplicate && (await freeJobId(id)) ? submit(job, options, id) : job.opts.jobId;
   }
 
   /** Throws if the job is refused, and otherwise returns a function that adds it. */
@@ -106,11 +113,11 @@ export function addingMethods(queue: RemoteQueue, addRepeatable: AddRepeatable) 
   }
 
   return {
-    addJob: async (job) => prepare(job)(),
+    addJob: async (job) => queue.track(prepare(job)()),
 
     async addJobs(entries, onJobAdded) {
       const adds = entries.map(({ job }) => prepare(job));
-      const results = await Promise.allSettled(adds.map((add) => add()));
+      const results = await queue.track(Promise.allSettled(adds.map((add) => add())));
       for (const [i, result] of results.entries())
         if (result.status === "fulfilled") onJobAdded?.(i, result.value);
       return results.map((result) => {

@@ -1,5 +1,6 @@
 // Puts the parts of BullMQ's IQueueBackend together.
 import { EventEmitter } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import type { IQueueBackend, QueueEvents, QueueOptions, Worker } from "bullmq";
 import { addingMethods } from "./adding.js";
 import { REFUSED_CALLS, refuse } from "./errors.js";
@@ -9,6 +10,7 @@ import { limitMethods } from "./limits.js";
 import { managingMethods } from "./managing.js";
 import { readingMethods } from "./reading.js";
 import { RemoteQueue } from "./remote-queue.js";
+import { Trimmer } from "./retention.js";
 import { Runner, runningMethods } from "./running.js";
 import { schedulerMethods } from "./schedulers.js";
 
@@ -30,13 +32,24 @@ const refusedMethods = Object.fromEntries(
 export function createBackend(name: string, opts: Options, owner: Owner): IQueueBackend {
   const { prefix = "bull", settings } = opts;
   const queue = new RemoteQueue(toQueueName(prefix, name));
+  const onError = (error: Error) => void owner.worker?.emit("error", error);
+  const trimmers = {
+    completed: new Trimmer(queue, "completed", onError),
+    parked: new Trimmer(queue, "parked", onError),
+  };
   const runner = owner.worker && new Runner(queue, owner.worker);
   const events = owner.queueEvents && new EventReader(queue, owner.queueEvents);
   const schedulers = schedulerMethods(queue, Boolean(settings?.repeatStrategy));
 
+  async function finishChanges(): Promise<void> {
+    for (const trimmer of Object.values(trimmers)) trimmer.flush();
+    await setImmediate(); // a call may still be on its way through BullMQ
+    await Promise.all(queue.pending.values());
+  }
+
   function close(force = false): Promise<void> {
     events?.stream.close();
-    backend.closing ??= Promise.resolve(runner?.close(force));
+    backend.closing ??= Promise.resolve(runner?.close(force)).then(force ? null : finishChanges);
     return backend.closing;
   }
 
@@ -58,11 +71,12 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
 
   const backend = Object.assign(new EventEmitter(), {
     closing: undefined as Promise<void> | undefined,
+    remoteQueue: queue,
     ...ownMethods,
     ...refusedMethods,
     ...schedulers.methods,
-    ...addingMethods(queue, schedulers.addRepeatable),
-    ...runningMethods(queue, runner),
+    ...addingMethods(queue, trimmers, schedulers.addRepeatable),
+    ...runningMethods(queue, trimmers, runner),
     ...readingMethods(queue),
     ...managingMethods(queue, schedulers.removeAll),
     ...limitMethods(queue),

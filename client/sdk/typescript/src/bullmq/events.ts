@@ -118,8 +118,9 @@ export class EventReader {
     if (!row) return becomes.includes("completed") || becomes.includes("failed") ? MISSED : [];
     if (row.kind !== this.queue.name) return [];
     const job = rowToJson(row);
-    // waitUntilFinished() must not return a result that was cut.
-    if (errorIfResultNotStored(job.id, row.result)) this.#settleWaiters(job.id, row);
+    // waitUntilFinished() listens for muster's ID, and must not return a result that was cut.
+    if (job.id !== row.id || errorIfResultNotStored(job.id, row.result))
+      this.#settleWaiters(row.id, row);
     return translate(job, row, event).map((fields) => ({ jobId: job.id, ...fields }));
   }
 

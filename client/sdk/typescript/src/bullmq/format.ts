@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import type { JobJson, JobProgress, JobState, JobsOptions } from "bullmq";
 import type { Attempt, JobState as MusterState } from "../info.js";
+import { errorIfResultNotStored } from "../result.js";
 
 /** Which finished jobs stay: the newest `count`, for `age` seconds. */
 export interface Keep {
@@ -63,7 +64,10 @@ export interface Row extends Line {
 /** In an attempt's log, this separates the rows of `job.log()` from the error. */
 export const STACK_HEADING = "--- stack trace ---\n";
 
-export const toDuration = (ms: number): string => `${Math.max(0, Math.round(ms))}ms`;
+const DURATION_MAX_MS = 3650 * 86_400_000;
+
+export const toDuration = (ms: number): string =>
+  `${Math.max(0, Math.min(Math.round(ms) || 0, DURATION_MAX_MS))}ms`;
 export const toMillis = (time: string | null | undefined): number | undefined =>
   time ? Date.parse(time) : undefined;
 export const shortHash = (text: string): string =>
@@ -82,9 +86,9 @@ export function toQueueName(prefix: string, name: string): string {
 }
 
 /** Half of an emoji, a NUL, an integer beyond 64 bits, or the key of a wrapper. */
-const UNFIT = /\\u(0000|d)|(^|[:,[])-?\d{19}|"\$(json|bullmq)"/;
+const UNFIT = /\\u(0000|d)|(^|[:,[])-?\d{19}|"(\$json|\$bullmq|returnvalue)\\?":/;
 /** muster allows 32 levels, of which a line, a result and its wrapper take some. */
-const DEPTH_MAX = 28;
+const DEPTH_MAX = 27;
 
 function isTooDeep(json: string): boolean {
   for (let i = 0, depth = 0, inString = false; i < json.length; i++) {
@@ -105,7 +109,7 @@ export const pack = (json: string): string =>
 /** The reverse of `pack()`, for a value that has been parsed. */
 export function unpack(value: unknown): string {
   const text: unknown = Object(value).$json;
-  if (typeof text === "string") return text;
+  if (typeof text === "string") return text === "[hidden]" ? `"${text}"` : text;
   try {
     return JSON.stringify(value);
   } catch {
@@ -125,12 +129,22 @@ export function metaOf({ meta, kind }: Pick<Line, "meta" | "kind">): Meta {
 
 export const idOf = (job: Line): string => metaOf(job).opts.jobId || job.id;
 
-export function savedOf(job: Line | Row): Saved {
-  const saved = job.checkpoint ?? Object((job as Row).result).$bullmq;
-  return saved ? Object(JSON.parse(unpack(saved))) : {};
+/** A result that was cut at `max-payload` is text, which still begins with the saved state. */
+function savedInResult({ id, result }: Row): unknown {
+  if (!errorIfResultNotStored(id, result)) return Object(result).$bullmq;
+  return JSON.parse(/^\{"\$bullmq":(.*?),"returnvalue":/s.exec(`${result}`)?.[1] ?? "null");
 }
 
-export const packSaved = (saved: Saved): string => pack(JSON.stringify(saved));
+export function savedOf(job: Line | Row): Saved {
+  const fields = Object.entries(job.checkpoint ?? savedInResult(job as Row) ?? {});
+  return Object.fromEntries(fields.map(([name, value]) => [name, JSON.parse(unpack(value))]));
+}
+
+/** Each field is packed on its own, so that `--hide` leaves the counters readable. */
+export function packSaved(saved: Saved): string {
+  const fields = Object.entries(saved).filter(([, value]) => value !== undefined);
+  return `{${fields.map(([name, value]) => `"${name}":${pack(JSON.stringify(value))}`)}}`;
+}
 
 export function packResult(value: unknown, saved: Saved): string {
   const json = pack(JSON.stringify(value) ?? "null");
@@ -147,7 +161,7 @@ export function toKeep(option: JobsOptions["removeOnFail"]): Keep {
   if (!option && option !== 0) return {};
   const { count, age }: Keep = typeof option === "object" ? option : { count: +option };
   if (option === true || age === 0) return { count: 0 };
-  return { count: count !== undefined && count >= 0 ? count : undefined, age };
+  return { count: (count ?? -1) >= 0 ? Number(count) : undefined, age: age || undefined };
 }
 
 export function keepOf(row: Row): Keep {

@@ -1,11 +1,12 @@
 // `import "muster-jobs/bullmq"` makes muster the backend of BullMQ. See docs/moving/bullmq.md.
 import "../node.js";
 import { fileURLToPath } from "node:url";
-import { QueueEvents, setDefaultBackendFactory, Worker } from "bullmq";
+import { Job, QueueEvents, RedisQueueBackend, setDefaultBackendFactory, Worker } from "bullmq";
 import type { BackendFactory, QueueOptions } from "bullmq";
 import { invalidError } from "../errors.js";
 import { baseUrls } from "../http.js";
 import { createBackend, type Owner } from "./backend.js";
+import type { RemoteQueue } from "./remote-queue.js";
 
 if (typeof setDefaultBackendFactory !== "function")
   throw invalidError("muster-jobs/bullmq needs BullMQ 6; upgrade with: npm install bullmq@6");
@@ -44,6 +45,31 @@ function loadInSandboxes({ opts }: Worker): void {
   Object.assign(opts, { [name]: { ...opts[name], execArgv } });
 }
 
+/** Jobs that go to Redis by mistake would wait there in silence. */
+function warnAtFirstUseOfRedis(): void {
+  const { prototype } = RedisQueueBackend;
+  const { execCommand } = prototype;
+  prototype.execCommand = function (...args) {
+    prototype.execCommand = execCommand;
+    const advice = "import muster-jobs/bullmq before that queue is created";
+    console.warn(`muster: ${this.qualifiedName} still uses Redis; ${advice}`);
+    return execCommand.apply(this, args);
+  };
+}
+
+/** A `jobId` can be used again, and a late event of its earlier job must not end the wait. */
+function waitByMusterId(): void {
+  const { waitUntilFinished } = Job.prototype;
+  Job.prototype.waitUntilFinished = async function (...args) {
+    const queue: RemoteQueue | undefined = Object(this).backend?.remoteQueue;
+    const row = this.opts.jobId && (await queue?.findAny(this.opts.jobId));
+    const job = row ? Object.create(this, { id: { value: row.id } }) : this;
+    return Reflect.apply(waitUntilFinished, job, args);
+  };
+}
+
+waitByMusterId();
+warnAtFirstUseOfRedis();
 noteOwner(Worker, (worker) => {
   loadInSandboxes(worker);
   return { worker };

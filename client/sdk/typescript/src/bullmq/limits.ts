@@ -46,6 +46,8 @@ export async function applyLimiter(queue: RemoteQueue, limiter?: RateLimiterOpti
   if (max === limiter?.max && duration === limiter?.duration) return;
   const rate = limiter && formatRate(limiter.max, limiter.duration);
   await changeLimit(queue, rate ? { rate, burst: 1 } : NO_RATE);
+  if (!rate)
+    console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${queue.name}`);
 }
 
 export function limitMethods(queue: RemoteQueue) {

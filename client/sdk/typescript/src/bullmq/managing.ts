@@ -37,14 +37,25 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
     return removed;
   }
 
+  async function remove(id: string): Promise<number> {
+    const row = await queue.find(id);
+    if (!row || (await queue.remove(row))) return 1;
+    const now = await queue.find(id); // it may have ended, or been retried
+    return Number(!now || (await queue.remove(now)));
+  }
+
+  async function drain(withDelayed: boolean): Promise<void> {
+    // Scheduled jobs come first, since they may become ready. Those with `deduplication` may
+    // count as scheduled while they only wait.
+    if (withDelayed) await orderAll("cancel", { state: "scheduled" });
+    else if ((await queue.totals()).blocked) await removeEach(await queue.list("waiting"));
+    await orderAll("cancel", { state: "ready" });
+  }
+
   return {
-    pause,
-
-    async remove(id) {
-      const row = await queue.find(id);
-      return Number(!row || (await queue.remove(row)));
-    },
-
+    pause: (on) => queue.track(pause(on)),
+    remove: (id) => queue.track(remove(id), `remove ${id}`),
+    drain: (withDelayed) => queue.track(drain(withDelayed), "drain"),
     promote: (id) => orderOne(id, "delayed", "run-now", "promote"),
 
     async promoteJobs() {
@@ -61,23 +72,20 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
     async retryFinishedJobs(state = "failed", _count, until = Infinity) {
       checkRetry(state);
       const test = (row: Row) => (finishedOn(row) ?? 0) <= until;
-      await queue.order(
-        "retry",
-        musterIds(await queue.list("failed", { test, oldestFirst: true })),
-      );
+      const rows = await queue.list("failed", { test, oldestFirst: true });
+      await queue.order("retry", musterIds(rows));
       return 0;
     },
 
-    async drain(withDelayed) {
-      await orderAll("cancel", { state: "ready" });
-      // Jobs with `deduplication` may count as scheduled while they wait.
-      if (withDelayed) await orderAll("cancel", { state: "scheduled" });
-      else if ((await queue.totals()).blocked) await removeEach(await queue.list("waiting"));
-    },
-
     async cleanJobsByState(state, before, limit) {
-      const test = (row: Row) => (finishedOn(row) ?? rowToJson(row).timestamp) <= before;
-      const rows = await queue.list(state, { test, max: limit || Infinity, oldestFirst: true });
+      const isWaiting = ["wait", "waiting", "prioritized"].includes(state);
+      function test(row: Row): boolean {
+        const job = rowToJson(row);
+        if (isWaiting && Boolean(job.priority) !== (state === "prioritized")) return false;
+        return (job.finishedOn ?? job.processedOn ?? job.timestamp) <= before;
+      }
+      const type = isWaiting ? "waiting" : state;
+      const rows = await queue.list(type, { test, max: limit || Infinity, oldestFirst: true });
       if (state !== "completed" && state !== "failed") return (await removeEach(rows)).map(idOf);
       await queue.order(deleteVerb(state), musterIds(rows));
       return rows.map(idOf);

@@ -19,7 +19,11 @@ export function readingMethods(queue: RemoteQueue) {
 
   async function readRange(type: JobType, start: number, end: number, oldestFirst: boolean) {
     const max = start < 0 || end < 0 ? Infinity : end + 1;
-    const rows = (await queue.list(type, { max, oldestFirst })).slice(start, end + 1 || undefined);
+    const found =
+      start < 0 && end < 0
+        ? (await queue.list(type, { max: -start, oldestFirst: !oldestFirst })).reverse()
+        : await queue.list(type, { max, oldestFirst });
+    const rows = found.slice(start, end + 1 || undefined);
     return oldestFirst && REVERSED_TYPES.includes(type) ? rows.reverse() : rows;
   }
 
@@ -51,7 +55,9 @@ export function readingMethods(queue: RemoteQueue) {
 
     /** The status is 1 for completed, 2 for failed, -1 for missing, and otherwise 0. */
     async isFinished(id, withValue) {
-      const [status, value] = outcomeOf(id, await queue.findAny(id));
+      const outcome = queue.findAny(id).then((row) => outcomeOf(id, row));
+      // waitUntilFinished() would turn an error into an unhandled rejection.
+      const [status, value] = await outcome.catch(({ message }) => [2, message] as const);
       return withValue ? [status, value] : status;
     },
 
@@ -63,21 +69,14 @@ export function readingMethods(queue: RemoteQueue) {
     },
 
     async getCounts(types, delayedBefore) {
-      const {
-        ready = 0,
-        blocked = 0,
-        running,
-        scheduled,
-        parked,
-        completed,
-      } = await queue.totals();
+      const { ready = 0, blocked = 0, ...totals } = await queue.totals();
       const counts: Partial<Record<JobType, number | undefined>> = {
         wait: ready + blocked,
         waiting: ready + blocked,
-        active: running,
-        delayed: delayedBefore === undefined ? scheduled : await countDelayed(delayedBefore),
-        failed: parked,
-        completed: types.includes("completed") ? await countCompleted(completed) : 0,
+        active: totals.running,
+        delayed: delayedBefore === undefined ? totals.scheduled : await countDelayed(delayedBefore),
+        failed: totals.parked,
+        completed: types.includes("completed") ? await countCompleted(totals.completed) : 0,
       };
       return types.map((type) => counts[type] ?? 0);
     },

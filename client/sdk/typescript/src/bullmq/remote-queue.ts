@@ -39,7 +39,7 @@ export function withQuery(path: string, query: Query): string {
   return `${path}?${new URLSearchParams(query)}`.replace(/\?$/, "");
 }
 
-/** Makes a request that is safe to repeat while muster is away. The body is JSON. */
+/** Makes a request that is safe to repeat while muster is down. The body is JSON. */
 export function write(method: Request["method"], path: string, body?: string): Promise<object> {
   return request((reply: object) => reply, method, `/v1/${path}`, { body });
 }
@@ -49,13 +49,24 @@ export function readJob(id: string): Promise<Row | undefined> {
 }
 
 export class RemoteQueue {
+  /** The changes under way. Redis finishes its calls in order, even those that nobody awaits. */
+  readonly pending = new Map<unknown, Promise<unknown>>();
+
   /** `name` is muster's name of the queue, and also the kind of its jobs. */
   constructor(readonly name: string) {}
 
-  /** Finds a job by BullMQ's ID, even if BullMQ counts it as removed. */
+  /** Makes `close()` wait for a change, and also those calls that look for its `key`. */
+  track<T>(change: Promise<T>, key: unknown = change): Promise<T> {
+    const forget = () => this.pending.get(key) === settled && this.pending.delete(key);
+    const settled: Promise<unknown> = change.then(forget, forget);
+    this.pending.set(key, settled);
+    return change;
+  }
+
+  /** Finds a job by BullMQ's or muster's ID, even if BullMQ counts it as removed. */
   async findAny(id: string): Promise<Row | undefined> {
     const row = /^[0-9a-z]{13}$/.test(id) ? await readJob(id) : undefined;
-    if (row?.queue === this.name && idOf(row) === id) return row;
+    if (row?.queue === this.name) return row;
     const [keyed] = (await this.lookUp({ idempotency_key: id }).catch(ignoring("invalid"))) ?? [];
     return keyed && idOf(keyed) === id ? keyed : undefined;
   }
@@ -120,7 +131,7 @@ export class RemoteQueue {
       await api("POST", `jobs/${verb}`, { ids: ids.slice(i, i + PAGE_MAX) });
   }
 
-  /** Removes a job that was seen in this state. Returns false if it is running. */
+  /** Removes a job that was seen in this state. Returns false if it is running, or has moved on. */
   async remove({ id, state }: Row): Promise<boolean> {
     if (state === "running") return false;
     const isFinished = state === "completed" || state === "parked";
@@ -130,8 +141,6 @@ export class RemoteQueue {
     } catch (error) {
       ignoring("wrong_state", "not_found", "gone")(error as never);
     }
-    const now = await readJob(id);
-    if (!now || stateOf(now) === "unknown") return true;
-    return now.state !== state && this.remove(now);
+    return stateOf(await readJob(id)) === "unknown";
   }
 }

@@ -1,9 +1,10 @@
 // `removeOnComplete` and `removeOnFail`, where the broker cannot apply them: a count, an age of
 // failed jobs, and the options of a Worker, which are not known when a job is added.
-import { finishedOn, type Keep, keepOf, type Row, savedOf, stateOf } from "./format.js";
+import { finishedOn, type Keep, keepOf, type Row, savedOf } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
-export type Finished = "completed" | "parked";
+export type Trimmers = Record<"completed" | "parked", Trimmer>;
+type FinishedJob = Keep & { id: string; at: number };
 
 /** How long a surplus job stays at least, so that QueueEvents can read its result. */
 const GRACE_MS = 2000;
@@ -12,70 +13,73 @@ const PAUSE_FACTOR = 20;
 
 export const deleteVerb = (state: string) => (state === "completed" ? "delete-finished" : "delete");
 
-/** Returns the jobs that `keep` does not cover, each with the time when it finished. */
-async function findSurplus(queue: RemoteQueue, state: Finished, { count, age }: Keep) {
-  type Job = { id: string; at: number };
-  const [visible, removed]: [Job[], Job[]] = [[], []];
-  for await (const row of queue.scan(state)) {
-    const job = { id: row.id, at: finishedOn(row) ?? 0 };
-    if (stateOf(row) !== "unknown") visible.push(job);
-    else if (savedOf(row).keep) removed.push(job); // the broker does not know of that
-  }
-  const oldest = Date.now() - 1000 * (age ?? Infinity);
-  // A count of 0 is only about the job that has it.
-  const isSurplus = ({ at }: Job, i: number) => i >= (count || Infinity) || at < oldest;
-  return [...removed, ...visible.sort((a, b) => b.at - a.at).filter(isSurplus)];
-}
-
-/** Deletes a finished job if Redis would have removed it by now. Returns whether it did. */
-export async function deleteIfSurplus(queue: RemoteQueue, row: Row): Promise<boolean> {
-  if (row.state !== "completed" && row.state !== "parked") return false;
-  const keep = keepOf(row);
-  const isTooOld = (finishedOn(row) ?? 0) < Date.now() - 1000 * (keep.age ?? Infinity);
-  const isSurplus =
-    keep.count === 0 ||
-    isTooOld ||
-    (keep.count !== undefined &&
-      (await findSurplus(queue, row.state, keep)).some(({ id }) => id === row.id));
-  return isSurplus && queue.remove(row);
+/** As on Redis, a job's count and age apply to all jobs that had finished when it did. */
+function selectSurplus(jobs: FinishedJob[]): FinishedJob[] {
+  let [room, oldest] = [Infinity, 0];
+  const newestFirst = jobs.sort((a, b) => b.at - a.at);
+  return newestFirst.filter(({ at, count = Infinity, age = Infinity }) => {
+    if (count === 0) return true; // that is only about the job itself
+    room = Math.min(room, count) - 1;
+    oldest = Math.max(oldest, at - 1000 * age);
+    return room < 0 || at < oldest;
+  });
 }
 
 /** Deletes a queue's surplus jobs of one state, shortly after jobs have finished. */
 export class Trimmer {
-  #keep: Keep | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #trimming = Promise.resolve();
   #pauseMs = GRACE_MS;
+  #lastScan: Promise<unknown> | undefined;
+  #nextScan: Promise<FinishedJob[]> | undefined;
 
   constructor(
     private readonly queue: RemoteQueue,
-    private readonly state: Finished,
+    private readonly state: keyof Trimmers,
     private readonly onError: (error: Error) => void,
   ) {}
 
-  /** As on Redis, the options of the job that has finished last apply to all. */
-  schedule(keep: Keep): void {
-    if (keep.count === undefined && keep.age === undefined) return;
-    this.#keep = keep;
+  schedule(): void {
     this.#timer ??= setTimeout(() => this.flush(), this.#pauseMs).unref();
   }
 
-  /** Trims now, if that is due at all. */
-  flush(): Promise<void> {
+  /** Starts a scheduled trim now. */
+  flush(): void {
+    if (this.#timer) this.queue.track(this.#trim()).catch(this.onError);
     clearTimeout(this.#timer);
-    this.#trimming = this.#trimming.then(() => this.#trim()).catch(this.onError);
-    return this.#trimming;
+    this.#timer = undefined;
+  }
+
+  /** Deletes a job now if its own count or age no longer covers it. Says whether it did. */
+  async deleteIfSurplus(row: Row): Promise<boolean> {
+    const { count, age } = keepOf(row);
+    const isTooOld = (finishedOn(row) ?? 0) < Date.now() - 1000 * (age ?? Infinity);
+    const isBeyondCount = count && (await this.#findSurplus()).some(({ id }) => id === row.id);
+    return count === 0 || isTooOld || isBeyondCount ? this.queue.remove(row) : false;
   }
 
   async #trim(): Promise<void> {
-    const keep = this.#keep;
-    this.#keep = this.#timer = undefined;
-    if (!keep) return;
-    const began = performance.now();
-    const surplus = await findSurplus(this.queue, this.state, keep);
-    this.#pauseMs = Math.max(GRACE_MS, PAUSE_FACTOR * (performance.now() - began));
+    const surplus = await this.#findSurplus();
     const due = surplus.filter(({ at }) => at <= Date.now() - GRACE_MS).map(({ id }) => id);
-    if (due.length < surplus.length) this.schedule(this.#keep ?? keep);
+    if (due.length < surplus.length) this.schedule();
     await this.queue.order(deleteVerb(this.state), due);
+  }
+
+  /** The calls that come during a scan share the next one, so none gets an outdated answer. */
+  #findSurplus(): Promise<FinishedJob[]> {
+    this.#nextScan ??= Promise.allSettled([this.#lastScan]).then(() => this.#scan());
+    return this.#nextScan;
+  }
+
+  async #scan(): Promise<FinishedJob[]> {
+    [this.#lastScan, this.#nextScan] = [this.#nextScan, undefined];
+    const began = performance.now();
+    const jobs: FinishedJob[] = [];
+    for await (const row of this.queue.scan(this.state)) {
+      const keep = keepOf(row);
+      const isLeftToBroker = keep.count === 0 && !savedOf(row).keep;
+      if (!isLeftToBroker) jobs.push({ ...keep, id: row.id, at: finishedOn(row) ?? 0 });
+    }
+    this.#pauseMs = Math.max(GRACE_MS, PAUSE_FACTOR * (performance.now() - began));
+    return selectSurplus(jobs);
   }
 }

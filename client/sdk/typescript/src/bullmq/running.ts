@@ -5,7 +5,7 @@ import { lockMismatch, missingLock, refuse } from "./errors.js";
 import { toKeep } from "./format.js";
 import { applyLimiter } from "./limits.js";
 import type { RemoteQueue } from "./remote-queue.js";
-import { Trimmer } from "./retention.js";
+import type { Trimmers } from "./retention.js";
 import { Supply } from "./supply.js";
 
 const LIMITER_RETRY_MS = 5000;
@@ -13,12 +13,11 @@ const HAND_OUT_MS = 2000;
 
 /** The jobs of all Workers of the process, so that any Queue or Job object can reach them. */
 const activeJobs = new Map<string, ActiveJob>();
+const keyOf = (queue: RemoteQueue, id: string | undefined) => `${queue.name} ${id}`;
 
 /** The part of the backend that only a Worker has. */
 export class Runner {
   readonly supply: Supply;
-  readonly completed: Trimmer;
-  readonly parked: Trimmer;
   #claims = 0;
   #limiterTimer: NodeJS.Timeout | undefined;
 
@@ -26,10 +25,7 @@ export class Runner {
     private readonly queue: RemoteQueue,
     readonly worker: Worker,
   ) {
-    const onError = (error: Error) => void worker.emit("error", error);
     this.supply = new Supply(queue.name, worker);
-    this.completed = new Trimmer(queue, "completed", onError);
-    this.parked = new Trimmer(queue, "parked", onError);
     this.#checkDrainedEvents();
     this.#followProcessors();
     queueMicrotask(() => this.#start());
@@ -46,7 +42,7 @@ export class Runner {
   #applyLimiter(onApplied: () => void): void {
     applyLimiter(this.queue, this.worker.opts.limiter).then(onApplied, (error: Error) => {
       if (this.worker.closing) return;
-      error.message = `cannot update the limiter of ${this.queue.name}: ${error.message}`;
+      error.message = `cannot check or set the limiter of ${this.queue.name}: ${error.message}`;
       this.worker.emit("error", error);
       this.#limiterTimer = setTimeout(() => this.#applyLimiter(onApplied), LIMITER_RETRY_MS);
     });
@@ -72,7 +68,7 @@ export class Runner {
   #followProcessors(): void {
     const processJob = this.worker.processJob.bind(this.worker);
     this.worker.processJob = (job, ...rest) => {
-      const key = `${this.queue.name} ${job.id}`;
+      const key = keyOf(this.queue, job.id);
       const active = activeJobs.get(key);
       if (active) active.isInProcessor = true;
       return processJob(job, ...rest).finally(() => {
@@ -88,8 +84,9 @@ export class Runner {
     if (!delivery) return [];
     this.#claims++;
     const job = new ActiveJob(this.supply, delivery, lock);
+    job.extendLock(this.worker.opts.lockDuration ?? 0);
     job.json.processedBy = this.worker.opts.name;
-    const key = `${this.queue.name} ${job.json.id}`;
+    const key = keyOf(this.queue, job.json.id);
     activeJobs.set(key, job);
     delivery.onStop = (reason) => this.worker.cancelJob(job.json.id, reason);
     const mayStart = this.worker.opts.maxStalledCount !== 0 || (await job.checkForLostRun());
@@ -104,28 +101,36 @@ export class Runner {
     return this.claim(lock);
   }
 
-  async close(force: boolean): Promise<void> {
+  /** Gives back the jobs that BullMQ has pulled and forgotten. The broker finds all other lost jobs. */
+  async releaseStalled(): Promise<string[]> {
+    const stalled = [...activeJobs.values()].filter(
+      (job) => job.supply === this.supply && !job.isInProcessor && job.lockedUntil < Date.now(),
+    );
+    for (const { json } of stalled) activeJobs.delete(keyOf(this.queue, json.id));
+    await Promise.all(stalled.map((job) => job.postpone(0)));
+    return stalled.map(({ json }) => json.id);
+  }
+
+  close(force: boolean): Promise<void> {
     clearTimeout(this.#limiterTimer);
-    await this.supply.close(force);
-    if (!force) await Promise.all([this.completed.flush(), this.parked.flush()]);
+    return this.supply.close(force);
   }
 }
 
-export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
-  const keyOf = (id: string | undefined) => `${queue.name} ${id}`;
-
-  function ownJob(id: string | undefined, call: string): ActiveJob {
-    const job = activeJobs.get(keyOf(id));
+export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: Runner) {
+  function ownJob(id: string | undefined, call: string, lock?: string): ActiveJob {
+    const job = activeJobs.get(keyOf(queue, id));
+    if (job && lock && lock !== job.lock) throw lockMismatch(job.json.id, call);
     if (job && !job.delivery.onSettled) return job;
     return refuse(`${call}() outside of the job's processor`, "keep that in your database");
   }
 
   /** Returns the active job, which the caller must end. BullMQ's token "0" matches any. */
   function take(id = "", lock: string | undefined, command: string): ActiveJob {
-    const job = activeJobs.get(keyOf(id));
+    const job = activeJobs.get(keyOf(queue, id));
     if (!job || job.postponedTo !== undefined) throw missingLock(id, command);
     if (lock && lock !== "0" && lock !== job.lock) throw lockMismatch(id, command);
-    if (!job.isInProcessor) activeJobs.delete(keyOf(id));
+    if (!job.isInProcessor) activeJobs.delete(keyOf(queue, id));
     return job;
   }
 
@@ -156,7 +161,7 @@ export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
       const { keep, saved } = chooseKeep(remove, "removeOnComplete");
       await take(id, lock, "moveToFinished").complete(value, saved);
       // The broker itself removes a job by its age, or as it ends, if the job has said so.
-      if (saved.keep || keep.count) runner?.completed.schedule(keep);
+      if (saved.keep || keep.count) trimmers.completed.schedule();
       return { finishedOn: Date.now(), result: await nextJob(lock, fetchNext) };
     },
 
@@ -164,7 +169,7 @@ export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
       const { keep, saved } = chooseKeep(remove, "removeOnFail");
       const job = take(id, lock, "moveToFinished");
       await job.fail(keep.count === 0 ? "discard" : "park", failure, saved);
-      if (keep.count !== 0) runner?.parked.schedule(keep);
+      if (keep.count ?? keep.age) trimmers.parked.schedule();
       return { finishedOn: Date.now(), result: await nextJob(lock, fetchNext) };
     },
 
@@ -178,13 +183,13 @@ export function runningMethods(queue: RemoteQueue, runner: Runner | undefined) {
       return 0;
     },
 
-    updateData: async ({ id }, data) => ownJob(id, "updateData").updateData(data),
+    updateData: async (job, data) =>
+      ownJob(job.id, "updateData", Object(job).token).updateData(data),
     updateProgress: async (id, progress) => ownJob(id, "updateProgress").updateProgress(progress),
     addLog: async (id, row) => ownJob(id, "log").log(row),
 
-    // The child holds the leases, and the broker finds lost jobs.
-    extendLock: async (id) => Number(activeJobs.get(keyOf(id))?.delivery.isLost === false),
-    extendLocks: async () => [],
-    moveStalledJobsToWait: async () => [],
+    extendLock: async (id, _lock, ms) => activeJobs.get(keyOf(queue, id))?.extendLock(ms) ?? 0,
+    extendLocks: async () => [], // a processor keeps its job, whose lease the child holds
+    moveStalledJobsToWait: async () => runner?.releaseStalled() ?? [],
   } satisfies Partial<IQueueBackend>;
 }

@@ -24,6 +24,7 @@ const toSecond = (ms: number | undefined) =>
 
 function toTiming(repeat: Omit<RepeatableOptions, "name">): object {
   const { pattern, every, tz, limit, offset, startDate, endDate } = repeat;
+  if (pattern && every) refuse("a pattern together with every", "use one of them");
   if (limit) refuse("limit in a job scheduler", "use endDate");
   if (offset) refuse("offset in a job scheduler", "use a pattern");
   if (every && every % 1000) refuse(`every: ${every}`, "use whole seconds");
@@ -70,11 +71,12 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     const body = (more: object) =>
       `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
     const timing = toTiming(repeat);
-    const old = startsNow ? await find(key) : undefined;
-    const runsNow = startsNow && (!old || Number(old.every ?? 0) !== (repeat.every ?? 0));
+    await queue.pending.get(pathOf(key));
+    const runsNow = startsNow && Number((await find(key))?.every) !== Number(repeat.every);
     const schedule = (await write("PUT", pathOf(key), body(timing))) as Schedule;
     // Replicas that start together get the same key, and so add only one first job.
-    const first = { idempotency_key: shortHash(`${key} ${repeat.every} ${schedule.through}`) };
+    const occasion = `${key} ${repeat.every ?? Date.now()} ${schedule.through}`;
+    const first = { idempotency_key: shortHash(occasion) };
     if (runsNow)
       await write("POST", "jobs?temporary_key=true", body(first)).catch(ignoring("key_conflict"));
     const { next } = toHash(schedule);
@@ -98,12 +100,14 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     addJobScheduler(key, nextMillis, data, template, repeat) {
       const hasBegun = (repeat.startDate ?? 0) <= Date.now();
       const startsNow = repeat.every ? hasBegun : nextMillis <= Date.now();
-      return put(key, data, template, repeat, startsNow);
+      return queue.track(put(key, data, template, repeat, startsNow));
     },
     updateJobSchedulerNextMillis: async () => null,
     /** Returns 0 for success, as Redis's script does. */
-    removeJobScheduler: async (key) =>
-      (await write("DELETE", pathOf(key)).catch(ignoring("not_found"))) ? 0 : 1,
+    async removeJobScheduler(key) {
+      const removal = write("DELETE", pathOf(key)).catch(ignoring("not_found"));
+      return (await queue.track(removal, pathOf(key))) ? 0 : 1;
+    },
     async getJobScheduler(key) {
       const hash = await find(key);
       return [hash && Object.entries(hash).flat(), hash?.next ?? null];

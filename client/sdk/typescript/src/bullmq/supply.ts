@@ -73,11 +73,12 @@ export class Supply {
     return this.#isClosing || this.worker.isPaused();
   }
 
-  /** A Worker that does not run is asked for each job, with `getNextJob()`. */
+  /** Whoever waits for a job gets a slot: `getNextJob()`, or a Worker that has forgotten a job. */
   get #wantedSlots(): number {
     if (this.isStopped || this.#isBusy) return 0;
-    if (this.worker.isRunning()) return Math.min(Math.ceil(this.worker.concurrency), SLOTS_MAX);
-    return this.#wakers.size && this.#claimed + this.#wakers.size;
+    const asked = this.#wakers.size && this.#claimed + this.#wakers.size;
+    const concurrency = this.worker.isRunning() ? Math.ceil(this.worker.concurrency) : 0;
+    return Math.min(Math.max(asked, concurrency), SLOTS_MAX);
   }
 
   /** Tells the child how many jobs the Worker can take now, and gives back those that it cannot. */

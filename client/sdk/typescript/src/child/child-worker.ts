@@ -62,8 +62,9 @@ export class ChildWorker {
     this.channel = undefined;
     const pauseMs = wasKilled ? RESTART_AFTER_SIGNAL_MS : RESTART_AFTER_EXIT_MS;
     if (!this.#isEnding) this.#restart = setTimeout(() => this.start(), pauseMs);
-    const message = `muster-worker has ended with ${cause}; it starts again in ${pauseMs} ms`;
-    this.listeners.onExit(this.#isEnding ? undefined : new MusterError("io", message));
+    const next = this.#isEnding ? "its jobs may run again" : `it starts again in ${pauseMs} ms`;
+    const error = new MusterError("io", `muster-worker has ended with ${cause}; ${next}`);
+    this.listeners.onExit(this.#isEnding && !wasKilled ? undefined : error);
   }
 
   /** Asks for no more jobs, and resolves when all are answered and the child has exited. */
