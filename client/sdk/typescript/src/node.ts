@@ -15,13 +15,14 @@ const idleSince = new WeakMap<Socket, number>();
 
 /**
  * Closes the connections that have idled for `idleMs`, which a firewall may have dropped. A timer
- * would not do, since timers stop while a serverless process is frozen.
+ * would not do, since timers stop while a serverless process is frozen. Without `agentRemove`, the
+ * next request could get a closed one from the pool.
  */
 function closeIdleSockets(agent: http.Agent, idleMs: number): void {
   const limit = Date.now() - idleMs;
   for (const sockets of Object.values(agent.freeSockets ?? {}))
-    for (const socket of sockets ?? [])
-      if ((idleSince.get(socket) ?? Infinity) <= limit) socket.destroy();
+    for (const socket of [...(sockets ?? [])])
+      if ((idleSince.get(socket) ?? Infinity) <= limit) socket.destroy().emit("agentRemove");
 }
 
 /** Lets the process end during the request. A connect would keep it alive, so it gets less time. */

@@ -5,6 +5,7 @@ import http from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, describe, type TestContext, test } from "node:test";
+import { api } from "../../src/api.js";
 import { configure, getJob, job, SubmitError, SubmitManyError, waitFor } from "../../src/node.js";
 import { state } from "../../src/state.js";
 
@@ -286,6 +287,20 @@ test("a connection that was idle for more than 2 s is not used again", async (t)
     ports.push((await echo.submit(1)).id);
   }
   assert.deepEqual([ports[1] === ports[0], ports[2] === ports[1]], [true, false]);
+});
+
+test("a closed connection is not used, even if the application has one in the pool", async (t) => {
+  state.transport = nodeTransport;
+  const answerLast: Step = async (response) => {
+    const [own] = await once(http.get(`${url}/readyz`), "response");
+    await text(own);
+    response.end("{}");
+  };
+  const { url } = await startFakeWeb(t, answerLast, (response) => response.end("{}"));
+  await api("GET", "queues");
+  await new Promise(setImmediate);
+  advanceClock(t, 2100);
+  assert.deepEqual(await api("POST", `jobs/${ID}/retry`), {});
 });
 
 test("with sql, args that the broker would refuse throw before the statement", async (t) => {
