@@ -151,11 +151,15 @@ class Command(Case):
     def test_every_entry_point_loads_in_both_formats(self):
         self.write_files({"load.cjs": """
             const names = Object.keys(require("muster-jobs/package.json").exports)
-              .filter((name) => !/json|react/.test(name))
+              .filter((name) => !/json|react|bullmq/.test(name))
               .map((name) => "muster-jobs" + name.slice(1));
             Promise.all(names.map(async (name) => require("node:assert").deepEqual(
               Object.keys(require(name)).sort(), Object.keys(await import(name)))));"""})
         sdk.run_for_stdout("node", self.project / "load.cjs")
+        # The backend for BullMQ exports nothing, and needs its peer beside the package.
+        for flag in ("--require", "--import"):
+            sdk.run_for_stdout("env", f"NODE_PATH={sdk.LIBRARY}/node_modules", "node", flag,
+                               "muster-jobs/bullmq", "-e", "", cwd=self.project)
 
     def test_mistakes(self):
         self.write_files({"jobs.tsx": "", "jobs.js": "", ".env.production": "A\0"})
