@@ -312,8 +312,11 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
     }
     p.key = NULL;
     char conflict[JOB_OPTIONS_CONFLICT_SIZE];
-    if (l->gets_key ? job_options_check_before_key(&l->job.options, conflict)
-                    : job_options_check_conflicts(&l->job.options, false, conflict))
+    /* A key from a header or a flag is added later, and is all that idempotency_until needs. */
+    struct job_options checked = l->job.options;
+    if (l->gets_key)
+        job_option_unset(&checked, JOB_OPTION_idempotency_until);
+    if (job_options_check_conflicts(&checked, false, conflict))
         return set_error(&p, MUSTER_EINVAL, "%s", conflict);
     return l->job.kind ? 0
                        : set_error(&p, MUSTER_EINVAL, "no \"kind\"%s",

@@ -192,15 +192,13 @@ void job_option_unset(struct job_options *options, enum job_option option)
 
 /* ---- all options of a job ---- */
 
-/* `assumed` has the bits of options that count as given. */
-static int check_conflicts(const struct job_options *options, uint32_t assumed, bool flags,
-                           char why[JOB_OPTIONS_CONFLICT_SIZE])
+int job_options_check_conflicts(const struct job_options *options, bool flags,
+                                char why[JOB_OPTIONS_CONFLICT_SIZE])
 {
     const struct job_value *values = options->values;
     if (!options->flow && !options->own && !values[JOB_OPTION_idempotency_until].number)
         return 0;
-    struct job_options_given given = {.options = assumed,
-                                      .own = options->own,
+    struct job_options_given given = {.own = options->own,
                                       .debounce_ms = values[JOB_OPTION_debounce].number,
                                       .debounce_max_ms = values[JOB_OPTION_debounce_max].number,
                                       .batch = job_option_text(options, JOB_OPTION_batch),
@@ -209,18 +207,6 @@ static int check_conflicts(const struct job_options *options, uint32_t assumed, 
         if (values[i].number != job_option_rows[i].unsaid)
             given.options |= JOB_OPTION_BIT(i);
     return job_options_check_given(given, flags, why);
-}
-
-int job_options_check_conflicts(const struct job_options *options, bool flags,
-                                char why[JOB_OPTIONS_CONFLICT_SIZE])
-{
-    return check_conflicts(options, 0, flags, why);
-}
-
-int job_options_check_before_key(const struct job_options *options,
-                                 char why[JOB_OPTIONS_CONFLICT_SIZE])
-{
-    return check_conflicts(options, JOB_OPTION_BIT(JOB_OPTION_idempotency_key), false, why);
 }
 
 /* Order also matters for a unique key without a group, which makes the job ordered, and for

@@ -51,9 +51,6 @@ void job_option_unset(struct job_options *options, enum job_option option);
  * the reason names the options as on the command line. */
 int job_options_check_conflicts(const struct job_options *options, bool flags,
                                 char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
-/* The same for a job that is about to get an idempotency key, from a header or a flag. */
-int job_options_check_before_key(const struct job_options *options,
-                                 char why[JOB_OPTIONS_CONFLICT_SIZE]) MUSTER_MUSTCHECK;
 /* Whether a job with these options must not be stored before jobs that were sent earlier. */
 bool job_options_need_submit_order(const struct job_options *options);
 /* Returns why a broker with these capabilities cannot accept the job, or NULL if it can. */

@@ -22,6 +22,7 @@ REFUSED = {
     "limit in": 'queue.upsertJobScheduler("s", { every: 1000, limit: 2 })',
     "every: 1500": 'queue.upsertJobScheduler("s", { every: 1500 })',
     "together with every": 'queue.add("x", {}, { repeat: { every: 1000, pattern: "* * * * *" } })',
+    "getDelayedCount(timestamp)": "queue.getDelayedCount(1)",
     "getMetrics()": 'queue.getMetrics("completed")',
     "custom events": 'new QueueEventsProducer("shop", { connection }).publishEvent({})',
     "lastEventId": 'new QueueEvents("shop", { connection, lastEventId: "0" })',

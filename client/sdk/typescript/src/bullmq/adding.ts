@@ -1,10 +1,10 @@
 // Adds jobs: BullMQ's options become muster's.
-import type { IQueueBackend, JobJson, JobsOptions } from "bullmq";
+import type { IQueueBackend, JobJson } from "bullmq";
 import type { Submitted } from "../client.js";
 import { invalidError } from "../errors.js";
 import { storeJobs } from "../job.js";
 import type { CheckedOptions } from "../options.js";
-import { REFUSED_OPTIONS, refuse } from "./errors.js";
+import { checkSupported } from "./errors.js";
 import { type Meta, pack, toDuration, toKeep } from "./format.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import type { Trimmers } from "./retention.js";
@@ -33,17 +33,6 @@ function toPriority(queue: string, priority = 0): number {
         "tells apart 1, 2, 3, 4, 5, up to 10, up to 20, up to 100, and the rest",
     );
   return level;
-}
-
-const REFUSED_PATHS = Object.entries(REFUSED_OPTIONS).map(
-  ([name, advice]) => [name, name.split("."), advice] as const,
-);
-
-function checkSupported(opts: JobsOptions): void {
-  for (const [name, path, advice] of REFUSED_PATHS)
-    if (path.reduce((value, key) => Object(value)[key], opts)) refuse(`the option ${name}`, advice);
-  if (opts.jobId && opts.deduplication)
-    refuse("jobId together with deduplication", "use one of them");
 }
 
 /** The options that a job has in common with a schedule. BullMQ itself decides about retries. */

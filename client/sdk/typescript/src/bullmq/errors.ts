@@ -1,5 +1,5 @@
 // What the backend refuses, and the errors that BullMQ's own backends raise.
-import { ErrorCode } from "bullmq";
+import { ErrorCode, type JobsOptions } from "bullmq";
 import { MusterError } from "../errors.js";
 
 const FLOWS = "use muster's batches, or add the next job from a processor";
@@ -23,13 +23,13 @@ export const REFUSED_CALLS = {
   publishEvent: ["custom events", "add a job to a queue for them"],
 } as const;
 
-export const REFUSED_OPTIONS = {
-  parent: FLOWS,
-  lifo: "give urgent jobs no priority, and the others priority 1",
-  "deduplication.ttl": ONLY_ID,
-  "deduplication.replace": ONLY_ID,
-  "deduplication.keepLastIfActive": ONLY_ID,
-} as const;
+export function checkSupported({ parent, lifo, jobId, deduplication }: JobsOptions): void {
+  if (parent) refuse("the option parent", FLOWS);
+  if (lifo) refuse("the option lifo", "give urgent jobs no priority, and the others priority 1");
+  if (jobId && deduplication) refuse("jobId together with deduplication", "use one of them");
+  for (const key of ["ttl", "replace", "keepLastIfActive"] as const)
+    if (deduplication?.[key]) refuse(`the option deduplication.${key}`, ONLY_ID);
+}
 
 export function refuse(what: string, advice: string): never {
   const message = `muster does not support ${what}; ${advice}. See docs/moving/bullmq.md in muster`;

@@ -107,11 +107,10 @@ export class EventReader {
     rows: Map<string, Promise<Row | undefined>>,
   ): Promise<BullEvent[]> {
     // A topic is a prefix, so events of queues with longer names arrive too.
-    const topic = /^((?:job|queue)\.\w+|progress)\.(.*)$/.exec(event.topic);
-    if (topic?.[2] !== this.queue.name) return [];
-    if (QUEUE_TOPICS.includes(`${topic[1]}`))
-      return [{ event: `${topic[1]}`.slice("queue.".length) }];
-    const [becomes = [], translate] = TOPICS[`${topic[1]}`] ?? [];
+    const [, topic = "", queue] = /^((?:job|queue)\.\w+|progress)\.(.*)$/.exec(event.topic) ?? [];
+    if (queue !== this.queue.name) return [];
+    if (QUEUE_TOPICS.includes(topic)) return [{ event: topic.slice("queue.".length) }];
+    const [becomes = [], translate] = TOPICS[topic] ?? [];
     if (!event.id || !translate || !becomes.some((name) => heard.has(name))) return [];
     if (!rows.has(event.id)) rows.set(event.id, readJob(event.id));
     const row = await rows.get(event.id);

@@ -170,21 +170,13 @@ export function keepOf(row: Row): Keep {
   return savedOf(row).keep ?? toKeep(own);
 }
 
+const STATES: Record<string, JobState> = { ready: "waiting", running: "active", parked: "failed" };
+
 export function stateOf(row: Row | undefined): JobState | "unknown" {
-  switch (row?.state) {
-    case "scheduled":
-      return row.blocked ? "waiting" : "delayed";
-    case "ready":
-      return "waiting";
-    case "running":
-      return "active";
-    case "parked":
-      return "failed";
-    case "completed": // a removed job lingers, so that QueueEvents can read its result
-      return keepOf(row).count === 0 ? "unknown" : "completed";
-    default:
-      return "unknown";
-  }
+  if (row?.state === "scheduled") return row.blocked ? "waiting" : "delayed";
+  // A removed job lingers, so that QueueEvents can read its result.
+  if (row?.state === "completed") return keepOf(row).count === 0 ? "unknown" : "completed";
+  return (row && STATES[row.state]) ?? "unknown";
 }
 
 export const finishedOn = (row: Row): number | undefined =>

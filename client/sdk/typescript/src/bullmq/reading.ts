@@ -1,8 +1,8 @@
 // Reads jobs, their counts and the queue's workers.
 import type { IQueueBackend, JobType } from "bullmq";
 import { errorIfResultNotStored } from "../result.js";
-import { missingJob } from "./errors.js";
-import { idOf, type Row, rowToJson, STACK_HEADING, stateOf, toMillis } from "./format.js";
+import { missingJob, refuse } from "./errors.js";
+import { idOf, type Row, rowToJson, STACK_HEADING, stateOf } from "./format.js";
 import { PAGE_MAX, type RemoteQueue, read, readJob } from "./remote-queue.js";
 
 /** These are lists in Redis, and BullMQ reverses them itself for an ascending range. */
@@ -37,11 +37,6 @@ export function readingMethods(queue: RemoteQueue) {
     return kept;
   }
 
-  async function countDelayed(before: number): Promise<number> {
-    const test = (row: Row) => (toMillis(row.run_at) ?? 0) < before;
-    return (await queue.list("delayed", { test })).length;
-  }
-
   return {
     async getJobData(id) {
       if (listed.has(id)) return rowToJson(listed.get(id) as Row);
@@ -69,12 +64,13 @@ export function readingMethods(queue: RemoteQueue) {
     },
 
     async getCounts(types, delayedBefore) {
+      if (delayedBefore !== undefined) refuse("getDelayedCount(timestamp)", "use getDelayed()");
       const { ready = 0, blocked = 0, ...totals } = await queue.totals();
       const counts: Partial<Record<JobType, number | undefined>> = {
         wait: ready + blocked,
         waiting: ready + blocked,
         active: totals.running,
-        delayed: delayedBefore === undefined ? totals.scheduled : await countDelayed(delayedBefore),
+        delayed: totals.scheduled,
         failed: totals.parked,
         completed: types.includes("completed") ? await countCompleted(totals.completed) : 0,
       };

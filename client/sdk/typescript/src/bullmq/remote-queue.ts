@@ -135,12 +135,8 @@ export class RemoteQueue {
   async remove({ id, state }: Row): Promise<boolean> {
     if (state === "running") return false;
     const isFinished = state === "completed" || state === "parked";
-    try {
-      await write("POST", `jobs/${id}/${isFinished ? "delete" : "cancel?unless_running=true"}`);
-      return true;
-    } catch (error) {
-      ignoring("wrong_state", "not_found", "gone")(error as never);
-    }
+    const path = `jobs/${id}/${isFinished ? "delete" : "cancel?unless_running=true"}`;
+    if (await write("POST", path).catch(ignoring("wrong_state", "not_found", "gone"))) return true;
     return stateOf(await readJob(id)) === "unknown";
   }
 }

@@ -31,21 +31,19 @@ export class Runner {
     queueMicrotask(() => this.#start());
   }
 
-  /** The Worker's constructor may have thrown since, and then the child must not start. */
-  #start(): void {
-    if (!this.worker.id || this.worker.closing) return;
-    const { limiter } = this.worker.opts;
-    if (!limiter) this.supply.start();
-    this.#applyLimiter(() => limiter && this.supply.start());
-  }
-
-  #applyLimiter(onApplied: () => void): void {
-    applyLimiter(this.queue, this.worker.opts.limiter).then(onApplied, (error: Error) => {
-      if (this.worker.closing) return;
-      error.message = `cannot check or set the limiter of ${this.queue.name}: ${error.message}`;
-      this.worker.emit("error", error);
-      this.#limiterTimer = setTimeout(() => this.#applyLimiter(onApplied), LIMITER_RETRY_MS);
-    });
+  /** The child waits for the limiter. A Worker without an ID has thrown in its constructor. */
+  async #start(): Promise<void> {
+    const { worker, queue, supply } = this;
+    if (!worker.id || worker.closing) return;
+    if (!worker.opts.limiter) supply.child.start();
+    try {
+      await applyLimiter(queue, worker.opts.limiter);
+      supply.child.start();
+    } catch (error) {
+      if (worker.closing) return;
+      worker.emit("error", new Error(`cannot check or set the limiter of ${queue.name}: ${error}`));
+      this.#limiterTimer = setTimeout(() => this.#start(), LIMITER_RETRY_MS);
+    }
   }
 
   /** BullMQ emits `drained` whenever it gets no job, but here one may be on its way. */
@@ -174,9 +172,7 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
     },
 
     moveToDelayed,
-    async retryJob(id, _lifo, lock, options) {
-      await moveToDelayed(id, 0, 0, lock, options);
-    },
+    retryJob: async (id, _lifo, lock, opts) => void (await moveToDelayed(id, 0, 0, lock, opts)),
     /** Returns 0 as the time to wait, since the broker itself holds a queue that is rate limited. */
     async moveJobFromActiveToWait(id, lock) {
       await take(id, lock, "moveJobFromActiveToWait").postpone(0);

@@ -25,7 +25,7 @@ const UNCLAIMED_MS = 1000;
 let workerCount = 0;
 
 export class Supply {
-  readonly #child: ChildWorker;
+  readonly child: ChildWorker;
   /** By fencing token. */
   readonly #deliveries = new Map<string, Delivery>();
   readonly #unclaimed: Delivery[] = [];
@@ -42,7 +42,7 @@ export class Supply {
     private readonly worker: Worker,
   ) {
     const name = `${toName(worker.opts.name ?? hostname())}-${process.pid}-${++workerCount}`;
-    this.#child = new ChildWorker([`--queue=${queue}`, `--name=${name}`], {
+    this.child = new ChildWorker([`--queue=${queue}`, `--name=${name}`], {
       onStart: (channel) => {
         channel.bufferLine(JSON.stringify({ hello: 1, kinds: [queue], stored: true }));
         this.#slots = -1;
@@ -59,10 +59,6 @@ export class Supply {
       this.#isClosing = true;
       this.adjust();
     });
-  }
-
-  start(): void {
-    this.#child.start();
   }
 
   get hasJob(): boolean {
@@ -84,7 +80,7 @@ export class Supply {
   /** Tells the child how many jobs the Worker can take now, and gives back those that it cannot. */
   adjust(): void {
     const slots = this.#wantedSlots;
-    if (slots !== this.#slots) this.#child.channel?.bufferLine(`{"slots":${slots}}`);
+    if (slots !== this.#slots) this.child.channel?.bufferLine(`{"slots":${slots}}`);
     this.#slots = slots;
     if (slots > 0) return;
     for (const delivery of this.#unclaimed.splice(0)) this.#release(delivery);
@@ -188,9 +184,8 @@ export class Supply {
   }
 
   /** Jobs that still have no answer are lost, as stalled jobs are on Redis. */
-  close(force: boolean): Promise<void> {
-    if (!force && this.#claimed === 0) return this.#child.drain();
-    void this.#child.disconnect();
-    return Promise.resolve();
+  async close(force: boolean): Promise<void> {
+    if (force || this.#claimed) void this.child.disconnect();
+    else await this.child.drain();
   }
 }

@@ -35,7 +35,7 @@ export class ChildWorker {
   ) {}
 
   start(): void {
-    if (this.#isEnding) return;
+    if (this.#isEnding || this.channel) return;
     // The child is detached, so that it outlives a kill of the application's process group, and
     // delivers the answers that it has.
     const child = spawn(this.#program, ["--app-fd=3", ...this.flags], {
