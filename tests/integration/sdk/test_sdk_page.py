@@ -5,7 +5,7 @@ import shutil
 import tempfile
 import unittest
 
-from lib import sdk
+from lib import bullmq, sdk
 from lib.cluster import Case
 from lib.main import main
 from lib.pages import FENCED, PART, TOP
@@ -16,13 +16,15 @@ PAGE = (TOP / "docs/typescript.md").read_text(encoding="utf-8")
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 TOOLS = ["tsx", "zod", "pg", "react", "@types", "@opentelemetry"]
 COMPILER = {"strict": True, "noEmit": True, "skipLibCheck": True, "target": "es2022",
-            "lib": ["es2022", "esnext.disposable"], "types": ["node"],
+            "lib": ["es2022", "esnext.disposable"], "types": ["node"], "experimentalDecorators": True,
             "module": "nodenext", "jsx": "react-jsx", "paths": {"@/*": ["./*.ts"]}}
 OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
     "package.json": '{"type": "module"}',
     "tsconfig.json": json.dumps({"compilerOptions": COMPILER}),
     "step-types.ts": (TOP / "tests/integration/sdk/typescript/step-types.ts").read_text("utf-8"),
+    "orders.service.ts": "export declare class OrdersService {"
+                         " export(year: number): Promise<{ url: string }> }",
     "worker.ts": "".join(f'export * from "./{name}.js";\n'
                          for name in ("jobs", "handlers", "hooks", "import", "video")),
     "reader.ts": """import { putSchedule, syncSchedules, waitFor } from "muster-jobs";
@@ -119,6 +121,7 @@ class Page(Case):
         sdk.npm_install_offline(cls.project, library)
         for tool in TOOLS:
             (cls.project / "node_modules" / tool).symlink_to(sdk.LIBRARY / "node_modules" / tool)
+        (cls.project / "node_modules/@nestjs").symlink_to(bullmq.MODULES / "@nestjs")
 
     def run_node(self, file, **environment):
         program = self.cluster.start("node", ["node", "--import=tsx", file], environment,

@@ -145,15 +145,15 @@ class Library(WebCase):
 
     def test_the_guides_keys_for_job_ids(self):
         guide = (sdk.TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
-        advice = re.findall(r"(?m)^\| `jobId`(.*?)\| `(\w+)`", guide)
-        self.assertEqual([("removeOnComplete" in use, key) for use, key in advice],
-                         [(True, "uniqueKey"), (False, "idempotencyKey")])
+        advice = re.findall(r"(?m)^\| `jobId`.*?\| `(\w+)`(.*)", guide)
+        self.assertEqual([(key, '`"ended"` for `removeOnComplete' in how) for key, how in advice],
+                         [("idempotencyKey", True), ("idempotencyKey", False)])
         self.start_worker()
-        unique = {"unique_key": "k", "unique_until": "ended"}
-        job = self.start_and_wait_for_progress("hold", {"file": self.gate}, **unique)
-        self.assertEqual(self.post("/v1/jobs", {"kind": "hold", **unique})["id"], job["id"])
+        tied = {"idempotency_key": "k", "idempotency_until": "ended"}
+        job = self.start_and_wait_for_progress("hold", {"file": self.gate}, **tied)
+        self.assertEqual(self.post("/v1/jobs", {"kind": "hold", **tied})["id"], job["id"])
         self.cancel_and_assert_cancelled(job)
-        self.assertFalse(self.submit_job("hold", {"file": self.gate}, **unique)["duplicate"])
+        self.assertFalse(self.submit_job("hold", {"file": self.gate}, **tied)["duplicate"])
 
     def test_sentry_gets_each_failure_once(self):
         setups = {"hooks": SENTRY, "console": CAPTURE_CONSOLE, "both": SENTRY + BOTH}
