@@ -328,11 +328,15 @@ const same = {
     second.concurrency = 1;
     for (const release of releases) release();
     await until(() => releases.length === 4);
+    // A job that the broker sent before it knew of the change is active until it is given back.
+    const settle = (active) => until(async () => (await queue.getActiveCount()) === active);
+    await settle(1);
     const counts = await queue.getJobCounts("active", "waiting", "failed");
     const closed = second.close();
     releases[3]();
     await closed;
-    return [counts, await queue.getJobCounts()];
+    await settle(0);
+    return [releases.length, counts, await queue.getJobCounts()];
   },
 
   async "drained comes after the last job"({ queue, work }) {
