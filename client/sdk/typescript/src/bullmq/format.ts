@@ -91,6 +91,7 @@ const UNFIT = /\\u(0000|d)|(^|[:,[])-?\d{19}|"(\$json|\$bullmq|returnvalue)\\?":
 const DEPTH_MAX = 27;
 
 function isTooDeep(json: string): boolean {
+  if ((json.match(/[[{]/g)?.length ?? 0) <= DEPTH_MAX) return false; // much faster than the loop
   for (let i = 0, depth = 0, inString = false; i < json.length; i++) {
     const character = json[i];
     if (character === "\\") i++;
