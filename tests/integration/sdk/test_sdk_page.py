@@ -16,7 +16,8 @@ PAGE = (TOP / "docs/typescript.md").read_text(encoding="utf-8")
 FILES = {part["file"]: part["text"] for part in PART.finditer(PAGE) if part["file"]}
 TOOLS = ["tsx", "zod", "pg", "react", "@types", "@opentelemetry"]
 COMPILER = {"strict": True, "noEmit": True, "skipLibCheck": True, "target": "es2022",
-            "lib": ["es2022", "esnext.disposable"], "types": ["node"], "experimentalDecorators": True,
+            "lib": ["es2022", "esnext.disposable"], "types": ["node"],
+            "experimentalDecorators": True,
             "module": "nodenext", "jsx": "react-jsx", "paths": {"@/*": ["./*.ts"]}}
 OURS = {
     "muster.yaml": "".join(text for language, text in FENCED.findall(PAGE) if language == "yaml"),
