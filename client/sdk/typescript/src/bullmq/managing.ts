@@ -48,7 +48,8 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
     // Scheduled jobs come first, since they may become ready. Those with `deduplication` may
     // count as scheduled while they only wait.
     if (withDelayed) await orderAll("cancel", { state: "scheduled" });
-    else if ((await queue.totals()).blocked) await removeEach(await queue.list("waiting"));
+    else if ((await queue.totals()).blocked)
+      await removeEach(await queue.list("waiting", { test: (row) => row.blocked }));
     await orderAll("cancel", { state: "ready" });
   }
 

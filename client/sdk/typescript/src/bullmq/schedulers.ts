@@ -72,7 +72,8 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
       `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
     const timing = toTiming(repeat);
     await queue.pending.get(pathOf(key));
-    const runsNow = startsNow && Number((await find(key))?.every) !== Number(repeat.every);
+    const old = startsNow && repeat.every ? await find(key) : undefined;
+    const runsNow = startsNow && (!old || Number(old.every ?? 0) !== Number(repeat.every));
     const schedule = (await write("PUT", pathOf(key), body(timing))) as Schedule;
     // Replicas that start together get the same key, and so add only one first job.
     const occasion = `${key} ${repeat.every ?? Date.now()} ${schedule.through}`;
