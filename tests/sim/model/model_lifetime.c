@@ -41,7 +41,7 @@ static void check_tied_key(const struct model *m, const struct known_key *key, u
     if (duplicate && (!may_hold || id != j->id))
         model_fail("a submit is swallowed by the key that job %s has given up", j->args);
     if (!duplicate && may_hold && is_surely_kept(m, j))
-        model_fail("job %s holds its key, and a submit with that is no duplicate", j->args);
+        model_fail("job %s holds its key, but a submit with that key made a new job", j->args);
 }
 
 void model_lifetime_on_submit(struct model *m, const struct op *op, uint32_t at, uint8_t outcome,
