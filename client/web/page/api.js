@@ -5,57 +5,56 @@ import { MERGES } from "./shards.js";
 
 /** An error from the API. */
 export class Problem extends Error {
-    /** @param {number} status 0: nobody answered @param {string} code @param {string} detail */
-    constructor(status, code, detail) {
-        super(detail);
-        this.status = status;
-        this.code = code;
-    }
+  /** @param {number} status 0: nobody answered @param {string} code @param {string} detail */
+  constructor(status, code, detail) {
+    super(detail);
+    this.status = status;
+    this.code = code;
+  }
 
-    /** The broker or muster web is unreachable, so older data is still the best there is. */
-    get isUnreachable() {
-        return this.status === 0 || this.status >= 502;
-    }
+  /** The broker or muster web is unreachable, so older data is still the best there is. */
+  get isUnreachable() {
+    return this.status === 0 || this.status >= 502;
+  }
 
-    /** The resource was deleted or is no longer kept, so older data is wrong. */
-    get isGone() {
-        return this.status === 404 || this.status === 410;
-    }
+  /** The resource was deleted or is no longer kept, so older data is wrong. */
+  get isGone() {
+    return this.status === 404 || this.status === 410;
+  }
 }
 
 /** A JSON reviver that keeps the digits of integers that JavaScript would round.
  * @param {string} _ @param {any} value @param {{source?: string}} [context] */
 function reviveBigInteger(_, value, context) {
-    const rounded = typeof value === "number" && Number.isInteger(value) &&
-        !Number.isSafeInteger(value);
-    const raw = /** @type {any} */ (JSON).rawJSON;
-    return rounded && raw && context?.source ? raw(context.source) : value;
+  const rounded =
+    typeof value === "number" && Number.isInteger(value) && !Number.isSafeInteger(value);
+  const raw = /** @type {any} */ (JSON).rawJSON;
+  return rounded && raw && context?.source ? raw(context.source) : value;
 }
 
 /** Parses JSON without rounding big integers. @param {string} text */
-export const parseJson = text => JSON.parse(text, /** @type {any} */ (reviveBigInteger));
+export const parseJson = (text) => JSON.parse(text, /** @type {any} */ (reviveBigInteger));
 
 /** Parses JSON that the user has typed.
  * @param {string} text @param {string} subject begins the error: "The value is" */
 export function parseUserJson(text, subject) {
-    try {
-        return parseJson(text);
-    } catch (error) {
-        throw new Error(`${subject} not valid JSON: ${error instanceof Error ? error.message
-            : error}`);
-    }
+  try {
+    return parseJson(text);
+  } catch (error) {
+    throw new Error(`${subject} not valid JSON: ${error instanceof Error ? error.message : error}`);
+  }
 }
 
 /** muster web puts this in place of a secret (see its setting hide). */
 const HIDDEN = '"[hidden]"';
 
 /** @param {string} text JSON */
-export const countHiddenValues = text => text.split(HIDDEN).length - 1;
+export const countHiddenValues = (text) => text.split(HIDDEN).length - 1;
 
 /** Builds an API path. A / in a name becomes ~, since some proxies decode %2F.
  * @param {...string} names */
 export const apiPath = (...names) =>
-    names.map(name => encodeURIComponent(name).replaceAll("%2F", "~")).join("/");
+  names.map((name) => encodeURIComponent(name).replaceAll("%2F", "~")).join("/");
 
 /** An answer takes a minute at most, so after this time the connection is lost. */
 const READ_MS = 65000;
@@ -70,12 +69,12 @@ export const hooks = { missing: (/** @type {string} */ _) => {} };
 const streams = new Set();
 
 /** A stream whose connection was lost would stay silent. */
-export const restartStreams = () => streams.forEach(restart => restart());
+export const restartStreams = () => streams.forEach((restart) => restart());
 
 /** Aborts reads and restarts streams. Writes go on, or nobody would know whether they were done. */
 export function abortReads() {
-    reads.forEach(read => read.abort());
-    restartStreams();
+  reads.forEach((read) => read.abort());
+  restartStreams();
 }
 
 /**
@@ -86,34 +85,39 @@ export function abortReads() {
  * @param {Record<string, string>} [headers]
  */
 export async function callApi(method, where, params = {}, body, headers = {}) {
-    const url = new URL(`v1/${where}`, base);
-    for (const [name, value] of Object.entries(params))
-        if (value !== undefined && value !== null && value !== "")
-            url.searchParams.set(name, value);
-    if (body !== undefined) headers = { ...headers, "Content-Type": "application/json" };
-    const read = new AbortController(), { signal } = read;
-    const timer = method === "GET" ? setTimeout(() => read.abort(), READ_MS) : 0;
-    if (timer) reads.add(read);
-    let answer, text;
-    try {
-        answer = await fetch(url, { method, headers, body: JSON.stringify(body), signal });
-        text = await answer.text();
-    } catch {
-        throw new Problem(0, "no_server", "muster web does not answer");
-    } finally {
-        clearTimeout(timer);
-        reads.delete(read);
-    }
-    if (method !== "GET") inFlight.clear();  // an answer from before would not show what was done
-    let value = null;
-    try {
-        value = parseJson(text);
-    } catch { /* a proxy's page */ }
-    if (!answer.ok || value === null)
-        throw new Problem(answer.status, value?.code ?? "", value?.detail || value?.title ||
-            `${where}: ${answer.status} ${answer.statusText}`);
-    if (where === "queues") hooks.missing(answer.headers.get("Muster-Missing-Shards") ?? "");
-    return method === "GET" && MERGES.get(where)?.(value) || value;
+  const url = new URL(`v1/${where}`, base);
+  for (const [name, value] of Object.entries(params))
+    if (value !== undefined && value !== null && value !== "") url.searchParams.set(name, value);
+  if (body !== undefined) headers = { ...headers, "Content-Type": "application/json" };
+  const read = new AbortController(),
+    { signal } = read;
+  const timer = method === "GET" ? setTimeout(() => read.abort(), READ_MS) : 0;
+  if (timer) reads.add(read);
+  let answer, text;
+  try {
+    answer = await fetch(url, { method, headers, body: JSON.stringify(body), signal });
+    text = await answer.text();
+  } catch {
+    throw new Problem(0, "no_server", "muster web does not answer");
+  } finally {
+    clearTimeout(timer);
+    reads.delete(read);
+  }
+  if (method !== "GET") inFlight.clear(); // an answer from before would not show what was done
+  let value = null;
+  try {
+    value = parseJson(text);
+  } catch {
+    /* a proxy's page */
+  }
+  if (!answer.ok || value === null)
+    throw new Problem(
+      answer.status,
+      value?.code ?? "",
+      value?.detail || value?.title || `${where}: ${answer.status} ${answer.statusText}`,
+    );
+  if (where === "queues") hooks.missing(answer.headers.get("Muster-Missing-Shards") ?? "");
+  return (method === "GET" && MERGES.get(where)?.(value)) || value;
 }
 
 /** @type {Map<string, Promise<any>>} */
@@ -122,11 +126,11 @@ const inFlight = new Map();
 /** Identical requests in progress share one answer.
  * @param {string} where @param {Record<string, any>} [params] @returns {Promise<any>} */
 export function get(where, params = {}) {
-    const key = `${where} ${JSON.stringify(params)}`;
-    const answer = inFlight.get(key) ??
-        callApi("GET", where, params).finally(() => inFlight.delete(key));
-    inFlight.set(key, answer);
-    return answer;
+  const key = `${where} ${JSON.stringify(params)}`;
+  const answer =
+    inFlight.get(key) ?? callApi("GET", where, params).finally(() => inFlight.delete(key));
+  inFlight.set(key, answer);
+  return answer;
 }
 
 /** @param {string} where @param {Record<string, any>} [params] @param {unknown} [body] */
@@ -139,19 +143,19 @@ export const post = (where, params, body) => callApi("POST", where, params, body
  * @returns {Promise<Jobs>}
  */
 export async function getNewestJobs(filter, most) {
-    /** @type {Jobs} */
-    const all = { jobs: [], next: filter.before ?? null, looked_to: null };
-    do {
-        const limit = Math.min(most - all.jobs.length, 1000);
-        const page = await get("jobs", { ...filter, before: all.next, limit });
-        all.jobs.push(...page.jobs);
-        all.next = page.next;
-        all.looked_to = page.looked_to;
-    } while (all.next && all.jobs.length < most);
-    return all;
+  /** @type {Jobs} */
+  const all = { jobs: [], next: filter.before ?? null, looked_to: null };
+  do {
+    const limit = Math.min(most - all.jobs.length, 1000);
+    const page = await get("jobs", { ...filter, before: all.next, limit });
+    all.jobs.push(...page.jobs);
+    all.next = page.next;
+    all.looked_to = page.looked_to;
+  } while (all.next && all.jobs.length < most);
+  return all;
 }
 
-const PATIENCE = 2000;  // ms
+const PATIENCE = 2000; // ms
 
 /** Returns the oldest ready jobs of a queue. A page may be empty if other queues' jobs came first,
  * so further pages are read for a moment.
@@ -159,12 +163,12 @@ const PATIENCE = 2000;  // ms
  * @param {number} limit
  * @returns {Promise<Job[]>} */
 export async function getOldestReadyJobs(queue, limit) {
-    const end = Date.now() + PATIENCE;
-    for (let after = "0".repeat(13); ;) {
-        const { jobs, next } = await get("jobs", { queue, state: "ready", after, limit });
-        if (jobs.length || !next || Date.now() > end) return jobs;
-        after = next;
-    }
+  const end = Date.now() + PATIENCE;
+  for (let after = "0".repeat(13); ; ) {
+    const { jobs, next } = await get("jobs", { queue, state: "ready", after, limit });
+    if (jobs.length || !next || Date.now() > end) return jobs;
+    after = next;
+  }
 }
 
 // ---- events ----
@@ -176,13 +180,17 @@ const AGAIN_MS = 5000;
 
 /** @returns {Promise<(() => void) | null>} releases the slot */
 async function acquireStreamSlot() {
-    if (!navigator.locks) return () => {};  // plain HTTP from another machine
-    for (let i = 0; i < STREAMS; i++) {
-        const free = await new Promise(give => void navigator.locks.request(`muster-stream-${i}`,
-            { ifAvailable: true }, lock => lock ? new Promise(end => give(end)) : give(null)));
-        if (free) return free;
-    }
-    return null;
+  if (!navigator.locks) return () => {}; // plain HTTP from another machine
+  for (let i = 0; i < STREAMS; i++) {
+    const free = await new Promise(
+      (give) =>
+        void navigator.locks.request(`muster-stream-${i}`, { ifAvailable: true }, (lock) =>
+          lock ? new Promise((end) => give(end)) : give(null),
+        ),
+    );
+    if (free) return free;
+  }
+  return null;
 }
 
 /**
@@ -193,53 +201,60 @@ async function acquireStreamSlot() {
  *     "open" is for a stream that begins anew, not for one that goes on after a lost connection
  */
 export function listenToStream(where, on) {
-    const state = { wanted: true, trying: false, timer: 0, heard: 0, free: () => {} };
-    /** @type {EventSource | null} */
-    let source = null;
-    const stop = () => {
-        clearTimeout(state.timer);
-        source?.close();
-        source = null;
-        state.free();
-        state.free = () => {};
-    };
-    const start = async () => {
-        clearTimeout(state.timer);
-        if (source || state.trying || !state.wanted || document.hidden) return;
-        state.trying = true;
-        const free = await acquireStreamSlot();
-        state.trying = false;
-        if (free && (!state.wanted || document.hidden)) return free();
-        if (!free) return void (state.timer = setTimeout(start, AGAIN_MS));
-        state.free = free;
-        const made = source = new EventSource(new URL(`v1/${where}`, base));
-        state.heard = Date.now();
-        for (const [name, callback] of Object.entries(on))
-            made.addEventListener(name, event => {
-                if (made !== source) return;
-                state.heard = Date.now();
-                callback(event.data ? JSON.parse(event.data) : null);
-            }, { once: name === "open" });
-        made.onerror = () => {
-            if (made !== source || made.readyState !== EventSource.CLOSED) return;
-            stop();
-            state.timer = setTimeout(start, AGAIN_MS);
-        };
-    };
-    const onVisibility = () => document.hidden ? stop() : void start();
-    const restart = () => { stop(); void start(); };
-    streams.add(restart);
-    document.addEventListener("visibilitychange", onVisibility);
-    void start();
-    return {
-        open: () => source !== null,
-        /** For how long, in ms. */
-        silent: () => source ? Date.now() - state.heard : 0,
-        close: () => {
-            state.wanted = false;
-            streams.delete(restart);
-            document.removeEventListener("visibilitychange", onVisibility);
-            stop();
+  const state = { wanted: true, trying: false, timer: 0, heard: 0, free: () => {} };
+  /** @type {EventSource | null} */
+  let source = null;
+  const stop = () => {
+    clearTimeout(state.timer);
+    source?.close();
+    source = null;
+    state.free();
+    state.free = () => {};
+  };
+  const start = async () => {
+    clearTimeout(state.timer);
+    if (source || state.trying || !state.wanted || document.hidden) return;
+    state.trying = true;
+    const free = await acquireStreamSlot();
+    state.trying = false;
+    if (free && (!state.wanted || document.hidden)) return free();
+    if (!free) return void (state.timer = setTimeout(start, AGAIN_MS));
+    state.free = free;
+    const made = (source = new EventSource(new URL(`v1/${where}`, base)));
+    state.heard = Date.now();
+    for (const [name, callback] of Object.entries(on))
+      made.addEventListener(
+        name,
+        (event) => {
+          if (made !== source) return;
+          state.heard = Date.now();
+          callback(event.data ? JSON.parse(event.data) : null);
         },
+        { once: name === "open" },
+      );
+    made.onerror = () => {
+      if (made !== source || made.readyState !== EventSource.CLOSED) return;
+      stop();
+      state.timer = setTimeout(start, AGAIN_MS);
     };
+  };
+  const onVisibility = () => (document.hidden ? stop() : void start());
+  const restart = () => {
+    stop();
+    void start();
+  };
+  streams.add(restart);
+  document.addEventListener("visibilitychange", onVisibility);
+  void start();
+  return {
+    open: () => source !== null,
+    /** For how long, in ms. */
+    silent: () => (source ? Date.now() - state.heard : 0),
+    close: () => {
+      state.wanted = false;
+      streams.delete(restart);
+      document.removeEventListener("visibilitychange", onVisibility);
+      stop();
+    },
+  };
 }

@@ -7,59 +7,79 @@ import { hasUnscopedToken, sessionLoaded, useCachedRead, useGet } from "./store.
 import { formatTime } from "./text.js";
 
 const DONE = /** @type {Record<string, string>} */ ({
-    cancel: "cancelled", retry: "retried", delete: "deleted", pause: "paused", resume: "resumed",
-    drain: "drained", trigger: "started", backfill: "backfilled", PUT: "set", DELETE: "removed",
-    signals: "signalled", "run-now": "run early", "delete-finished": "deleted finished" });
+  cancel: "cancelled",
+  retry: "retried",
+  delete: "deleted",
+  pause: "paused",
+  resume: "resumed",
+  drain: "drained",
+  trigger: "started",
+  backfill: "backfilled",
+  PUT: "set",
+  DELETE: "removed",
+  signals: "signalled",
+  "run-now": "run early",
+  "delete-finished": "deleted finished",
+});
 
 /** @param {Order} order */
-const describeAction = ({ what, status }) => status >= 400 ? `${what.toLowerCase()} failed`
-    : DONE[what] ?? what.toLowerCase();
+const describeAction = ({ what, status }) =>
+  status >= 400 ? `${what.toLowerCase()} failed` : (DONE[what] ?? what.toLowerCase());
 
 /** Names who gave an order. On a server without tokens, only the users of an application have
  * names. @param {Order} order */
 function describeActor({ who, user }) {
-    if (who === "this-machine") return user ? escapeControls(user) : "someone on this machine";
-    return user ? `${escapeControls(user)} (${who})` : who;
+  if (who === "this-machine") return user ? escapeControls(user) : "someone on this machine";
+  return user ? `${escapeControls(user)} (${who})` : who;
 }
 
 /** Returns the latest orders for one job as texts, such as "retried 14:03:11 by ana". Tokens that
  * are limited to some queues or schedules get none. @param {string} name @returns {string[]} */
 export function useJobOrderTexts(name) {
-    const { data } = useCachedRead(`orders ${name}`, async () => {
-        await sessionLoaded;
-        return hasUnscopedToken() ? get("orders", { name, limit: 5 }) : [];
-    }, 5000);
-    return (data ?? []).map((/** @type {Order} */ order) =>
-        `${describeAction(order)} ${formatTime(order.time)} by ${describeActor(order)}`);
+  const { data } = useCachedRead(
+    `orders ${name}`,
+    async () => {
+      await sessionLoaded;
+      return hasUnscopedToken() ? get("orders", { name, limit: 5 }) : [];
+    },
+    5000,
+  );
+  return (data ?? []).map(
+    (/** @type {Order} */ order) =>
+      `${describeAction(order)} ${formatTime(order.time)} by ${describeActor(order)}`,
+  );
 }
 
 /** Shows what an order was for, as a link if that has a page. @param {Order} order */
 function OrderTarget({ about, name, params }) {
-    const to = /** @type {Record<string, () => string>} */ ({
-        jobs: () => viewUrl("job", { id: name }),
-        queues: () => viewUrl("queue", { name }),
-        workers: () => viewUrl("workers", { q: name }),
-        schedules: () => viewUrl("schedules", { q: name }),
-    })[about];
-    return html`${about.replace(/s$/, name ? "" : "s")}${" "}
+  const to = /** @type {Record<string, () => string>} */ ({
+    jobs: () => viewUrl("job", { id: name }),
+    queues: () => viewUrl("queue", { name }),
+    workers: () => viewUrl("workers", { q: name }),
+    schedules: () => viewUrl("schedules", { q: name }),
+  })[about];
+  return html`${about.replace(/s$/, name ? "" : "s")}${" "}
         ${name && (to ? html`<a href=${to()}>${name}</a>` : name)}${" "}
         <small>${escapeControls(params ?? "")}</small>`;
 }
 
 export function AuditLogPage() {
-    const { data: all, error } = useGet("orders", { limit: 500 }, 2000);
-    if (!all) return html`<${LoadingOrError} title="Audit log" error=${error} />`;
-    // A preview changes nothing.
-    const data = /** @type {Order[]} */ (all).filter(one => !one.params?.includes("dry_run=true"));
-    if (!data.length) return html`
+  const { data: all, error } = useGet("orders", { limit: 500 }, 2000);
+  if (!all) return html`<${LoadingOrError} title="Audit log" error=${error} />`;
+  // A preview changes nothing.
+  const data = /** @type {Order[]} */ (all).filter((one) => !one.params?.includes("dry_run=true"));
+  if (!data.length)
+    return html`
         <${PageHeading} title="No actions yet" tab="Audit log" />
         <p>Retries, cancellations, pauses and other actions are listed here, with who took
             them.</p>`;
-    return html`<${PageHeading} title="Audit log"><small>since muster web started; older actions are
+  return html`<${PageHeading} title="Audit log"><small>since muster web started; older actions are
             in its log</small><//>
         <table class="stack"><thead><tr><th>Time</th><th>Who</th><th>Action</th><th>Target</th></tr>
-            </thead><tbody>${data.map(order => html`<tr>
+            </thead><tbody>${data.map(
+              (order) => html`<tr>
                 <td>${formatTime(order.time)}</td><td><b>${describeActor(order)}</b></td>
                 <td>${describeAction(order)}</td>
-                <td class="fill"><${OrderTarget} ...${order} /></td></tr>`)}</tbody></table>`;
+                <td class="fill"><${OrderTarget} ...${order} /></td></tr>`,
+            )}</tbody></table>`;
 }

@@ -15,91 +15,100 @@ const SIDEKIQ_OWN = /^(jid|created_at|enqueued_at|retry_count|failed_at|retried_
 const CELERY_OWN = /^((root_|parent_)?id|group(_index)?|eta|expires|retries)$/;
 
 /** @param {any} value */
-const isObject = value => value?.constructor === Object;
+const isObject = (value) => value?.constructor === Object;
 
 /** @param {any} value */
-const isEmpty = value => Object.keys(value ?? {}).length === 0;
+const isEmpty = (value) => Object.keys(value ?? {}).length === 0;
 
 /** @param {object} fields @param {RegExp} keys */
 const without = (fields, keys) =>
-    Object.fromEntries(Object.entries(fields).filter(([key]) => !keys.test(key)));
+  Object.fromEntries(Object.entries(fields).filter(([key]) => !keys.test(key)));
 
 /** @param {any} stored @returns {Envelope} */
 const openSidekiq = ({ args, sidekiq }) => ({
-    library: "Sidekiq", args, fields: sidekiq,
-    copyWith(edited) {
-        if (!Array.isArray(edited))
-            throw new Error("The args of a Sidekiq job must be an array, or [] for none");
-        return { args: edited, sidekiq: without(sidekiq, SIDEKIQ_OWN) };
-    }
+  library: "Sidekiq",
+  args,
+  fields: sidekiq,
+  copyWith(edited) {
+    if (!Array.isArray(edited))
+      throw new Error("The args of a Sidekiq job must be an array, or [] for none");
+    return { args: edited, sidekiq: without(sidekiq, SIDEKIQ_OWN) };
+  },
 });
 
 /** Celery's own text for the arguments is shown if the body is not JSON, or if the application has
  * chosen that text to hide secrets. A copy drops the chain or chord, unless the body is opaque.
  * @param {any} stored @returns {Envelope} */
 function openCelery({ celery, canvas, retry_of: _, ...body }) {
-    const { headers = {}, properties = {} } = celery;
-    const asText = "body" in body || "argsrepr" in properties || "kwargsrepr" in properties;
-    const parts = asText ? { args: headers.argsrepr, kwargs: headers.kwargsrepr } : body;
-    const args = Object.fromEntries(Object.entries(parts).filter(([, part]) => !isEmpty(part)));
-    const kept = without(headers, CELERY_OWN);
-    const copied = { ...celery, headers: asText ? kept : without(kept, /argsrepr$/) };
-    return {
-        library: "Celery", args, fields: { ...celery, canvas },
-        copyWith(edited) {
-            if (asText && JSON.stringify(edited) !== JSON.stringify(args))
-                throw new Error("These args are only Celery's description, and cannot be edited");
-            const { args: list = [], kwargs = {}, ...others } = edited ?? {};
-            if (!asText && !(Array.isArray(list) && isObject(kwargs) && isEmpty(others)))
-                throw new Error('The args of a Celery task are like {"args": [], "kwargs": {}}');
-            return { ...(asText ? body : edited), celery: copied };
-        }
-    };
+  const { headers = {}, properties = {} } = celery;
+  const asText = "body" in body || "argsrepr" in properties || "kwargsrepr" in properties;
+  const parts = asText ? { args: headers.argsrepr, kwargs: headers.kwargsrepr } : body;
+  const args = Object.fromEntries(Object.entries(parts).filter(([, part]) => !isEmpty(part)));
+  const kept = without(headers, CELERY_OWN);
+  const copied = { ...celery, headers: asText ? kept : without(kept, /argsrepr$/) };
+  return {
+    library: "Celery",
+    args,
+    fields: { ...celery, canvas },
+    copyWith(edited) {
+      if (asText && JSON.stringify(edited) !== JSON.stringify(args))
+        throw new Error("These args are only Celery's description, and cannot be edited");
+      const { args: list = [], kwargs = {}, ...others } = edited ?? {};
+      if (!asText && !(Array.isArray(list) && isObject(kwargs) && isEmpty(others)))
+        throw new Error('The args of a Celery task are like {"args": [], "kwargs": {}}');
+      return { ...(asText ? body : edited), celery: copied };
+    },
+  };
 }
 
 /** Returns the parsed meta of a job or schedule of BullMQ, or else null.
  * @param {{meta?: string | null}} job @returns {{bullmq: string, opts?: any} | null} */
 export function bullMqMeta({ meta }) {
-    try {
-        return meta?.startsWith('{"bullmq":"') ? parseJson(meta) : null;
-    } catch {
-        return null;  // anybody can write a meta
-    }
+  try {
+    return meta?.startsWith('{"bullmq":"') ? parseJson(meta) : null;
+  } catch {
+    return null; // anybody can write a meta
+  }
 }
 
 /** Returns the parts of a job's envelope, or null if it has none.
  * @param {Job} job @returns {Envelope | null} */
 export function openEnvelope(job) {
-    const stored = /** @type {any} */ (job.args), bullMq = bullMqMeta(job);
-    if (bullMq)
-        return { library: "BullMQ", args: stored, fields: bullMq.opts ?? {}, copyWith: all => all };
-    if (isObject(stored?.celery?.headers)) return openCelery(stored);
-    const isSidekiq = Array.isArray(stored?.args) && isObject(stored.sidekiq) &&
-        Object.keys(stored).length === 2;
-    return isSidekiq ? openSidekiq(stored) : null;
+  const stored = /** @type {any} */ (job.args),
+    bullMq = bullMqMeta(job);
+  if (bullMq)
+    return { library: "BullMQ", args: stored, fields: bullMq.opts ?? {}, copyWith: (all) => all };
+  if (isObject(stored?.celery?.headers)) return openCelery(stored);
+  const isSidekiq =
+    Array.isArray(stored?.args) && isObject(stored.sidekiq) && Object.keys(stored).length === 2;
+  return isSidekiq ? openSidekiq(stored) : null;
 }
 
 /** Its failure handler runs only after a cancel. @param {Job} job */
-export const isCeleryTask = job => job.on_failure === "celery.cancelled";
+export const isCeleryTask = (job) => job.on_failure === "celery.cancelled";
 
 /** The kind of a job of BullMQ is only the name of its queue. Its own name may be any text, so it
  * is cut to what fits a column.
  * @param {{kind: string, meta?: string | null}} job */
-export const shownName = job =>
-    toOneLine(bullMqMeta(job)?.bullmq.trim().replace(/^(.{40}).+/su, "$1…")) || job.kind;
+export const shownName = (job) =>
+  toOneLine(
+    bullMqMeta(job)
+      ?.bullmq.trim()
+      .replace(/^(.{40}).+/su, "$1…"),
+  ) || job.kind;
 
 /** The result of a job of BullMQ may have the job's saved state beside the return value.
  * @param {Job} job @returns {unknown} */
 export function shownResult(job) {
-    const stored = /** @type {any} */ (job.result);
-    return bullMqMeta(job) && stored?.$bullmq ? stored.returnvalue ?? null : stored;
+  const stored = /** @type {any} */ (job.result);
+  return bullMqMeta(job) && stored?.$bullmq ? (stored.returnvalue ?? null) : stored;
 }
 
 /** @param {Job} job @returns {unknown} */
-export const shownArgs = job => openEnvelope(job)?.args ?? job.args;
+export const shownArgs = (job) => openEnvelope(job)?.args ?? job.args;
 
 /** A Celery task's checkpoint is the envelope of its retry. @param {Job} job */
-export const shownCheckpoint = job => shownArgs({ ...job, args: job.checkpoint });
+export const shownCheckpoint = (job) => shownArgs({ ...job, args: job.checkpoint });
 
 /** Returns what to submit so that a copy of `job` gets `args`, or throws an error for the user.
  * @param {Job} job @param {unknown} args */
@@ -107,7 +116,8 @@ export const argsForCopy = (job, args) => openEnvelope(job)?.copyWith(args) ?? a
 
 /** A copy of a job of BullMQ gets an ID and a time of its own. @param {Job} job */
 export function metaForCopy(job) {
-    const meta = bullMqMeta(job), at = Math.round(brokerNow());
-    if (!meta) return job.meta;
-    return JSON.stringify({ ...meta, opts: without(meta.opts ?? {}, /^jobId$/), at });
+  const meta = bullMqMeta(job),
+    at = Math.round(brokerNow());
+  if (!meta) return job.meta;
+  return JSON.stringify({ ...meta, opts: without(meta.opts ?? {}, /^jobId$/), at });
 }

@@ -7,149 +7,202 @@ import { kinds, store, useGet } from "./store.js";
 import { brokerNow, formatHhMm } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
-export const STATES = ["parked", "failing", "running", "ready", "blocked", "scheduled",
-    "completed", "cancelled", "expired"];
+export const STATES = [
+  "parked",
+  "failing",
+  "running",
+  "ready",
+  "blocked",
+  "scheduled",
+  "completed",
+  "cancelled",
+  "expired",
+];
 const HINTS = 8;
 const ID = /^[0-9a-hjkmnp-tv-z]{13}$/i;
-const KEYS = /** @type {const} */ (
-    ["state", "queue", "kind", "group", "batch", "since", "until", "ended"]);
+const KEYS = /** @type {const} */ ([
+  "state",
+  "queue",
+  "kind",
+  "group",
+  "batch",
+  "since",
+  "until",
+  "ended",
+]);
 /** A group's name is any text, so it may be written as a string of JSON. */
 const WORDS = /group:"(?:[^"\\]|\\.)*"|\S+/g;
 /** In quotes, these are words like any other. */
 const QUOTED = /^"((?:group|batch):\S+)"$/;
 
-const WHAT = { state: "state", kind: "kind", queue: "queue", since: "submitted since",
-    ended: "ended since", worker: "worker" };
+const WHAT = {
+  state: "state",
+  kind: "kind",
+  queue: "queue",
+  since: "submitted since",
+  ended: "ended since",
+  worker: "worker",
+};
 
 /** @typedef {Partial<Record<KEYS[number], string>> & {words: string[]}} Filter */
 
 /** @param {string} value */
 function unquote(value) {
-    try {
-        return value.startsWith('"') ? String(JSON.parse(value)) : value;
-    } catch {
-        return value;
-    }
+  try {
+    return value.startsWith('"') ? String(JSON.parse(value)) : value;
+  } catch {
+    return value;
+  }
 }
 
 /** @param {string} [value] */
 const quoteIfNeeded = (value = "") =>
-    /[\s"]/.test(value) || escapeControls(value) !== value
-        ? escapeControls(JSON.stringify(value)) : value;
+  /[\s"]/.test(value) || escapeControls(value) !== value
+    ? escapeControls(JSON.stringify(value))
+    : value;
 
 /** @param {string} text @returns {Filter} */
 export function parseFilter(text) {
-    /** @type {Filter} */
-    const filter = { words: [] };
-    for (const word of text.match(WORDS) ?? []) {
-        const key = KEYS.find(one => word.startsWith(`${one}:`) && word.length > one.length + 1);
-        if (key) filter[key] = unquote(word.slice(key.length + 1));
-        else if (STATES.includes(word)) filter.state = word;
-        else if (word === "failed") filter.state = "failed";
-        else filter.words.push(word.replace(QUOTED, "$1").toLowerCase());
-    }
-    return filter;
+  /** @type {Filter} */
+  const filter = { words: [] };
+  for (const word of text.match(WORDS) ?? []) {
+    const key = KEYS.find((one) => word.startsWith(`${one}:`) && word.length > one.length + 1);
+    if (key) filter[key] = unquote(word.slice(key.length + 1));
+    else if (STATES.includes(word)) filter.state = word;
+    else if (word === "failed") filter.state = "failed";
+    else filter.words.push(word.replace(QUOTED, "$1").toLowerCase());
+  }
+  return filter;
 }
 
 /** @param {Filter} filter */
-export const formatFilter = filter =>
-    [...KEYS.filter(key => filter[key]).map(key => `${key}:${quoteIfNeeded(filter[key])}`),
-        ...filter.words.map(word => QUOTED.test(`"${word}"`) ? `"${word}"` : word)].join(" ");
+export const formatFilter = (filter) =>
+  [
+    ...KEYS.filter((key) => filter[key]).map((key) => `${key}:${quoteIfNeeded(filter[key])}`),
+    ...filter.words.map((word) => (QUOTED.test(`"${word}"`) ? `"${word}"` : word)),
+  ].join(" ");
 
 /** Turns group and batch into words, which are also found in args and errors.
  * @param {Filter} filter */
-export const formatWidenedFilter = ({ group, batch, ...filter }) => formatFilter({
-    ...filter, words: [...filter.words,
-        ...group ? [`group:${group}`] : [], ...batch ? [`batch:${batch}`] : []] });
+export const formatWidenedFilter = ({ group, batch, ...filter }) =>
+  formatFilter({
+    ...filter,
+    words: [
+      ...filter.words,
+      ...(group ? [`group:${group}`] : []),
+      ...(batch ? [`batch:${batch}`] : []),
+    ],
+  });
 
 /** Corrects misspelled keys: "stat:parked" becomes "state:parked". @param {string} text */
-export const correctFilterKeys = text => text.replace(/(?<!\S)(\w\w)\w*(?=:\S)/g, (word, begin) =>
-    KEYS.find(key => key.startsWith(begin)) ?? word);
+export const correctFilterKeys = (text) =>
+  text.replace(
+    /(?<!\S)(\w\w)\w*(?=:\S)/g,
+    (word, begin) => KEYS.find((key) => key.startsWith(begin)) ?? word,
+  );
 
 /** Returns completions of the last word; without one, a few of each sort.
  * @param {string} text @param {Queue[]} queues @param {Worker[]} workers */
 function suggestCompletions(text, queues, workers) {
-    const last = /\S*$/.exec(text)?.[0] ?? "", lower = last.toLowerCase();
-    const before = text.slice(0, text.length - last.length), given = parseFilter(before);
-    const known = new Set([...kinds, ...workers.flatMap(one => one.kinds)]);
-    known.delete("*");
-    const hour = `${formatHhMm(brokerNow() - 3600000).slice(0, 2)}:00`;
-    const all = /** @type {const} */ ([
-        ["state", [...STATES, "failed"]],
-        ["kind", [...known].sort()],
-        ["queue", queues.map(one => one.queue)],
-        ["since", [hour, "today", "yesterday"]],
-        ["ended", last ? [hour, "today", "yesterday"] : []],
-        ["worker", last ? [...new Set(workers.map(one => one.name))] : []],
-    ]);
-    return all.filter(([key]) => !(key in given)).flatMap(([key, values]) => values
-        .map(value => `${key}:${value}`)
-        .filter(word => word !== last && word.toLowerCase().includes(lower))
+  const last = /\S*$/.exec(text)?.[0] ?? "",
+    lower = last.toLowerCase();
+  const before = text.slice(0, text.length - last.length),
+    given = parseFilter(before);
+  const known = new Set([...kinds, ...workers.flatMap((one) => one.kinds)]);
+  known.delete("*");
+  const hour = `${formatHhMm(brokerNow() - 3600000).slice(0, 2)}:00`;
+  const all = /** @type {const} */ ([
+    ["state", [...STATES, "failed"]],
+    ["kind", [...known].sort()],
+    ["queue", queues.map((one) => one.queue)],
+    ["since", [hour, "today", "yesterday"]],
+    ["ended", last ? [hour, "today", "yesterday"] : []],
+    ["worker", last ? [...new Set(workers.map((one) => one.name))] : []],
+  ]);
+  return all
+    .filter(([key]) => !(key in given))
+    .flatMap(([key, values]) =>
+      values
+        .map((value) => `${key}:${value}`)
+        .filter((word) => word !== last && word.toLowerCase().includes(lower))
         .slice(0, last ? HINTS : 2)
-        .map(word => ({ text: before + word, word, what: WHAT[key] }))).slice(0, HINTS);
+        .map((word) => ({ text: before + word, word, what: WHAT[key] })),
+    )
+    .slice(0, HINTS);
 }
 
 /** @param {{text: string, at: number, take: (text: string) => void}} $ */
 function Suggestions({ text, at, take }) {
-    const { data: queues } = useGet("queues", {}, 10000);
-    const { data: workers } = useGet("workers", {}, 10000);
-    const hints = suggestCompletions(text, queues ?? [], workers ?? []);
-    const press = (/** @type {string} */ word) => (/** @type {Event} */ event) => {
-        event.preventDefault();  // the field keeps the focus
-        take(word);
-    };
-    useEffect(() => void (Suggestions.shown = hints));
-    return hints.length > 0 && html`<ul role="listbox" id="hints" aria-label="Suggestions">
-        ${hints.map((hint, i) => html`<li role="option" id="hint-${i}" aria-selected=${i === at}
+  const { data: queues } = useGet("queues", {}, 10000);
+  const { data: workers } = useGet("workers", {}, 10000);
+  const hints = suggestCompletions(text, queues ?? [], workers ?? []);
+  const press = (/** @type {string} */ word) => (/** @type {Event} */ event) => {
+    event.preventDefault(); // the field keeps the focus
+    take(word);
+  };
+  useEffect(() => void (Suggestions.shown = hints));
+  return (
+    hints.length > 0 &&
+    html`<ul role="listbox" id="hints" aria-label="Suggestions">
+        ${hints.map(
+          (hint, i) => html`<li role="option" id="hint-${i}" aria-selected=${i === at}
             onMouseDown=${press(hint.text)}>
-            <code>${hint.word}</code><small>${hint.what}</small></li>`)}</ul>`;
+            <code>${hint.word}</code><small>${hint.what}</small></li>`,
+        )}</ul>`
+  );
 }
 /** @type {{text: string}[]} */
 Suggestions.shown = [];
 
 /** Opens the job for an ID, and the list for any other text. @param {string} text */
 function openJobOrSearch(text) {
-    const q = text.trim();
-    navigate(ID.test(q) ? viewUrl("job", { id: q.toLowerCase() }) : viewUrl("jobs", { q }));
+  const q = text.trim();
+  navigate(ID.test(q) ? viewUrl("job", { id: q.toLowerCase() }) : viewUrl("jobs", { q }));
 }
 
 export function SearchField() {
-    const { view, params } = currentRoute();
-    const given = view === "jobs" ? params.get("q") ?? "" : "";
-    const [text, setText] = useState(given);
-    const [active, setActive] = useState(false);
-    const [at, setAt] = useState(-1);
-    // Only when the address has changed: what is typed before the first effect stays.
-    const shown = useRef(`${view} ${given}`);
-    useEffect(() => {
-        if (shown.current === `${view} ${given}`) return;
-        shown.current = `${view} ${given}`;
-        setText(given);
-    }, [given, view]);
-    const take = (/** @type {string} */ word) => {
-        setText(`${word} `);
-        setAt(-1);
-        openJobOrSearch(word);
-    };
-    const onInput = (/** @type {any} */ event) => { setText(event.target.value); setAt(-1); };
-    const leave = () => { setActive(false); setAt(-1); };
-    const press = (/** @type {KeyboardEvent} */ event) => {
-        const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-        if (step) {
-            event.preventDefault();
-            setAt(Math.min(Math.max(at + step, -1), Suggestions.shown.length - 1));
-        } else if (event.key === "Escape") {
-            /** @type {HTMLElement} */ (event.target).blur();
-        }
-    };
-    const submit = (/** @type {Event} */ event) => {
-        event.preventDefault();
-        const hint = Suggestions.shown[at];
-        if (active && hint) return take(hint.text);
-        openJobOrSearch(text);
-        /** @type {HTMLElement | null} */ (document.activeElement)?.blur();
-    };
-    return html`<form class="find" role="search" onSubmit=${submit}>
+  const { view, params } = currentRoute();
+  const given = view === "jobs" ? (params.get("q") ?? "") : "";
+  const [text, setText] = useState(given);
+  const [active, setActive] = useState(false);
+  const [at, setAt] = useState(-1);
+  // Only when the address has changed: what is typed before the first effect stays.
+  const shown = useRef(`${view} ${given}`);
+  useEffect(() => {
+    if (shown.current === `${view} ${given}`) return;
+    shown.current = `${view} ${given}`;
+    setText(given);
+  }, [given, view]);
+  const take = (/** @type {string} */ word) => {
+    setText(`${word} `);
+    setAt(-1);
+    openJobOrSearch(word);
+  };
+  const onInput = (/** @type {any} */ event) => {
+    setText(event.target.value);
+    setAt(-1);
+  };
+  const leave = () => {
+    setActive(false);
+    setAt(-1);
+  };
+  const press = (/** @type {KeyboardEvent} */ event) => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (step) {
+      event.preventDefault();
+      setAt(Math.min(Math.max(at + step, -1), Suggestions.shown.length - 1));
+    } else if (event.key === "Escape") {
+      /** @type {HTMLElement} */ (event.target).blur();
+    }
+  };
+  const submit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    const hint = Suggestions.shown[at];
+    if (active && hint) return take(hint.text);
+    openJobOrSearch(text);
+    /** @type {HTMLElement | null} */ (document.activeElement)?.blur();
+  };
+  return html`<form class="find" role="search" onSubmit=${submit}>
         <input type="search" name="q" value=${text} aria-label="Find jobs" autocomplete="off"
             placeholder="/  Find a job: ID, kind, queue, state, words, userId:17"
             role="combobox" aria-controls="hints" aria-expanded=${active}

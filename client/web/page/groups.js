@@ -4,7 +4,9 @@ import { get } from "./api.js";
 import { store } from "./store.js";
 
 /** How many of the newest failed jobs are grouped: at first, for a closer look, and on request. */
-export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
+export const FIRST = 2000,
+  LOOKED = 10000,
+  FURTHER = 100000;
 
 /** @typedef {{name: string, count: number}[]} Counted the largest first */
 
@@ -40,24 +42,38 @@ export const FIRST = 2000, LOOKED = 10000, FURTHER = 100000;
 
 /** @param {any} group @param {any} all the answer @param {boolean} failing @returns {Group} */
 function toErrorGroup(group, all, failing) {
-    for (const names of [group.kinds, group.queues, group.workers, group.variants])
-        names.sort((/** @type {any} */ a, /** @type {any} */ b) => b.count - a.count);
-    return { ...group, first: Date.parse(group.first_at), last: Date.parse(group.last_at),
-        kind: group.kinds[0]?.name ?? "", failing, key: `${failing} ${group.group}`,
-        from: Date.parse(all.times_from), step: all.times_step_s * 1000 };
+  for (const names of [group.kinds, group.queues, group.workers, group.variants])
+    names.sort((/** @type {any} */ a, /** @type {any} */ b) => b.count - a.count);
+  return {
+    ...group,
+    first: Date.parse(group.first_at),
+    last: Date.parse(group.last_at),
+    kind: group.kinds[0]?.name ?? "",
+    failing,
+    key: `${failing} ${group.group}`,
+    from: Date.parse(all.times_from),
+    step: all.times_step_s * 1000,
+  };
 }
 
 /** Parked jobs come first. Failing ones are asked for only if a queue has some: older brokers
  * neither count nor list them.
  * @param {Record<string, any>} filter @returns {Promise<Errors>} */
 async function fetchErrors(filter) {
-    const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
-    const answers = await Promise.all([get("errors", filter),
-        ...some ? [get("errors", { ...filter, failing: true })] : []]);
-    const sum = (/** @type {string} */ key) => answers.reduce((all, one) => all + one[key], 0);
-    return { ...answers.find(one => one.next) ?? answers[0], others: sum("others"),
-        looked: Math.max(...answers.map(one => one.looked)), jobs: answers.flatMap((all, i) =>
-            all.groups.map((/** @type {any} */ group) => toErrorGroup(group, all, i > 0))) };
+  const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
+  const answers = await Promise.all([
+    get("errors", filter),
+    ...(some ? [get("errors", { ...filter, failing: true })] : []),
+  ]);
+  const sum = (/** @type {string} */ key) => answers.reduce((all, one) => all + one[key], 0);
+  return {
+    ...(answers.find((one) => one.next) ?? answers[0]),
+    others: sum("others"),
+    looked: Math.max(...answers.map((one) => one.looked)),
+    jobs: answers.flatMap((all, i) =>
+      all.groups.map((/** @type {any} */ group) => toErrorGroup(group, all, i > 0)),
+    ),
+  };
 }
 
 /** The last answer for each filter, with its counts and its expiry.
@@ -67,15 +83,21 @@ const cache = new Map();
 /** Returns the error groups. They are read again only when the counts of failed jobs change, and
  * less often if that is slow. @param {Record<string, any>} [filter] as /v1/errors takes it */
 export function getCachedErrors(filter = { look: FIRST }) {
-    const key = JSON.stringify(filter), old = cache.get(key), begin = Date.now();
-    const { stats } = store;
-    const figures = stats ? `${stats.parked} ${stats.failing} ${stats.failed}` : "";
-    if (old && (begin < old.until || (figures && old.figures === figures))) return old.answer;
-    const one = { figures, until: Infinity, answer: fetchErrors(filter) };
-    cache.set(key, one);
-    one.answer.then(() => { one.until = Date.now() + Math.min(50 * (Date.now() - begin), 30000); },
-        () => cache.delete(key));
-    return one.answer;
+  const key = JSON.stringify(filter),
+    old = cache.get(key),
+    begin = Date.now();
+  const { stats } = store;
+  const figures = stats ? `${stats.parked} ${stats.failing} ${stats.failed}` : "";
+  if (old && (begin < old.until || (figures && old.figures === figures))) return old.answer;
+  const one = { figures, until: Infinity, answer: fetchErrors(filter) };
+  cache.set(key, one);
+  one.answer.then(
+    () => {
+      one.until = Date.now() + Math.min(50 * (Date.now() - begin), 30000);
+    },
+    () => cache.delete(key),
+  );
+  return one.answer;
 }
 
 /** Call this after an order. */

@@ -10,16 +10,16 @@ import { render } from "./vendor/preact.js";
 
 /** The views, loaded when somebody opens them. The server has the same list in files.def. */
 const VIEWS = /** @type {Record<string, () => Promise<() => any>>} */ ({
-    jobs: async () => (await import("./jobs.js")).JobsPage,
-    job: async () => (await import("./job.js")).JobPage,
-    batches: async () => (await import("./batches.js")).BatchesPage,
-    batch: async () => (await import("./batch.js")).BatchPage,
-    queue: async () => (await import("./queue.js")).QueuePage,
-    errors: async () => (await import("./errors.js")).ErrorsPage,
-    workers: async () => (await import("./workers.js")).WorkersPage,
-    schedules: async () => (await import("./schedules.js")).SchedulesPage,
-    orders: async () => (await import("./audit.js")).AuditLogPage,
-    "sign in": async () => (await import("./signin.js")).SignIn,
+  jobs: async () => (await import("./jobs.js")).JobsPage,
+  job: async () => (await import("./job.js")).JobPage,
+  batches: async () => (await import("./batches.js")).BatchesPage,
+  batch: async () => (await import("./batch.js")).BatchPage,
+  queue: async () => (await import("./queue.js")).QueuePage,
+  errors: async () => (await import("./errors.js")).ErrorsPage,
+  workers: async () => (await import("./workers.js")).WorkersPage,
+  schedules: async () => (await import("./schedules.js")).SchedulesPage,
+  orders: async () => (await import("./audit.js")).AuditLogPage,
+  "sign in": async () => (await import("./signin.js")).SignIn,
 });
 
 /** Views that are loaded. */
@@ -37,42 +37,43 @@ const TRIES = 4;
 
 /** Retries after a second, since the network may be down for a moment. @param {string} name */
 async function loadView(name, tries = TRIES) {
-    try {
-        const [view] = await Promise.all([VIEWS[name](), sessionLoaded]);  // it may be locked
-        loaded[name] ??= view;
-    } catch {
-        if (tries <= 1) return LoadFailed;
-        await new Promise(later => setTimeout(later, 1000));
-        return loadView(name, tries - 1);
-    }
-    return loaded[name];
+  try {
+    const [view] = await Promise.all([VIEWS[name](), sessionLoaded]); // it may be locked
+    loaded[name] ??= view;
+  } catch {
+    if (tries <= 1) return LoadFailed;
+    await new Promise((later) => setTimeout(later, 1000));
+    return loadView(name, tries - 1);
+  }
+  return loaded[name];
 }
 
 /** @param {{name: string}} $ */
 function LazyView({ name }) {
-    const [come, setCome] = useState({ name: "", view: /** @type {any} */ (null) });
-    const known = loaded[name];  // now: it may be loaded by the time that the effect runs
-    useEffect(() => {
-        let shown = true;
-        const tryLoad = async () => {
-            const view = await loadView(name);
-            if (shown) setCome({ name, view });
-            if (shown && view === LoadFailed) void tryLoad(); // the line may come back
-        };
-        if (!known) void tryLoad();
-        return () => void (shown = false);
-    }, [name]);
-    const view = known ?? (come.name === name ? come.view : null);
-    return view ? html`<${view} />` : html`<div class="head" aria-busy="true"><h1> </h1></div>`;
+  const [come, setCome] = useState({ name: "", view: /** @type {any} */ (null) });
+  const known = loaded[name]; // now: it may be loaded by the time that the effect runs
+  useEffect(() => {
+    let shown = true;
+    const tryLoad = async () => {
+      const view = await loadView(name);
+      if (shown) setCome({ name, view });
+      if (shown && view === LoadFailed) void tryLoad(); // the line may come back
+    };
+    if (!known) void tryLoad();
+    return () => void (shown = false);
+  }, [name]);
+  const view = known ?? (come.name === name ? come.view : null);
+  return view ? html`<${view} />` : html`<div class="head" aria-busy="true"><h1> </h1></div>`;
 }
 
 function App() {
-    const [, draw] = useState({});
-    const locked = useStore(from => from.locked);
-    useStore(from => from.session);
-    const { view } = currentRoute(), name = locked ? "sign in" : view;
-    useEffect(() => onRouteChange(() => draw({})), []);
-    return html`<${Frame} view=${view}>
+  const [, draw] = useState({});
+  const locked = useStore((from) => from.locked);
+  useStore((from) => from.session);
+  const { view } = currentRoute(),
+    name = locked ? "sign in" : view;
+  useEffect(() => onRouteChange(() => draw({})), []);
+  return html`<${Frame} view=${view}>
         <${!name || VIEWS[name] ? LazyView : NotFound} name=${name} /><//>`;
 }
 
@@ -80,5 +81,5 @@ startRouter();
 render(html`<${App} />`, document.body);
 void startStore();
 // Load the other views early, so that they also work after an update.
-const preloadViews = () => Object.keys(VIEWS).forEach(name => loadView(name));
+const preloadViews = () => Object.keys(VIEWS).forEach((name) => loadView(name));
 addEventListener("load", () => setTimeout(preloadViews, 1000));

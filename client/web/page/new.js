@@ -9,28 +9,40 @@ import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** @param {{queue?: string, group?: string, close: () => void}} $ */
 export function NewJobForm({ queue: given = "default", group: shown = "", close }) {
-    const { data: workers } = useGet("workers", {}, 10000);
-    const { data: queues } = useGet("queues", {}, 10000);
-    const [kind, setKind] = useState("");
-    const [queue, setQueue] = useState(given);
-    const [delay, setDelay] = useState("");
-    const [group, setGroup] = useState(shown);
-    const [ordered, setOrdered] = useState(false);
-    const [unique, setUnique] = useState("");
-    const [args, setArgs] = useState("{}");
-    const field = useRef(/** @type {HTMLElement | null} */ (null));
-    useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
-    const known = new Set([...kinds, .../** @type {Worker[]} */ (workers ?? [])
-        .flatMap(one => one.kinds)]);
-    known.delete("*");
-    const run = async () => {
-        const { id } = await post("jobs", {}, { kind: kind.trim(), queue: queue.trim() || null,
-            delay: delay.trim() || null, group_key: group || null, ordered: ordered || null,
-            unique_key: unique || null, args: parseArgs(args) });
-        navigate(viewUrl("job", { id }));
-    };
-    // Enter in a field presses the first button.
-    return html`<section class="ask" aria-label="New job" onKeyDown=${closeOnEscape(close)}>
+  const { data: workers } = useGet("workers", {}, 10000);
+  const { data: queues } = useGet("queues", {}, 10000);
+  const [kind, setKind] = useState("");
+  const [queue, setQueue] = useState(given);
+  const [delay, setDelay] = useState("");
+  const [group, setGroup] = useState(shown);
+  const [ordered, setOrdered] = useState(false);
+  const [unique, setUnique] = useState("");
+  const [args, setArgs] = useState("{}");
+  const field = useRef(/** @type {HTMLElement | null} */ (null));
+  useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
+  const known = new Set([
+    ...kinds,
+    .../** @type {Worker[]} */ (workers ?? []).flatMap((one) => one.kinds),
+  ]);
+  known.delete("*");
+  const run = async () => {
+    const { id } = await post(
+      "jobs",
+      {},
+      {
+        kind: kind.trim(),
+        queue: queue.trim() || null,
+        delay: delay.trim() || null,
+        group_key: group || null,
+        ordered: ordered || null,
+        unique_key: unique || null,
+        args: parseArgs(args),
+      },
+    );
+    navigate(viewUrl("job", { id }));
+  };
+  // Enter in a field presses the first button.
+  return html`<section class="ask" aria-label="New job" onKeyDown=${closeOnEscape(close)}>
         <form class="fields" onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
         <${TextField} name="kind" label="Kind" value=${kind} set=${setKind} at=${field}
             words=${[...known].sort()} hint="email.send" />

@@ -5,12 +5,14 @@ import { clearErrorCache } from "./groups.js";
 import { base } from "./router.js";
 import { formatCount, pluralize } from "./text.js";
 
-const AT_ONCE = 100;  // with their args and logs, more may not fit into an answer
+const AT_ONCE = 100; // with their args and logs, more may not fit into an answer
 export const DONE = { retry: "retried", delete: "deleted", cancel: "cancelled" };
 
 /** @param {string[]} ids */
-const chunkIds = ids => Array.from({ length: Math.ceil(ids.length / AT_ONCE) },
-    (_, i) => ids.slice(i * AT_ONCE, (i + 1) * AT_ONCE));
+const chunkIds = (ids) =>
+  Array.from({ length: Math.ceil(ids.length / AT_ONCE) }, (_, i) =>
+    ids.slice(i * AT_ONCE, (i + 1) * AT_ONCE),
+  );
 
 /** Gives an order for these jobs, and returns a summary such as "312 retried". After an error, the
  * jobs that were already changed stay so.
@@ -18,44 +20,51 @@ const chunkIds = ids => Array.from({ length: Math.ceil(ids.length / AT_ONCE) },
  * @param {string[]} ids
  * @param {(asked: number) => void} [onProgress] gets the number of jobs sent so far */
 export async function applyJobAction(what, ids, onProgress) {
-    let done = 0, asked = 0, why = "";
-    try {
-        for (const some of chunkIds(ids)) {
-            const answer = await post(`jobs/${what}`, {}, { ids: some });
-            done += answer[DONE[what]];
-            asked += some.length;
-            why ||= answer.refused[0]?.error.message ?? "";
-            onProgress?.(asked);
-        }
-    } catch (error) {
-        if (!done || !(error instanceof Error)) throw error;
-        throw new Error(`${formatCount(done)} of ${formatCount(ids.length)} ${DONE[what]}: ${
-            error.message}`);
-    } finally {
-        clearErrorCache();
+  let done = 0,
+    asked = 0,
+    why = "";
+  try {
+    for (const some of chunkIds(ids)) {
+      const answer = await post(`jobs/${what}`, {}, { ids: some });
+      done += answer[DONE[what]];
+      asked += some.length;
+      why ||= answer.refused[0]?.error.message ?? "";
+      onProgress?.(asked);
     }
-    const left = ids.length - done;
-    return `${formatCount(done)} ${DONE[what]}${left ? `, ${formatCount(left)} not: ${why}` : ""}`;
+  } catch (error) {
+    if (!done || !(error instanceof Error)) throw error;
+    throw new Error(
+      `${formatCount(done)} of ${formatCount(ids.length)} ${DONE[what]}: ${error.message}`,
+    );
+  } finally {
+    clearErrorCache();
+  }
+  const left = ids.length - done;
+  return `${formatCount(done)} ${DONE[what]}${left ? `, ${formatCount(left)} not: ${why}` : ""}`;
 }
 
 /** Downloads the jobs as a file for `muster submit --file`, and returns a summary.
  * @param {string[]} ids @param {string} name */
 export async function exportJobs(ids, name) {
-    const parts = /** @type {string[]} */ ([]);
-    for (const some of chunkIds(ids)) {
-        const answer = await fetch(new URL("v1/jobs/export", base), { method: "POST",
-            headers: { "Content-Type": "application/json" }, body: JSON.stringify({ ids: some }) });
-        if (!answer.ok) throw new Problem(answer.status, "", (await answer.json()).detail);
-        parts.push(await answer.text());
-    }
-    const link = document.createElement("a");
-    link.href = URL.createObjectURL(new Blob(parts, { type: "application/x-ndjson" }));
-    link.download = `${name.replace(/[^\w.-]+/g, "-")}.ndjson`;
-    link.click();
-    setTimeout(URL.revokeObjectURL, 60000, link.href);
-    const sum = (/** @type {(text: string) => number} */ of) =>
-        parts.reduce((all, text) => all + of(text), 0);
-    const hidden = sum(countHiddenValues);
-    return `${formatCount(sum(text => text.split("\n").length - 1))} exported${
-        hidden ? `: fill in ${pluralize(hidden, "hidden value")}` : ""}`;
+  const parts = /** @type {string[]} */ ([]);
+  for (const some of chunkIds(ids)) {
+    const answer = await fetch(new URL("v1/jobs/export", base), {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify({ ids: some }),
+    });
+    if (!answer.ok) throw new Problem(answer.status, "", (await answer.json()).detail);
+    parts.push(await answer.text());
+  }
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(new Blob(parts, { type: "application/x-ndjson" }));
+  link.download = `${name.replace(/[^\w.-]+/g, "-")}.ndjson`;
+  link.click();
+  setTimeout(URL.revokeObjectURL, 60000, link.href);
+  const sum = (/** @type {(text: string) => number} */ of) =>
+    parts.reduce((all, text) => all + of(text), 0);
+  const hidden = sum(countHiddenValues);
+  return `${formatCount(sum((text) => text.split("\n").length - 1))} exported${
+    hidden ? `: fill in ${pluralize(hidden, "hidden value")}` : ""
+  }`;
 }

@@ -12,36 +12,43 @@ export const html = htm.bind(h);
 
 /** Sets the title of the browser's tab. @param {string} title */
 function useTitle(title) {
-    useEffect(() => void (document.title = `${title} · muster`), [title]);
+  useEffect(() => void (document.title = `${title} · muster`), [title]);
 }
 
 /** A view's heading. Screen readers announce its changes, unless it is `quiet`.
  * @param {{title: string, tab?: string, quiet?: boolean, children?: any}} $ */
 export function PageHeading({ title, tab, quiet, children }) {
-    const away = useStore(from => from.away > 0);
-    useTitle(away ? "No answer" : tab ?? title);
-    return html`<div class="head">
+  const away = useStore((from) => from.away > 0);
+  useTitle(away ? "No answer" : (tab ?? title));
+  return html`<div class="head">
         <h1 aria-live=${quiet ? "off" : "polite"}>${title}</h1>${children}</div>`;
 }
 
 /** The placeholder until the first answer, or the error instead of it.
  * @param {{title: string, error: import("./api.js").Problem | null}} $ */
 export function LoadingOrError({ title, error }) {
-    const away = useStore(from => from.away > 0 || databaseOutageText(from) !== "");
-    const missing = useStore(from => from.missing);
-    const [late, setLate] = useState(false);
-    useEffect(() => {
-        const timer = setTimeout(setLate, 1000, true);
-        return () => clearTimeout(timer);
-    }, []);
-    const text = error && !error.isUnreachable ? error.message : "";
-    const message = text.charAt(0).toUpperCase() + text.slice(1);
-    return html`<div aria-busy=${!error}>
+  const away = useStore((from) => from.away > 0 || databaseOutageText(from) !== "");
+  const missing = useStore((from) => from.missing);
+  const [late, setLate] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(setLate, 1000, true);
+    return () => clearTimeout(timer);
+  }, []);
+  const text = error && !error.isUnreachable ? error.message : "";
+  const message = text.charAt(0).toUpperCase() + text.slice(1);
+  return html`<div aria-busy=${!error}>
         <${PageHeading} title=${message || title} tab=${title} />${
-            late && !message && !away && html`<p><small>${
-            missing ? "This may have to wait for the missing shard…" :
-            error ? "The broker is taking longer than usual. Trying again…" : "Loading…"
-        }</small></p>`}</div>`;
+          late &&
+          !message &&
+          !away &&
+          html`<p><small>${
+            missing
+              ? "This may have to wait for the missing shard…"
+              : error
+                ? "The broker is taking longer than usual. Trying again…"
+                : "Loading…"
+          }</small></p>`
+        }</div>`;
 }
 
 // ---- figures ----
@@ -49,15 +56,17 @@ export function LoadingOrError({ title, error }) {
 /** A number's cell. `unit` is for narrow screens, where columns have no heading.
  * @param {{of: number, class?: string, text?: string, unit?: string}} $ */
 export const NumberCell = ({ of, class: more = "", text = formatCount(of), unit }) =>
-    html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}${
-        unit && html`<span class="narrow"> ${unit}</span>`}</td>`;
+  html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}${
+    unit && html`<span class="narrow"> ${unit}</span>`
+  }</td>`;
 
 /** A table cell with a duration. @param {{ms: number | null | undefined, class?: string}} $ */
 export function DurationCell({ ms, class: more = "" }) {
-    if (ms === null || ms === undefined) return html`<td class="n no ${more}">–${" "}
+  if (ms === null || ms === undefined)
+    return html`<td class="n no ${more}">–${" "}
         <small /></td>`;
-    const [number, unit] = durationParts(ms);
-    return html`<td class="n ${more}">${number} <small>${unit}</small></td>`;
+  const [number, unit] = durationParts(ms);
+  return html`<td class="n ${more}">${number} <small>${unit}</small></td>`;
 }
 
 // ---- buttons ----
@@ -66,33 +75,33 @@ export function DurationCell({ ms, class: more = "" }) {
  * @param {{label: string, run: () => Promise<any>, done?: string | ((answer: any) => string),
  *          need?: "submit" | "operate", class?: string, off?: boolean}} $ */
 export function ActionButton({ label, run, done, need = "operate", class: look, off }) {
-    const [result, setResult] = useState("");
-    const [busy, setBusy] = useState(false);
-    const [failure, setFailure] = useState("");
-    const press = async () => {
-        setBusy(true);
-        setFailure("");
-        try {
-            const answer = await run();
-            if (done) setResult(typeof done === "string" ? done : done(answer));
-            refreshAll();
-        } catch (error) {
-            setFailure(error instanceof Error ? error.message : String(error));
-        }
-        setBusy(false);
-    };
-    if (!hasRole(need)) return null;
-    if (result) return html`<small role="status">${result}</small>`;
-    return html`${failure && html`<span role="alert">${failure}</span>`} <button class=${look}
+  const [result, setResult] = useState("");
+  const [busy, setBusy] = useState(false);
+  const [failure, setFailure] = useState("");
+  const press = async () => {
+    setBusy(true);
+    setFailure("");
+    try {
+      const answer = await run();
+      if (done) setResult(typeof done === "string" ? done : done(answer));
+      refreshAll();
+    } catch (error) {
+      setFailure(error instanceof Error ? error.message : String(error));
+    }
+    setBusy(false);
+  };
+  if (!hasRole(need)) return null;
+  if (result) return html`<small role="status">${result}</small>`;
+  return html`${failure && html`<span role="alert">${failure}</span>`} <button class=${look}
         disabled=${busy || off} onClick=${press}>${label}</button>`;
 }
 
 /** Makes a key handler: Escape closes a form and focuses the button that opened it.
  * @param {() => void} close */
-export const closeOnEscape = close => (/** @type {any} */ event) => {
-    if (event.key !== "Escape") return;
-    event.currentTarget.parentElement.querySelector("[aria-expanded=true]")?.focus();
-    close();
+export const closeOnEscape = (close) => (/** @type {any} */ event) => {
+  if (event.key !== "Escape") return;
+  event.currentTarget.parentElement.querySelector("[aria-expanded=true]")?.focus();
+  close();
 };
 
 /** Asks before an action that cannot be undone, beside the button that opened it.
@@ -101,51 +110,60 @@ export const closeOnEscape = close => (/** @type {any} */ event) => {
 export const ConfirmPrompt = ({ label, run, close, need, children }) => html`
     <p class="ask confirm" role="group" aria-label="Confirm" onKeyDown=${closeOnEscape(close)}>
         <span role="status">${children}</span>${" "}
-        ${label && html`<${ActionButton} label=${label} need=${need}
-            run=${() => run().then(close)} />`}${
-        " "}<button class="quiet" onClick=${close}>Keep</button></p>`;
+        ${
+          label &&
+          html`<${ActionButton} label=${label} need=${need}
+            run=${() => run().then(close)} />`
+        }${" "}<button class="quiet" onClick=${close}>Keep</button></p>`;
 
 /** Warns what a delete or cancel does. @param {string} what @param {string} jobs "3 jobs" */
-export const orderWarningText = (what, jobs) => what === "delete"
+export const orderWarningText = (what, jobs) =>
+  what === "delete"
     ? `This deletes ${jobs} for good, with args, results and logs.`
     : `This cancels ${jobs} for good. Running jobs are stopped.`;
 
 /** Falls back to execCommand() where there is no clipboard API, as over plain HTTP.
  * @param {string} text */
 async function copyToClipboard(text) {
-    if (navigator.clipboard) return navigator.clipboard.writeText(text);
-    const area = document.createElement("textarea");
-    area.value = text;
-    document.body.append(area);
-    area.select();
-    const copied = document.execCommand("copy");
-    area.remove();
-    if (!copied) throw new Error("the browser does not let this page copy");
+  if (navigator.clipboard) return navigator.clipboard.writeText(text);
+  const area = document.createElement("textarea");
+  area.value = text;
+  document.body.append(area);
+  area.select();
+  const copied = document.execCommand("copy");
+  area.remove();
+  if (!copied) throw new Error("the browser does not let this page copy");
 }
 
 /** @param {{text: string | (() => string), label?: string, class?: string}} $ */
 export function CopyButton({ text, label = "Copy", class: look }) {
-    const [result, setResult] = useState("");
-    const press = () => copyToClipboard(typeof text === "string" ? text : text())
-        .then(() => setResult("Copied"), error => setResult(error.message));
-    useEffect(() => {
-        const timer = result ? setTimeout(setResult, 2000, "") : 0;
-        return () => clearTimeout(timer);
-    }, [result]);
-    return html`<button class=${look} data-room=${`${label}\nCopied`} onClick=${press}>${
-        result || label}</button>`;
+  const [result, setResult] = useState("");
+  const press = () =>
+    copyToClipboard(typeof text === "string" ? text : text()).then(
+      () => setResult("Copied"),
+      (error) => setResult(error.message),
+    );
+  useEffect(() => {
+    const timer = result ? setTimeout(setResult, 2000, "") : 0;
+    return () => clearTimeout(timer);
+  }, [result]);
+  return html`<button class=${look} data-room=${`${label}\nCopied`} onClick=${press}>${
+    result || label
+  }</button>`;
 }
 
 /** A command with a button that copies it. @param {{text: string}} $ */
 export const CopyableCommand = ({ text }) =>
-    html`<pre class="cmd"><code>${text}</code><${CopyButton} text=${text} /></pre>`;
+  html`<pre class="cmd"><code>${text}</code><${CopyButton} text=${text} /></pre>`;
 
 /** Buttons to choose one of several words.
  * @param {{label: string, words: string[], value: string,
  * set: (word: string) => void}} $ */
 export const ChoiceButtons = ({ label, words, value, set }) => html`
-    <div role="group" aria-label=${label}>${words.map(word => html`<button class="quiet"
-        aria-pressed=${word === value} onClick=${() => set(word)}>${word}</button>`)}</div>`;
+    <div role="group" aria-label=${label}>${words.map(
+      (word) => html`<button class="quiet"
+        aria-pressed=${word === value} onClick=${() => set(word)}>${word}</button>`,
+    )}</div>`;
 
 /** @param {{name: string, label: string, value: string, set: (value: string) => void,
  *          words?: string[], hint?: string, at?: any}} $ */
@@ -154,11 +172,13 @@ export const TextField = ({ name, label, value, set, words = [], hint, at }) => 
     <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
         autocomplete="off" spellcheck="false"
         onInput=${(/** @type {any} */ event) => set(event.target.value)} />
-    <datalist id="known-${name}">${words.map(word => html`<option value=${word} />`)}</datalist>
+    <datalist id="known-${name}">${words.map((word) => html`<option value=${word} />`)}</datalist>
     </label>`;
 
 /** A definition list, without the rows that have no value. @param {{rows: [string, any][]}} $ */
-export const DefinitionList = ({ rows }) => html`<dl>${rows.filter(([, value]) => value)
+export const DefinitionList = ({ rows }) =>
+  html`<dl>${rows
+    .filter(([, value]) => value)
     .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`)}</dl>`;
 
 /** A filter field whose text goes into the URL, beside the parameters in `keep`.
@@ -167,32 +187,34 @@ export const FilterField = ({ view, value, by, keep }) => html`<form class="ask"
         onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
     <input type="search" value=${value} aria-label="Filter" placeholder="Filter by ${by}"
         onInput=${(/** @type {any} */ event) =>
-            navigate(viewUrl(view, { q: event.target.value, ...keep }), true)} /></form>`;
+          navigate(viewUrl(view, { q: event.target.value, ...keep }), true)} /></form>`;
 
 // ---- what users wrote ----
 
 /** @param {string} text */
-export const shellQuote = text =>
-    /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+export const shellQuote = (text) =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 /** Escapes control characters and those that change the writing direction. @param {string} text */
-export const escapeControls = text =>
-    text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
-        one => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+export const escapeControls = (text) =>
+  text.replace(
+    /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 
 /** @param {unknown} value */
-export const prettyPrint = value =>
-    escapeControls(typeof value === "string" ? value : JSON.stringify(value, null, 2) ?? "");
+export const prettyPrint = (value) =>
+  escapeControls(typeof value === "string" ? value : (JSON.stringify(value, null, 2) ?? ""));
 
 /** Summarizes any value in one line. @param {unknown} value @returns {string} */
 export function toOneLine(value) {
-    if (value === null || value === undefined) return "";
-    if (Array.isArray(value)) return value.slice(0, 20).map(toOneLine).filter(Boolean).join(", ");
-    if (typeof value === "object" && !("rawJSON" in value))
-        return Object.entries(value).slice(0, 20)
-            .map(([key, one]) => typeof one === "string"
-                ? toOneLine(one) : `${key} ${toOneLine(one)}`)
-            .join(", ");
-    const text = typeof value === "object" ? JSON.stringify(value) : String(value);
-    return escapeControls(text.length > 200 ? `${text.slice(0, 200)}…` : text);
+  if (value === null || value === undefined) return "";
+  if (Array.isArray(value)) return value.slice(0, 20).map(toOneLine).filter(Boolean).join(", ");
+  if (typeof value === "object" && !("rawJSON" in value))
+    return Object.entries(value)
+      .slice(0, 20)
+      .map(([key, one]) => (typeof one === "string" ? toOneLine(one) : `${key} ${toOneLine(one)}`))
+      .join(", ");
+  const text = typeof value === "object" ? JSON.stringify(value) : String(value);
+  return escapeControls(text.length > 200 ? `${text.slice(0, 200)}…` : text);
 }

@@ -2,60 +2,90 @@
 
 /** For how many seconds a queue's oldest job has been waiting only for a worker.
  * @param {Queue} queue */
-export const oldestWaitSeconds = queue => queue.oldest_waiting_s ?? queue.oldest_ready_s;
+export const oldestWaitSeconds = (queue) => queue.oldest_waiting_s ?? queue.oldest_ready_s;
 
 /** Makes a function that merges the rows with the same key.
  * @template T @param {(row: T) => string} keyOf @param {(a: T, b: T) => T} merge */
 const makeRowMerger = (keyOf, merge) => (/** @type {T[]} */ rows) => {
-    const all = /** @type {Map<string, T>} */ (new Map());
-    for (const row of rows) {
-        const first = all.get(keyOf(row));
-        all.set(keyOf(row), first ? merge(first, row) : row);
-    }
-    return [...all.values()];
+  const all = /** @type {Map<string, T>} */ (new Map());
+  for (const row of rows) {
+    const first = all.get(keyOf(row));
+    all.set(keyOf(row), first ? merge(first, row) : row);
+  }
+  return [...all.values()];
 };
 
 /** @param {Queue} a @param {Queue} b @returns {Queue} */
 function mergeQueues(a, b) {
-    const sum = { ...b }, share = a.completed_per_s / (a.completed_per_s + b.completed_per_s);
-    /** As in the history: the median is closer to the busier one's.
-     * @param {Times | null} x @param {Times | null} y */
-    const times = (x, y) => !x || !y ? x ?? y : { p95: Math.max(x.p95, y.p95),
-        p99: Math.max(x.p99, y.p99), p50: y.p50 + (x.p50 - y.p50) * (isNaN(share) ? 0.5 : share) };
-    for (const [key, value] of Object.entries(a))
-        if (typeof value === "number") sum[/** @type {"ready"} */ (key)] += value;
-    return { ...sum, paused: a.paused && b.paused,
-        partly_paused: a.partly_paused || a.paused !== b.paused,
-        oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
-        oldest_waiting_s: Math.max(oldestWaitSeconds(a), oldestWaitSeconds(b)),
-        wait_ms: times(a.wait_ms, b.wait_ms), run_ms: times(a.run_ms, b.run_ms) };
+  const sum = { ...b },
+    share = a.completed_per_s / (a.completed_per_s + b.completed_per_s);
+  /** As in the history: the median is closer to the busier one's.
+   * @param {Times | null} x @param {Times | null} y */
+  const times = (x, y) =>
+    !x || !y
+      ? (x ?? y)
+      : {
+          p95: Math.max(x.p95, y.p95),
+          p99: Math.max(x.p99, y.p99),
+          p50: y.p50 + (x.p50 - y.p50) * (isNaN(share) ? 0.5 : share),
+        };
+  for (const [key, value] of Object.entries(a))
+    if (typeof value === "number") sum[/** @type {"ready"} */ (key)] += value;
+  return {
+    ...sum,
+    paused: a.paused && b.paused,
+    partly_paused: a.partly_paused || a.paused !== b.paused,
+    oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
+    oldest_waiting_s: Math.max(oldestWaitSeconds(a), oldestWaitSeconds(b)),
+    wait_ms: times(a.wait_ms, b.wait_ms),
+    run_ms: times(a.run_ms, b.run_ms),
+  };
 }
 
 /** Each broker is told all of a worker's slots. @param {Worker} a @param {Worker} b */
-const mergeWorkers = (a, b) => ({ ...a, state: a.state === "alive" ? b.state : a.state,
-    drained: a.drained || b.drained, running: a.running + b.running, jobs: [...a.jobs, ...b.jobs],
-    failing: makeRowMerger((/** @type {Failing} */ one) => one.kind, first => first)(
-        [...a.failing, ...b.failing]) });
+const mergeWorkers = (a, b) => ({
+  ...a,
+  state: a.state === "alive" ? b.state : a.state,
+  drained: a.drained || b.drained,
+  running: a.running + b.running,
+  jobs: [...a.jobs, ...b.jobs],
+  failing: makeRowMerger(
+    (/** @type {Failing} */ one) => one.kind,
+    (first) => first,
+  )([...a.failing, ...b.failing]),
+});
 
 /** Brokers whose settings differ keep their own rows. @param {Limit} one */
-const limitMergeKey = one => JSON.stringify({ ...one, used: 0, held_until: 0, held_by: 0 });
+const limitMergeKey = (one) => JSON.stringify({ ...one, used: 0, held_until: 0, held_by: 0 });
 
 /** @param {Limit} a @param {Limit} b */
-const mergeLimits = (a, b) => ({ ...a.held_until ? a : b, shards: (a.shards ?? 1) + 1,
-    used: a.used === null ? null : a.used + (b.used ?? 0) });
+const mergeLimits = (a, b) => ({
+  ...(a.held_until ? a : b),
+  shards: (a.shards ?? 1) + 1,
+  used: a.used === null ? null : a.used + (b.used ?? 0),
+});
 
 /** By the path behind /v1/. @type {Map<string, (rows: any[]) => any[]>} */
-export const MERGES = new Map(Object.entries({
-    queues: makeRowMerger(one => one.queue, mergeQueues),
-    workers: makeRowMerger(one => one.session, mergeWorkers),
-    limits: makeRowMerger(limitMergeKey, mergeLimits) }));
+export const MERGES = new Map(
+  Object.entries({
+    queues: makeRowMerger((one) => one.queue, mergeQueues),
+    workers: makeRowMerger((one) => one.session, mergeWorkers),
+    limits: makeRowMerger(limitMergeKey, mergeLimits),
+  }),
+);
 
 /** Describes the missing shards. @param {string} header Muster-Missing-Shards */
 export function describeMissingShards(header) {
-    const all = header.split(", ").map(one => one.split(";shard="));
-    const names = all.map(([endpoint, shard]) => shard ? `shard ${shard} (${endpoint})` : endpoint);
-    return {
-        title: `${all.length > 1 ? `${all.length} shards are`
-            : all[0][1] ? `Shard ${all[0][1]} is` : "A shard is"} not responding`,
-        text: `The jobs of ${names.join(", ")} are missing from all lists and figures.` };
+  const all = header.split(", ").map((one) => one.split(";shard="));
+  const names = all.map(([endpoint, shard]) => (shard ? `shard ${shard} (${endpoint})` : endpoint));
+  return {
+    title: `${
+      all.length > 1
+        ? `${all.length} shards are`
+        : all[0][1]
+          ? `Shard ${all[0][1]} is`
+          : "A shard is"
+    } not responding`,
+    text: `The jobs of ${names.join(", ")} are missing from all lists and figures.`,
+  };
 }

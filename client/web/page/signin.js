@@ -5,18 +5,18 @@ import { PageHeading, html } from "./parts.js";
 import { useState } from "./vendor/hooks.js";
 
 export function SignIn() {
-    const [failure, setFailure] = useState("");
-    const submit = async (/** @type {any} */ event) => {
-        event.preventDefault();
-        const token = event.target.token.value.trim();
-        try {
-            await callApi("POST", "session", {}, undefined, { Authorization: `Bearer ${token}` });
-            location.reload();
-        } catch (error) {
-            setFailure(error instanceof Error ? error.message : String(error));
-        }
-    };
-    return html`<${PageHeading} title="Sign in with a token" tab="Sign in" />
+  const [failure, setFailure] = useState("");
+  const submit = async (/** @type {any} */ event) => {
+    event.preventDefault();
+    const token = event.target.token.value.trim();
+    try {
+      await callApi("POST", "session", {}, undefined, { Authorization: `Bearer ${token}` });
+      location.reload();
+    } catch (error) {
+      setFailure(error instanceof Error ? error.message : String(error));
+    }
+  };
+  return html`<${PageHeading} title="Sign in with a token" tab="Sign in" />
         <p>An administrator can create one: <code>muster web token NAME --role read --tokens
             FILE</code></p>
         <form class="ask" onSubmit=${submit}>

@@ -2,25 +2,33 @@
 
 import { apiPath, get } from "./api.js";
 import { BatchLink } from "./batches.js";
-import { ChoiceButtons, CopyButton, DefinitionList, DurationCell, escapeControls, html, prettyPrint,
-    toOneLine } from "./parts.js";
+import {
+  ChoiceButtons,
+  CopyButton,
+  DefinitionList,
+  DurationCell,
+  escapeControls,
+  html,
+  prettyPrint,
+  toOneLine,
+} from "./parts.js";
 import { useCachedRead, useStore } from "./store.js";
 import { brokerNow, formatCount, formatExactTime, formatTime, pluralize } from "./text.js";
 import { callStepBatchName, hasEnded, quoteNames } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
-const LATEST = 20;     // steps that are shown at first
-const PAGE = 100;      // steps
-const LINEAR_MS = 10;  // times up to about this long are drawn to scale
-const THINNEST = .6;   // of a bar, in percent of the time line
+const LATEST = 20; // steps that are shown at first
+const PAGE = 100; // steps
+const LINEAR_MS = 10; // times up to about this long are drawn to scale
+const THINNEST = 0.6; // of a bar, in percent of the time line
 
 /** The codes that a step can have in place of an error, each with the state to show, and the words
  * before its message. */
 const RESERVED_CODES = new Map([
-    ["muster.trying", { state: "running", note: "" }],
-    ["muster.last_try", { state: "running", note: "last try" }],
-    ["muster.given_up", { state: "given up", note: "" }],
-    ["muster.unstored", { state: "done", note: "value not stored: " }],
+  ["muster.trying", { state: "running", note: "" }],
+  ["muster.last_try", { state: "running", note: "last try" }],
+  ["muster.given_up", { state: "given up", note: "" }],
+  ["muster.unstored", { state: "done", note: "value not stored: " }],
 ]);
 
 /** Returns a step's `begin` and `end` (now, if it is open), and the `limit` at which its bar ends.
@@ -28,149 +36,191 @@ const RESERVED_CODES = new Map([
  * if it has stopped at a time that is not stored.
  * @param {Job} job @param {Step} step */
 function stepTimes(job, step) {
-    const untimed = ["given up", "interrupted"].includes(stepDisplayState(job, step));
-    const ended = untimed ? step.started_at : step.ended_at ?? job.finished_at;
-    const begin = Date.parse(step.started_at);
-    const end = Math.max(ended ? Date.parse(ended) : brokerNow(), begin);
-    const limit = !ended && step.until ? Math.max(Date.parse(step.until), end) : end;
-    return { begin, end, limit, ongoing: !ended, untimed };
+  const untimed = ["given up", "interrupted"].includes(stepDisplayState(job, step));
+  const ended = untimed ? step.started_at : (step.ended_at ?? job.finished_at);
+  const begin = Date.parse(step.started_at);
+  const end = Math.max(ended ? Date.parse(ended) : brokerNow(), begin);
+  const limit = !ended && step.until ? Math.max(Date.parse(step.until), end) : end;
+  return { begin, end, limit, ongoing: !ended, untimed };
 }
 
 /** Where each of these times is drawn, in percent. The distance between neighbours grows with the
  * logarithm of their difference: order and overlap are true, and 20 ms are visible beside a week.
  * @param {number[]} times */
 function logGapScale(times) {
-    const sorted = [...new Set(times)].sort((a, b) => a - b);
-    let total = 0;
-    const places = new Map(sorted.map((time, i) =>
-        [time, total += i && Math.log1p((time - sorted[i - 1]) / LINEAR_MS)]));
-    return (/** @type {number} */ time) =>
-        (places.get(time) ?? 0) / (total || 1) * (100 - THINNEST);
+  const sorted = [...new Set(times)].sort((a, b) => a - b);
+  let total = 0;
+  const places = new Map(
+    sorted.map((time, i) => [time, (total += i && Math.log1p((time - sorted[i - 1]) / LINEAR_MS))]),
+  );
+  return (/** @type {number} */ time) =>
+    ((places.get(time) ?? 0) / (total || 1)) * (100 - THINNEST);
 }
 
 /** Returns the state to show for a step, which also selects its symbol.
  * @param {Job} job @param {Step} step */
 function stepDisplayState(job, { type, state, ended_at: ended, until, error }) {
-    const reserved = RESERVED_CODES.get(error?.code ?? "")?.state;
-    if (reserved === "running" && job.state !== "running" && !job.stopping) return "interrupted";
-    if (reserved) return reserved;
-    if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
-    if (state !== "open") return state;
-    if (hasEnded(job)) return "unfinished";
-    return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
+  const reserved = RESERVED_CODES.get(error?.code ?? "")?.state;
+  if (reserved === "running" && job.state !== "running" && !job.stopping) return "interrupted";
+  if (reserved) return reserved;
+  if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
+  if (state !== "open") return state;
+  if (hasEnded(job)) return "unfinished";
+  return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
 }
 
 /** Says in plain words what a reserved code or name means; returns undefined for other steps.
  * @param {Job} job @param {Step} step */
 function reservedNote(job, { name, result, error }) {
-    if (name === "muster.keys" && typeof result === "number")
-        return `started over with the keys ${job.id}.${result}/NAME`;
-    const reserved = RESERVED_CODES.get(error?.code ?? "");
-    return reserved && escapeControls(reserved.note + (error?.message ?? ""));
+  if (name === "muster.keys" && typeof result === "number")
+    return `started over with the keys ${job.id}.${result}/NAME`;
+  const reserved = RESERVED_CODES.get(error?.code ?? "");
+  return reserved && escapeControls(reserved.note + (error?.message ?? ""));
 }
 
 /** Whether a step's result was not sent with the job. A result that really is null has one byte.
  * @param {Step} step */
-const isResultOmitted = step => step.result === null && step.result_bytes > 1;
+const isResultOmitted = (step) => step.result === null && step.result_bytes > 1;
 
 /** @param {{job: Job, step: Step, toggle: () => void}} $ */
 function StepSummary({ job, step, toggle }) {
-    const { error, result, signals, tries, until } = step, open = step.state === "open";
-    return html`${tries > 1 && html`<small>${formatCount(tries)} tries </small>`}${
-        signals && `${quoteNames(signals)} `}${reservedNote(job, step) ?? (
-        error ? toOneLine(error.message || error.code)
-        : result !== null ? html`<code>${toOneLine(JSON.stringify(result))}</code>`
-        : isResultOmitted(step) ? html`<button onClick=${toggle}>Show ${
-            pluralize(step.result_bytes, "byte")}</button>`
-        : open && step.type === "call" ? html`<${BatchLink} name=${callStepBatchName(job, step)} />`
-        : open && until && html`<small>until ${formatTime(until)}</small>`)}`;
+  const { error, result, signals, tries, until } = step,
+    open = step.state === "open";
+  return html`${tries > 1 && html`<small>${formatCount(tries)} tries </small>`}${
+    signals && `${quoteNames(signals)} `
+  }${
+    reservedNote(job, step) ??
+    (error
+      ? toOneLine(error.message || error.code)
+      : result !== null
+        ? html`<code>${toOneLine(JSON.stringify(result))}</code>`
+        : isResultOmitted(step)
+          ? html`<button onClick=${toggle}>Show ${pluralize(step.result_bytes, "byte")}</button>`
+          : open && step.type === "call"
+            ? html`<${BatchLink} name=${callStepBatchName(job, step)} />`
+            : open && until && html`<small>until ${formatTime(until)}</small>`)
+  }`;
 }
 
 /** @param {{value: unknown}} $ */
-const StepResult = ({ value }) => html`<pre class="cmd" tabindex="0"><code>${
-    prettyPrint(value)}</code><${CopyButton} text=${() => JSON.stringify(value)} /></pre>`;
+const StepResult = ({ value }) =>
+  html`<pre class="cmd" tabindex="0"><code>${prettyPrint(
+    value,
+  )}</code><${CopyButton} text=${() => JSON.stringify(value)} /></pre>`;
 
 /** Fetches a result that was not sent with the job. @param {{job: Job, step: Step}} $ */
 function OmittedResult({ job, step: { name, origin } }) {
-    const { data, error } = useCachedRead(`step ${job.id}/${origin}/${name}`,
-        () => /** @type {Promise<Job>} */ (get(apiPath("jobs", job.id), { step: name })), 30000);
-    if (!data) return error?.message ?? "Loading…";
-    const value = data.steps?.find(one => one.name === name)?.result ?? null;
-    return value !== null ? html`<${StepResult} value=${value} />`
-        : "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
+  const { data, error } = useCachedRead(
+    `step ${job.id}/${origin}/${name}`,
+    () => /** @type {Promise<Job>} */ (get(apiPath("jobs", job.id), { step: name })),
+    30000,
+  );
+  if (!data) return error?.message ?? "Loading…";
+  const value = data.steps?.find((one) => one.name === name)?.result ?? null;
+  return value !== null
+    ? html`<${StepResult} value=${value} />`
+    : "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
 }
 
 /** @param {{job: Job, step: Step}} $ */
 const StepDetails = ({ job, step }) => html`<tr class="more"><td class="fill" colspan="7">
     <${DefinitionList} rows=${[
-        ["Started", formatExactTime(step.started_at)],
-        ["Ended", step.ended_at && formatExactTime(step.ended_at)],
-        ["Deadline", step.until && formatExactTime(step.until)],
-        ["Tries", step.tries > 0 && formatCount(step.tries)],
-        ["Batch", step.type === "call" &&
-            html`<${BatchLink} name=${callStepBatchName(job, step)} />`],
-        ["Signal", step.signals && quoteNames(step.signals)],
-        ["Note", reservedNote(job, step)],
-        [step.state === "open" ? "Last error" : "Error",
-            step.error && !RESERVED_CODES.has(step.error.code) &&
-            escapeControls(`${step.error.code}: ${step.error.message ?? ""}`)],
-        ["Result", isResultOmitted(step) ? html`<${OmittedResult} job=${job} step=${step} />`
-            : step.result !== null && html`<${StepResult} value=${step.result} />`],
+      ["Started", formatExactTime(step.started_at)],
+      ["Ended", step.ended_at && formatExactTime(step.ended_at)],
+      ["Deadline", step.until && formatExactTime(step.until)],
+      ["Tries", step.tries > 0 && formatCount(step.tries)],
+      [
+        "Batch",
+        step.type === "call" && html`<${BatchLink} name=${callStepBatchName(job, step)} />`,
+      ],
+      ["Signal", step.signals && quoteNames(step.signals)],
+      ["Note", reservedNote(job, step)],
+      [
+        step.state === "open" ? "Last error" : "Error",
+        step.error &&
+          !RESERVED_CODES.has(step.error.code) &&
+          escapeControls(`${step.error.code}: ${step.error.message ?? ""}`),
+      ],
+      [
+        "Result",
+        isResultOmitted(step)
+          ? html`<${OmittedResult} job=${job} step=${step} />`
+          : step.result !== null && html`<${StepResult} value=${step.result} />`,
+      ],
     ]} /></td></tr>`;
 
 /** Shows the time since a step began. It updates by itself, since a sleeping job is not read again.
  * @param {{since: number}} $ */
 function ElapsedCell({ since }) {
-    useStore(from => from.held || from.heard);
-    return html`<${DurationCell} ms=${brokerNow() - since} />`;
+  useStore((from) => from.held || from.heard);
+  return html`<${DurationCell} ms=${brokerNow() - since} />`;
 }
 
 /** @param {{job: Job, step: Step, times: ReturnType<typeof stepTimes>,
  *          x: ReturnType<typeof logGapScale>, open: boolean, toggle: () => void}} $ */
 function StepRow({ job, step, times: { begin, end, limit, ongoing, untimed }, x, open, toggle }) {
-    const state = stepDisplayState(job, step), width = Math.max(x(limit) - x(begin), THINNEST);
-    const passed = limit > end ? width * (end - begin) / (limit - begin) : width;
-    const bar = (/** @type {string} */ look, /** @type {number} */ percent) => html`<rect
+  const state = stepDisplayState(job, step),
+    width = Math.max(x(limit) - x(begin), THINNEST);
+  const passed = limit > end ? (width * (end - begin)) / (limit - begin) : width;
+  const bar = (/** @type {string} */ look, /** @type {number} */ percent) => html`<rect
         class=${look} data-state=${state} x="${x(begin)}%" width="${percent}%" height="10" />`;
-    return html`<tr>
+  return html`<tr>
         <td data-state=${state}>${state}</td>
-        <th scope="row"><button class="name" dir="auto" aria-expanded=${open} onClick=${toggle}>${
-            escapeControls(step.name)}</button></th>
+        <th scope="row"><button class="name" dir="auto" aria-expanded=${open} onClick=${toggle}>${escapeControls(
+          step.name,
+        )}</button></th>
         <td class="no">${step.type}</td>
         <td class="n mid">${formatTime(step.started_at)}</td>
-        <td class="time"><svg height="10" aria-hidden="true">${limit > end && bar("area", width)}${
-            bar(step.type, Math.max(passed, THINNEST))}</svg></td>
-        ${ongoing ? html`<${ElapsedCell} since=${begin} />` : html`<${DurationCell}
-            ms=${untimed ? null : end - begin} />`}
+        <td class="time"><svg height="10" aria-hidden="true">${limit > end && bar("area", width)}${bar(
+          step.type,
+          Math.max(passed, THINNEST),
+        )}</svg></td>
+        ${
+          ongoing
+            ? html`<${ElapsedCell} since=${begin} />`
+            : html`<${DurationCell}
+            ms=${untimed ? null : end - begin} />`
+        }
         <td class="cut fill"><${StepSummary} job=${job} step=${step} toggle=${toggle} /></td></tr>
         ${open && html`<${StepDetails} job=${job} step=${step} />`}`;
 }
 
 /** Returns the labels of the pages: "1–100", "101–200", "201–250". @param {number} total */
-const pageRangeLabels = total => Array.from({ length: Math.ceil(total / PAGE) },
-    (_, page) => `${page * PAGE + 1}–${Math.min((page + 1) * PAGE, total)}`);
+const pageRangeLabels = (total) =>
+  Array.from(
+    { length: Math.ceil(total / PAGE) },
+    (_, page) => `${page * PAGE + 1}–${Math.min((page + 1) * PAGE, total)}`,
+  );
 
 /** The table of a job's steps: one page of them, or the latest ones and all that are open or have
  * failed. @param {{job: Job, steps: Step[]}} $ */
 export function StepsTable({ job, steps }) {
-    const [page, setPage] = useState(-1);
-    const [opened, setOpened] = useState("");
-    const pages = steps.length > LATEST ? pageRangeLabels(steps.length) : [];
-    const shown = pages[page] ? steps.slice(page * PAGE, (page + 1) * PAGE)
-        : steps.filter(({ name, state }, i) => i >= steps.length - LATEST || name === opened ||
-            state === "open" || state === "failed");
-    const times = shown.map(step => stepTimes(job, step));
-    const x = logGapScale(times.flatMap(({ begin, limit }) => [begin, limit]));
-    return html`<div class="head"><h2>Steps</h2>${pages.length > 0 && html`
+  const [page, setPage] = useState(-1);
+  const [opened, setOpened] = useState("");
+  const pages = steps.length > LATEST ? pageRangeLabels(steps.length) : [];
+  const shown = pages[page]
+    ? steps.slice(page * PAGE, (page + 1) * PAGE)
+    : steps.filter(
+        ({ name, state }, i) =>
+          i >= steps.length - LATEST || name === opened || state === "open" || state === "failed",
+      );
+  const times = shown.map((step) => stepTimes(job, step));
+  const x = logGapScale(times.flatMap(({ begin, limit }) => [begin, limit]));
+  return html`<div class="head"><h2>Steps</h2>${
+    pages.length > 0 &&
+    html`
             <small>${formatCount(shown.length)} of ${formatCount(steps.length)}</small>
             <${ChoiceButtons} label="Steps to show" words=${["Latest", ...pages]}
                 value=${pages[page] ?? "Latest"}
-                set=${(/** @type {string} */ word) => setPage(pages.indexOf(word))} />`}</div>
+                set=${(/** @type {string} */ word) => setPage(pages.indexOf(word))} />`
+  }</div>
         <table class="stack steps" aria-label="Steps"><thead><tr>
             <th>State</th><th>Name</th><th>Type</th><th class="n mid">Started</th>
             <th class="time">Long times are drawn shorter</th>
             <th class="n">Took <small></small></th><th>Result or error</th></tr></thead>
-        <tbody>${shown.map((step, i) => html`<${StepRow} key=${step.name} job=${job} step=${step}
+        <tbody>${shown.map(
+          (step, i) => html`<${StepRow} key=${step.name} job=${job} step=${step}
             times=${times[i]} x=${x} open=${step.name === opened}
-            toggle=${() => setOpened(step.name === opened ? "" : step.name)} />`)}</tbody></table>`;
+            toggle=${() => setOpened(step.name === opened ? "" : step.name)} />`,
+        )}</tbody></table>`;
 }

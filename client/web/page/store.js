@@ -8,11 +8,11 @@ import { Problem, abortReads, get, hooks, listenToStream, restartStreams } from 
 import { brokerNow, describeVersion, syncToBrokerClock } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
-const LATE_MS = 2000;    // a pulse of the stream was left out
-const SILENT_MS = 3000;  // then the broker is asked whether it is there
-const LOST_MS = 6000;    // without an answer; muster web says after 5 s that the broker has none
-const FADE_MS = 90000;   // rates and latencies of the last minute change so long after the last job
-const KEEP_MS = 60000;   // how long data is kept after it was last shown
+const LATE_MS = 2000; // a pulse of the stream was left out
+const SILENT_MS = 3000; // then the broker is asked whether it is there
+const LOST_MS = 6000; // without an answer; muster web says after 5 s that the broker has none
+const FADE_MS = 90000; // rates and latencies of the last minute change so long after the last job
+const KEEP_MS = 60000; // how long data is kept after it was last shown
 const EVENTS_MAX = 100;
 
 /**
@@ -31,83 +31,83 @@ const EVENTS_MAX = 100;
 const sources = new Map();
 
 export const store = {
-    session: /** @type {Session | null} */ (null),
-    locked: false,                              // it wants a token
-    stats: /** @type {Stats | null} */ (null),
-    heard: 0,                                   // when there was a pulse last
-    away: 0,                                    // since when there is none; 0: there is
-    live: false,                                // the last pulse is recent
-    missing: "",                                // shards that are away, as /v1 names them
-    cut: false,                                 // not even muster web answers
-    fault: "",                                  // why, if a proxy or muster web says so
-    held: 0,                                    // since when the reader holds the page still
-    events: /** @type {FeedEvent[]} */ ([]),    // of workers, since the page was opened
+  session: /** @type {Session | null} */ (null),
+  locked: false, // it wants a token
+  stats: /** @type {Stats | null} */ (null),
+  heard: 0, // when there was a pulse last
+  away: 0, // since when there is none; 0: there is
+  live: false, // the last pulse is recent
+  missing: "", // shards that are away, as /v1 names them
+  cut: false, // not even muster web answers
+  fault: "", // why, if a proxy or muster web says so
+  held: 0, // since when the reader holds the page still
+  events: /** @type {FeedEvent[]} */ ([]), // of workers, since the page was opened
 };
 
 /** Why the broker cannot use its database, or "". @param {typeof store} from */
-export const databaseOutageText = from =>
-    from.stats?.health.reasons.find(one => one.code === "database_away")?.text ?? "";
+export const databaseOutageText = (from) =>
+  from.stats?.health.reasons.find((one) => one.code === "database_away")?.text ?? "";
 
 /** Kinds of jobs that the page has come across. @type {Set<string>} */
 export const kinds = new Set();
 
 /** @type {Set<() => void>} */
 const watchers = new Set();
-const notifyWatchers = () => watchers.forEach(callback => callback());
+const notifyWatchers = () => watchers.forEach((callback) => callback());
 
 /** Returns a value from the store, and redraws the component when it changes.
  * @template T
  * @param {(from: typeof store) => T} pick */
 export function useStore(pick) {
-    const [value, set] = useState(() => pick(store));
-    useEffect(() => {
-        const callback = () => set(() => pick(store));
-        watchers.add(callback);
-        callback();
-        return () => void watchers.delete(callback);
-    }, []);
-    return value;
+  const [value, set] = useState(() => pick(store));
+  useEffect(() => {
+    const callback = () => set(() => pick(store));
+    watchers.add(callback);
+    callback();
+    return () => void watchers.delete(callback);
+  }, []);
+  return value;
 }
 
 // ---- sources ----
 
 /** @param {Source} source */
 async function refreshSource(source) {
-    source.busy = true;
-    source.stale = false;
-    await sessionLoaded;
-    if (store.locked) return;  // each call would be refused, and logged; signing in reloads
-    try {
-        source.data = await source.read();
-        source.error = null;
-    } catch (error) {
-        source.error = error instanceof Problem ? error : new Problem(1, "page", String(error));
-        source.stale = source.error.isUnreachable;
-        if (source.error.isGone) source.data = null;
-        if (source.error.status === 401) requireSignIn();
-    }
-    source.busy = false;
-    source.at = Date.now();
-    source.shown.forEach(callback => callback());
+  source.busy = true;
+  source.stale = false;
+  await sessionLoaded;
+  if (store.locked) return; // each call would be refused, and logged; signing in reloads
+  try {
+    source.data = await source.read();
+    source.error = null;
+  } catch (error) {
+    source.error = error instanceof Problem ? error : new Problem(1, "page", String(error));
+    source.stale = source.error.isUnreachable;
+    if (source.error.isGone) source.data = null;
+    if (source.error.status === 401) requireSignIn();
+  }
+  source.busy = false;
+  source.at = Date.now();
+  source.shown.forEach((callback) => callback());
 }
 
 function refreshStale() {
-    if (document.hidden || store.held) return;
-    for (const [key, source] of sources) {
-        const age = Date.now() - source.at;
-        if (!source.shown.size && age > KEEP_MS) sources.delete(key);
-        else if (source.shown.size && source.stale && !source.busy && age >= source.every)
-            void refreshSource(source);
-    }
+  if (document.hidden || store.held) return;
+  for (const [key, source] of sources) {
+    const age = Date.now() - source.at;
+    if (!source.shown.size && age > KEEP_MS) sources.delete(key);
+    else if (source.shown.size && source.stale && !source.busy && age >= source.every)
+      void refreshSource(source);
+  }
 }
 
 /** Reads everything again, as after a gap or an action of the user. */
 export function refreshAll() {
-    for (const source of sources.values()) {
-        source.stale = true;
-        source.at = 0;
-    }
-    refreshStale();
+  for (const source of sources.values()) {
+    source.stale = true;
+    source.at = 0;
+  }
+  refreshStale();
 }
 
 /** Returns the result of `how`, kept up to date while it is shown.
@@ -117,22 +117,28 @@ export function refreshAll() {
  * @param {number} every
  * @returns {{data: T | null, error: Problem | null}} */
 export function useCachedRead(key, how, every = 2000) {
-    const [, draw] = useState({});
-    useEffect(() => {
-        const callback = () => draw({});
-        const source = sources.get(key) ?? {
-            read: how, every, data: null, error: null, at: 0, stale: true, busy: false,
-            shown: new Set(),
-        };
-        sources.set(key, source);
-        source.every = every;
-        source.shown.add(callback);
-        if (!source.busy && Date.now() - source.at >= every) void refreshSource(source);
-        draw({});
-        return () => void source.shown.delete(callback);
-    }, [key, every]);
-    const source = sources.get(key);
-    return { data: source?.data ?? null, error: source?.data ? null : source?.error ?? null };
+  const [, draw] = useState({});
+  useEffect(() => {
+    const callback = () => draw({});
+    const source = sources.get(key) ?? {
+      read: how,
+      every,
+      data: null,
+      error: null,
+      at: 0,
+      stale: true,
+      busy: false,
+      shown: new Set(),
+    };
+    sources.set(key, source);
+    source.every = every;
+    source.shown.add(callback);
+    if (!source.busy && Date.now() - source.at >= every) void refreshSource(source);
+    draw({});
+    return () => void source.shown.delete(callback);
+  }, [key, every]);
+  const source = sources.get(key);
+  return { data: source?.data ?? null, error: source?.data ? null : (source?.error ?? null) };
 }
 
 /**
@@ -141,14 +147,14 @@ export function useCachedRead(key, how, every = 2000) {
  * @returns {{data: any, error: Problem | null}}
  */
 export const useGet = (where, params = {}, every) =>
-    useCachedRead(`${where}?${JSON.stringify(params)}`, () => get(where, params), every);
+  useCachedRead(`${where}?${JSON.stringify(params)}`, () => get(where, params), every);
 
 // ---- the pulse ----
 
 let busyUntil = 0;
 let lateTimer = 0;
-let askedAt = 0;              // since when pollStats() is waited for
-let lostAfter = 4 * LOST_MS;  // then the line may be lost; one that is new can only be slow
+let askedAt = 0; // since when pollStats() is waited for
+let lostAfter = 4 * LOST_MS; // then the line may be lost; one that is new can only be slow
 /** @type {ReturnType<typeof listenToStream> | null} */
 let stream = null;
 
@@ -157,170 +163,194 @@ const brokers = new Map();
 
 /** The different versions that the brokers run, as text. */
 export const brokerVersions = () =>
-    [...new Set([...brokers.values()].map(one => describeVersion(one.stats)))].sort().join(", ");
+  [...new Set([...brokers.values()].map((one) => describeVersion(one.stats)))].sort().join(", ");
 
 /** Adds up the latest statistics of all brokers. @param {Stats} newest */
 function mergeShardStats(newest) {
-    brokers.set(newest.shard, { stats: newest, at: Date.now() });
-    for (const [shard, { at }] of brokers) {
-        if (Date.now() - at > LATE_MS) busyUntil = Date.now() + FADE_MS;  // it may be missing
-        if (Date.now() - at > LOST_MS) brokers.delete(shard);
-    }
-    const all = [...brokers.values()].map(one => one.stats);
-    if (all.length === 1 && !store.missing) return newest;
-    const findings = (/** @type {"reasons" | "warnings"} */ key) =>
-        all.flatMap(({ shard, host, health }) =>
-            (health[key] ?? []).map(one => ({ ...one, host: `Shard ${shard} on ${host}` })));
-    const sum = { ...newest, workers: Math.max(...all.map(one => one.workers)), health: {
-        healthy: all.every(one => one.health.healthy),
-        reasons: findings("reasons"), warnings: findings("warnings"),
-    } };
-    for (const key of /** @type {const} */ (
-        ["ready", "running", "scheduled", "failing", "parked", "failed"]))
-        sum[key] = all.some(one => one[key] === null) ? /** @type {any} */ (null)
-            : all.reduce((total, one) => total + (one[key] ?? 0), 0);
-    return sum;
+  brokers.set(newest.shard, { stats: newest, at: Date.now() });
+  for (const [shard, { at }] of brokers) {
+    if (Date.now() - at > LATE_MS) busyUntil = Date.now() + FADE_MS; // it may be missing
+    if (Date.now() - at > LOST_MS) brokers.delete(shard);
+  }
+  const all = [...brokers.values()].map((one) => one.stats);
+  if (all.length === 1 && !store.missing) return newest;
+  const findings = (/** @type {"reasons" | "warnings"} */ key) =>
+    all.flatMap(({ shard, host, health }) =>
+      (health[key] ?? []).map((one) => ({ ...one, host: `Shard ${shard} on ${host}` })),
+    );
+  const sum = {
+    ...newest,
+    workers: Math.max(...all.map((one) => one.workers)),
+    health: {
+      healthy: all.every((one) => one.health.healthy),
+      reasons: findings("reasons"),
+      warnings: findings("warnings"),
+    },
+  };
+  for (const key of /** @type {const} */ ([
+    "ready",
+    "running",
+    "scheduled",
+    "failing",
+    "parked",
+    "failed",
+  ]))
+    sum[key] = all.some((one) => one[key] === null)
+      ? /** @type {any} */ (null)
+      : all.reduce((total, one) => total + (one[key] ?? 0), 0);
+  return sum;
 }
 
 /** @param {Stats | null} stats of one broker; null: this token does not see them */
 function onBrokerStats(stats) {
-    const before = stats && brokers.get(stats.shard)?.stats;
-    if (stats) syncToBrokerClock(stats.time);
-    if (!stats || stats.running || !before || stats.commits !== before.commits)
-        busyUntil = Date.now() + FADE_MS;
-    store.heard = brokerNow();
-    store.live = true;
-    clearTimeout(lateTimer);
-    lateTimer = setTimeout(() => { store.live = false; notifyWatchers(); },
-        stream?.open() ? LATE_MS : SILENT_MS);
-    const all = stats && mergeShardStats(stats);
-    if (!store.held) store.stats = all;
-    const { cut, away } = store;
-    store.cut = false;
-    store.away = 0;
-    if (cut) abortAndRefresh();  // others may still wait on lines that were lost
-    else if (away || (before && before.epoch !== stats.epoch)) refreshAll();
-    if (!store.session) void loadSession();
-    if (Date.now() < busyUntil || store.missing)
-        for (const source of sources.values()) source.stale ||= source.error?.status !== 403;
-    refreshStale();
-    notifyWatchers();
+  const before = stats && brokers.get(stats.shard)?.stats;
+  if (stats) syncToBrokerClock(stats.time);
+  if (!stats || stats.running || !before || stats.commits !== before.commits)
+    busyUntil = Date.now() + FADE_MS;
+  store.heard = brokerNow();
+  store.live = true;
+  clearTimeout(lateTimer);
+  lateTimer = setTimeout(
+    () => {
+      store.live = false;
+      notifyWatchers();
+    },
+    stream?.open() ? LATE_MS : SILENT_MS,
+  );
+  const all = stats && mergeShardStats(stats);
+  if (!store.held) store.stats = all;
+  const { cut, away } = store;
+  store.cut = false;
+  store.away = 0;
+  if (cut)
+    abortAndRefresh(); // others may still wait on lines that were lost
+  else if (away || (before && before.epoch !== stats.epoch)) refreshAll();
+  if (!store.session) void loadSession();
+  if (Date.now() < busyUntil || store.missing)
+    for (const source of sources.values()) source.stale ||= source.error?.status !== 403;
+  refreshStale();
+  notifyWatchers();
 }
 
-hooks.missing = shards => {
-    if (shards === store.missing) return;
-    store.missing = shards;
-    refreshAll();
-    notifyWatchers();
+hooks.missing = (shards) => {
+  if (shards === store.missing) return;
+  store.missing = shards;
+  refreshAll();
+  notifyWatchers();
 };
 
 const areStatsOverdue = () => brokerNow() - store.heard > SILENT_MS;
 
 /** Asks for the statistics, and notes if the broker does not answer. */
 export async function pollStats() {
-    if (askedAt) return;
-    askedAt = Date.now();
-    try {
-        const { session } = store;
-        const what = !session || hasUnscopedToken() ? "stats" : session.queues.length ? "queues"
-            : "schedules";
-        const answer = await get(what, what === "stats" ? { all: true } : {}).catch(error => {
-            if (what === "stats" && error.status === 403) return null;
-            throw error;
-        });
-        const stats = what === "stats" ? answer : null;
-        for (const one of stats ?? [null]) onBrokerStats(one);
-        // A stream that is alive brings them each second.
-        if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
-    } catch (error) {
-        if (error instanceof Problem && error.status === 401) requireSignIn();
-        else if (error instanceof Problem && error.status === 404 && store.session?.user)
-            location.reload();  // the user has signed out of the application around the page
-        else if (areStatsOverdue()) {
-            store.fault = error instanceof Problem && error.status === 502 && error.code
-                ? error.message : "";
-            // A proxy's error has no code of muster's.
-            store.cut = error instanceof Problem && ["", "no_server"].includes(error.code);
-            store.away ||= store.heard || brokerNow();
-            notifyWatchers();
-        }
+  if (askedAt) return;
+  askedAt = Date.now();
+  try {
+    const { session } = store;
+    const what =
+      !session || hasUnscopedToken() ? "stats" : session.queues.length ? "queues" : "schedules";
+    const answer = await get(what, what === "stats" ? { all: true } : {}).catch((error) => {
+      if (what === "stats" && error.status === 403) return null;
+      throw error;
+    });
+    const stats = what === "stats" ? answer : null;
+    for (const one of stats ?? [null]) onBrokerStats(one);
+    // A stream that is alive brings them each second.
+    if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
+  } catch (error) {
+    if (error instanceof Problem && error.status === 401) requireSignIn();
+    else if (error instanceof Problem && error.status === 404 && store.session?.user)
+      location.reload(); // the user has signed out of the application around the page
+    else if (areStatsOverdue()) {
+      store.fault =
+        error instanceof Problem && error.status === 502 && error.code ? error.message : "";
+      // A proxy's error has no code of muster's.
+      store.cut = error instanceof Problem && ["", "no_server"].includes(error.code);
+      store.away ||= store.heard || brokerNow();
+      notifyWatchers();
     }
-    // The next one has twice the time that this one took, given up or not: the line may be slow.
-    lostAfter = Math.max(2 * Math.min(Date.now() - askedAt, lostAfter), LOST_MS);
-    askedAt = 0;
+  }
+  // The next one has twice the time that this one took, given up or not: the line may be slow.
+  lostAfter = Math.max(2 * Math.min(Date.now() - askedAt, lostAfter), LOST_MS);
+  askedAt = 0;
 }
 
 /** Asks for everything anew. */
 export function abortAndRefresh() {
-    abortReads();
-    setTimeout(() => { void pollStats(); refreshAll(); });  // after what was given up has ended
+  abortReads();
+  setTimeout(() => {
+    void pollStats();
+    refreshAll();
+  }); // after what was given up has ended
 }
 
 function requireSignIn() {
-    store.locked = true;
-    store.away = 0;
-    store.cut = false;
-    stream?.close();
-    notifyWatchers();
+  store.locked = true;
+  store.away = 0;
+  store.cut = false;
+  stream?.close();
+  notifyWatchers();
 }
 
 /** @param {any} event */
 function dispatchFeedEvent(event) {
-    if (event.topic === "broker.stats") onBrokerStats(event);
-    else if (event.topic.startsWith("worker."))
-        store.events = [event, ...store.events].slice(0, EVENTS_MAX);
+  if (event.topic === "broker.stats") onBrokerStats(event);
+  else if (event.topic.startsWith("worker."))
+    store.events = [event, ...store.events].slice(0, EVENTS_MAX);
 }
 
 let polls = 0;
 
 function pollStatsIfNeeded() {
-    if (document.hidden || store.locked) return;
-    if (askedAt && Date.now() - askedAt > lostAfter) abortAndRefresh();
-    else if (areStatsOverdue() || (!stream?.open() && ++polls % 2)) void pollStats();
+  if (document.hidden || store.locked) return;
+  if (askedAt && Date.now() - askedAt > lostAfter) abortAndRefresh();
+  else if (areStatsOverdue() || (!stream?.open() && ++polls % 2)) void pollStats();
 }
 
 /** The session's role determines which buttons there are. */
 async function loadSession() {
-    try {
-        store.session = await get("session");
-        notifyWatchers();
-    } catch (error) {
-        if (error instanceof Problem && error.status === 401) requireSignIn();
-    }
+  try {
+    store.session = await get("session");
+    notifyWatchers();
+  } catch (error) {
+    if (error instanceof Problem && error.status === 401) requireSignIn();
+  }
 }
 
 export const sessionLoaded = loadSession();
 
 export async function startStore() {
-    await sessionLoaded;
-    if (store.locked) return;
-    if (!store.session || hasUnscopedToken())
-        stream = listenToStream("events?topic=broker.stats&topic=worker",
-            { message: dispatchFeedEvent, gap: refreshAll });
-    void pollStats();
-    setInterval(pollStatsIfNeeded, 1000);
-    document.addEventListener("visibilitychange", () => {
-        if (document.hidden) return;
-        refreshAll();
-        void loadSession();  // the token may have got another role
+  await sessionLoaded;
+  if (store.locked) return;
+  if (!store.session || hasUnscopedToken())
+    stream = listenToStream("events?topic=broker.stats&topic=worker", {
+      message: dispatchFeedEvent,
+      gap: refreshAll,
     });
+  void pollStats();
+  setInterval(pollStatsIfNeeded, 1000);
+  document.addEventListener("visibilitychange", () => {
+    if (document.hidden) return;
+    refreshAll();
+    void loadSession(); // the token may have got another role
+  });
 }
 
 // ---- what the reader may do ----
 
 /** Whether the token is for all queues and schedules. Others may not ask about brokers and
  * workers, and each refusal would be logged. */
-export const hasUnscopedToken = () => store.session !== null && !store.session.queues.length &&
-    !store.session.schedules.length;
+export const hasUnscopedToken = () =>
+  store.session !== null && !store.session.queues.length && !store.session.schedules.length;
 
 export function toggleLiveUpdates() {
-    store.held = store.held ? 0 : store.heard || brokerNow();
-    notifyWatchers();
-    if (!store.held) refreshAll();
+  store.held = store.held ? 0 : store.heard || brokerNow();
+  notifyWatchers();
+  if (!store.held) refreshAll();
 }
 
 /** @param {"submit" | "operate"} what */
 export function hasRole(what) {
-    const role = store.session?.role;
-    return role === "operate" || (what === "submit" && role === "submit");
+  const role = store.session?.role;
+  return role === "operate" || (what === "submit" && role === "submit");
 }

@@ -8,44 +8,55 @@ export const DAY = 24 * HOUR;
 // Without Intl: its first use would hold up the first screen longer than all else on it.
 
 /** Formats a whole number: "12,345". @param {number} number */
-export const formatCount = number => String(number).replace(/\B(?=(\d{3})+$)/g, ",");
+export const formatCount = (number) => String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 
 /** Formats a rate per second. @param {number} number */
-export const formatRate = number =>
-    number >= 100 ? formatCount(Math.round(number)) : number.toFixed(1);
+export const formatRate = (number) =>
+  number >= 100 ? formatCount(Math.round(number)) : number.toFixed(1);
 
 /** "1 job", "2 jobs". @param {number} number @param {string} one @param {string} [many] */
 export const pluralize = (number, one, many = `${one}s`) =>
-    `${formatCount(number)} ${number === 1 ? one : many}`;
+  `${formatCount(number)} ${number === 1 ? one : many}`;
 
 /** Splits a duration into number and unit: ["4.3", "min"]. @param {number} ms */
 export function durationParts(ms) {
-    const units = /** @type {[number, number, string][]} */ ([
-        [SECOND, 1, "ms"], [MINUTE, SECOND, "s"], [HOUR, MINUTE, "min"], [2 * DAY, HOUR, "h"],
-        [Infinity, DAY, "d"]]);
-    const [, size, unit] = units.find(([end]) => ms < end) ?? units[4];
-    const number = Math.max(ms, 0) / size;
-    const digits = unit !== "ms" && number < 9.95 ? 1 : 0;
-    return [number < 1 ? "<1" : number.toFixed(digits).replace(/\.0$/, ""), unit];
+  const units = /** @type {[number, number, string][]} */ ([
+    [SECOND, 1, "ms"],
+    [MINUTE, SECOND, "s"],
+    [HOUR, MINUTE, "min"],
+    [2 * DAY, HOUR, "h"],
+    [Infinity, DAY, "d"],
+  ]);
+  const [, size, unit] = units.find(([end]) => ms < end) ?? units[4];
+  const number = Math.max(ms, 0) / size;
+  const digits = unit !== "ms" && number < 9.95 ? 1 : 0;
+  return [number < 1 ? "<1" : number.toFixed(digits).replace(/\.0$/, ""), unit];
 }
 
 /** Formats a duration: "4.3 min". @param {number} ms */
-export const formatDuration = ms => durationParts(ms).join(" ");
+export const formatDuration = (ms) => durationParts(ms).join(" ");
 
 /** "14,650 of 20,000 rows", "14,650 rows" or "73 %". @param {Progress | null} progress */
 export function formatProgress(progress) {
-    if (!progress) return "";
-    const { done, total, percent, text } = progress;
-    const figure = total ? `${formatCount(done ?? 0)} of ${formatCount(total)}`
-        : typeof percent === "number" ? `${Math.round(percent)} %`
-        : typeof done === "number" ? formatCount(done) : "";
-    return [figure, text].filter(Boolean).join(" ");
+  if (!progress) return "";
+  const { done, total, percent, text } = progress;
+  const figure = total
+    ? `${formatCount(done ?? 0)} of ${formatCount(total)}`
+    : typeof percent === "number"
+      ? `${Math.round(percent)} %`
+      : typeof done === "number"
+        ? formatCount(done)
+        : "";
+  return [figure, text].filter(Boolean).join(" ");
 }
 
 /** Whether a text has all of these words. @param {string} text @param {string} words */
 export function hasAllWords(text, words) {
-    const all = text.toLowerCase();
-    return words.toLowerCase().split(/\s+/).every(word => all.includes(word));
+  const all = text.toLowerCase();
+  return words
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => all.includes(word));
 }
 
 // ---- clocks ----
@@ -54,25 +65,29 @@ export function hasAllWords(text, words) {
 const clock = { ahead: 0, utc: false };
 
 try {
-    clock.utc = localStorage.getItem("muster-utc") === "1";
-} catch { /* storage is forbidden: then it is asked for each time */ }
+  clock.utc = localStorage.getItem("muster-utc") === "1";
+} catch {
+  /* storage is forbidden: then it is asked for each time */
+}
 
 export const brokerNow = () => Date.now() + clock.ahead;
 
 /** Adjusts brokerNow() to the broker's time. @param {string} time */
 export function syncToBrokerClock(time) {
-    const ahead = Date.parse(time) - Date.now();
-    if (Math.abs(ahead - clock.ahead) > SECOND) clock.ahead = ahead;
+  const ahead = Date.parse(time) - Date.now();
+  if (Math.abs(ahead - clock.ahead) > SECOND) clock.ahead = ahead;
 }
 
 export const usesUtc = () => clock.utc;
 
 /** @param {boolean} utc */
 export function setUtc(utc) {
-    clock.utc = utc;
-    try {
-        localStorage.setItem("muster-utc", utc ? "1" : "0");
-    } catch { /* as above */ }
+  clock.utc = utc;
+  try {
+    localStorage.setItem("muster-utc", utc ? "1" : "0");
+  } catch {
+    /* as above */
+  }
 }
 
 export const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
@@ -81,57 +96,62 @@ const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 /** Shifts a time so that its UTC fields are those of the displayed zone.
  * @param {string | number} time */
 function toDisplayZone(time) {
-    const at = new Date(time);
-    return clock.utc ? at : new Date(at.getTime() - at.getTimezoneOffset() * MINUTE);
+  const at = new Date(time);
+  return clock.utc ? at : new Date(at.getTime() - at.getTimezoneOffset() * MINUTE);
 }
 
 /** Formats a date: "2026-12-22". @param {string | number} time */
-export const formatDate = time => toDisplayZone(time).toISOString().slice(0, 10);
+export const formatDate = (time) => toDisplayZone(time).toISOString().slice(0, 10);
 
 /** @param {string | number} time */
-export const formatWeekday = time => WEEKDAYS[toDisplayZone(time).getUTCDay()];
+export const formatWeekday = (time) => WEEKDAYS[toDisplayZone(time).getUTCDay()];
 
 /** @param {string | number} time */
-export const dayOfMonth = time => String(toDisplayZone(time).getUTCDate());
+export const dayOfMonth = (time) => String(toDisplayZone(time).getUTCDate());
 
 /** "22 Dec". @param {string | number} time */
-const formatDayMonth = time => `${dayOfMonth(time)} ${MONTHS[toDisplayZone(time).getUTCMonth()]}`;
+const formatDayMonth = (time) => `${dayOfMonth(time)} ${MONTHS[toDisplayZone(time).getUTCMonth()]}`;
 
 /** "14:06". @param {string | number} time */
-export const formatHhMm = time => toDisplayZone(time).toISOString().slice(11, 16);
+export const formatHhMm = (time) => toDisplayZone(time).toISOString().slice(11, 16);
 
 /** "14:06:32". @param {string | number} time */
-export const formatHhMmSs = time => toDisplayZone(time).toISOString().slice(11, 19);
+export const formatHhMmSs = (time) => toDisplayZone(time).toISOString().slice(11, 19);
 
 /** "14:06:32" today, "Thu 14:06" in the days around it, else "2 Dec 14:06", with the year if it is
  * more than half a year away.
  * @param {string | number} time @param {boolean} [short] without seconds */
 export function formatTime(time, short = false) {
-    const at = typeof time === "number" ? time : Date.parse(time);
-    if (formatDate(at) === formatDate(brokerNow()))
-        return short ? formatHhMm(at) : formatHhMmSs(at);
-    const near = Math.abs(at - brokerNow()) < 6 * DAY;
-    const date = near ? formatWeekday(at) : formatDayMonth(at);
-    const year = Math.abs(at - brokerNow()) > 183 * DAY
-        ? ` ${toDisplayZone(at).getUTCFullYear()}` : "";
-    return `${date}${year} ${formatHhMm(at)}`;
+  const at = typeof time === "number" ? time : Date.parse(time);
+  if (formatDate(at) === formatDate(brokerNow())) return short ? formatHhMm(at) : formatHhMmSs(at);
+  const near = Math.abs(at - brokerNow()) < 6 * DAY;
+  const date = near ? formatWeekday(at) : formatDayMonth(at);
+  const year =
+    Math.abs(at - brokerNow()) > 183 * DAY ? ` ${toDisplayZone(at).getUTCFullYear()}` : "";
+  return `${date}${year} ${formatHhMm(at)}`;
 }
 
 /** To be compared with logs: "14:06:32" today, else "Tue 22 Dec 14:06:32". @param {string} time */
-export const formatExactTime = time => formatDate(time) === formatDate(brokerNow())
-    ? formatHhMmSs(time) : `${formatWeekday(time)} ${formatDayMonth(time)} ${formatHhMmSs(time)}`;
+export const formatExactTime = (time) =>
+  formatDate(time) === formatDate(brokerNow())
+    ? formatHhMmSs(time)
+    : `${formatWeekday(time)} ${formatDayMonth(time)} ${formatHhMmSs(time)}`;
 
 /** "Local time, UTC+5:30" */
 export function timeZoneLabel() {
-    const offset = -new Date().getTimezoneOffset(), far = Math.abs(offset), rest = far % 60;
-    return clock.utc ? "UTC" : `Local time, UTC${offset < 0 ? "−" : "+"}${Math.floor(far / 60)}${
-        rest ? `:${rest}` : ""}`;
+  const offset = -new Date().getTimezoneOffset(),
+    far = Math.abs(offset),
+    rest = far % 60;
+  return clock.utc
+    ? "UTC"
+    : `Local time, UTC${offset < 0 ? "−" : "+"}${Math.floor(far / 60)}${rest ? `:${rest}` : ""}`;
 }
 
 // ---- pictures of time ----
 
-const STEPS = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14400, 28800, 86400]
-    .map(step => step * SECOND);
+const STEPS = [
+  1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14400, 28800, 86400,
+].map((step) => step * SECOND);
 
 /** Makes a time axis of six equal parts that begin at round times and cover the `ms` before `last`.
  * A part is at least `least` long, or a live chart would move all the time.
@@ -139,25 +159,27 @@ const STEPS = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 1
  * @param {number} [last]
  * @param {number} [least] */
 export function makeTimeAxis(ms, last = brokerNow(), least = MINUTE) {
-    const step = STEPS.find(one => one >= least && one * 5 >= ms) ?? Math.ceil(ms / 5 / DAY) * DAY;
-    const shift = clock.utc || step < HOUR ? 0 : new Date().getTimezoneOffset() * MINUTE;
-    const end = (Math.floor((last - shift) / step) + 1) * step + shift;
-    const begin = end - 6 * step;
-    const date = (/** @type {number} */ time) => `${formatWeekday(time)} ${dayOfMonth(time)}`;
-    const label = step >= DAY ? date : step >= MINUTE ? formatHhMm : formatHhMmSs;
-    return {
-        begin, end, step,
-        labels: Array.from({ length: 6 }, (_, part) => label(begin + part * step)),
-        /** In percent of the width. @param {number} time */
-        x: time => Math.min(Math.max((time - begin) / (end - begin), 0), 1) * 100,
-    };
+  const step = STEPS.find((one) => one >= least && one * 5 >= ms) ?? Math.ceil(ms / 5 / DAY) * DAY;
+  const shift = clock.utc || step < HOUR ? 0 : new Date().getTimezoneOffset() * MINUTE;
+  const end = (Math.floor((last - shift) / step) + 1) * step + shift;
+  const begin = end - 6 * step;
+  const date = (/** @type {number} */ time) => `${formatWeekday(time)} ${dayOfMonth(time)}`;
+  const label = step >= DAY ? date : step >= MINUTE ? formatHhMm : formatHhMmSs;
+  return {
+    begin,
+    end,
+    step,
+    labels: Array.from({ length: 6 }, (_, part) => label(begin + part * step)),
+    /** In percent of the width. @param {number} time */
+    x: (time) => Math.min(Math.max((time - begin) / (end - begin), 0), 1) * 100,
+  };
 }
 
 /** "0.2.0 (abc1234)", or as much of it as a broker or worker reports. @param {Stats | Worker} of */
 export const describeVersion = ({ version, commit }) =>
-    commit ? `${version} (${commit})` : version ?? "";
+  commit ? `${version} (${commit})` : (version ?? "");
 
 /** Returns " of 25", or "" for the maximum, which means that the application decides.
  * @param {Job} job */
-export const ofMaxAttempts = job =>
-    job.max_attempts < 1e6 ? ` of ${formatCount(job.max_attempts)}` : "";
+export const ofMaxAttempts = (job) =>
+  job.max_attempts < 1e6 ? ` of ${formatCount(job.max_attempts)}` : "";
