@@ -176,7 +176,4 @@ const char *core_job_state(const struct core *core, const struct job_head *head)
 const char *topic_name(enum topic topic);
 bool topic_has_queue(enum topic topic);
 
-/* Two cores that processed the same events have the same digest. For tests. */
-uint64_t core_digest(const struct core *core);
-
 #endif

@@ -32,12 +32,6 @@ add_subdirectory(flow_load)
 muster_bench_program(schedule_bench schedule_bench.c)
 target_link_libraries(schedule_bench PRIVATE muster_scheduler)
 
-# The store alone: `ninja store_bench`, then store_bench DIRECTORY. The same for searches.
-foreach(name store_bench find_bench)
-  add_executable(${name} EXCLUDE_FROM_ALL ${name}.c)
-  target_link_libraries(${name} PRIVATE muster_store muster_core)
-endforeach()
-
 # The connection benchmark implements CURVE itself.
 if(MUSTER_TESTS)
   set(needed REQUIRED)

@@ -1,4 +1,4 @@
-/* look.c: what the caller may see of the core: workers, statistics, granted jobs, a digest. */
+/* look.c: what the caller may see of the core: workers, statistics, granted jobs. */
 #include <stdlib.h>
 
 #include "broker/core/inspect/inner.h"
@@ -148,25 +148,4 @@ bool topic_has_queue(enum topic topic)
 #include "proto/model/topic.def"
     };
     return topic < TOPIC_COUNT && has[topic];
-}
-
-static uint64_t mix(uint64_t h, uint64_t value)
-{
-    h ^= value + 0x9E3779B97F4A7C15u + (h << 6) + (h >> 2);
-    return h * 0xBF58476D1CE4E5B9u;
-}
-
-uint64_t core_digest(const struct core *core)
-{
-    uint64_t h = mix(core->id_counter, core->rng.state), sum = 0;
-    size_t cursor = 0;
-    for (const struct job *job; (job = idmap_next(&core->jobs, &cursor, NULL));) {
-        const struct job_head *d = &job->head;
-        /* A sum, because the order in a hash table is arbitrary. */
-        sum += mix(mix(mix(mix(d->id, d->run), d->state), d->flags),
-                   (uint64_t)job->place << 32 | d->failures);
-    }
-    h = mix(mix(h, sum), core->jobs.count);
-    h = mix(mix(h, core->out), core->window_bytes);
-    return mix(mix(h, core->batch_last), core->session_count);
 }
