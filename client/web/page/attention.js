@@ -1,6 +1,7 @@
 // Finds the problems that Home lists, each with its remedy. Severe ones come first.
 
 import { apiPath, get, getOldestReadyJobs } from "./api.js";
+import { countQueued, drainForecast, growthPerSecond, isGrowing } from "./forecast.js";
 import { LOOKED, getCachedErrors } from "./groups.js";
 import { viewUrl } from "./router.js";
 import { describeMissingShards, oldestWaitSeconds } from "./shards.js";
@@ -10,10 +11,9 @@ import { DAY, brokerNow, formatCount, formatDuration, formatRate, pluralize } fr
 const MINUTE = 60000;
 const SLOW_S = 5; // after this wait, the page asks why
 const WAITS_S = 300; // a longer wait is reported
-const GROWS_READY = 100; // fewer ready jobs do not count as growth
 const LOST_MS = 10 * MINUTE; // by then its jobs have run elsewhere, or show as waiting
 const PATIENCE_MS = 1000; // while a shard is missing
-const ASKED = 10; // queues at once
+const ASKED = 10; // the most queues that are examined one by one
 const RUNNING = 200; // running jobs read to see what fills the slots
 const GROUPS = 5;
 const OWNERS = 20; // parked jobs of a queue that are checked for blocking their group
@@ -21,7 +21,7 @@ const FEW = 3; // more similar items are merged
 
 /**
  * @typedef {object} Item
- * @property {string} key the same for the same thing, also when its figures change
+ * @property {string} key the same for the same thing, even when its figures change
  * @property {string} state
  * @property {string} title
  * @property {number | null} since
@@ -34,10 +34,12 @@ const FEW = 3; // more similar items are merged
  * @property {string[]} [queues] that are concerned
  */
 
+/** @typedef {Item & {name: string}} NamedItem about one worker or schedule */
+
 const RED = ["lost", "no_worker", "parked", "missed"];
 const TITLES = /** @type {Record<string, string>} */ ({
   dispatch_stalled: "The broker is not starting jobs",
-  store_stalled: "The broker's disk does not respond",
+  store_stalled: "The broker's disk is not responding",
   commit_slow: "The broker's disk is slow",
   disk_reserve: "The broker's disk is full",
   clock_jumped: "The broker's clock jumped",
@@ -45,13 +47,29 @@ const TITLES = /** @type {Record<string, string>} */ ({
   sql_jobs_stopped: "Jobs from SQL are not being taken",
   sql_jobs_wait: "Jobs from SQL are waiting",
   sql_jobs_refused: "Jobs from SQL were refused",
-  parked_full: "A queue refuses new jobs",
+  parked_full: "A queue is refusing new jobs",
   queue_full: "A queue is full",
   no_standby: "The standby is gone",
-  standby_lags: "The standby lags behind",
+  standby_lags: "The standby is lagging behind",
   standby_disk_low: "The standby's disk is nearly full",
   took_over: "A standby has taken over",
 });
+
+/** "a, b and 7 more" @param {string[]} names */
+function abbreviateNames(names) {
+  if (names.length < 4) return names.join(", ");
+  return `${names[0]}, ${names[1]} and ${formatCount(names.length - 2)} more`;
+}
+
+/** @param {NamedItem[]} items @param {string} what they do @returns {Item[]} */
+function mergeIfMany(items, what) {
+  if (items.length <= FEW) return items;
+  const title = `${formatCount(items.length)} ${what}`;
+  const text = `${abbreviateNames(items.map((one) => one.name))}.`;
+  return [{ ...items[0], key: what, trigger: undefined, see: "View all", title, text }];
+}
+
+// ---- the broker ----
 
 /** @param {string} state @param {Finding[]} [findings] @returns {Item[]} */
 const findingsToItems = (state, findings = []) =>
@@ -60,7 +78,7 @@ const findingsToItems = (state, findings = []) =>
     state,
     title: TITLES[code] ?? code,
     since: null,
-    text: `${host ? `${host}: ` : ""}${text}.`,
+    text: host ? `${host}: ${text}.` : `${text}.`,
     to: viewUrl(""),
   }));
 
@@ -69,103 +87,69 @@ const brokerHealthItems = () => [
   ...findingsToItems("suspect", store.stats?.health.warnings),
 ];
 
-/** Counts the jobs that are due and have not started. @param {Queue} queue */
-export const countQueued = (queue) => queue.ready + (queue.blocked ?? 0);
-
-/** Whether jobs wait only because of limits or their order. @param {Queue} queue */
-export const isHeldByLimits = (queue) =>
-  !queue.paused &&
-  oldestWaitSeconds(queue) < 1 &&
-  (Boolean(queue.blocked) || queue.oldest_ready_s >= 1);
-
-/** The oldest ready job tells why its queue waits. @param {Queue} queue */
-const fetchOldestReadyJob = async (queue) => ({
-  queue,
-  job: (await getOldestReadyJobs(queue.queue, 1)).at(0),
-});
-
-/** How fast a queue grows, in jobs a second: the last minute's rate or the current one, whichever
- * is smaller, or the current one if their signs differ. @param {Queue} queue */
-export function growthPerSecond(queue) {
-  const present = queue.submitted_per_s - queue.completed_per_s;
-  const minute =
-    (queue.submitted_per_s_1m ?? queue.submitted_per_s) -
-    (queue.completed_per_s_1m ?? queue.completed_per_s);
-  return Math.sign(minute) === Math.sign(present) && Math.abs(minute) < Math.abs(present)
-    ? minute
-    : present;
-}
-
-/** @param {Queue} queue */
-export const isGrowing = (queue) =>
-  !queue.paused &&
-  !isHeldByLimits(queue) &&
-  growthPerSecond(queue) >= 1 &&
-  countQueued(queue) >= GROWS_READY;
-
-/** When the queue will be empty at this rate, or why it will not.
- * @param {Queue} queue @param {Item[]} items
- * @returns {{state?: string, text: string, dim?: boolean, ms?: number}} */
-export function drainForecast(queue, items) {
-  const shrinks = -growthPerSecond(queue);
-  const stuck =
-    !queue.completed_per_s &&
-    items.some((item) => item.state === "no_worker" && item.queues?.includes(queue.queue));
-  if (queue.paused) return { state: "paused", text: "paused" };
-  if (queue.partly_paused) return { state: "paused", text: "partly paused" };
-  if (stuck) return { state: "no_worker", text: "no worker" };
-  if (!countQueued(queue) && queue.failing) return { state: "failing", text: "failing" };
-  if (!countQueued(queue)) return { text: "empty", dim: true, ms: 0 };
-  if (isGrowing(queue)) return { state: "grows", text: `growing ${formatRate(-shrinks)}/s` };
-  const ms = (countQueued(queue) / shrinks) * 1000;
-  return shrinks > 0.05
-    ? { text: formatDuration(ms), ms }
-    : { text: isHeldByLimits(queue) ? "held back" : "–", dim: true };
-}
+// ---- queues ----
 
 /** @param {number} ready */
 const formatWaitingCount = (ready) => pluralize(ready, "job is waiting", "jobs are waiting");
 
-/** @param {string} kind @param {Worker[]} workers */
-function otherQueueWorkerHint(kind, workers) {
-  const one = workers.find((worker) => worker.kinds.includes(kind));
-  return one
-    ? ` Worker ${one.name} handles ${kind}, but only in ${abbreviateNames(one.queues)}.`
-    : "";
+/** @param {Queue[]} queues */
+const sumQueued = (queues) => queues.reduce((all, one) => all + countQueued(one), 0);
+
+/** How long the oldest job has waited. @param {Queue} queue */
+const ageSeconds = (queue) => (queue.paused ? queue.oldest_ready_s : oldestWaitSeconds(queue));
+
+/** @param {Queue} queue */
+const waitingSince = (queue) => brokerNow() - ageSeconds(queue) * 1000;
+
+/** @param {Queue} queue */
+function describeBacklog(queue) {
+  const oldest = formatDuration(ageSeconds(queue) * 1000);
+  return `${formatWaitingCount(countQueued(queue))}, the oldest for ${oldest}.`;
 }
 
-/** @param {{queue: Queue, job: Job | undefined}} $ @param {Worker[]} [workers]
- * @returns {Item[]} */
-function queueProblemItems({ queue, job }, workers = []) {
-  const name = queue.queue,
-    to = viewUrl("queue", { name });
-  const since = brokerNow() - oldestWaitSeconds(queue) * 1000,
-    see = "See why",
-    key = `queue ${name}`;
-  const wait = formatWaitingCount(countQueued(queue));
-  if (job?.waits?.reason === "no_worker")
-    return [
-      {
-        key,
-        state: "no_worker",
-        title: `No worker for ${job.kind} in ${name}`,
-        since,
-        text: `${wait}.${otherQueueWorkerHint(job.kind, workers)}`,
-        to: viewUrl("job", { id: job.id }),
-        see: "How to fix",
-        queues: [name],
-      },
-    ];
-  const grows = isGrowing(queue);
-  if (!grows && oldestWaitSeconds(queue) < WAITS_S) return [];
-  const title = grows
-    ? `Queue ${name} is growing by ${formatRate(growthPerSecond(queue))} a second`
-    : `Queue ${name} is backed up`;
+/** @param {string} kind @param {Worker[]} workers */
+function otherQueueWorkerHint(kind, workers) {
+  const worker = workers.find((one) => one.kinds.includes(kind));
+  if (!worker) return "";
+  return ` Worker ${worker.name} handles ${kind}, but only in ${abbreviateNames(worker.queues)}.`;
+}
+
+/** Reports a queue if no worker handles its oldest ready job.
+ * @param {Queue} queue @param {Worker[]} workers @returns {Promise<Item | null>} */
+async function findMissingWorker(queue, workers) {
+  const name = queue.queue;
+  const job = (await getOldestReadyJobs(name, 1)).at(0);
+  if (job?.waits?.reason !== "no_worker") return null;
+  return {
+    key: `queue ${name}`,
+    state: "no_worker",
+    title: `No worker for ${job.kind} in ${name}`,
+    since: waitingSince(queue),
+    text: `${formatWaitingCount(countQueued(queue))}.${otherQueueWorkerHint(job.kind, workers)}`,
+    to: viewUrl("job", { id: job.id }),
+    see: "How to fix",
+    queues: [name],
+  };
+}
+
+/** @param {Queue} queue @returns {Item} */
+function backedUpItem(queue) {
+  const name = queue.queue;
+  const growth = formatRate(growthPerSecond(queue));
+  const trend = isGrowing(queue) ? `growing by ${growth} a second` : "backed up";
   const { ms } = drainForecast(queue, []);
-  const text = `${wait}, the oldest for ${formatDuration(oldestWaitSeconds(queue) * 1000)}.${
-    ms ? ` Empty in ${formatDuration(ms)} at this rate.` : ""
-  }`;
-  return [{ key, state: "grows", title, since, text, to, see, queues: [name] }];
+  let text = describeBacklog(queue);
+  if (ms) text += ` Empty in ${formatDuration(ms)} at this rate.`;
+  return {
+    key: `queue ${name}`,
+    state: "grows",
+    title: `Queue ${name} is ${trend}`,
+    since: waitingSince(queue),
+    text,
+    to: viewUrl("queue", { name }),
+    see: "See why",
+    queues: [name],
+  };
 }
 
 /** @param {Queue} queue @returns {Item} */
@@ -173,34 +157,27 @@ const pausedItem = (queue) => ({
   key: `queue ${queue.queue}`,
   state: "paused",
   title: `Queue ${queue.queue} is paused`,
-  since: brokerNow() - queue.oldest_ready_s * 1000,
-  text: `${formatWaitingCount(countQueued(queue))}, the oldest for ${formatDuration(
-    queue.oldest_ready_s * 1000,
-  )}.`,
+  since: waitingSince(queue),
+  text: describeBacklog(queue),
   to: viewUrl("queue", { name: queue.queue }),
   resume: queue.queue,
   queues: [queue.queue],
 });
 
 /** Merges the queues that no worker serves into one item.
- * @param {Queue[]} queues @returns {Item[]} */
-function noWorkerItems(queues) {
+ * @param {Queue[]} queues @returns {Item} */
+function manyUnservedItem(queues) {
   const names = queues.map((one) => one.queue);
-  const ready = queues.reduce((all, one) => all + countQueued(one), 0);
-  return names.length
-    ? [
-        {
-          key: "unserved",
-          state: "no_worker",
-          title: `${formatCount(names.length)} queues have no worker`,
-          since: brokerNow() - oldestWaitSeconds(queues[0]) * 1000,
-          queues: names,
-          see: "See one",
-          text: `${formatWaitingCount(ready)} in ${abbreviateNames(names)}.`,
-          to: viewUrl("queue", { name: names[0] }),
-        },
-      ]
-    : [];
+  return {
+    key: "unserved",
+    state: "no_worker",
+    title: `${formatCount(names.length)} queues have no worker`,
+    since: waitingSince(queues[0]),
+    text: `${formatWaitingCount(sumQueued(queues))} in ${abbreviateNames(names)}.`,
+    to: viewUrl("queue", { name: names[0] }),
+    see: "See one",
+    queues: names,
+  };
 }
 
 /** Merges many backed-up queues into one item.
@@ -225,14 +202,12 @@ function describeJobsByKind(jobs) {
   const byKind = [...new Set(jobs.map((job) => job.kind))]
     .map((kind) => jobs.filter((job) => job.kind === kind))
     .sort((a, b) => b.length - a.length);
-  return abbreviateNames(
-    byKind.map(
-      (some) =>
-        `${pluralize(some.length, `${some[0].kind} job`)} (${formatDuration(
-          Math.max(...some.map(runningMs)),
-        )})`,
-    ),
-  );
+  const texts = byKind.map((some) => {
+    const count = pluralize(some.length, `${some[0].kind} job`);
+    const longest = Math.max(...some.map(runningMs));
+    return `${count} (${formatDuration(longest)})`;
+  });
+  return abbreviateNames(texts);
 }
 
 /** @param {Job} job */
@@ -240,39 +215,39 @@ const runningMs = (job) => brokerNow() - Date.parse(job.started_at ?? "");
 
 /** Reports queues whose workers have no free slot, mostly because of long jobs.
  * @param {Queue[]} queues whose jobs wait for a worker @param {Worker[]} workers
- * @returns {Promise<Item[]>} */
-async function findFullSlotProblems(queues, workers) {
-  const of = (/** @type {Queue} */ { queue }) =>
+ * @returns {Promise<Item | null>} */
+async function findFullSlots(queues, workers) {
+  const workersOf = (/** @type {Queue} */ { queue }) =>
     workers.filter((one) => one.state === "alive" && one.queues.includes(queue));
-  const stuck = queues.filter(
-    (queue) => of(queue).length && of(queue).every((one) => one.running >= one.slots),
-  );
-  if (!stuck.length) return [];
-  const busy = [...new Set(stuck.flatMap(of))],
-    held = new Set(busy.flatMap((one) => one.jobs));
+  const stuck = queues.filter((queue) => {
+    const serving = workersOf(queue);
+    return serving.length > 0 && serving.every((one) => one.running >= one.slots);
+  });
+  if (!stuck.length) return null;
+  const busy = [...new Set(stuck.flatMap(workersOf))];
+  const held = new Set(busy.flatMap((one) => one.jobs));
   const { jobs: running } = /** @type {Jobs} */ (
     await get("jobs", { state: "running", after: "0".repeat(13), limit: RUNNING })
   );
   const jobs = running.filter((job) => held.has(job.id));
   const long = jobs.filter((job) => runningMs(job) >= SLOW_S * 1000);
   // If the list is complete, those that it lacks have ended meanwhile, so they were short.
-  if (long.length * 2 <= (running.length < RUNNING ? held.size : jobs.length)) return [];
+  const total = running.length < RUNNING ? held.size : jobs.length;
+  if (long.length * 2 <= total) return null;
   const slots = busy.reduce((all, one) => all + one.slots, 0);
+  const slotsAre = slots === 1 ? "The only slot is" : `All ${formatCount(slots)} slots are`;
+  const waiting = formatWaitingCount(sumQueued(stuck));
   const names = stuck.map((one) => one.queue);
-  return [
-    {
-      key: "slots",
-      state: "grows",
-      since: brokerNow() - oldestWaitSeconds(stuck[0]) * 1000,
-      queues: names,
-      title: `No free slot for ${abbreviateNames(names)}`,
-      text: `${formatWaitingCount(stuck.reduce((all, one) => all + countQueued(one), 0))}. ${
-        slots === 1 ? "The only slot is" : `All ${formatCount(slots)} slots are`
-      } taken by ${describeJobsByKind(long)}.`,
-      to: viewUrl("jobs", { q: "state:running" }),
-      see: "View running",
-    },
-  ];
+  return {
+    key: "slots",
+    state: "grows",
+    title: `No free slot for ${abbreviateNames(names)}`,
+    since: waitingSince(stuck[0]),
+    text: `${waiting}. ${slotsAre} taken by ${describeJobsByKind(long)}.`,
+    to: viewUrl("jobs", { q: "state:running" }),
+    see: "View running",
+    queues: names,
+  };
 }
 
 /** Only the queues whose jobs wait longest are asked why, each by a call.
@@ -280,55 +255,52 @@ async function findFullSlotProblems(queues, workers) {
  * @param {Worker[] | null} workers null: they may not be seen
  * @returns {Promise<Item[]>} */
 async function findQueueProblems(queues, workers) {
-  const served = new Set(workers?.flatMap((one) => one.queues));
-  const age = (/** @type {Queue} */ one) =>
-    one.paused ? one.oldest_ready_s : oldestWaitSeconds(one);
   const slow = queues
-    .filter((one) => countQueued(one) && age(one) >= SLOW_S)
-    .sort((a, b) => age(b) - age(a));
-  const lost = slow.filter((one) => !one.paused && workers && !served.has(one.queue));
-  const alone = lost.length > FEW ? lost : [];
-  const open = slow.filter((one) => !one.paused && !alone.includes(one));
-  const late = (/** @type {Queue} */ one) => age(one) >= WAITS_S;
-  const paused = slow.filter((one) => one.paused && late(one));
-  const stuck = (await Promise.all(open.slice(0, ASKED).map(fetchOldestReadyJob)))
-    .flatMap((asked) => queueProblemItems(asked, workers ?? []))
-    .filter((item) => item.state === "no_worker");
-  const untold = () =>
-    open.filter((one) => !stuck.some((item) => item.queues?.includes(one.queue)));
-  stuck.push(...(await findFullSlotProblems(untold(), workers ?? [])));
-  const full = untold().filter((one) => late(one) || isGrowing(one));
-  return [
-    ...noWorkerItems(alone),
-    ...stuck,
-    ...(full.length > FEW
-      ? [manyBackedUpItem(full)]
-      : full.flatMap((queue) => queueProblemItems({ queue, job: undefined }))),
-    ...paused.slice(0, ASKED).map(pausedItem),
-  ];
+    .filter((one) => countQueued(one) && ageSeconds(one) >= SLOW_S)
+    .sort((a, b) => ageSeconds(b) - ageSeconds(a));
+  /** @type {Item[]} */
+  const items = [];
+  let unexplained = slow.filter((one) => !one.paused);
+  /** Each queue is reported once, with the first cause found. @param {Item | null} item */
+  const explain = (item) => {
+    if (!item) return;
+    items.push(item);
+    unexplained = unexplained.filter((one) => !item.queues?.includes(one.queue));
+  };
+
+  const served = new Set(workers?.flatMap((one) => one.queues));
+  const unserved = unexplained.filter((one) => !served.has(one.queue));
+  if (workers && unserved.length > FEW) explain(manyUnservedItem(unserved));
+
+  const asked = unexplained.slice(0, ASKED).map((one) => findMissingWorker(one, workers ?? []));
+  for (const item of await Promise.all(asked)) explain(item);
+  explain(await findFullSlots(unexplained, workers ?? []));
+
+  const backedUp = unexplained.filter((one) => ageSeconds(one) >= WAITS_S || isGrowing(one));
+  if (backedUp.length > FEW) items.push(manyBackedUpItem(backedUp));
+  else items.push(...backedUp.map(backedUpItem));
+
+  const paused = slow.filter((one) => one.paused && ageSeconds(one) >= WAITS_S);
+  return [...items, ...paused.slice(0, ASKED).map(pausedItem)];
 }
 
-/** "a, b and 7 more" @param {string[]} names */
-const abbreviateNames = (names) =>
-  names.length < 4
-    ? names.join(", ")
-    : `${names[0]}, ${names[1]} and ${formatCount(names.length - 2)} more`;
-
-/** @param {(Item & {name: string})[]} items
- * @param {string} what they do @returns {Item[]} */
-const mergeIfMany = (items, what) =>
-  items.length <= FEW
-    ? items
-    : [
-        {
-          ...items[0],
-          key: what,
-          trigger: undefined,
-          see: "View all",
-          title: `${formatCount(items.length)} ${what}`,
-          text: `${abbreviateNames(items.map((one) => one.name))}.`,
-        },
-      ];
+/** Reports a parked job if its group waits behind it.
+ * @param {string} queue @param {Job} job @returns {Promise<Item | null>} */
+async function findBlockedGroup(queue, { id, group_key, finished_at }) {
+  const { groups } = await get(apiPath("queues", queue, "groups"), { group_key });
+  const [group] = groups;
+  if (group?.owner !== id || !group.blocked) return null;
+  const waiting = formatWaitingCount(group.blocked);
+  return {
+    key: `owner ${id}`,
+    state: "parked",
+    title: `A failed job is blocking its group in ${queue}`,
+    since: Date.parse(finished_at ?? ""),
+    text: `${waiting} in group ${group_key}. Retry or delete the failed job.`,
+    to: viewUrl("job", { id }),
+    see: "View job",
+  };
+}
 
 /** Finds ordered groups that wait behind one of the queue's newest parked jobs.
  * @param {Queue} queue @returns {Promise<Item[]>} */
@@ -337,31 +309,11 @@ async function findGroupsBehindParkedJobs({ queue }) {
     await get("jobs", { queue, state: "parked", limit: OWNERS })
   );
   const owners = jobs.filter((job) => job.ordered && !job.skip_parked).slice(0, FEW);
-  return (
-    await Promise.all(
-      owners.map(async ({ id, group_key, finished_at }) => {
-        const {
-          groups: [group],
-        } = await get(apiPath("queues", queue, "groups"), { group_key });
-        return group?.owner !== id || !group.blocked
-          ? []
-          : [
-              {
-                key: `owner ${id}`,
-                state: "parked",
-                title: `A failed job blocks its group in ${queue}`,
-                since: Date.parse(finished_at ?? ""),
-                to: viewUrl("job", { id }),
-                see: "View job",
-                text: `${formatWaitingCount(group.blocked)} in group ${
-                  group_key
-                }. Retry or delete the failed job.`,
-              },
-            ];
-      }),
-    )
-  ).flat();
+  const items = await Promise.all(owners.map((job) => findBlockedGroup(queue, job)));
+  return items.filter((item) => item !== null);
 }
+
+// ---- workers ----
 
 /** Cached worker history; newer events are in the store.
  * @type {{until: number, events: Promise<FeedEvent[]>}} */
@@ -369,168 +321,146 @@ let kept = { until: 0, events: Promise.resolve([]) };
 
 /** Returns the last hour's worker events, the oldest first. @returns {Promise<FeedEvent[]>} */
 async function getRecentWorkerEvents() {
-  if (Date.now() > kept.until)
-    kept = {
-      until: Date.now() + 10 * MINUTE,
-      events: get("workers/history").then(
-        (answer) => answer.events,
-        () => {
-          kept.until = 0;
-          return [];
-        },
-      ),
-    };
-  const all = [...(await kept.events), ...[...store.events].reverse()].filter(
-    (event) => Date.parse(event.time) > brokerNow() - 60 * MINUTE,
-  );
-  return [
-    ...new Map(
-      all.map((event) => [`${Date.parse(event.time)} ${event.worker} ${event.topic}`, event]),
-    ).values(),
-  ];
+  if (Date.now() > kept.until) {
+    const events = get("workers/history").then(
+      (answer) => answer.events,
+      () => {
+        kept.until = 0;
+        return [];
+      },
+    );
+    kept = { until: Date.now() + 10 * MINUTE, events };
+  }
+  const all = [...(await kept.events), ...[...store.events].reverse()];
+  const unique = new Map();
+  for (const event of all) {
+    const time = Date.parse(event.time);
+    const key = `${time} ${event.worker} ${event.topic}`;
+    if (time > brokerNow() - 60 * MINUTE) unique.set(key, event);
+  }
+  return [...unique.values()];
 }
+
+/** @param {Worker[]} workers @param {FeedEvent[]} events @returns {NamedItem[]} */
+function lostWorkerItems(workers, events) {
+  const losses = events
+    .filter((event) => event.topic === "worker.lost" && event.code !== "idle")
+    .filter((event) => Date.parse(event.time) > brokerNow() - LOST_MS);
+  const lostAt = new Map(losses.map((event) => [event.worker ?? "", event.time]));
+  for (const connected of workers) lostAt.delete(connected.name);
+  return [...lostAt].map(([name, time]) => ({
+    key: `lost ${name}`,
+    state: "lost",
+    name,
+    title: `${name} was lost`,
+    since: Date.parse(time),
+    text: "Its jobs were put back in their queues.",
+    to: viewUrl("workers"),
+    see: "Timeline",
+  }));
+}
+
+/** @param {Worker} worker @returns {NamedItem} */
+const suspectWorkerItem = ({ name, session, running }) => ({
+  key: `suspect ${session}`,
+  state: "suspect",
+  name,
+  title: `${name} is not responding`,
+  since: null,
+  text: `It was running ${pluralize(running, "job")}.`,
+  to: viewUrl("workers"),
+  see: "View",
+});
+
+/** @param {Worker} worker @returns {NamedItem[]} */
+const cannotStartItems = ({ name, session, failing }) =>
+  failing.map((fault) => ({
+    key: `${session} ${fault.kind}`,
+    state: "failed",
+    name,
+    title: `${name} can't start ${fault.kind}`,
+    since: Date.parse(fault.since),
+    text: fault.message ?? fault.code,
+    to: viewUrl("workers"),
+    see: "View",
+  }));
 
 /** @param {Worker[]} workers @param {FeedEvent[]} events @returns {Item[]} */
 function workerProblemItems(workers, events) {
-  const to = viewUrl("workers"),
-    see = "View",
-    there = new Set(workers.map((one) => one.name));
-  const lost = new Map(
-    events
-      .filter(
-        (event) =>
-          event.topic === "worker.lost" &&
-          event.code !== "idle" &&
-          Date.parse(event.time) > brokerNow() - LOST_MS &&
-          !there.has(event.worker ?? ""),
-      )
-      .map((event) => [event.worker ?? "", event.time]),
-  );
+  const suspects = workers.filter((one) => one.state === "suspect");
   return [
-    ...mergeIfMany(
-      [...lost].map(([name, time]) => ({
-        key: `lost ${name}`,
-        state: "lost",
-        name,
-        to,
-        see: "Timeline",
-        title: `${name} was lost`,
-        since: Date.parse(time),
-        text: "Its jobs were put back in their queues.",
-      })),
-      "workers were lost",
-    ),
-    ...mergeIfMany(
-      workers
-        .filter((one) => one.state === "suspect")
-        .map(({ name, session, running }) => ({
-          key: `suspect ${session}`,
-          state: "suspect",
-          name,
-          to,
-          see,
-          since: null,
-          title: `${name} is not responding`,
-          text: `It was running ${pluralize(running, "job")}.`,
-        })),
-      "workers are not responding",
-    ),
-    ...mergeIfMany(
-      workers.flatMap(({ name, session, failing }) =>
-        failing.map((fault) => ({
-          key: `${session} ${fault.kind}`,
-          state: "failed",
-          name,
-          to,
-          see,
-          title: `${name} can't start ${fault.kind}`,
-          since: Date.parse(fault.since),
-          text: fault.message ?? fault.code,
-        })),
-      ),
-      "kinds of jobs can't start",
-    ),
+    ...mergeIfMany(lostWorkerItems(workers, events), "workers were lost"),
+    ...mergeIfMany(suspects.map(suspectWorkerItem), "workers are not responding"),
+    ...mergeIfMany(workers.flatMap(cannotStartItems), "kinds of jobs can't start"),
   ];
 }
+
+// ---- schedules ----
 
 /** Whether a run is over a minute overdue; a busy scheduler may need a moment.
  * @param {Schedule} schedule */
 export const isScheduleLate = ({ error, owed_since: owed }) =>
   !error && owed !== null && Date.parse(owed) < brokerNow() - MINUTE;
 
+/** @param {Schedule} schedule */
+function hasMissedRecentRun({ error, owed_since: owed, last }) {
+  if (error || owed) return false;
+  return last?.verdict === "missed" && Date.parse(last.nominal_time) > brokerNow() - DAY;
+}
+
 /** @param {Schedule[]} schedules @returns {Item[]} */
 function scheduleProblemItems(schedules) {
-  const to = viewUrl("schedules"),
-    see = "View";
-  const missed = (/** @type {Schedule} */ { owed_since: owed, last }) =>
-    !owed && last && last.verdict === "missed" && Date.parse(last.nominal_time) > brokerNow() - DAY;
-  const keyOf = (/** @type {string} */ name) => `schedule ${name}`;
+  const to = viewUrl("schedules");
+  const about = (/** @type {string} */ name) => ({ key: `schedule ${name}`, name, to });
+  const broken = schedules
+    .filter((one) => one.error)
+    .map(({ name, error }) => ({
+      ...about(name),
+      state: "lost",
+      title: `${name} can't run`,
+      since: null,
+      text: error ?? "",
+    }));
+  const late = schedules.filter(isScheduleLate).map(({ name, owed_since }) => ({
+    ...about(name),
+    state: "missed",
+    title: `${name} is late`,
+    since: Date.parse(owed_since ?? ""),
+    text: "No scheduler has picked it up. Is muster scheduler running?",
+    see: "View",
+  }));
+  const missed = schedules.filter(hasMissedRecentRun).map(({ name, last }) => ({
+    ...about(name),
+    state: "missed",
+    title: `${name} missed a run`,
+    since: Date.parse(last?.nominal_time ?? ""),
+    text: "No scheduler was running at that time.",
+    trigger: name,
+  }));
   return [
-    ...mergeIfMany(
-      schedules
-        .filter((one) => one.error)
-        .map(({ name, error }) => ({
-          key: keyOf(name),
-          state: "lost",
-          name,
-          to,
-          title: `${name} can't run`,
-          since: null,
-          text: error ?? "",
-        })),
-      "schedules can't run",
-    ),
-    ...mergeIfMany(
-      schedules.filter(isScheduleLate).map((one) => ({
-        key: keyOf(one.name),
-        state: "missed",
-        name: one.name,
-        to,
-        see,
-        title: `${one.name} is late`,
-        since: Date.parse(one.owed_since ?? ""),
-        text: "No scheduler has picked it up. Is muster scheduler running?",
-      })),
-      "schedules are late",
-    ),
-    ...mergeIfMany(
-      schedules
-        .filter((one) => !one.error && missed(one))
-        .map(({ name, last }) => ({
-          key: keyOf(name),
-          state: "missed",
-          name,
-          to,
-          trigger: name,
-          title: `${name} missed a run`,
-          since: Date.parse(last?.nominal_time ?? ""),
-          text: "No scheduler was running at that time.",
-        })),
-      "schedules missed a run",
-    ),
+    ...mergeIfMany(broken, "schedules can't run"),
+    ...mergeIfMany(late, "schedules are late"),
+    ...mergeIfMany(missed, "schedules missed a run"),
   ];
 }
 
-/** @param {import("./groups.js").Group} group @returns {Item} */
-const errorGroupItem = (group) => ({
-  key: `group ${group.key}`,
-  state: group.failing ? "failing" : "parked",
-  since: group.first,
-  group,
-  to: group.count === 1 ? viewUrl("job", { id: group.ids[0] }) : viewUrl("errors"),
-  title: `${pluralize(group.count, group.kinds.length > 1 ? "job" : `${group.kind} job`)} ${
-    !group.failing ? "failed" : group.count === 1 ? "is failing" : "are failing"
-  }`,
-  text: group.message || group.code,
-});
+// ---- failed jobs ----
 
-/** Gives [] if the token may not see the list, or if it is slow while a shard is missing.
- * @param {Promise<any[]>} answer @returns {Promise<any[]>} */
-const emptyIfDeniedOrSlow = (answer) =>
-  new Promise((resolve, reject) => {
-    answer.then(resolve, (error) => (error.status === 403 ? resolve([]) : reject(error)));
-    setTimeout(() => store.missing && resolve([]), PATIENCE_MS);
-  });
+/** @param {import("./groups.js").Group} group @returns {Item} */
+function errorGroupItem(group) {
+  const { count, failing } = group;
+  const job = group.kinds.length > 1 ? "job" : `${group.kind} job`;
+  const item = {
+    key: `group ${group.key}`,
+    since: group.first,
+    text: group.message || group.code,
+    to: count === 1 ? viewUrl("job", { id: group.ids[0] }) : viewUrl("errors"),
+    group,
+  };
+  if (!failing) return { ...item, state: "parked", title: `${pluralize(count, job)} failed` };
+  const title = pluralize(count, `${job} is failing`, `${job}s are failing`);
+  return { ...item, state: "failing", title };
+}
 
 /** Reads more jobs if the first sample was not all. */
 async function getErrorGroups() {
@@ -538,18 +468,33 @@ async function getErrorGroups() {
   return few.next ? getCachedErrors({ look: LOOKED }) : few;
 }
 
+// ---- the whole list ----
+
+/** Gives [] if the token may not see the list, or if it is slow while a shard is missing.
+ * @param {Promise<any[]>} answer @returns {Promise<any[]>} */
+const emptyIfDeniedOrSlow = (answer) =>
+  new Promise((resolve, reject) => {
+    answer.then(resolve, (error) => {
+      if (error.status === 403) resolve([]);
+      else reject(error);
+    });
+    setTimeout(() => {
+      if (store.missing) resolve([]);
+    }, PATIENCE_MS);
+  });
+
 async function findProblems() {
-  const all = hasUnscopedToken();
+  const seesWorkers = hasUnscopedToken();
   const [queues, known, schedules, errors, events] = await Promise.all([
     get("queues"),
-    all ? get("workers") : null,
+    seesWorkers ? get("workers") : null,
     emptyIfDeniedOrSlow(get("schedules")),
     getErrorGroups(),
-    all ? getRecentWorkerEvents() : [],
+    seesWorkers ? getRecentWorkerEvents() : [],
   ]);
-  const groups = errors.jobs,
-    workers = /** @type {Worker[]} */ (known ?? []);
-  for (const worker of workers) worker.kinds.forEach((one) => kinds.add(one));
+  const groups = errors.jobs;
+  const workers = /** @type {Worker[]} */ (known ?? []);
+  for (const kind of workers.flatMap((one) => one.kinds)) kinds.add(kind);
   for (const { kind } of groups) kinds.add(kind);
   const recent = [
     ...groups.filter((group) => !group.failing && group.last > brokerNow() - DAY).slice(0, GROUPS),
@@ -581,21 +526,18 @@ async function findProblems() {
   };
 }
 
-/** Missing shards come first, and at once: the rest may be waiting for their answers. */
+/** Missing shards come first, without delay: the rest may be waiting for their answers. */
 export function useAttention() {
   const { data, error } = useCachedRead("attention", findProblems, 5000);
   const missing = useStore((from) => from.missing);
-  /** @type {Item[]} */
-  const first = missing
-    ? [
-        {
-          key: "shards",
-          state: "lost",
-          since: null,
-          to: viewUrl(""),
-          ...describeMissingShards(missing),
-        },
-      ]
-    : [];
-  return { data: data && { ...data, items: [...first, ...data.items] }, error };
+  if (!data || !missing) return { data, error };
+  /** @type {Item} */
+  const first = {
+    key: "shards",
+    state: "lost",
+    since: null,
+    to: viewUrl(""),
+    ...describeMissingShards(missing),
+  };
+  return { data: { ...data, items: [first, ...data.items] }, error };
 }

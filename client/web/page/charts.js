@@ -4,6 +4,8 @@ import { html } from "./parts.js";
 import { formatCount, formatDuration, formatHhMm, formatRate, formatTime } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
+/** @typedef {import("./past.js").Axis} Axis */
+
 /**
  * @typedef {object} ChartLine
  * @property {string} name
@@ -15,28 +17,21 @@ import { useEffect, useRef, useState } from "./vendor/hooks.js";
 /** Of a chart's values; `least`: what its height is at least.
  * @typedef {{write: (value: number) => string, steps: number[], least: number}} Unit */
 
-const steps = Array.from({ length: 13 }, (_, i) => 10 ** i).flatMap((ten) => [
-  ten,
-  2 * ten,
-  5 * ten,
-]);
+// The possible distances between a chart's horizontal lines.
+const POWERS_OF_TEN = Array.from({ length: 13 }, (_, i) => 10 ** i);
+const STEPS = POWERS_OF_TEN.flatMap((ten) => [ten, 2 * ten, 5 * ten]);
+const TIME_STEPS = [
+  ...[1, 2, 5, 10, 20, 50, 100, 200, 500],
+  ...[1, 2, 5, 10, 20, 30].map((seconds) => seconds * 1000),
+  ...[1, 2, 5, 10, 20, 30].map((minutes) => minutes * 60000),
+  ...[1, 2, 4, 8, 12, 24, 48, 120, 240].map((hours) => hours * 3600000),
+];
+
 /** @type {Record<"jobs" | "rate" | "time", Unit>} */
 export const UNITS = {
-  jobs: { write: (value) => formatCount(Math.round(value)), steps, least: 1 },
-  rate: { write: formatRate, steps: [0.1, 0.2, 0.5, ...steps], least: 0.2 },
-  time: {
-    write: formatDuration,
-    least: 1,
-    steps: [
-      ...[1, 10, 100, 1000].flatMap((ten) => [ten, 2 * ten, 5 * ten]),
-      1e4,
-      2e4,
-      3e4,
-      ...[1, 2, 5, 10, 20, 30, 60, 120, 240, 480, 720, 1440, 2880, 7200, 14400].map(
-        (minute) => minute * 60000,
-      ),
-    ],
-  },
+  jobs: { write: (value) => formatCount(Math.round(value)), steps: STEPS, least: 1 },
+  rate: { write: formatRate, steps: [0.1, 0.2, 0.5, ...STEPS], least: 0.2 },
+  time: { write: formatDuration, steps: TIME_STEPS, least: 1 },
 };
 
 /** Adds one of the page's style sheets, once it is needed. @param {string} name */
@@ -45,20 +40,24 @@ export const loadStyleSheet = (name) =>
     const sheet = document.createElement("link");
     sheet.rel = "stylesheet";
     sheet.href = new URL(name, import.meta.url).href;
-    sheet.onload = sheet.onerror = resolve;
+    sheet.onload = resolve;
+    sheet.onerror = resolve;
     document.head.append(sheet);
   });
 
 /** @type {Promise<typeof import("./vendor/uplot.js").default> | null} */
 let loading = null;
-const loadUplot = () =>
-  (loading ??= Promise.all([import("./vendor/uplot.js"), loadStyleSheet("vendor/uplot.css")]).then(
+
+function loadUplot() {
+  loading ??= Promise.all([import("./vendor/uplot.js"), loadStyleSheet("vendor/uplot.css")]).then(
     ([plot]) => plot.default,
     (error) => {
       loading = null;
       throw error;
     },
-  ));
+  );
+  return loading;
+}
 
 // ---- colours and options: from tokens.css, in the current theme ----
 
@@ -73,23 +72,44 @@ function themeColor(at, name, alpha = 1) {
 
 /** Returns the indexes of values without a neighbour. They get a dot, since no line would show
  * them. @param {{data: Points[]}} plot @param {number} at */
-const findIsolatedPoints = (plot, at) =>
-  plot.data[at].flatMap((value, i, all) =>
-    value !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : [],
-  );
+function findIsolatedPoints(plot, at) {
+  const values = plot.data[at];
+  const has = (/** @type {number} */ i) => typeof values[i] === "number";
+  return [...values.keys()].filter((i) => has(i) && !has(i - 1) && !has(i + 1));
+}
+
+/** @param {HTMLElement} at @param {Unit} unit @param {{axis: Axis}} now */
+function plotAxes(at, unit, now) {
+  const style = {
+    stroke: () => themeColor(at, "dim"),
+    font: `12px ${getComputedStyle(at).fontFamily}`,
+    grid: { stroke: () => themeColor(at, "line"), width: 1 },
+    ticks: { show: false },
+  };
+  const splits = () => now.axis.labels.map((_, i) => (now.axis.begin + i * now.axis.step) / 1000);
+  const timeLabels = () => {
+    if (at.clientWidth > 400) return now.axis.labels;
+    return now.axis.labels.map((label, i) => (i % 2 ? "" : label));
+  };
+  /** @param {unknown} _plot @param {number[]} values */
+  const valueLabels = (_plot, values) =>
+    values.map((value) => (value ? unit.write(value).replace(/\.0$/, "") : "0"));
+  return [
+    { ...style, size: 24, align: 1, splits, values: timeLabels },
+    { ...style, size: 56, space: 40, incrs: unit.steps, values: valueLabels },
+  ];
+}
 
 /**
  * @param {HTMLElement} at
  * @param {ChartLine[]} lines
  * @param {Unit} unit
- * @param {{axis: import("./past.js").Axis}} now what may change
+ * @param {{axis: Axis}} now what may change
  * @param {(index: number | null) => void} point
  */
 function plotOptions(at, lines, unit, now, point) {
-  const font = `12px ${getComputedStyle(at).fontFamily}`,
-    dim = () => themeColor(at, "dim");
-  const grid = { stroke: () => themeColor(at, "line"), width: 1 },
-    ticks = { show: false };
+  /** @param {unknown} _plot @param {number} _least @param {number} most */
+  const valueRange = (_plot, _least, most) => [0, Math.max(most * 1.1, unit.least)];
   return {
     width: at.clientWidth,
     height: at.clientHeight,
@@ -98,39 +118,9 @@ function plotOptions(at, lines, unit, now, point) {
     hooks: { setCursor: [(/** @type {any} */ plot) => point(plot.cursor.idx)] },
     scales: {
       x: { range: () => [now.axis.begin / 1000, now.axis.end / 1000] },
-      y: {
-        range: (/** @type {any} */ _, /** @type {number} */ __, /** @type {number} */ most) => [
-          0,
-          Math.max(most * 1.1, unit.least),
-        ],
-      },
+      y: { range: valueRange },
     },
-    axes: [
-      {
-        stroke: dim,
-        font,
-        grid,
-        ticks,
-        size: 24,
-        align: 1,
-        splits: () => now.axis.labels.map((_, i) => (now.axis.begin + i * now.axis.step) / 1000),
-        values: () =>
-          at.clientWidth > 400
-            ? now.axis.labels
-            : now.axis.labels.map((label, i) => (i % 2 ? "" : label)),
-      },
-      {
-        stroke: dim,
-        font,
-        grid,
-        ticks,
-        size: 56,
-        space: 40,
-        incrs: unit.steps,
-        values: (/** @type {any} */ _, /** @type {number[]} */ all) =>
-          all.map((value) => (value ? unit.write(value).replace(/\.0$/, "") : "0")),
-      },
-    ],
+    axes: plotAxes(at, unit, now),
     series: [
       {},
       ...lines.map((line) => ({
@@ -146,8 +136,8 @@ function plotOptions(at, lines, unit, now, point) {
 /** Calls `draw` when the theme or the dimming of stale data changes. Returns a function that stops
  * that. @param {() => void} draw */
 function watchColorChanges(draw) {
-  const dark = matchMedia("(prefers-color-scheme: dark)"),
-    change = () => setTimeout(draw);
+  const dark = matchMedia("(prefers-color-scheme: dark)");
+  const change = () => setTimeout(draw);
   const watcher = new MutationObserver(change);
   dark.addEventListener("change", change);
   watcher.observe(document.documentElement, { attributeFilter: ["data-theme"] });
@@ -161,21 +151,20 @@ function watchColorChanges(draw) {
 
 // ---- the chart ----
 
-/** A chart with a legend above it, which shows each line's value at the cursor, or its latest one.
- * @param {{title: string, times: number[], lines: ChartLine[],
- *          axis: import("./past.js").Axis, unit: Unit}} $ */
-export function Chart({ title, times, lines, axis, unit }) {
+/** Draws the lines into the element that is given `ref`. `index` is the point under the cursor.
+ * @param {number[]} times @param {ChartLine[]} lines @param {Axis} axis @param {Unit} unit */
+function usePlot(times, lines, axis, unit) {
   const { current: kept } = useRef(
     /** @type {{at: HTMLElement | null, plot: any, now: any}} */ ({
       at: null,
       plot: null,
-      now: null,
+      now: {},
     }),
   );
   const [index, setIndex] = useState(/** @type {number | null} */ (null));
   const [failure, setFailure] = useState("");
   const data = [times.map((time) => time / 1000), ...lines.map((line) => line.values)];
-  kept.now = Object.assign(kept.now ?? {}, { axis, data });
+  Object.assign(kept.now, { axis, data });
   useEffect(() => {
     const at = /** @type {HTMLElement} */ (kept.at);
     const size = new ResizeObserver(() =>
@@ -200,21 +189,35 @@ export function Chart({ title, times, lines, axis, unit }) {
     };
   }, []);
   useEffect(() => kept.plot?.setData(data));
-  const pointed = index !== null && index < times.length,
-    shown = pointed ? index : times.length - 1;
+  const ref = (/** @type {HTMLElement | null} */ at) => {
+    if (at) kept.at = at;
+  };
+  return { ref, index, failure };
+}
+
+/** A chart with a legend above it, which shows each line's value at the cursor, or its latest one.
+ * @param {{title: string, times: number[], lines: ChartLine[], axis: Axis, unit: Unit}} $ */
+export function Chart({ title, times, lines, axis, unit }) {
+  const { ref, index, failure } = usePlot(times, lines, axis, unit);
+  const pointed = index !== null && index < times.length;
+  const shown = pointed ? index : times.length - 1;
   const values = lines
     .map((line) => line.values[shown])
     .map((value) => (typeof value === "number" ? unit.write(value) : "–"));
   const summary = lines.map((line, i) => `${line.name} ${values[i]}`).join(", ");
-  return html`<div><h3><b>${title}</b>${lines.map(
-    (line, i) => html`<span data-line=${line.color}>
-            <i></i><small>${line.name}</small> ${values[i]}</span>`,
-  )}
-            ${pointed && html`<small>${formatTime(times[shown], true)}</small>`}</h3>
-        <div class="chart" role="img"
-            aria-label="${title} since ${formatHhMm(axis.begin)}; ${summary}"
-            ref=${(/** @type {HTMLElement | null} */ at) => {
-              kept.at = at ?? kept.at;
-            }}></div>
-        ${failure && html`<p role="alert">${failure}</p>`}</div>`;
+  const legend = lines.map(
+    (line, i) => html`
+      <span data-line=${line.color}><i></i><small>${line.name}</small> ${values[i]}</span>`,
+  );
+  return html`
+    <div>
+      <h3>
+        <b>${title}</b>
+        ${legend}
+        ${pointed && html`<small>${formatTime(times[shown], true)}</small>`}
+      </h3>
+      <div class="chart" role="img" ref=${ref}
+        aria-label="${title} since ${formatHhMm(axis.begin)}; ${summary}"></div>
+      ${failure && html`<p role="alert">${failure}</p>`}
+    </div>`;
 }

@@ -36,8 +36,8 @@ export const FIGURES =
 function makeThreeDayAxis() {
   const step = DAY / 2;
   const shift = usesUtc() ? 0 : new Date(brokerNow()).getTimezoneOffset() * 60000;
-  const end = (Math.floor((brokerNow() - shift) / step) + 1) * step + shift,
-    begin = end - 6 * step;
+  const end = (Math.floor((brokerNow() - shift) / step) + 1) * step + shift;
+  const begin = end - 6 * step;
   const label = (/** @type {number} */ time) =>
     formatHhMm(time) === "00:00" ? `${formatWeekday(time)} ${dayOfMonth(time)}` : formatHhMm(time);
   return {
@@ -60,11 +60,18 @@ export const SPANS = /** @type {Record<string, {span: string, axis: () => Axis}>
 
 // ---- reading ----
 
+/** Returns the time of each point of a history. @param {History | null} past */
+export function historyTimes(past) {
+  if (!past) return [];
+  const begin = Date.parse(past.begin);
+  return Array.from({ length: past.points }, (_, i) => begin + i * past.step_s * 1000);
+}
+
 /** Reads one figure of all queues. Each line ends with the current value.
  * @param {string} figure of FIGURES @param {string} span of SPANS */
 export function useQueueHistory(figure, span) {
-  const { key, now: present } = FIGURES[figure],
-    params = { figure: key, points: POINTS, span: SPANS[span].span };
+  const { key, now: present } = FIGURES[figure];
+  const params = { figure: key, points: POINTS, span: SPANS[span].span };
   const { data } = useCachedRead(
     `history ${JSON.stringify(params)}`,
     () => get("history", params),
@@ -72,22 +79,18 @@ export function useQueueHistory(figure, span) {
   );
   const past = /** @type {History | null} */ (data);
   const lines = new Map(past?.queues.map((one) => [one.queue, plainOrP50Series(one[key])]));
-  const begin = Date.parse(past?.begin ?? "");
-  /** @param {Queue} queue @returns {Line} */
-  const of = (queue) => [
-    ...(lines.get(queue.queue) ?? []).map(
-      (value, i) =>
-        /** @type {[number, number | null]} */ ([begin + i * (past?.step_s ?? 0) * 1000, value]),
-    ),
-    [shownDataTime(), present(queue)],
-  ];
-  /** Of all queues, also of those that are not kept one by one. @param {Queue[]} queues */
+  const times = historyTimes(past);
+  /** @param {Queue} queue */
+  const of = (queue) => {
+    /** @type {Line} */
+    const line = (lines.get(queue.queue) ?? []).map((value, i) => [times[i], value]);
+    line.push([shownDataTime(), present(queue)]);
+    return line;
+  };
+  /** Adds up all queues, even those without a history of their own. @param {Queue[]} queues */
   const sum = (queues) => {
     /** @type {Line} */
-    const line = Array.from({ length: past?.points ?? 0 }, (_, i) => [
-      begin + i * (past?.step_s ?? 0) * 1000,
-      null,
-    ]);
+    const line = times.map((time) => [time, null]);
     for (const values of [...lines.values(), plainOrP50Series(past?.others?.[key])])
       values.forEach((value, i) => {
         if (value !== null) line[i][1] = (line[i][1] ?? 0) + value;
@@ -99,7 +102,10 @@ export function useQueueHistory(figure, span) {
 }
 
 /** @param {Points | Spans | undefined} values @returns {Points} */
-const plainOrP50Series = (values) => (Array.isArray(values) ? values : values?.p50) ?? [];
+function plainOrP50Series(values) {
+  if (Array.isArray(values)) return values;
+  return values?.p50 ?? [];
+}
 
 // ---- pictures ----
 
@@ -116,22 +122,22 @@ function splitAtGaps(line, time) {
 
 /** @param {{line: Line, time: Axis, state?: string}} $ */
 export function Sparkline({ line, time, state }) {
-  const all = splitAtGaps(line, time);
-  const most = Math.max(...all.flat().map(([, value]) => value), 1);
+  const pieces = splitAtGaps(line, time);
+  const most = Math.max(...pieces.flat().map(([, value]) => value), 1);
   const y = (/** @type {number} */ value) => (22 - (19 * value) / most).toFixed(1);
-  const paths = all.map((piece) => piece.map(([x, value]) => `${x.toFixed(2)},${y(value)}`));
-  const pen = line.at(-1)?.[1];
-  return html`<svg data-state=${state} viewBox="0 0 100 24" height="24" preserveAspectRatio="none"
-        aria-hidden="true">
-        <path class="area" d=${paths
-          .map(
-            (path, i) =>
-              `M${all[i][0][0].toFixed(2)},24 ${path.join(" ")} ${(all[i].at(-1)?.[0] ?? 0).toFixed(
-                2,
-              )},24z`,
-          )
-          .join("")} />
-        <path class="line" d=${paths.map((path) => `M${path.join(" ")}h.2`).join("")} />
-        ${typeof pen === "number" && html`<path class="pen" d="M${paths.at(-1)?.at(-1)}h0" />`}
+  const paths = pieces.map((piece) => piece.map(([x, value]) => `${x.toFixed(2)},${y(value)}`));
+  const strokes = paths.map((path) => `M${path.join(" ")}h.2`);
+  const areas = pieces.map((piece, i) => {
+    const [left] = piece[0];
+    const [right] = piece[piece.length - 1];
+    return `M${left.toFixed(2)},24 ${paths[i].join(" ")} ${right.toFixed(2)},24z`;
+  });
+  const hasCurrentValue = typeof line.at(-1)?.[1] === "number";
+  return html`
+    <svg data-state=${state} viewBox="0 0 100 24" height="24" preserveAspectRatio="none"
+      aria-hidden="true">
+      <path class="area" d=${areas.join("")} />
+      <path class="line" d=${strokes.join("")} />
+      ${hasCurrentValue && html`<path class="pen" d="M${paths.at(-1)?.at(-1)}h0" />`}
     </svg>`;
 }
