@@ -23,8 +23,10 @@ const DONE = /** @type {Record<string, string>} */ ({
 });
 
 /** @param {Order} order */
-const describeAction = ({ what, status }) =>
-  status >= 400 ? `${what.toLowerCase()} failed` : (DONE[what] ?? what.toLowerCase());
+function describeAction({ what, status }) {
+  if (status >= 400) return `${what.toLowerCase()} failed`;
+  return DONE[what] ?? what.toLowerCase();
+}
 
 /** Names who gave an order. On a server without tokens, only the users of an application have
  * names. @param {Order} order */
@@ -50,18 +52,30 @@ export function useJobOrderTexts(name) {
   );
 }
 
+/** @type {Record<string, ((name: string) => string) | undefined>} */
+const TARGET_URLS = {
+  jobs: (id) => viewUrl("job", { id }),
+  queues: (name) => viewUrl("queue", { name }),
+  workers: (name) => viewUrl("workers", { q: name }),
+  schedules: (name) => viewUrl("schedules", { q: name }),
+};
+
 /** Shows what an order was for, as a link if that has a page. @param {Order} order */
 function OrderTarget({ about, name, params }) {
-  const to = /** @type {Record<string, () => string>} */ ({
-    jobs: () => viewUrl("job", { id: name }),
-    queues: () => viewUrl("queue", { name }),
-    workers: () => viewUrl("workers", { q: name }),
-    schedules: () => viewUrl("schedules", { q: name }),
-  })[about];
-  return html`${about.replace(/s$/, name ? "" : "s")}${" "}
-        ${name && (to ? html`<a href=${to()}>${name}</a>` : name)}${" "}
-        <small>${escapeControls(params ?? "")}</small>`;
+  const noun = name ? about.replace(/s$/, "") : about;
+  const url = name && TARGET_URLS[about]?.(name);
+  const target = url ? html`<a href=${url}>${name}</a>` : name;
+  return html`${noun} ${target} <small>${escapeControls(params ?? "")}</small>`;
 }
+
+/** @param {{order: Order}} $ */
+const OrderRow = ({ order }) => html`
+  <tr>
+    <td>${formatTime(order.time)}</td>
+    <td><b>${describeActor(order)}</b></td>
+    <td>${describeAction(order)}</td>
+    <td class="fill"><${OrderTarget} ...${order} /></td>
+  </tr>`;
 
 export function AuditLogPage() {
   const { data: all, error } = useGet("orders", { limit: 500 }, 2000);
@@ -70,16 +84,17 @@ export function AuditLogPage() {
   const data = /** @type {Order[]} */ (all).filter((one) => !one.params?.includes("dry_run=true"));
   if (!data.length)
     return html`
-        <${PageHeading} title="No actions yet" tab="Audit log" />
-        <p>Retries, cancellations, pauses and other actions are listed here, with who took
-            them.</p>`;
-  return html`<${PageHeading} title="Audit log"><small>since muster web started; older actions are
-            in its log</small><//>
-        <table class="stack"><thead><tr><th>Time</th><th>Who</th><th>Action</th><th>Target</th></tr>
-            </thead><tbody>${data.map(
-              (order) => html`<tr>
-                <td>${formatTime(order.time)}</td><td><b>${describeActor(order)}</b></td>
-                <td>${describeAction(order)}</td>
-                <td class="fill"><${OrderTarget} ...${order} /></td></tr>`,
-            )}</tbody></table>`;
+      <${PageHeading} title="No actions yet" tab="Audit log" />
+      <p>Retries, cancellations, pauses and other actions are listed here, along with who
+        performed them.</p>`;
+  return html`
+    <${PageHeading} title="Audit log">
+      <small>since muster web started; older actions are in its log</small>
+    <//>
+    <table class="stack">
+      <thead>
+        <tr><th>Time</th><th>Who</th><th>Action</th><th>Target</th></tr>
+      </thead>
+      <tbody>${data.map((order) => html`<${OrderRow} order=${order} />`)}</tbody>
+    </table>`;
 }

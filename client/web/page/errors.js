@@ -16,6 +16,7 @@ const SPANS = /** @type {Record<string, number>} */ ({
   All: 0,
 });
 const BARS = 48;
+const HEIGHT = 22; // of a chart, in pixels
 const ROWS = 50; // groups shown at first
 const WORKERS = 24; // more do not fit into the picture
 const OLD_MS = 6 * 3600000; // a group without a failure for so long is not urgent
@@ -27,13 +28,10 @@ const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /** Returns the names of the connected workers that could run a group's jobs.
  * @param {Group} group @param {Worker[]} workers */
-const capableWorkers = (group, workers) =>
+const capableWorkers = ({ kinds, queues }, workers) =>
   workers
-    .filter(
-      (one) =>
-        group.kinds.some(({ name }) => one.kinds.includes(name) || one.kinds.includes("*")) &&
-        group.queues.some(({ name }) => one.queues.includes(name)),
-    )
+    .filter((one) => kinds.some(({ name }) => one.kinds.includes(name) || one.kinds.includes("*")))
+    .filter((one) => queues.some(({ name }) => one.queues.includes(name)))
     .map((one) => one.name);
 
 /** Says on which workers a group's jobs failed. "only worker-3" means that others could have run
@@ -41,105 +39,159 @@ const capableWorkers = (group, workers) =>
  * @param {Group} group
  * @param {Worker[]} workers */
 function describeWhereFailed(group, workers) {
-  const text = group.workers.map(({ name }) => name).sort(byName);
-  const others = capableWorkers(group, workers).filter((name) => !text.includes(name)).length;
-  if (!text.length) return "no worker";
-  if (text.length === 1) return others && group.count > 1 ? `only ${text[0]}` : text[0];
-  if (!others) return `all ${text.length} workers`;
-  return text.length < 3 ? text.join(" and ") : `${text.length} of ${text.length + others} workers`;
+  const names = group.workers.map(({ name }) => name).sort(byName);
+  const others = capableWorkers(group, workers).filter((name) => !names.includes(name)).length;
+  if (!names.length) return "no worker";
+  if (names.length === 1) return others && group.count > 1 ? `only ${names[0]}` : names[0];
+  if (!others) return `all ${names.length} workers`;
+  if (names.length === 2) return names.join(" and ");
+  return `${names.length} of ${names.length + others} workers`;
 }
 
 /** Returns the state that colours a group's charts; "none" (grey) if its failures are over.
  * @param {Group} group */
-const chartColorState = (group) =>
-  !group.count
-    ? "none"
-    : group.failing
-      ? "failing"
-      : group.last > brokerNow() - OLD_MS
-        ? "parked"
-        : "none";
+function chartColorState(group) {
+  if (!group.count) return "none";
+  if (group.failing) return "failing";
+  if (group.last > brokerNow() - OLD_MS) return "parked";
+  return "none";
+}
+
+/** @param {number} count @param {number} most the count of the tallest bar */
+function barHeight(count, most) {
+  if (!count) return 1;
+  return Math.max((HEIGHT * count) / most, 3);
+}
 
 /** @param {{group: Group, names: string[]}} $ */
 function FailuresByWorkerChart({ group, names }) {
-  const most = group.workers[0]?.count ?? 1,
-    width = Math.min(100 / names.length, 8.3);
-  return html`<svg height="22" aria-hidden="true">${names.map((name, i) => {
-    const number = group.workers.find((one) => one.name === name)?.count ?? 0;
-    const height = number ? Math.max((22 * number) / most, 3) : 1;
-    return html`<rect class=${number ? "" : "busy"}
-            data-state=${number && chartColorState(group)}
-            x="${i * width}%" y=${22 - height} width="${width * 0.75}%" height=${height}>
-            <title>${name}: ${formatCount(number)}</title></rect>`;
-  })}</svg>`;
+  const most = group.workers[0]?.count ?? 1;
+  const width = Math.min(100 / names.length, 8.3);
+  const bars = names.map((name, i) => {
+    const count = group.workers.find((one) => one.name === name)?.count ?? 0;
+    const height = barHeight(count, most);
+    return html`
+      <rect class=${count ? "" : "busy"} data-state=${count && chartColorState(group)}
+        x="${i * width}%" y=${HEIGHT - height} width="${width * 0.75}%" height=${height}>
+        <title>${name}: ${formatCount(count)}</title>
+      </rect>`;
+  });
+  return html`<svg height=${HEIGHT} aria-hidden="true">${bars}</svg>`;
 }
 
 /** @param {{group: Group, time: ReturnType<typeof makeTimeAxis>}} $ */
 function TimeChart({ group, time }) {
-  const bars = new Array(BARS).fill(0);
-  group.times.forEach((number, i) => {
+  const counts = new Array(BARS).fill(0);
+  group.times.forEach((count, i) => {
     const x = time.x(group.from + (i + 0.5) * group.step);
-    bars[Math.min(Math.floor((x / 100) * BARS), BARS - 1)] += number;
+    counts[Math.min(Math.floor((x / 100) * BARS), BARS - 1)] += count;
   });
-  const most = Math.max(...bars);
-  return html`<svg height="22" aria-hidden="true">${bars.map((number, i) => {
-    const height = Math.max((22 * number) / most, 3);
-    return (
-      number > 0 &&
-      html`<rect data-state=${chartColorState(group)} x="${(i * 100) / BARS}%"
-            y=${22 - height} width="${80 / BARS}%" height=${height} />`
-    );
-  })}</svg>`;
+  const most = Math.max(...counts);
+  const bars = counts.map((count, i) => {
+    if (!count) return null;
+    const height = barHeight(count, most);
+    return html`
+      <rect data-state=${chartColorState(group)}
+        x="${(i * 100) / BARS}%" y=${HEIGHT - height} width="${80 / BARS}%" height=${height} />`;
+  });
+  return html`<svg height=${HEIGHT} aria-hidden="true">${bars}</svg>`;
 }
 
 /** @param {Group} group */
-function describeFailurePeriod({ first, last, count: number }) {
-  if (!number) return "none left";
-  if (number === 1 || formatTime(first, true) === formatTime(last, true))
-    return `at ${formatTime(last, true)}`;
-  if (brokerNow() - last < 120000) return `since ${formatTime(first, true)}, ongoing`;
-  return `${formatTime(first, true)} to ${formatTime(last, true)}`;
+function describeFailurePeriod({ first, last, count }) {
+  if (!count) return "none left";
+  const from = formatTime(first, true);
+  const to = formatTime(last, true);
+  if (count === 1 || from === to) return `at ${to}`;
+  if (brokerNow() - last < 120000) return `since ${from}, ongoing`;
+  return `${from} to ${to}`;
 }
 
-/** @param {Group["kinds"]} names */
-const renderKindSummary = ([one, ...others]) =>
-  html`<b>${one?.name}</b>${others.length > 0 && ` and ${pluralize(others.length, "other kind")}`}`;
+/** @param {{group: Group}} $ */
+function ErrorCell({ group }) {
+  const { count, variants } = group;
+  const [kind, ...otherKinds] = group.kinds;
+  const listed = variants.reduce((all, one) => all + one.count, 0);
+  const plus = listed < count ? "+" : "";
+  return html`
+    <td class="said">
+      <b class="narrow">${formatCount(count)} </b>
+      <b>${kind?.name}</b>
+      ${otherKinds.length > 0 && ` and ${pluralize(otherKinds.length, "other kind")}`}${" "}
+      <small>${group.code}</small>${" "}
+      ${group.failing && html`<small data-state="failing">will be tried again</small>`}
+      <br />
+      ${toOneLine(group.message)}${" "}
+      ${variants.length > 1 && html`<small>(${variants.length}${plus} variants)</small>`}
+    </td>`;
+}
+
+/** Returns the label of a row's button, or "" if it has none.
+ * @param {Group} group @param {boolean} open */
+function toggleLabel(group, open) {
+  if (open) return "Close";
+  if (!group.count) return "";
+  if (!hasRole("operate")) return "Details";
+  return retryLabel(group);
+}
 
 /** @param {{group: Group, names: string[], workers: Worker[],
  *          time: ReturnType<typeof makeTimeAxis>, filter: Record<string, any>}} $ */
 function GroupRow({ group, names, workers, time, filter }) {
   const [open, setOpen] = useState(false);
-  const label = !group.count ? "" : hasRole("operate") ? retryLabel(group) : "Details";
-  const { variants } = group,
-    more = variants.reduce((all, one) => all - one.count, group.count);
-  const toggle = () => (open || label) && setOpen(!open);
-  return html`<tr onClick=${toggle}>
-        <td class="n mid ${group.count ? "" : "no"}"><b>${formatCount(group.count)}</b></td>
-        <td class="said"><b class="narrow">${formatCount(group.count)} </b>${renderKindSummary(
-          group.kinds,
-        )}${" "}
-            <small>${group.code}</small>${" "}${
-              group.failing && html`<small data-state="failing">will be tried again</small>`
-            }
-            <br />${toOneLine(group.message)}${" "}${
-              variants.length > 1 &&
-              html`<small>(${variants.length}${more > 0 ? "+" : ""} variants)</small>`
-            }</td>
-        <td><p>${describeWhereFailed(group, workers)}</p>
-            <${FailuresByWorkerChart} group=${group} names=${names} /></td>
-        <td class="time"><p>${describeFailurePeriod(group)}</p>
-            <${TimeChart} group=${group} time=${time} /></td>
-        <td class="acts">${
-          (open || label) &&
-          html`<button class=${open ? "quiet" : ""}
-            aria-expanded=${open}>${open ? "Close" : label}</button>`
-        }</td></tr>
-        ${
-          open &&
-          html`<tr class="more"><td class="mid"></td>
-            <td class="fill" colspan="4">
-            <${ErrorGroupPanel} group=${group} filter=${filter} /></td></tr>`
-        }`;
+  const label = toggleLabel(group, open);
+  const toggle = () => {
+    if (label) setOpen(!open);
+  };
+  const button = html`<button class=${open ? "quiet" : ""} aria-expanded=${open}>${label}</button>`;
+  const panel = html`
+    <tr class="more">
+      <td class="mid"></td>
+      <td class="fill" colspan="4"><${ErrorGroupPanel} group=${group} filter=${filter} /></td>
+    </tr>`;
+  return html`
+    <tr onClick=${toggle}>
+      <td class="n mid ${group.count ? "" : "no"}"><b>${formatCount(group.count)}</b></td>
+      <${ErrorCell} group=${group} />
+      <td>
+        <p>${describeWhereFailed(group, workers)}</p>
+        <${FailuresByWorkerChart} group=${group} names=${names} />
+      </td>
+      <td class="time">
+        <p>${describeFailurePeriod(group)}</p>
+        <${TimeChart} group=${group} time=${time} />
+      </td>
+      <td class="acts">${label && button}</td>
+    </tr>
+    ${open && panel}`;
+}
+
+/** Shows the first `most` groups. Their charts share the workers and the time axis of all groups.
+ * @param {{groups: Group[], most: number, workers: Worker[], since: number,
+ *          filter: Record<string, any>}} $ */
+function ErrorsTable({ groups, most, workers, since, filter }) {
+  const failedOn = groups.flatMap((group) => group.workers.map((one) => one.name));
+  const capable = groups.flatMap((group) => capableWorkers(group, workers));
+  const names = [...new Set([...failedOn, ...capable])].slice(0, WORKERS).sort(byName);
+  const time = makeTimeAxis(brokerNow() - since);
+  const rows = groups.slice(0, most).map(
+    (group) => html`
+      <${GroupRow} key=${group.key} group=${group} names=${names} workers=${workers} time=${time}
+        filter=${filter} />`,
+  );
+  return html`
+    <table class="stack tall errors">
+      <thead>
+        <tr>
+          <th class="n mid">Jobs</th>
+          <th>Error</th>
+          <th>Workers</th>
+          <th class="time"><ol>${time.labels.map((label) => html`<li>${label}</li>`)}</ol></th>
+          <td></td>
+        </tr>
+      </thead>
+      <tbody>${rows}</tbody>
+    </table>`;
 }
 
 /** Keeps the last result on screen while more is read, and keeps its rows in place: new groups are
@@ -159,49 +211,59 @@ function useStableRows(found, key) {
   return { shown: kept.current.found, rows: [...rows.values()] };
 }
 
-/** @param {Found} found @param {string} kind @param {number | null} all */
-function errorsTitle(found, kind, all) {
-  const seen = found.jobs.reduce((sum, group) => sum + group.count, found.others);
-  const number = found.next && all ? Math.max(all, seen) : seen;
-  if (!number) return `No failed ${kind}jobs`;
+/** @param {Found} found @param {string} noun @param {number | null} all */
+function summarizeErrors(found, noun, all) {
+  let count = found.jobs.reduce((sum, group) => sum + group.count, found.others);
+  if (found.next && all) count = Math.max(all, count);
+  if (!count) return `No ${noun}s`;
+  const jobs = pluralize(count, noun);
+  if (found.next) return jobs; // older ones may have other errors
   const errors = new Set(found.jobs.map((one) => one.group)).size;
-  const text = pluralize(number, `failed ${kind}job`);
-  if (found.next) return text; // older ones may have other errors
-  return errors > 1
-    ? `${text}, ${formatCount(errors)} different errors`
-    : number > 1
-      ? `${text} with the same error`
-      : text;
+  if (errors > 1) return `${jobs}, ${formatCount(errors)} different errors`;
+  if (count > 1) return `${jobs} with the same error`;
+  return jobs;
 }
 
-/** @param {{found: Found, further: () => void, looks: boolean}} $ */
-const PartialScanNote = ({ found, further, looks }) => html`<p><small>From the newest ${formatCount(
-  found.looked,
-)} failed jobs${found.looked_to && `, back to ${formatTime(found.looked_to, true)}`}.</small>${" "}
-    ${
-      found.looked < FURTHER &&
-      html`<button onClick=${further} disabled=${looks}>
-        Include the newest ${formatCount(FURTHER)}</button>`
-    }</p>`;
+/** @param {Found} found
+ * @param {{queue?: string, kind?: string, since: string | null}} filter
+ * @param {number | null} all the number of failed jobs without a filter */
+function errorsTitle(found, { queue, kind, since }, all) {
+  const noun = kind ? `failed ${kind} job` : "failed job";
+  const filtered = queue || kind || since;
+  let title = summarizeErrors(found, noun, filtered ? null : all);
+  if (queue) title += `, in ${queue}`;
+  if (since) title += `, since ${formatTime(since, true)}`;
+  return title;
+}
+
+/** @param {{found: Found, further: () => void, loading: boolean}} $ */
+function PartialScanNote({ found, further, loading }) {
+  const backTo = found.looked_to && `, back to ${formatTime(found.looked_to, true)}`;
+  const button = html`
+    <button onClick=${further} disabled=${loading}>
+      Include the newest ${formatCount(FURTHER)}
+    </button>`;
+  return html`
+    <p>
+      <small>From the newest ${formatCount(found.looked)} failed jobs${backTo}.</small>${" "}
+      ${found.looked < FURTHER && button}
+    </p>`;
+}
+
+/** Returns a span that ends now, with its start. @param {string} length of SPANS */
+function spanUntilNow(length) {
+  if (!SPANS[length]) return { length, since: null };
+  return { length, since: new Date(brokerNow() - SPANS[length]).toISOString() };
+}
 
 export function ErrorsPage() {
   const { queue, kind } = Object.fromEntries(currentRoute().params);
   const [look, setLook] = useState(FIRST);
   const [most, setMost] = useState(ROWS);
-  const [time, setTime] = useState({ length: "All", since: /** @type {string | null} */ (null) });
-  const choice = html`<${ChoiceButtons} label="Failed in the last" words=${Object.keys(SPANS)}
-        value=${time.length} set=${(/** @type {string} */ length) =>
-          setTime({
-            length,
-            since: SPANS[length] ? new Date(brokerNow() - SPANS[length]).toISOString() : null,
-          })} />`;
-  const filter = { queue, kind, look, since: time.since },
-    key = JSON.stringify(filter);
-  const { data: found, error } = useCachedRead(
-    `errors ${key}`,
-    () => getCachedErrors(filter),
-    2000,
-  );
+  const [time, setTime] = useState(spanUntilNow("All"));
+  const filter = { queue, kind, look, since: time.since };
+  const key = `errors ${JSON.stringify(filter)}`;
+  const { data: found, error } = useCachedRead(key, () => getCachedErrors(filter), 2000);
   const { data: workers } = useGet("workers", {}, 5000);
   const all = useStore(
     (from) => from.stats && (from.stats.parked ?? 0) + (from.stats.failing ?? 0),
@@ -211,49 +273,37 @@ export function ErrorsPage() {
   }, [found, look]);
   const { shown, rows } = useStableRows(found, `${queue} ${kind} ${time.since}`);
   if (!shown) return html`<${LoadingOrError} title="Errors" error=${error} />`;
-  const filtered = queue || kind || time.since;
-  const text =
-    errorsTitle(shown, kind ? `${kind} ` : "", filtered ? null : all) +
-    (queue ? `, in ${queue}` : "") +
-    (time.since ? `, since ${formatTime(time.since, true)}` : "");
+
+  const title = errorsTitle(shown, filter, all);
+  const choice = html`
+    <${ChoiceButtons} label="Failed in the last" words=${Object.keys(SPANS)} value=${time.length}
+      set=${(/** @type {string} */ length) => setTime(spanUntilNow(length))} />`;
   if (!rows.length)
-    return html`<${PageHeading} title=${text} tab="No errors">${choice}<//>
-        <p><small>Jobs that fail are here while they are tried again. When they have used up their
-        attempts, they are parked until you retry or delete them.</small></p>`;
-  const live = /** @type {Worker[]} */ (workers ?? []);
-  const names = [
-    ...new Set([
-      ...rows.flatMap((group) => group.workers.map((one) => one.name)),
-      ...rows.flatMap((group) => capableWorkers(group, live)),
-    ]),
-  ]
-    .slice(0, WORKERS)
-    .sort(byName);
-  const since = Math.min(...rows.map((group) => group.first)),
-    scale = makeTimeAxis(brokerNow() - since);
-  return html`<${PageHeading} title=${text}>
-            ${(kind || queue) && html`<a href=${viewUrl("errors")}>All errors</a>`}
-            ${!time.since && html`<small>since ${formatTime(since, true)}</small>`}${choice}<//>
-        <table class="stack tall errors"><thead><tr><th class="n mid">Jobs</th>
-            <th>Error</th><th>Workers</th>
-            <th class="time"><ol>${scale.labels.map((label) => html`<li>${label}</li>`)}</ol></th>
-            <td></td></tr></thead>
-        <tbody>${rows.slice(0, most).map(
-          (group) => html`<${GroupRow} key=${group.key}
-            group=${group} names=${names} workers=${live} time=${scale}
-            filter=${filter} />`,
-        )}</tbody></table>
-        ${
-          rows.length > most &&
-          html`<p><button onClick=${() => setMost(Infinity)}>Show ${pluralize(
-            rows.length - most,
-            "smaller group",
-          )}</button></p>`
-        }
-        ${
-          shown.next &&
-          html`<${PartialScanNote} found=${shown} looks=${!found && !error}
-            further=${() => setLook(FURTHER)} />`
-        }
-        ${!found && error && html`<p role="alert">${error.message}</p>`}`;
+    return html`
+      <${PageHeading} title=${title} tab="No errors">${choice}<//>
+      <p>
+        <small>Failed jobs appear here while they are being retried. Once they run out of
+          attempts, they are parked until you retry or delete them.</small>
+      </p>`;
+
+  const since = Math.min(...rows.map((group) => group.first));
+  const hidden = rows.length - most;
+  const showAll = html`
+    <p>
+      <button onClick=${() => setMost(Infinity)}>Show ${pluralize(hidden, "smaller group")}</button>
+    </p>`;
+  const scanNote = html`
+    <${PartialScanNote} found=${shown} loading=${!found && !error}
+      further=${() => setLook(FURTHER)} />`;
+  return html`
+    <${PageHeading} title=${title}>
+      ${(kind || queue) && html`<a href=${viewUrl("errors")}>All errors</a>`}
+      ${!time.since && html`<small>since ${formatTime(since, true)}</small>`}
+      ${choice}
+    <//>
+    <${ErrorsTable} groups=${rows} most=${most} workers=${workers ?? []} since=${since}
+      filter=${filter} />
+    ${hidden > 0 && showAll}
+    ${shown.next && scanNote}
+    ${!found && error && html`<p role="alert">${error.message}</p>`}`;
 }

@@ -3,10 +3,10 @@
 import { get } from "./api.js";
 import { store } from "./store.js";
 
-/** How many of the newest failed jobs are grouped: at first, for a closer look, and on request. */
-export const FIRST = 2000,
-  LOOKED = 10000,
-  FURTHER = 100000;
+// How many of the newest failed jobs are grouped:
+export const FIRST = 2000; // at first
+export const LOOKED = 10000; // for a closer look
+export const FURTHER = 100000; // on request
 
 /** @typedef {{name: string, count: number}[]} Counted the largest first */
 
@@ -60,15 +60,13 @@ function toErrorGroup(group, all, failing) {
  * neither count nor list them.
  * @param {Record<string, any>} filter @returns {Promise<Errors>} */
 async function fetchErrors(filter) {
-  const some = (await get("queues")).some((/** @type {Queue} */ one) => one.failing);
-  const answers = await Promise.all([
-    get("errors", filter),
-    ...(some ? [get("errors", { ...filter, failing: true })] : []),
-  ]);
-  const sum = (/** @type {string} */ key) => answers.reduce((all, one) => all + one[key], 0);
+  const queues = /** @type {Queue[]} */ (await get("queues"));
+  const requests = [get("errors", filter)];
+  if (queues.some((one) => one.failing)) requests.push(get("errors", { ...filter, failing: true }));
+  const answers = await Promise.all(requests);
   return {
     ...(answers.find((one) => one.next) ?? answers[0]),
-    others: sum("others"),
+    others: answers.reduce((all, one) => all + one.others, 0),
     looked: Math.max(...answers.map((one) => one.looked)),
     jobs: answers.flatMap((all, i) =>
       all.groups.map((/** @type {any} */ group) => toErrorGroup(group, all, i > 0)),
@@ -83,12 +81,13 @@ const cache = new Map();
 /** Returns the error groups. They are read again only when the counts of failed jobs change, and
  * less often if that is slow. @param {Record<string, any>} [filter] as /v1/errors takes it */
 export function getCachedErrors(filter = { look: FIRST }) {
-  const key = JSON.stringify(filter),
-    old = cache.get(key),
-    begin = Date.now();
+  const key = JSON.stringify(filter);
+  const old = cache.get(key);
+  const begin = Date.now();
   const { stats } = store;
   const figures = stats ? `${stats.parked} ${stats.failing} ${stats.failed}` : "";
-  if (old && (begin < old.until || (figures && old.figures === figures))) return old.answer;
+  const unchanged = figures !== "" && old?.figures === figures;
+  if (old && (unchanged || begin < old.until)) return old.answer;
   const one = { figures, until: Infinity, answer: fetchErrors(filter) };
   cache.set(key, one);
   one.answer.then(

@@ -20,9 +20,9 @@ const chunkIds = (ids) =>
  * @param {string[]} ids
  * @param {(asked: number) => void} [onProgress] gets the number of jobs sent so far */
 export async function applyJobAction(what, ids, onProgress) {
-  let done = 0,
-    asked = 0,
-    why = "";
+  let done = 0;
+  let asked = 0;
+  let why = "";
   try {
     for (const some of chunkIds(ids)) {
       const answer = await post(`jobs/${what}`, {}, { ids: some });
@@ -40,7 +40,18 @@ export async function applyJobAction(what, ids, onProgress) {
     clearErrorCache();
   }
   const left = ids.length - done;
-  return `${formatCount(done)} ${DONE[what]}${left ? `, ${formatCount(left)} not: ${why}` : ""}`;
+  const summary = `${formatCount(done)} ${DONE[what]}`;
+  if (!left) return summary;
+  return `${summary}, ${formatCount(left)} not ${DONE[what]}: ${why}`;
+}
+
+/** @param {Blob} content @param {string} fileName */
+function download(content, fileName) {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(content);
+  link.download = fileName;
+  link.click();
+  setTimeout(URL.revokeObjectURL, 60000, link.href);
 }
 
 /** Downloads the jobs as a file for `muster submit --file`, and returns a summary.
@@ -56,15 +67,11 @@ export async function exportJobs(ids, name) {
     if (!answer.ok) throw new Problem(answer.status, "", (await answer.json()).detail);
     parts.push(await answer.text());
   }
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob(parts, { type: "application/x-ndjson" }));
-  link.download = `${name.replace(/[^\w.-]+/g, "-")}.ndjson`;
-  link.click();
-  setTimeout(URL.revokeObjectURL, 60000, link.href);
-  const sum = (/** @type {(text: string) => number} */ of) =>
-    parts.reduce((all, text) => all + of(text), 0);
-  const hidden = sum(countHiddenValues);
-  return `${formatCount(sum((text) => text.split("\n").length - 1))} exported${
-    hidden ? `: fill in ${pluralize(hidden, "hidden value")}` : ""
-  }`;
+  const fileName = `${name.replace(/[^\w.-]+/g, "-")}.ndjson`;
+  download(new Blob(parts, { type: "application/x-ndjson" }), fileName);
+  const lines = parts.reduce((all, text) => all + text.split("\n").length - 1, 0);
+  const hidden = parts.reduce((all, text) => all + countHiddenValues(text), 0);
+  const summary = `${formatCount(lines)} exported`;
+  if (!hidden) return summary;
+  return `${summary}: fill in ${pluralize(hidden, "hidden value")}`;
 }
