@@ -16,20 +16,21 @@ static const char about[] =
     "Runs jobs from a muster broker with commands on this machine.\v"
     "For each job, the worker runs COMMAND with /bin/sh. The command reads the job's args as JSON "
     "from standard input, and its output is the result. MUSTER_JOB_ID, MUSTER_KIND, MUSTER_QUEUE, "
-    "MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, and if the job has them also "
-    "MUSTER_META, MUSTER_SCHEDULE and MUSTER_NOMINAL_TIME; the worker's own MUSTER_TOKEN becomes "
-    "MUSTER_API_TOKEN. Exit status 0 completes the job, 75 "
-    "runs it again later, 65 and 78 park it, and any other is a failure, after which it is "
-    "retried.\n"
+    "MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, as are MUSTER_META, "
+    "MUSTER_SCHEDULE and MUSTER_NOMINAL_TIME where they apply. The worker's own MUSTER_TOKEN is "
+    "passed as MUSTER_API_TOKEN. Exit status 0 completes the job, 75 runs it again later, and 65 "
+    "or 78 parks it. Any other status is a failure, and the job is retried.\n"
     "With --serve, the command is started once for each slot and keeps running. It reads one job "
     "per line, {\"id\", \"kind\", \"queue\", \"attempt\", \"token\", \"args\"}, and writes one "
-    "answer per line, such as {\"id\": ID, \"ok\": RESULT}. See muster-exec(7).\n"
-    "With --app, one process runs many jobs at once, with a library such as the one for "
+    "response per line, such as {\"id\": ID, \"ok\": RESULT}. See muster-exec(7).\n"
+    "With --app, one process runs many jobs concurrently, using a library such as the one for "
     "TypeScript.\n\n"
-    "Example:\n  muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n\n"
+    "Example:\n"
+    "  muster-worker --queue mail:3 --queue default --exec email.send=./send-mail\n\n"
     "After SIGTERM, running commands may finish within the drain timeout, and other jobs are "
-    "returned; a second SIGTERM stops at once. SIGHUP replaces the processes of --app and --serve "
-    "with new code.\n\nExit status: 0 drained, 1 error, 2 usage.";
+    "returned to the broker. A second SIGTERM stops the worker immediately. SIGHUP replaces the "
+    "--app and --serve processes to load new code.\n\n"
+    "Exit status: 0 drained, 1 error, 2 usage error.";
 
 static const struct program program = {"muster-worker", about, &config_settings,
                                        config_take,     NULL,  NULL};

@@ -8,14 +8,15 @@
 #include "proto/settings/program_options.h"
 
 static const char about[] =
-    "Tells a webhook, Slack, a command or a job when jobs fail or wait, by the rules in FILE.\v"
-    "`check` names the mistakes in FILE. `test` sends a sample message by RULE.\n\n"
-    "Example of a file:\n"
+    "Sends alerts to a webhook, Slack, a command or a job when jobs fail or are left waiting, "
+    "according to the rules in FILE.\v"
+    "`check` reports errors in FILE. `test` sends a sample message for RULE.\n\n"
+    "Example file:\n"
     "  alerts:\n"
     "    failed:\n"
     "      on: job.parked\n"
     "      slack: {env: SLACK_URL}\n\n"
-    "Exit status: 0 success or stopped, 1 error, 2 usage or a mistake in FILE.";
+    "Exit status: 0 success or stopped, 1 error, 2 usage error or invalid FILE.";
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \

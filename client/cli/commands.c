@@ -197,7 +197,7 @@ static void print_line(const char *name, const char *about)
 
 void command_print_all(void)
 {
-    printf("muster submits jobs to a musterd broker, follows them, and operates its queues.\n\n"
+    printf("muster submits jobs to a musterd broker, tracks them, and manages its queues.\n\n"
            "Usage: muster [options] COMMAND ...\n");
 #define HEADING(title)                      printf("\n%s:\n", title);
 #define COMMAND(symbol, name, usage, about) print_line(name, about);
@@ -205,10 +205,10 @@ void command_print_all(void)
     printf("\nOptions, before or after the command:\n");
     options_print(cli_global_rows);
     printf("\n"
-           "Exit status: 0 done; 1 a job is parked, cancelled or expired, lines or\n"
-           "schedules were refused, or the broker is not healthy; 2 usage; 3 not found;\n"
+           "Exit status: 0 success; 1 a job is parked, cancelled or expired, lines or\n"
+           "schedules were refused, or the broker is unhealthy; 2 usage error; 3 not found;\n"
            "4 no broker; 5 refused; 6 timed out.\n"
-           "muster COMMAND --help explains one command.\n");
+           "Run muster COMMAND --help for help with a command.\n");
 }
 
 void command_print_group(const char *word)
@@ -218,7 +218,7 @@ void command_print_group(const char *word)
     for (size_t i = 0; i < COMMAND_COUNT; i++)
         if (strncmp(commands[i].name, word, len) == 0)
             print_line(commands[i].name, commands[i].about);
-    printf("\nmuster %s COMMAND --help explains one.\n", word);
+    printf("\nRun muster %s COMMAND --help for help with a command.\n", word);
 }
 
 void command_print_help(const struct command *c)

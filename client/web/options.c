@@ -12,11 +12,12 @@
 
 static const char about[] =
     "Serves the web page, the HTTP API and the metrics of one or more muster brokers.\v"
-    "/v1/openapi.json describes all calls.\n\n"
+    "/v1/openapi.json describes all endpoints.\n\n"
     "Example: muster web --listen 127.0.0.1:7680, then\n"
     "  curl -d '{\"kind\": \"email.send\", \"args\": {\"to\": \"ann\"}}' \\\n"
     "    http://127.0.0.1:7680/v1/jobs\n\n"
-    "SIGTERM answers open requests and exits.\n\nExit status: 0 stopped, 1 error, 2 usage.";
+    "On SIGTERM, the server responds to pending requests and exits.\n\n"
+    "Exit status: 0 stopped, 1 error, 2 usage error.";
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \

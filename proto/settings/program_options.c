@@ -38,9 +38,9 @@ static size_t build_flags_from_settings(const struct setting_table *t, struct fl
         const struct setting *row = &t->rows[i];
         flags[i] = (struct flag){row->key, row->letter, row->value, .about = row->about};
     }
-    flags[t->count] =
-        (struct flag){"config", 'c', "FILE",
-                      .about = "YAML file with the same names as keys; options override it"};
+    flags[t->count] = (struct flag){
+        "config", 'c', "FILE",
+        .about = "YAML file whose keys are these option names; command-line options override it"};
     return t->section == SECTION_COUNT ? t->count : t->count + 1;
 }
 

@@ -34,17 +34,17 @@ static const struct flag own_flags[FIRST_SETTING] = {
     [CODE_ONLY_CHECK] = {"only-check", .about = "check the file, variables and options, and exit"},
     [CODE_VERIFY] = {"verify",
                      .about = "check every record of the data directory or a backup, and exit"},
-    [CODE_COMPACT] = {"compact", .about = "shrink the data file to what it contains, and exit"},
+    [CODE_COMPACT] = {"compact", .about = "shrink the data file to fit its contents, and exit"},
     [CODE_SALVAGE] = {"salvage",
-                      .about = "save what can be read of a damaged data directory, and exit"},
+                      .about = "recover readable data from a damaged data directory, and exit"},
     [CODE_RESTORE] = {"restore", 0, "SOURCE",
-                      .about = "copy a backup to the empty data directory or database; or move a "
-                               "stopped broker's jobs: from its data directory to the database, or "
-                               "from postgresql://... back; and exit"},
+                      .about = "restore a backup to an empty data directory or database, and exit; "
+                               "can also move a stopped broker's jobs from its data directory to "
+                               "the database, or back from postgresql://..."},
     [CODE_MIGRATE] = {"migrate",
-                      .about = "prepare the database of --store for this version, and exit"},
-    [CODE_PROBE] = {"probe", .about = "exit with 0 if the broker of the data directory is alive, "
-                                      "even as a standby, and otherwise with 1"},
+                      .about = "prepare the --store database for this version, and exit"},
+    [CODE_PROBE] = {"probe", .about = "exit with 0 if the broker that uses the data directory is "
+                                      "alive, even as a standby, and with 1 otherwise"},
 };
 
 static const char about[] =
@@ -52,10 +52,10 @@ static const char about[] =
     "Options with a default in parentheses are settings. Each is also an environment variable "
     "(MUSTERD_LEASE) and a key in the file (lease: 10s). Options override variables, and variables "
     "override the file.\n\n"
-    "Sizes are written 256KiB, durations 250ms, 10s or 1h30m. Port * means any free port. "
-    "When musterd is ready, it prints one line with its endpoints. SIGTERM stops it.\n\n"
-    "Exit status: 0 stopped, or success; 1 the store failed; 2 usage or configuration error; "
-    "3 the data directory is in use, damaged or newer; 4 cannot bind a socket.";
+    "Write sizes as 256KiB, and durations as 250ms, 10s or 1h30m. Port * means any free port. When "
+    "musterd is ready, it prints one line with its endpoints. SIGTERM stops it.\n\n"
+    "Exit status: 0 stopped, or success; 1 the store failed; 2 usage or configuration error; 3 the "
+    "data directory is in use, damaged or from a newer version; 4 cannot bind a socket.";
 
 /* The options on the command line. */
 struct flags {

@@ -24,8 +24,9 @@ static const struct option_row rows[] = {
     {"jobs", OPTION_COUNT, "N", "number of jobs (1000000)", VALUE(jobs), 1, 1000000000},
     {"payload", OPTION_SIZE, "BYTES", "size of each job's args in bytes (100)", VALUE(payload), 0,
      0},
-    {"backlog", OPTION_COUNT, "N", "number of jobs that wait in the same queue meanwhile (0)",
-     VALUE(backlog), 0, 1000000000},
+    {"backlog", OPTION_COUNT, "N",
+     "number of extra jobs waiting in the same queue during the run (0)", VALUE(backlog), 0,
+     1000000000},
     {"lanes", OPTION_COUNT, "N", "number of kinds, used in turn (1)", VALUE(lanes), 1,
      BENCH_LANES_MAX},
     {"priorities", OPTION_COUNT, "N", "number of priorities, used in turn (1)", VALUE(priorities),
@@ -251,8 +252,8 @@ const struct cli_command cmd_bench = {
     .run = run_bench,
     .details = "Starts a private broker with default settings and a worker with a C handler that\n"
                "does nothing, then submits jobs one by one. Throughput is measured from the first\n"
-               "submit to the last acknowledged completion, latency on the idle system.\n"
-               "\n"
-               "With --backlog, the jobs run before that backlog exists, beside it (after the\n"
-               "broker was killed and restarted), and after it was drained.",
+               "submit to the last acknowledged completion. Latency is measured on the idle\n"
+               "system.\n\n"
+               "With --backlog, the jobs run three times: before the backlog exists, while it is\n"
+               "waiting (after the broker is killed and restarted), and after it is drained.",
 };

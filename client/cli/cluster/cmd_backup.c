@@ -142,7 +142,9 @@ const struct cli_command cmd_backup = {
     .max_args = 1,
     .finds_up = true,
     .run = run_backup,
-    .details = "DIR is a directory on the broker's host, empty or new. The broker keeps serving\n"
-               "meanwhile. The backup contains everything acknowledged before it began. If disk\n"
-               "space runs short, it is stopped and removed. Check it with musterd --verify\n"
-               "--data DIR, and restore it with musterd --restore DIR --data NEW."};
+    .details = "DIR is a new or empty directory on the broker's host. The broker keeps serving\n"
+               "during the backup, which contains everything acknowledged before it began. If\n"
+               "disk space runs low, the backup is aborted and removed. To check and restore a\n"
+               "backup:\n"
+               "  musterd --verify --data DIR\n"
+               "  musterd --restore DIR --data NEW"};

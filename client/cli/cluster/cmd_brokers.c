@@ -194,14 +194,13 @@ static int run_handover(struct cli *cli, const void *values, char **args, int co
 
 const struct cli_command cmd_brokers = {
     .run = run_list_brokers,
-    .details = "STANDBYS are the hosts of brokers that are ready to take over; this needs\n"
-               "PostgreSQL (musterd --store). A narrow terminal shows fewer columns; --json has\n"
-               "everything.",
+    .details = "STANDBYS lists the hosts of brokers that are ready to take over, which requires\n"
+               "PostgreSQL (musterd --store). A narrow terminal shows fewer columns. Use --json\n"
+               "to see everything.",
 };
 const struct cli_command cmd_brokers_handover = {
     .run = run_handover,
-    .details =
-        "Use this before maintenance. The old broker becomes a standby, and running jobs\n"
-        "continue. Waits up to 10 s (--timeout), and says who serves then. Exit status 3: no\n"
-        "standby took over; 6: time ran out.",
+    .details = "Use this before maintenance. The old broker becomes a standby, and running jobs\n"
+               "continue. Waits up to 10 s (--timeout), then prints the active broker's host. The\n"
+               "exit status is 3 if no standby took over, and 6 on a timeout.",
 };

@@ -34,11 +34,12 @@ struct set_values {
 };
 
 static const struct option_row set_rows[] = {
-    {"kind", OPTION_NAME, "KIND", "for jobs of this kind, in any queue",
+    {"kind", OPTION_NAME, "KIND", "set defaults for this kind, in any queue",
      offsetof(struct set_values, kind), 0, 0},
-    {"queue", OPTION_NAME, "QUEUE", "for jobs in this queue whose kind has none",
+    {"queue", OPTION_NAME, "QUEUE",
+     "set defaults for this queue; a kind's defaults take precedence",
      offsetof(struct set_values, queue), 0, 0},
-    {"file", OPTION_TEXT, "FILE", "for all kinds and queues in a YAML file; - is standard input",
+    {"file", OPTION_TEXT, "FILE", "read the defaults from a YAML file; - is standard input",
      offsetof(struct set_values, file), 0, 0},
     {"replace", OPTION_FLAG, NULL, "with --file: remove all defaults that are not in the file",
      offsetof(struct set_values, replace), 0, 0},
@@ -55,11 +56,13 @@ struct unset_values {
 };
 
 static const struct option_row unset_rows[] = {
-    {"kind", OPTION_NAME, "KIND", "of this kind", offsetof(struct unset_values, kind), 0, 0},
-    {"queue", OPTION_NAME, "QUEUE", "of this queue", offsetof(struct unset_values, queue), 0, 0},
+    {"kind", OPTION_NAME, "KIND", "remove defaults from this kind",
+     offsetof(struct unset_values, kind), 0, 0},
+    {"queue", OPTION_NAME, "QUEUE", "remove defaults from this queue",
+     offsetof(struct unset_values, queue), 0, 0},
 #define JOB_OPTION(key, flag, KIND, member, place, unsaid, least, most, argument, about)           \
     ROW_##place(KIND,                                                                              \
-                {flag, OPTION_FLAG, NULL, "this one, and not all",                                 \
+                {flag, OPTION_FLAG, NULL, "remove only this default",                              \
                  offsetof(struct unset_values, asked[JOB_OPTION_##key]), 0, 0}, )
 #include "proto/model/job_options.def"
     {0},
@@ -320,10 +323,10 @@ const struct cli_command cmd_defaults_set = {
     .values_size = sizeof(struct set_values),
     .run = run_set,
     .details =
-        "For jobs submitted from now on, including those of schedules. What the submit says\n"
-        "takes precedence, then the default of the kind, of the queue, and muster's own.\n"
-        "Other options keep their defaults. If a broker was down, repeat the command. A file:\n"
-        "\n"
+        "Defaults apply to jobs submitted from now on, including jobs started by schedules. A\n"
+        "job's own options take precedence, followed by the kind's defaults, the queue's\n"
+        "defaults and the built-in defaults. Options that you omit are left unchanged. If a\n"
+        "broker was down, repeat the command. Example file:\n\n"
         "  kinds:\n"
         "    email.send: {max_attempts: 5, backoff: exponential:2s:1h}\n"
         "  queues:\n"
@@ -336,6 +339,6 @@ const struct cli_command cmd_defaults_unset = {
     .rows = unset_rows,
     .values_size = sizeof(struct unset_values),
     .run = run_unset,
-    .details = "Removes all defaults of the kind or queue, or only those named, such as\n"
-               "--max-attempts. Jobs that were already submitted keep their options.",
+    .details = "Removes all defaults from the kind or queue, or only the ones you specify, such\n"
+               "as --max-attempts. Jobs that were already submitted keep their options.",
 };

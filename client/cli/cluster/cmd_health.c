@@ -177,7 +177,8 @@ const struct cli_command cmd_health = {
     .details =
         "Prints \"healthy\", or a line for each problem: dispatch_stalled, store_stalled,\n"
         "commit_slow, disk_reserve, clock_jumped, database_away or sql_jobs_stopped. Warnings,\n"
-        "such as no_standby, go to standard error. Exit status 0: healthy; 1: not; 4: no broker\n"
-        "answered. A standby does not answer: check it on its host with musterd --probe.\n"
-        "Of several brokers, the worst one counts.",
+        "such as no_standby, go to standard error. The exit status is 0 if the broker is\n"
+        "healthy, 1 if it is unhealthy, and 4 if no broker responded. With several brokers, the\n"
+        "worst result determines the status. A standby does not respond, so check it on its\n"
+        "host with musterd --probe.",
 };

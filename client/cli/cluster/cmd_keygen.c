@@ -18,7 +18,8 @@ static const struct option_row rows[] = {
     {"role", OPTION_TEXT, "ROLE",
      "worker, client, monitor or admin; or broker, for musterd itself (client)",
      offsetof(struct keygen_values, role), 0, 0},
-    {"queue", OPTION_TEXT, "PATTERNS", "comma-separated queues it may use: mail,report.* (all)",
+    {"queue", OPTION_TEXT, "PATTERNS",
+     "comma-separated queues that the key may use, such as mail,report.* (all)",
      offsetof(struct keygen_values, queues), 0, 0},
     {"out", OPTION_TEXT, "FILE", "file for the secret key (NAME.key)",
      offsetof(struct keygen_values, out), 0, 0},
@@ -90,9 +91,9 @@ const struct cli_command cmd_keygen = {
     .max_args = 1,
     .run = run_keygen,
     .details =
-        "Writes the secret key to a file that only you can read, and never overwrites one.\n"
-        "Prints the public part: a line for the broker's keys file or, for the broker itself,\n"
-        "the key that everyone else passes to --server-key. Example:\n"
+        "Writes the secret key to a file that only you can read, and never overwrites an\n"
+        "existing file. Prints the public key as a line for the broker's keys file. For the\n"
+        "broker's own key, it prints the value to pass to --server-key. Example:\n"
         "  muster keygen broker --role broker >> broker.pub\n"
         "  muster keygen alice >> keys",
 };

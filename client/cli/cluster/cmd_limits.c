@@ -23,11 +23,12 @@
         name, OPTION_##KIND, argument, help, offsetof(struct limit_values, member), 0, 0           \
     }
 #define SCOPE_ROWS                                                                                 \
-    ROW("queue", NAME, "QUEUE", "the limit of this queue", limit.queue),                           \
-        ROW("kind", NAME, "KIND", "the limit of this kind, in all queues together", limit.kind),   \
-        ROW("each-group", FLAG, NULL, "with --queue: the limit of each of its groups",             \
+    ROW("queue", NAME, "QUEUE", "the limit for this queue", limit.queue),                          \
+        ROW("kind", NAME, "KIND", "the limit for this kind, across all queues", limit.kind),       \
+        ROW("each-group", FLAG, NULL, "with --queue: the limit for each group in the queue",       \
             limit.each_group),                                                                     \
-        ROW("group", TEXT, "GROUP", "with --queue: the limit of this group, as an exception",      \
+        ROW("group", TEXT, "GROUP",                                                                \
+            "with --queue: the limit for this group, which overrides --each-group",                \
             limit.group_key)
 
 struct limit_values {
@@ -38,16 +39,17 @@ struct limit_values {
 
 static const struct option_row set_rows[] = {
     SCOPE_ROWS,
-    ROW("concurrency", TEXT, "N", "how many jobs may run at once",
+    ROW("concurrency", TEXT, "N", "how many jobs may run concurrently",
         limit.settings[LIMIT_CONCURRENCY]),
-    ROW("rate", TEXT, "N/DURATION", "how many jobs may start: 5/s, 600/1m",
+    ROW("rate", TEXT, "N/DURATION", "how often jobs may start, such as 5/s or 600/1m",
         limit.settings[LIMIT_RATE]),
-    ROW("burst", TEXT, "N", "how many starts the rate allows at once", limit.settings[LIMIT_BURST]),
-    ROW("max-waiting", TEXT, "N", "with --queue: refuse new jobs while so many wait",
+    ROW("burst", TEXT, "N", "how many jobs the rate limit lets start in a burst",
+        limit.settings[LIMIT_BURST]),
+    ROW("max-waiting", TEXT, "N", "with --queue: refuse new jobs while this many are waiting",
         limit.settings[LIMIT_MAX_WAITING]),
-    ROW("hold", TEXT, "DURATION", "start nothing for this long; 0s lifts a hold",
+    ROW("hold", TEXT, "DURATION", "do not start any jobs for this long; 0s lifts a hold",
         limit.settings[LIMIT_HOLD]),
-    ROW("file", TEXT, "FILE", "all limits in a YAML file; - is standard input", file),
+    ROW("file", TEXT, "FILE", "read the limits from a YAML file; - is standard input", file),
     ROW("replace", FLAG, NULL, "with --file: remove the limits that are not in the file", replace),
     {0},
 };
@@ -265,7 +267,7 @@ struct groups_values {
 static const struct option_row groups_rows[] = {
     {"group", OPTION_TEXT, "GROUP", "only this group", offsetof(struct groups_values, group_key), 0,
      0},
-    {"limited", OPTION_FLAG, NULL, "only groups with limits of their own, or a hold",
+    {"limited", OPTION_FLAG, NULL, "only groups that have their own limits or a hold",
      offsetof(struct groups_values, limited), 0, 0},
     {"limit", OPTION_COUNT, "N", "maximum number of groups (100)",
      offsetof(struct groups_values, limit), 1, 100000},
@@ -323,29 +325,30 @@ const struct cli_command cmd_limit_set = {
     .rows = set_rows,
     .values_size = sizeof(struct limit_values),
     .run = run_set,
-    .details =
-        "A limit counts the jobs of all workers, and also applies to jobs that already wait.\n"
-        "A rate counts starts, including retries, and spaces them evenly. Settings that you\n"
-        "leave out stay as they are, and the value none removes one. A file:\n"
-        "\n"
-        "  queues:\n"
-        "    mail: {concurrency: 20, rate: 600/1m, max_waiting: 100000}\n"
-        "    sync: {each_group: {concurrency: 2}}\n"
-        "  kinds:\n"
-        "    crm.call: {rate: 5/s}",
+    .details = "A limit applies across all workers, and includes jobs that are already waiting. A\n"
+               "rate limit counts job starts, including retries, and spaces them evenly. Settings\n"
+               "that you omit are left unchanged. To remove a setting, set it to none. Example\n"
+               "file:\n\n"
+               "  queues:\n"
+               "    mail: {concurrency: 20, rate: 600/1m, max_waiting: 100000}\n"
+               "    sync: {each_group: {concurrency: 2}}\n"
+               "  kinds:\n"
+               "    crm.call: {rate: 5/s}",
 };
 const struct cli_command cmd_limit_list = {
     .run = run_list,
     .of_all = true,
-    .details = "USED is how many jobs count against the concurrency now. HOLD is how long nothing\n"
-               "starts. For single groups, see muster groups QUEUE --limited.",
+    .details = "USED is the number of jobs that currently count against the concurrency limit.\n"
+               "HOLD is the time left on a hold. To see the limits for individual groups, use\n"
+               "muster groups QUEUE --limited.",
 };
 const struct cli_command cmd_limit_unset = {
     .rows = unset_rows,
     .values_size = sizeof(struct limit_values),
     .run = run_unset,
-    .details = "Also lifts its hold. The limits of a queue, of each of its groups and of single\n"
-               "groups are separate. To remove one setting: muster limit set ... --rate none.",
+    .details = "Also lifts the limit's hold. A queue's limit, its --each-group limit and the\n"
+               "limits for individual groups are separate. To remove a single setting, use a\n"
+               "command such as muster limit set ... --rate none.",
 };
 const struct cli_command cmd_groups = {
     .rows = groups_rows,
@@ -354,7 +357,7 @@ const struct cli_command cmd_groups = {
     .max_args = 1,
     .run = run_list_groups,
     .details =
-        "ACTIVE jobs are ready or running; BLOCKED ones wait in the group's line. EXCEPTION says\n"
-        "whether the group has limits of its own. HOLD is how long nothing starts. OWNER is the\n"
-        "ordered job that the others wait for.",
+        "ACTIVE jobs are ready or running. BLOCKED jobs are waiting for their turn in the group.\n"
+        "EXCEPTION shows whether the group has its own limits. HOLD is the time left on a hold.\n"
+        "OWNER is the ordered job that the others are waiting for.",
 };

@@ -8,9 +8,10 @@ struct monitor_values {
 };
 
 static const struct option_row rows[] = {
-    {"feed", OPTION_TEXT, "ENDPOINT", "the broker's feed (default: as the broker says)",
+    {"feed", OPTION_TEXT, "ENDPOINT",
+     "the broker's feed (default: the address that the broker reports)",
      offsetof(struct monitor_values, feed), 0, 0},
-    {"count", OPTION_COUNT, "N", "exit after this number of events",
+    {"count", OPTION_COUNT, "N", "exit after this many events",
      offsetof(struct monitor_values, count), 1, 1000000000000},
     {0},
 };
@@ -38,10 +39,10 @@ const struct cli_command cmd_monitor = {
     .run = run_monitor,
     .details =
         "Shows the current state, then every event about jobs, workers, queues and schedules,\n"
-        "or only the given topics. A topic is a prefix, or exact when it names a queue:\n"
+        "or only the given topics. A topic matches as a prefix, unless it includes a queue name:\n"
         "  job.{submitted,started,completed,failed,released,lost,parked,cancelled,expired}.QUEUE\n"
         "  worker.{joined,suspect,lost,left,failing,recovered}  queue.{paused,resumed}.QUEUE\n"
         "  schedule.{fired,skipped,missed,changed,error}  broker.stats  broker.beat\n"
         "  progress.QUEUE: progress of running jobs\n"
-        "If events were missed, it says so and shows the state again.",
+        "If the monitor misses events, it reports the gap and shows the state again.",
 };

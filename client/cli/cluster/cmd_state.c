@@ -192,30 +192,30 @@ const struct cli_command cmd_queues = {
     .run = run_queues,
     .of_all = true,
     .details =
-        "READY, RUNNING, SCHEDULED, BLOCKED and PARKED count jobs; BLOCKED ones wait in their\n"
-        "group's line. FAILING ones, also counted in their state, will be tried again.\n"
-        "OLDEST is how long the oldest job has been ready, or waiting for its turn.\n"
+        "READY, RUNNING, SCHEDULED, BLOCKED and PARKED are job counts. BLOCKED jobs are waiting\n"
+        "for their group or for a batch. FAILING jobs will be retried, and are also counted under\n"
+        "their state. OLDEST is how long the oldest job has been ready or waiting for its turn.\n\n"
         "IN/S, OUT/S and FAIL/S are jobs submitted, jobs completed and attempts failed per second\n"
-        "over the last 10 s. WAIT and RUN: 95 % of the jobs of the last minute waited, and ran,\n"
-        "no longer than this. --json has more. muster queues delete removes an empty queue.",
+        "over the last 10 s. WAIT and RUN are the 95th percentiles of wait time and run time over\n"
+        "the last minute. Use --json for more detail. To remove an empty queue, use muster queues\n"
+        "delete.",
 };
 const struct cli_command cmd_queues_delete = {
     .min_args = 1,
     .max_args = 1,
     .run = run_delete,
-    .details =
-        "The queue and its totals leave all lists and metrics, until it gets a new job. Its\n"
-        "finished jobs, limits and defaults stay. It must not be paused, have unfinished or\n"
-        "parked jobs, or be used by a worker or a schedule.",
+    .details = "The queue and its totals disappear from all lists and metrics until it receives a\n"
+               "new job. Its finished jobs, limits and defaults are kept. The queue must not be\n"
+               "paused, have unfinished or parked jobs, or be used by a worker or a schedule.",
 };
 const struct cli_command cmd_stats = {
     .run = run_stats,
-    .details =
-        "docs/operations.md says which of them to watch. To follow them, use muster monitor\n"
-        "broker.stats. disk_free_bytes is about the broker's own disk, not PostgreSQL's.",
+    .details = "See docs/operations.md for the metrics to watch. To follow them live, use muster\n"
+               "monitor broker.stats. disk_free_bytes refers to the broker's own disk, not\n"
+               "PostgreSQL's.",
 };
 static const struct option_row pause_rows[] = {
-    {"create", OPTION_FLAG, NULL, "even if the queue has never had a job", 0, 0, 0},
+    {"create", OPTION_FLAG, NULL, "pause the queue even if it has never had a job", 0, 0, 0},
     {0},
 };
 const struct cli_command cmd_pause = {
@@ -231,5 +231,5 @@ const struct cli_command cmd_resume = {
     .min_args = 1,
     .max_args = 1,
     .run = run_resume,
-    .details = "Waiting jobs start at once, in the usual order.",
+    .details = "Waiting jobs start immediately, in the usual order.",
 };

@@ -52,12 +52,12 @@ const struct cli_command cmd_web = {
     .max_args = -1,
     .raw = true,
     .run = run_web,
-    .details = "The options are those of muster-web: muster web --help tells them.",
+    .details = "Accepts the same options as muster-web; see muster web --help.",
 };
 
 const struct cli_command cmd_alerts = {
     .max_args = -1,
     .raw = true,
     .run = run_alerts,
-    .details = "The options are those of muster-alerts: muster alerts --help tells them.",
+    .details = "Accepts the same options as muster-alerts; see muster alerts --help.",
 };

@@ -293,12 +293,12 @@ const struct cli_command cmd_workers = {
     .run = run_list_workers,
     .of_all = true,
     .details =
-        "A worker that misses three heartbeats is suspect and gets no more jobs; "
-        "after its lease it\nis lost, and its jobs run elsewhere. "
-        "SLOTS is how many jobs it can run at once, BUSY how many\nit has. "
-        "FAILING ON lists workers that could not start a kind of job: "
-        "after three such jobs\nthey get one only now and then, at RETRY AT, until one runs. "
-        "A narrow terminal shows fewer\ncolumns; --json has everything.",
+        "A worker that misses three heartbeats is marked suspect and receives no more jobs. When\n"
+        "its lease expires, it is considered lost and its jobs run elsewhere. SLOTS is how many\n"
+        "jobs it can run concurrently, and BUSY is how many it currently holds.\n\n"
+        "FAILING ON lists workers that could not start a kind of job. After three such failures,\n"
+        "the worker receives only an occasional job of that kind (see RETRY AT) until one runs. A\n"
+        "narrow terminal shows fewer columns. Use --json to see everything.",
 };
 const struct cli_command cmd_workers_drain = {
     .min_args = 1,
@@ -306,9 +306,9 @@ const struct cli_command cmd_workers_drain = {
     .run = run_drain,
     .of_all = true,
     .details =
-        "WORKER is a name, which may match several workers, or at least 8 digits of a session. "
-        "Running\njobs continue; when muster workers shows none, you can stop the worker. "
-        "It stays drained until\nit is resumed or its process ends, even if it reconnects.",
+        "WORKER is a name, which may match several workers, or at least 8 digits of a session ID.\n"
+        "Running jobs continue. You can stop the worker once muster workers shows that it has no\n"
+        "jobs. It stays drained until it is resumed or exits, even if it reconnects.",
 };
 const struct cli_command cmd_workers_resume = {
     .min_args = 1,
@@ -316,5 +316,5 @@ const struct cli_command cmd_workers_resume = {
     .run = run_resume,
     .of_all = true,
     .details =
-        "WORKER is a name, which may match several workers, or at least 8 digits of a session.",
+        "WORKER is a name, which may match several workers, or at least 8 digits of a session ID.",
 };

@@ -18,26 +18,30 @@
     }
 
 static const struct option_row rows[] = {
-    ROW("kind", OPTION_NAME, "KIND", "the kind of the jobs", kind, 0, 0),
-    ROW("rows", OPTION_COUNT, "N", "rows in a job, at most (1000)", rows, 1, UINT32_MAX),
-    ROW("each", OPTION_FLAG, NULL, "a job for each row, with that row as its args", each, 0, 0),
-    ROW("then", OPTION_NAME, "KIND", "a job that runs when all have completed", submit.then, 0, 0),
+    ROW("kind", OPTION_NAME, "KIND", "kind of job to submit", kind, 0, 0),
+    ROW("rows", OPTION_COUNT, "N", "maximum number of rows per job (1000)", rows, 1, UINT32_MAX),
+    ROW("each", OPTION_FLAG, NULL, "submit one job per row, with the row as its args", each, 0, 0),
+    ROW("then", OPTION_NAME, "KIND", "run a job of this kind when all the others have completed",
+        submit.then, 0, 0),
     ROW("wait", OPTION_FLAG, NULL, "wait for the jobs, and collect the rows that they reject",
         submit.wait, 0, 0),
     ROW("again", OPTION_FLAG, NULL, "repeat an import under a new name", again, 0, 0),
-    ROW("dry-run", OPTION_FLAG, NULL, "print the jobs instead; needs no broker", dry_run, 0, 0),
-    ROW("max-rejected", OPTION_COUNT, "N", "set up to N bad rows aside instead of stopping (0)",
+    ROW("dry-run", OPTION_FLAG, NULL, "print the jobs instead of submitting them; needs no broker",
+        dry_run, 0, 0),
+    ROW("max-rejected", OPTION_COUNT, "N", "set aside up to N invalid rows instead of stopping (0)",
         max_rejected, 0, UINT64_MAX),
-    ROW("rejected", OPTION_TEXT, "FILE", "where they go (the input's name with .rejected.csv)",
-        rejected, 0, 0),
-    ROW("delimiter", OPTION_TEXT, "CHARACTER", "what separates the columns; also tab or none",
+    ROW("rejected", OPTION_TEXT, "FILE",
+        "file for rejected rows (the input's name with .rejected.csv)", rejected, 0, 0),
+    ROW("delimiter", OPTION_TEXT, "CHARACTER", "column separator: a character, tab or none",
         delimiter, 0, 0),
-    ROW("quoting", OPTION_TEXT, "on|off", "whether quotes enclose fields, or are plain text",
+    ROW("quoting", OPTION_TEXT, "on|off", "whether quotes enclose fields or are plain text",
         quoting, 0, 0),
-    ROW("encoding", OPTION_TEXT, "ENCODING", "such as WINDOWS-1252 (UTF-8)", encoding, 0, 0),
-    ROW("skip", OPTION_COUNT, "N", "how many lines precede the header", skip, 0, UINT32_MAX),
-    ROW("columns", OPTION_TEXT, "COLUMN,...", "the names, for a file without a header", columns, 0,
-        0),
+    ROW("encoding", OPTION_TEXT, "ENCODING", "the file's encoding, such as WINDOWS-1252 (UTF-8)",
+        encoding, 0, 0),
+    ROW("skip", OPTION_COUNT, "N", "number of lines to skip before the header", skip, 0,
+        UINT32_MAX),
+    ROW("columns", OPTION_TEXT, "COLUMN,...", "column names, for a file without a header", columns,
+        0, 0),
 #define JOB_OPTION SUBMIT_OPTION_ROW
 #include "proto/model/job_options.def"
     {0},
@@ -226,9 +230,8 @@ const struct cli_command cmd_import = {
     .run = run_import,
     .surplus = "import takes one FILE, and the kind as --kind KIND",
     .details =
-        "FILE is CSV, TSV, NDJSON or a JSON array, also gzipped; - is standard input. A job has a\n"
-        "slice of the rows as its args, {\"rows\": [...], \"line\": N}, "
-        "and all jobs are one batch.\n"
-        "The whole file is checked first. The same command again adds what is missing, "
-        "and nothing\ntwice, for as long as the batch is kept.",
+        "FILE is CSV, TSV, NDJSON or a JSON array, and may be gzipped; - is standard input. Each\n"
+        "job receives a slice of the rows as its args, {\"rows\": [...], \"line\": N}, and the\n"
+        "jobs form one batch. The whole file is checked first. As long as the batch is kept,\n"
+        "repeating the command submits only the missing jobs.",
 };

@@ -168,8 +168,9 @@ const struct cli_command cmd_batch_show = {
     .max_args = 1,
     .run = run_show,
     .details =
-        "Pending members wait or run; lost ones were cancelled, expired or deleted. Waiters\n"
-        "are the jobs that wait for the batch. Up to ten members that hold it up follow.",
+        "Pending members are waiting or running. Lost members were cancelled, expired or\n"
+        "deleted. Waiters are callbacks: jobs that wait for the batch. The output ends with\n"
+        "up to ten members that are holding up the batch.",
 };
 const struct cli_command cmd_batch_list = {
     .rows = list_rows,
@@ -177,7 +178,7 @@ const struct cli_command cmd_batch_list = {
     .max_args = 1,
     .run = run_list,
     .details = "A batch is open until a job waits for it, and is kept for 24 hours after its last\n"
-               "job. For its members, see muster list --batch BATCH.",
+               "job ends. To list its members, use muster list --batch BATCH.",
 };
 const struct cli_command cmd_batch_results = {
     .min_args = 1,
@@ -185,5 +186,5 @@ const struct cli_command cmd_batch_results = {
     .run = run_results,
     .details =
         "Prints a line of JSON with id, queue and result for each completed member that was\n"
-        "submitted with --keep-result, by rising ID.",
+        "submitted with --keep-result, in ascending order of ID.",
 };

@@ -119,6 +119,6 @@ const struct cli_command cmd_delete = {
     .run = run_delete,
     .details =
         "Deletes completed, cancelled and expired jobs with their args, attempts and results.\n"
-        "A result that a batch keeps becomes null. Idempotency keys and the counts of batches\n"
-        "stay. For parked jobs, see muster parked delete.",
+        "A result stored with a batch becomes null. Idempotency keys and batch counts are not\n"
+        "affected. For parked jobs, see muster parked delete.",
 };

@@ -111,8 +111,8 @@ static int run_hold_related_jobs(struct cli *cli, const void *values, char **arg
 }
 
 #define COMMON_HELP                                                                                \
-    "For commands that muster-worker --exec runs; no broker or key is needed. Errors go to the\n"  \
-    "job's log and do not affect the job."
+    "Use this in a handler run by muster-worker --exec. No broker or key is needed. Errors go\n"   \
+    "to the job's log and do not affect the job."
 
 const struct cli_command cmd_job_progress = {
     .min_args = 1,
@@ -129,11 +129,10 @@ const struct cli_command cmd_job_checkpoint = {
     .max_args = 1,
     .surplus = "give the JSON as one word, in quotes",
     .run = run_save_checkpoint,
-    .details =
-        "Save it after the work that it covers. The next attempt finds it in MUSTER_CHECKPOINT\n"
-        "or, if it is larger than 32 KiB, in the file named by "
-        "MUSTER_CHECKPOINT_FILE.\n" COMMON_HELP " Example:\n"
-        "  muster job checkpoint '{\"page\": 7}'",
+    .details = "Save a checkpoint after the work that it covers. The next attempt finds it in\n"
+               "MUSTER_CHECKPOINT or, if it is larger than 32 KiB, in the file named by\n"
+               "MUSTER_CHECKPOINT_FILE.\n" COMMON_HELP " Example:\n"
+               "  muster job checkpoint '{\"page\": 7}'",
 };
 
 const struct cli_command cmd_job_again = {
@@ -141,8 +140,8 @@ const struct cli_command cmd_job_again = {
     .max_args = 1,
     .run = run_set_snooze_delay,
     .details =
-        "Use it before exit status 75: the job runs again after this delay instead of the one\n"
-        "of its backoff.\n" COMMON_HELP " Example:\n"
+        "Call this before exiting with status 75. The job runs again after this delay instead\n"
+        "of its backoff delay.\n" COMMON_HELP " Example:\n"
         "  muster job again 0s; exit 75",
 };
 
@@ -151,7 +150,8 @@ const struct cli_command cmd_job_hold = {
     .max_args = 2,
     .run = run_hold_related_jobs,
     .details =
-        "Use it before exit status 75: for this long, no job of its group starts, or of its kind\n"
-        "if it has no group. SCOPE chooses: group, kind or queue.\n" COMMON_HELP " Example:\n"
+        "Call this before exiting with status 75. No job in SCOPE (group, kind or queue) starts\n"
+        "for this long. The default scope is the job's group, or its kind if it has no "
+        "group.\n" COMMON_HELP " Example:\n"
         "  muster job hold 30s kind; exit 75",
 };

@@ -63,9 +63,9 @@ struct show_values {
 };
 
 static const struct option_row show_rows[] = {
-    {"idempotency-key", OPTION_TEXT, "KEY", "the job with this key, instead of an ID",
+    {"idempotency-key", OPTION_TEXT, "KEY", "look up the job by this key instead of by ID",
      offsetof(struct show_values, key), 0, 0},
-    {"queue", OPTION_NAME, "QUEUE", "with a key: its queue, if several have such a job",
+    {"queue", OPTION_NAME, "QUEUE", "the queue to look in, if the key is used in several queues",
      offsetof(struct show_values, queue), 0, 0},
     {0},
 };
@@ -125,8 +125,9 @@ const struct cli_command cmd_show = {
     .values_size = sizeof(struct show_values),
     .max_args = 1,
     .run = run_show,
-    .details = "For a waiting job, it says why it waits. Finished jobs are kept for a while,\n"
-               "with their args if those are small (retain-args). --json has all fields.",
+    .details = "If the job is waiting, the output explains why. Finished jobs are kept for a\n"
+               "limited time, along with their args if the args are small (retain-args). Use\n"
+               "--json to see all fields.",
 };
 const struct cli_command cmd_parked_show = {.min_args = 1, .max_args = 1, .run = run_parked_show};
 
@@ -178,7 +179,7 @@ struct wait_values {
 };
 
 static const struct option_row wait_rows[] = {
-    {"batch", OPTION_NAME, "BATCH", "until no member of this batch waits or runs",
+    {"batch", OPTION_NAME, "BATCH", "wait until no member of this batch is waiting or running",
      offsetof(struct wait_values, batch), 0, 0},
     {0},
 };
@@ -211,14 +212,14 @@ struct cancel_values {
 };
 
 static const struct option_row cancel_rows[] = {
-    {"queue", OPTION_NAME, "QUEUE", "all jobs of this queue", offsetof(struct cancel_values, queue),
+    {"queue", OPTION_NAME, "QUEUE", "all jobs in this queue", offsetof(struct cancel_values, queue),
      0, 0},
     {"kind", OPTION_NAME, "KIND", "all jobs of this kind; with --queue, those that match both",
      offsetof(struct cancel_values, kind), 0, 0},
     {"state", OPTION_TEXT, "STATE", "only jobs that are scheduled, ready or running",
      offsetof(struct cancel_values, state), 0, 0},
     SEARCH_ROWS(struct cancel_values, found),
-    {"all", OPTION_FLAG, NULL, "all jobs of all queues", offsetof(struct cancel_values, all), 0, 0},
+    {"all", OPTION_FLAG, NULL, "all jobs in all queues", offsetof(struct cancel_values, all), 0, 0},
     {0},
 };
 
@@ -370,9 +371,9 @@ const struct cli_command cmd_wait = {
     .values_size = sizeof(struct wait_values),
     .max_args = -1,
     .run = run_wait,
-    .details = "Prints the jobs when all of them have ended. The exit status is 1 if one of them\n"
-               "was parked, cancelled or expired, and 6 after --timeout. By default it waits\n"
-               "without limit.",
+    .details = "Prints the jobs when all of them have ended. The exit status is 1 if any job was\n"
+               "parked, cancelled or expired, and 6 if --timeout is reached. By default, there\n"
+               "is no timeout.",
 };
 const struct cli_command cmd_cancel = {
     .rows = cancel_rows,
@@ -380,8 +381,9 @@ const struct cli_command cmd_cancel = {
     .max_args = -1,
     .run = run_cancel,
     .details =
-        "The processes of a running job get SIGTERM, and SIGKILL after 10 s. With a filter,\n"
-        "it cancels all matching jobs that were submitted before the command began; repeat it\n"
-        "after an interruption to cancel the rest. Parked jobs have ended already: see muster\n"
-        "parked delete. With --batch and no other filter, the batch takes no more members.",
+        "A running job's processes receive SIGTERM, followed by SIGKILL after 10 s. With a\n"
+        "filter, the command cancels all matching jobs that were submitted before it began.\n"
+        "If it is interrupted, repeat it to cancel the rest. Parked jobs have already ended,\n"
+        "so use muster parked delete to remove them. With --batch and no other filter, the\n"
+        "batch also stops accepting members.",
 };

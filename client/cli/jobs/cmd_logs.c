@@ -27,9 +27,9 @@ struct logs_values {
 };
 
 static const struct option_row rows[] = {
-    {"follow", OPTION_FLAG, NULL, "continue until the job has ended",
+    {"follow", OPTION_FLAG, NULL, "keep printing until the job ends",
      offsetof(struct logs_values, follow), 0, 0},
-    {"attempt", OPTION_COUNT, "N", "log of this attempt, numbered as in muster show",
+    {"attempt", OPTION_COUNT, "N", "print this attempt's log (numbered as in muster show)",
      offsetof(struct logs_values, attempt), 1, UINT32_MAX},
     {0},
 };
@@ -375,9 +375,8 @@ const struct cli_command cmd_logs = {
     .min_args = 1,
     .max_args = 1,
     .run = run_logs,
-    .details =
-        "Shows the last 64 KiB of the last attempt, even while it runs. With --follow, it\n"
-        "continues through all attempts until the job ends; the exit status is 1 if the job\n"
-        "did not complete. If the job logs faster than you can read, it says how much is\n"
-        "missing.",
+    .details = "Shows the last 64 KiB of the latest attempt's log. With --follow, it continues\n"
+               "through all attempts until the job ends, and exits with 1 if the job did not\n"
+               "complete. If the job logs faster than the output is read, the command reports how\n"
+               "much was skipped.",
 };

@@ -18,7 +18,8 @@ struct parked_values {
 };
 
 static const struct option_row retry_rows[] = {
-    {"from-start", OPTION_FLAG, NULL, "drop the checkpoint, steps and signals; keys stay the same",
+    {"from-start", OPTION_FLAG, NULL,
+     "discard the checkpoint, steps and signals; steps keep their idempotency keys",
      offsetof(struct parked_values, from_start), 0, 0},
     {"new-keys", OPTION_FLAG, NULL, "with --from-start: give the steps new idempotency keys",
      offsetof(struct parked_values, new_keys), 0, 0},
@@ -295,31 +296,30 @@ const struct cli_command cmd_retry = {
     .max_args = -1,
     .run = run_retry,
     .details =
-        "A job that waits for its next attempt starts it at once and keeps its failure count. A\n"
-        "parked job starts with no failures or losses counted. In both cases the job no longer\n"
-        "expires, and it resumes from its last checkpoint if it has one. Exit status 5: a job has\n"
-        "not failed, and was left unchanged.\n\n"
-        "After --from-start, steps have the same idempotency keys, so a payment service ignores a\n"
-        "repeated charge. With --new-keys, it charges again.",
+        "A job that is waiting for its next attempt becomes ready immediately and keeps its\n"
+        "failure count. A parked job has its failure and loss counts reset. In both cases the job\n"
+        "no longer expires, and it resumes from its last checkpoint if it has one. A job that has\n"
+        "not failed is left unchanged, and the exit status is 5.\n\n"
+        "With --from-start, steps keep their idempotency keys, so a payment service would ignore\n"
+        "a repeated charge. With --new-keys, it would charge again.",
 };
 const struct cli_command cmd_run_now = {
     .min_args = 1,
     .max_args = -1,
     .run = run_run_now,
     .details =
-        "Ends the delay, backoff or debounce of each job. It still waits for limits, for earlier\n"
-        "jobs of its group and for its batches. Exit status 5: a job does not wait for a time, "
-        "and\n"
-        "was left unchanged.",
+        "Skips the rest of each job's delay, backoff or debounce. The job still waits for limits,\n"
+        "for earlier jobs in its group and for its batches. A job that is not delayed is left\n"
+        "unchanged, and the exit status is 5.",
 };
 const struct cli_command cmd_parked_retry = {
     .rows = retry_rows,
     .values_size = sizeof(struct parked_values),
     .max_args = -1,
     .run = run_parked_retry,
-    .details = "The jobs become ready again, with no failures or losses counted. Their earlier\n"
-               "attempts stay visible. muster retry also works for jobs that wait for their next\n"
-               "attempt.",
+    .details = "The jobs become ready again, and their failure and loss counts are reset. Their\n"
+               "earlier attempts stay visible. To include jobs that are waiting for their next\n"
+               "attempt, use muster retry.",
 };
 const struct cli_command cmd_parked_delete = {
     .rows = retry_rows + 2,

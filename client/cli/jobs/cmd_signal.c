@@ -56,7 +56,8 @@ const struct cli_command cmd_signal = {
     .max_args = 3,
     .run = run_signal,
     .surplus = "give the JSON as one word, in quotes",
-    .details = "The job's wait for this NAME returns the value, even if it begins later.\n"
-               "A sleep with this NAME is skipped. The value is JSON, @FILE, or - for standard\n"
-               "input; the default is true. It is safe to repeat a signal with the same value.",
+    .details = "The step that waits for NAME returns the value, even if it starts waiting\n"
+               "later. A sleep called NAME is skipped. The value is JSON, @FILE, or - for\n"
+               "standard input; the default is true. It is safe to repeat a signal with the\n"
+               "same value.",
 };

@@ -18,10 +18,10 @@ struct search_values {
 /* The option rows of a search, for a command whose struct `type` has the search_values in
  * `member`. */
 #define SEARCH_ROWS(type, member)                                                                  \
-    SEARCH_ROW("group", OPTION_TEXT, "GROUP", "only jobs of this group",                           \
+    SEARCH_ROW("group", OPTION_TEXT, "GROUP", "only jobs in this group",                           \
                offsetof(type, member.group)),                                                      \
         SEARCH_ROW("batch", OPTION_TEXT, "BATCH",                                                  \
-                   "only members of this batch; a * at the end matches any rest",                  \
+                   "only members of this batch; a trailing * matches any suffix",                  \
                    offsetof(type, member.batch)),                                                  \
         SEARCH_ROW("text", OPTION_TEXT, "WORDS",                                                   \
                    "only jobs with all of these words, or fields such as userId:17",               \

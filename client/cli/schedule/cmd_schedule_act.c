@@ -13,7 +13,7 @@ struct delete_values {
 };
 
 static const struct option_row delete_rows[] = {
-    {"source", OPTION_NAME, "NAME", "all schedules of this source, instead of names",
+    {"source", OPTION_NAME, "NAME", "delete all schedules from this source",
      offsetof(struct delete_values, source), 0, 0},
     {0},
 };
@@ -226,18 +226,19 @@ const struct cli_command cmd_schedule_pause = {
     .max_args = -1,
     .run = run_pause,
     .details =
-        "Nothing runs until you resume it; jobs that were already started continue. The pause\n"
-        "survives restarts and reloads of the schedules file. Exit status 1: some names do not\n"
-        "exist, the others were paused; 3: none exists.",
+        "A paused schedule starts no runs until you resume it. Jobs that have already started\n"
+        "continue. The pause survives restarts and reloads of the schedules file. If only some\n"
+        "of the schedules exist, they are paused and the exit status is 1. If none exist, it\n"
+        "is 3.",
 };
 const struct cli_command cmd_schedule_resume = {
     .min_args = 1,
     .max_args = -1,
     .run = run_resume,
     .details =
-        "Runs that were missed during the pause are not made up for; see muster schedule\n"
-        "backfill. Exit status 1: some names do not exist, the others were resumed; 3: none\n"
-        "exists.",
+        "A schedule does not catch up on runs that it missed while paused. To run them, use\n"
+        "muster schedule backfill. If only some of the schedules exist, they are resumed\n"
+        "and the exit status is 1. If none exist, it is 3.",
 };
 const struct cli_command cmd_schedule_delete = {
     .rows = delete_rows,
@@ -246,7 +247,7 @@ const struct cli_command cmd_schedule_delete = {
     .run = run_delete,
     .details =
         "Deletes the schedules and their history, but not their jobs. Also remove a schedule from\n"
-        "its file, or a scheduler will create it again. --source deletes all schedules of a file,\n"
-        "named without directories. Exit status 1: some names do not exist, the others were\n"
-        "deleted; 3: none exists.",
+        "its file, or a scheduler will recreate it. To delete all schedules that came from a\n"
+        "file, pass the file's base name to --source. If only some of the schedules exist, they\n"
+        "are deleted and the exit status is 1. If none exist, it is 3.",
 };

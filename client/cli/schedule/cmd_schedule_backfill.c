@@ -22,8 +22,10 @@ struct backfill_values {
 };
 
 static const struct option_row rows[] = {
-    {"from", OPTION_TIME, "TIME", "the first time", offsetof(struct backfill_values, from), 0, 0},
-    {"to", OPTION_TIME, "TIME", "the last time (now)", offsetof(struct backfill_values, to), 0, 0},
+    {"from", OPTION_TIME, "TIME", "start of the period", offsetof(struct backfill_values, from), 0,
+     0},
+    {"to", OPTION_TIME, "TIME", "end of the period (now)", offsetof(struct backfill_values, to), 0,
+     0},
     {"overlap", OPTION_TEXT, "POLICY",
      "if an earlier run has not ended: skip, queue_one or allow (allow)",
      offsetof(struct backfill_values, overlap), 0, 0},
@@ -286,8 +288,9 @@ const struct cli_command cmd_schedule_backfill = {
     .max_args = 1,
     .run = run,
     .details =
-        "Runs what was missed or never decided in this period, including both ends. What has run\n"
-        "or was skipped does not run again, so it is safe to repeat the command. It works for\n"
-        "paused schedules, too. The history goes back for the schedule's catch_up_window and one\n"
-        "day; --dry-run shows what would run.",
+        "Starts the runs in this period that were missed or never processed. Both --from and\n"
+        "--to are inclusive. Runs that the history shows as started or skipped are left out, so\n"
+        "it is safe to repeat the command. The history covers the schedule's catch_up_window\n"
+        "plus one day. You can also backfill a paused schedule. Use --dry-run to see what would\n"
+        "run.",
 };

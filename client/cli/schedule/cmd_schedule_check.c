@@ -20,10 +20,10 @@ struct check_values {
 };
 
 static const struct option_row rows[] = {
-    {"count", OPTION_COUNT, "N", "number of times per schedule (1)",
+    {"count", OPTION_COUNT, "N", "number of run times to show per schedule (1)",
      offsetof(struct check_values, count), 1, COUNT_MAX},
-    {"from", OPTION_TIME, "TIME", "times after this one (now)", offsetof(struct check_values, from),
-     0, 0},
+    {"from", OPTION_TIME, "TIME", "show runs after this time (now)",
+     offsetof(struct check_values, from), 0, 0},
     {0},
 };
 
@@ -222,6 +222,7 @@ const struct cli_command cmd_schedule_check = {
     .max_args = 1,
     .run = run,
     .details =
-        "Checks a file for muster scheduler without asking a broker. docs/scheduler.md describes\n"
-        "the format. Exit status 1: there are errors, each with its line and column.",
+        "Checks a file for muster scheduler without contacting a broker. docs/scheduler.md\n"
+        "describes the format. If there are errors, each is reported with its line and column,\n"
+        "and the exit status is 1.",
 };

@@ -14,8 +14,8 @@ struct history_values {
 };
 
 static const struct option_row rows[] = {
-    {"from", OPTION_TIME, "TIME", "no times before this", offsetof(struct history_values, from), 0,
-     0},
+    {"from", OPTION_TIME, "TIME", "omit runs before this time",
+     offsetof(struct history_values, from), 0, 0},
     {"limit", OPTION_COUNT, "N", "maximum number of lines (100)",
      offsetof(struct history_values, limit), 1, LIMIT_MAX},
     {0},
@@ -113,8 +113,9 @@ const struct cli_command cmd_schedule_history = {
     .max_args = 1,
     .run = run,
     .details =
-        "Newest first. JOB is the run, or the one that it would have overlapped. A line that\n"
-        "stands for many times says how many, and since when. The history is kept for the\n"
-        "schedule's catch_up_window and one day. Manual runs have the reason trigger.\n"
-        "STATE is that of the run's job, or failing, paused or no_worker.",
+        "Lists the newest runs first. JOB is the run's job or, for a skipped run, the job\n"
+        "that it would have overlapped. A line that summarizes several runs shows their\n"
+        "count and the earliest time. The history covers the schedule's catch_up_window plus\n"
+        "one day. For manual runs, the reason is trigger. STATE is the job's state, or\n"
+        "failing, paused or no_worker.",
 };

@@ -17,7 +17,7 @@ struct list_values {
 };
 
 static const struct option_row rows[] = {
-    {"source", OPTION_NAME, "NAME", "only schedules of this source",
+    {"source", OPTION_NAME, "NAME", "only schedules from this source",
      offsetof(struct list_values, source), 0, 0},
     {0},
 };
@@ -317,9 +317,8 @@ const struct cli_command cmd_schedule_list = {
     .values_size = sizeof(struct list_values),
     .run = run,
     .details =
-        "NEXT is the next time, in the schedule's time zone, or paused, ended, or owed: a time "
-        "has\n"
-        "passed and no scheduler runs it. LAST and VERDICT are the newest time that was due and\n"
-        "what became of it. In a narrow terminal, times are relative and some columns are left\n"
-        "out; --json has everything.",
+        "NEXT is the next run time in the schedule's time zone, or paused, ended or owed. Owed\n"
+        "means that a run is overdue and no scheduler has started it. LAST is the most recent due\n"
+        "time, and VERDICT is its outcome. In a narrow terminal, times are relative and some\n"
+        "columns are omitted. Use --json to see everything.",
 };

@@ -23,10 +23,10 @@ struct next_values {
 static const struct option_row rows[] = {
     {"timezone", OPTION_TEXT, "TZ", "time zone of the expression (UTC)",
      offsetof(struct next_values, timezone), 0, 0},
-    {"count", OPTION_COUNT, "N", "number of times (10)", offsetof(struct next_values, count), 1,
-     COUNT_MAX},
-    {"from", OPTION_TIME, "TIME", "times after this one (now)", offsetof(struct next_values, from),
-     0, 0},
+    {"count", OPTION_COUNT, "N", "number of run times to show (10)",
+     offsetof(struct next_values, count), 1, COUNT_MAX},
+    {"from", OPTION_TIME, "TIME", "show runs after this time (now)",
+     offsetof(struct next_values, from), 0, 0},
     {"every", OPTION_DURATION, "DURATION", "an interval instead of EXPR, in whole seconds",
      offsetof(struct next_values, every), 0, DELAY_MAX_MS},
     {0},
@@ -152,9 +152,8 @@ const struct cli_command cmd_schedule_next = {
     .surplus = "put the expression in quotes",
     .run = run,
     .details =
-        "EXPR is one word: \"30 9 * * mon-fri\" (minute, hour, day of month, month, day of week; "
-        "with\n"
-        "six fields, seconds come first), or @hourly, @daily, @weekly, @monthly, @yearly. No "
-        "broker\n"
-        "is needed. A note tells where daylight saving time skips or repeats the local time.",
+        "EXPR is a single argument, such as \"30 9 * * mon-fri\" (minute, hour, day of month,\n"
+        "month, day of week; with six fields, seconds come first), or @hourly, @daily, @weekly,\n"
+        "@monthly or @yearly. No broker is needed. Local times that are skipped or repeated\n"
+        "because of daylight saving time are marked with a note.",
 };

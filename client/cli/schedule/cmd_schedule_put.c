@@ -21,7 +21,7 @@ static const struct option_row rows[] = {
 #define ENTRY_FIELD(key, option, kind, member, least, most, argument, about)                       \
     ENTRY_OPTION_ROW(struct put_values, entry, key, option, kind, argument, about),
 #include "client/schedules/entry.def"
-    {"source", OPTION_NAME, "NAME", "source that owns it (cli)",
+    {"source", OPTION_NAME, "NAME", "source that owns the schedule (cli)",
      offsetof(struct put_values, source), 0, 0},
     {0},
 };
@@ -161,8 +161,8 @@ const struct cli_command cmd_schedule_put = {
     .max_args = 1,
     .run = run,
     .details =
-        "Replaces a schedule with the same name and source. It needs --kind, and either --cron or\n"
-        "--every. To run it, start muster scheduler. If its times are new, past ones do not\n"
-        "count. A pause by muster schedule pause stays.\n"
-        "Exit status 1: the name belongs to another source.",
+        "Replaces any schedule with the same name and source. Requires --kind and either --cron\n"
+        "or --every. To run the schedule, start muster scheduler. New or changed timing applies\n"
+        "only to future runs. A schedule paused with muster schedule pause stays paused. The exit\n"
+        "status is 1 if the name belongs to another source.",
 };

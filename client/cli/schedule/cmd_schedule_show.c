@@ -145,11 +145,10 @@ const struct cli_command cmd_schedule_show = {
     .min_args = 1,
     .max_args = 1,
     .run = run,
-    .details = "First the fields, as in a schedules file, with muster's own values where none is "
-               "set; jobs\n"
-               "may still get defaults of their kind or queue (muster defaults list). Then the "
-               "state: times\n"
-               "up to \"judged up to\" are decided, and \"owed since\" has passed without a "
-               "scheduler. Then the\n"
-               "next times, local and in UTC.",
+    .details =
+        "Prints the schedule's fields as in a schedules file, followed by its state and its next\n"
+        "run times in local time and UTC. Unset fields show the built-in defaults, but the\n"
+        "defaults for the kind or queue still apply to the jobs (muster defaults list). \"judged\n"
+        "up to\" is the time up to which all runs have been processed. \"owed since\" is the\n"
+        "first due time that passed without a scheduler.",
 };

@@ -112,7 +112,8 @@ const struct cli_command cmd_schedule_trigger = {
     .max_args = -1,
     .run = run,
     .details =
-        "Starts a run now, even if the schedule is paused or a run has not ended, and prints its\n"
-        "job's ID. Later runs see it as one that has not ended. Exit status 1: some names do not\n"
-        "exist, the others were started; 3: none exists.",
+        "Starts a run now and prints its job ID, even if the schedule is paused or an earlier\n"
+        "run has not ended. Later runs take it into account when they check for overlap. If only\n"
+        "some of the schedules exist, they are triggered and the exit status is 1. If none\n"
+        "exist, it is 3.",
 };

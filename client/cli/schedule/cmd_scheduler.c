@@ -22,7 +22,8 @@ static const struct option_row rows[] = {
      offsetof(struct scheduler_values, name), 0, 0},
     {"optional", OPTION_FLAG, NULL, "treat a missing or empty FILE as having no schedules",
      offsetof(struct scheduler_values, optional), 0, 0},
-    {"force", OPTION_FLAG, NULL, "apply FILE at once, even if another scheduler has a newer one",
+    {"force", OPTION_FLAG, NULL,
+     "apply FILE immediately, even if another scheduler has a newer version",
      offsetof(struct scheduler_values, force), 0, 0},
     {0},
 };
@@ -92,10 +93,8 @@ const struct cli_command cmd_scheduler = {
     .max_args = 1,
     .run = run_scheduler,
     .details =
-        "Runs all schedules of the broker until SIGTERM. With FILE, it first makes the broker's\n"
-        "schedules equal to the file: it creates, changes and deletes those of this source. It "
-        "does\n"
-        "so again when the file changes, on SIGHUP, and after a restart of the broker. You may "
-        "run\n"
-        "any number of schedulers; each time runs once. Exit status 1: the file has errors, or a\n"
-        "name belongs to another source."};
+        "Runs all of the broker's schedules until it receives SIGTERM. With FILE, it first\n"
+        "creates, updates and deletes this source's schedules to match the file. It applies the\n"
+        "file again when the file changes, on SIGHUP, and after the broker restarts. You can run\n"
+        "any number of schedulers, and each run still starts only once. The exit status is 1 if\n"
+        "the file has errors or a name belongs to another source."};

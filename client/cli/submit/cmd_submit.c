@@ -20,15 +20,14 @@ static const struct option_row rows[] = {
 #define JOB_OPTION SUBMIT_OPTION_ROW
 #include "proto/model/job_options.def"
     ROW("then", OPTION_NAME, "KIND",
-        "with --file and --batch, run this job when all have completed", then),
+        "with --file and --batch, run a job of this kind when all the others have completed", then),
     ROW("key-by", OPTION_TEXT, "RULE",
         "with --file, derive each line's key from its place or content (place)", key_by),
     ROW("wait", OPTION_FLAG, NULL,
         "wait for the job and print its result; with --file, wait for all jobs", wait),
     ROW("file", OPTION_TEXT, "FILE", "file with one job per line, as JSON (- is standard input)",
         file),
-    ROW("ids", OPTION_FLAG, NULL, "with --file, print the jobs' IDs in the order of the lines",
-        ids),
+    ROW("ids", OPTION_FLAG, NULL, "with --file, print the job IDs in line order", ids),
     {0},
 };
 
@@ -182,16 +181,13 @@ const struct cli_command cmd_submit = {
     .run = run_submit,
     .surplus = "ARGS is one word, in single quotes: '{\"to\": \"Ada\"}'",
     .details =
-        "ARGS is any JSON value, - for standard input, or @FILE; {} by default. Prints the job's "
-        "ID\n"
-        "or, with --wait, its result; then the exit status is 1 if the job did not complete.\n"
-        "\n"
-        "--file reads one JSON object per line with the keys kind and args, and options as keys, "
-        "such\n"
-        "as max_attempts for --max-attempts, group_key for --group and unique_key for --unique.\n"
-        "Options on the command line apply to lines without them.\n"
-        "Invalid lines are reported and the others submitted; the exit status is then 1. With\n"
-        "--idempotency-key, you can repeat the command to submit what is missing.\n"
-        "\n"
-        "The value none selects muster's own default instead of the one set for the kind or queue.",
+        "ARGS is any JSON value, - for standard input, or @FILE. The default is {}. The command\n"
+        "prints the job's ID. With --wait, it prints the result instead, and exits with 1 if the\n"
+        "job did not complete.\n\n"
+        "--file reads one JSON object per line, with the keys kind and args. A line can also set\n"
+        "options, such as max_attempts for --max-attempts, group_key for --group and unique_key\n"
+        "for --unique. Command-line options apply to lines that do not set them. If some lines\n"
+        "are invalid, the command reports them, submits the rest and exits with 1. With\n"
+        "--idempotency-key, you can repeat the command to submit only the missing jobs.\n\n"
+        "Set an option to none to use the built-in default instead of the kind's or queue's.",
 };

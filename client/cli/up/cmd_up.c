@@ -16,17 +16,19 @@
     }
 
 #define COMMON_ROWS                                                                                \
-    ROW("config", config, TEXT, "FILE", "the settings (" CONFIG_FILE_NAME ", if there is one)"),   \
+    ROW("config", config, TEXT, "FILE",                                                            \
+        "configuration file (" CONFIG_FILE_NAME ", if there is one)"),                             \
         ROW("data", data, TEXT, "DIR", "the data directory"),                                      \
         ROW("listen", listen, TEXT, "HOST:PORT",                                                   \
-            "address of the web page and HTTP API (127.0.0.1:7680); port 0 is any free one"),      \
+            "address of the web page and HTTP API (127.0.0.1:7680); port 0 picks a free port"),    \
         ROW("queue", queues, TEXTS, "NAME[:WEIGHT]", "a queue for the worker; may be repeated"),   \
         ROW("slots", slots, TEXT, "N",                                                             \
-            "number of jobs that each process of COMMAND runs at once"),                           \
+            "number of jobs that each COMMAND process runs concurrently"),                         \
         ROW("queue-slots", queue_slots, TEXTS, "QUEUE=N,...",                                      \
-            "slots that queues have to themselves, in addition to --slots"),                       \
-        ROW("processes", processes, TEXT, "N", "number of processes of COMMAND (1)"),              \
-        ROW("max-memory", max_memory, TEXT, "SIZE", "replace a process of COMMAND that uses more")
+            "dedicated slots for these queues, in addition to --slots"),                           \
+        ROW("processes", processes, TEXT, "N", "number of COMMAND processes (1)"),                 \
+        ROW("max-memory", max_memory, TEXT, "SIZE",                                                \
+            "replace a COMMAND process that uses more memory than this")
 
 static const struct option_row up_rows[] = {
     COMMON_ROWS,
@@ -155,11 +157,11 @@ const struct cli_command cmd_up = {
     .max_args = -1,
     .run = run_up,
     .details =
-        "Starts a broker, muster web, a scheduler and, with COMMAND, a worker that runs it as its\n"
-        "--app. Prints one line when all are ready, and starts a part again if it dies. SIGTERM\n"
-        "lets running jobs finish; SIGHUP loads new code. muster.yaml may have the sections\n"
-        "broker, web, worker, schedules, defaults, limits and alerts; "
-        "see muster.yaml(5). Example:\n"
+        "Starts a broker, muster web and a scheduler. With COMMAND, it also starts a worker that\n"
+        "runs COMMAND as its --app. Prints one line when all components are ready, and restarts\n"
+        "any that die. SIGTERM lets running jobs finish, and SIGHUP loads new code. muster.yaml\n"
+        "may have the sections broker, web, worker, schedules, defaults, limits and alerts; see\n"
+        "muster.yaml(5). Example:\n"
         "  muster up --data /var/lib/muster -- node worker.js",
 };
 
@@ -169,8 +171,9 @@ const struct cli_command cmd_dev = {
     .max_args = -1,
     .run = run_dev,
     .details =
-        "Like muster up, for a terminal: keeps its data in ./.muster, prints a line for each job\n"
-        "that ends, and applies changes to source files and muster.yaml when you save them.\n"
-        "Errors in them are shown and waited out. Example:\n"
+        "Like muster up, but for development in a terminal. It keeps its data in ./.muster,\n"
+        "prints a line for each job that ends, and applies changes to source files and\n"
+        "muster.yaml when you save them. If a file has an error, it shows the error and waits\n"
+        "for you to fix it. Example:\n"
         "  muster dev -- node worker.js",
 };
