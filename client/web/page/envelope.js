@@ -45,27 +45,32 @@ function openCelery({ celery, canvas, retry_of: _, ...body }) {
   const parts = asText ? { args: headers.argsrepr, kwargs: headers.kwargsrepr } : body;
   const args = Object.fromEntries(Object.entries(parts).filter(([, part]) => !isEmpty(part)));
   const kept = without(headers, CELERY_OWN);
-  const copied = { ...celery, headers: asText ? kept : without(kept, /argsrepr$/) };
-  return {
-    library: "Celery",
-    args,
-    fields: { ...celery, canvas },
-    copyWith(edited) {
-      if (asText && JSON.stringify(edited) !== JSON.stringify(args))
-        throw new Error("These args are only Celery's description, and cannot be edited");
-      const { args: list = [], kwargs = {}, ...others } = edited ?? {};
-      if (!asText && !(Array.isArray(list) && isObject(kwargs) && isEmpty(others)))
-        throw new Error('The args of a Celery task are like {"args": [], "kwargs": {}}');
-      return { ...(asText ? body : edited), celery: copied };
-    },
+
+  /** @param {unknown} edited */
+  const copyUnchanged = (edited) => {
+    if (JSON.stringify(edited) !== JSON.stringify(args))
+      throw new Error("These args are only Celery's description, and cannot be edited");
+    return { ...body, celery: { ...celery, headers: kept } };
   };
+
+  /** @param {any} edited */
+  const copyEdited = (edited) => {
+    const { args: list = [], kwargs = {}, ...others } = edited ?? {};
+    if (!Array.isArray(list) || !isObject(kwargs) || !isEmpty(others))
+      throw new Error('The args of a Celery task must look like {"args": [], "kwargs": {}}');
+    return { ...edited, celery: { ...celery, headers: without(kept, /argsrepr$/) } };
+  };
+
+  const copyWith = asText ? copyUnchanged : copyEdited;
+  return { library: "Celery", args, fields: { ...celery, canvas }, copyWith };
 }
 
 /** Returns the parsed meta of a job or schedule of BullMQ, or else null.
  * @param {{meta?: string | null}} job @returns {{bullmq: string, opts?: any} | null} */
 export function bullMqMeta({ meta }) {
+  if (!meta?.startsWith('{"bullmq":"')) return null;
   try {
-    return meta?.startsWith('{"bullmq":"') ? parseJson(meta) : null;
+    return parseJson(meta);
   } catch {
     return null; // anybody can write a meta
   }
@@ -74,8 +79,8 @@ export function bullMqMeta({ meta }) {
 /** Returns the parts of a job's envelope, or null if it has none.
  * @param {Job} job @returns {Envelope | null} */
 export function openEnvelope(job) {
-  const stored = /** @type {any} */ (job.args),
-    bullMq = bullMqMeta(job);
+  const stored = /** @type {any} */ (job.args);
+  const bullMq = bullMqMeta(job);
   if (bullMq)
     return { library: "BullMQ", args: stored, fields: bullMq.opts ?? {}, copyWith: (all) => all };
   if (isObject(stored?.celery?.headers)) return openCelery(stored);
@@ -90,18 +95,18 @@ export const isCeleryTask = (job) => job.on_failure === "celery.cancelled";
 /** The kind of a job of BullMQ is only the name of its queue. Its own name may be any text, so it
  * is cut to what fits a column.
  * @param {{kind: string, meta?: string | null}} job */
-export const shownName = (job) =>
-  toOneLine(
-    bullMqMeta(job)
-      ?.bullmq.trim()
-      .replace(/^(.{40}).+/su, "$1…"),
-  ) || job.kind;
+export function shownName(job) {
+  const name = bullMqMeta(job)?.bullmq.trim();
+  if (!name) return job.kind;
+  return toOneLine(name.replace(/^(.{40}).+/su, "$1…"));
+}
 
-/** The result of a job of BullMQ may have the job's saved state beside the return value.
+/** The result of a BullMQ job may hold the job's saved state as well as the return value.
  * @param {Job} job @returns {unknown} */
 export function shownResult(job) {
   const stored = /** @type {any} */ (job.result);
-  return bullMqMeta(job) && stored?.$bullmq ? (stored.returnvalue ?? null) : stored;
+  if (bullMqMeta(job) && stored?.$bullmq) return stored.returnvalue ?? null;
+  return stored;
 }
 
 /** @param {Job} job @returns {unknown} */
@@ -116,8 +121,8 @@ export const argsForCopy = (job, args) => openEnvelope(job)?.copyWith(args) ?? a
 
 /** A copy of a job of BullMQ gets an ID and a time of its own. @param {Job} job */
 export function metaForCopy(job) {
-  const meta = bullMqMeta(job),
-    at = Math.round(brokerNow());
+  const meta = bullMqMeta(job);
   if (!meta) return job.meta;
-  return JSON.stringify({ ...meta, opts: without(meta.opts ?? {}, /^jobId$/), at });
+  const opts = without(meta.opts ?? {}, /^jobId$/);
+  return JSON.stringify({ ...meta, opts, at: Math.round(brokerNow()) });
 }

@@ -11,12 +11,14 @@ const LINES_MAX = 2000;
 /** Returns the lines with a piece of the log added. Its first line may continue the last one.
  * @param {Line[]} lines @param {{attempt: number, missed: number, text: string}} piece */
 function appendLog(lines, { attempt, missed, text }) {
-  const all = [...lines],
-    last = all.at(-1);
+  const all = [...lines];
+  const last = all.at(-1);
   const pieces = text.split("\n");
-  if (missed) all.push({ attempt, text: `… ${missed} bytes were missed` });
-  else if (last && last.attempt === attempt)
+  if (missed) {
+    all.push({ attempt, text: `… ${missed} bytes were missed` });
+  } else if (last && last.attempt === attempt) {
     all[all.length - 1] = { attempt, text: last.text + pieces.shift() };
+  }
   return [...all, ...pieces.map((one) => ({ attempt, text: one }))].slice(-LINES_MAX);
 }
 
@@ -48,5 +50,6 @@ export function useLiveJob(read) {
       setProgress(null);
     };
   }, [read?.id, active, held]);
-  return { job: read && active && progress ? { ...read, progress } : read, lines };
+  const job = active && progress ? { ...read, progress } : read;
+  return { job, lines };
 }

@@ -23,16 +23,26 @@ export function SignalForm({ job, step, close }) {
     await sendSignal(job, signal, value);
     close();
   };
-  return html`<div class="ask" role="group" aria-label="Signal" onKeyDown=${closeOnEscape(close)}>
-        <textarea aria-label="Value" rows="3" spellcheck="false" dir="auto" ref=${field}
-            value=${text} placeholder="A value as JSON, or nothing for true"
-            onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
-        <div class="head under"><div>${signals.map(
-          (signal) => html`<${ActionButton} class="go"
-                need="submit" run=${() => send(signal)}
-                label="Send ${signals.length > 1 ? quoteNames([signal]) : "signal"}" /> `,
-        )}
-            <button class="quiet" onClick=${close}>Close</button></div>
-            <p><small>The step “${escapeControls(name)}” returns this value. It cannot be changed
-                afterwards.</small></p></div></div>`;
+  const sendButtons = signals.map(
+    (signal) => html`
+      <${ActionButton} class="go" need="submit" run=${() => send(signal)}
+        label="Send ${signals.length > 1 ? quoteNames([signal]) : "signal"}" /> `,
+  );
+  return html`
+    <div class="ask" role="group" aria-label="Signal" onKeyDown=${closeOnEscape(close)}>
+      <textarea aria-label="Value" rows="3" spellcheck="false" dir="auto" ref=${field}
+        value=${text} placeholder="A JSON value. Leave empty to send true."
+        onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
+      <div class="head under">
+        <div>
+          ${sendButtons}
+          <button class="quiet" onClick=${close}>Close</button>
+        </div>
+        <p>
+          <small>
+            The step “${escapeControls(name)}” returns this value. It cannot be changed afterwards.
+          </small>
+        </p>
+      </div>
+    </div>`;
 }

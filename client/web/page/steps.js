@@ -49,10 +49,14 @@ function stepTimes(job, step) {
  * @param {number[]} times */
 function logGapScale(times) {
   const sorted = [...new Set(times)].sort((a, b) => a - b);
+  const places = /** @type {Map<number, number>} */ (new Map());
   let total = 0;
-  const places = new Map(
-    sorted.map((time, i) => [time, (total += i && Math.log1p((time - sorted[i - 1]) / LINEAR_MS))]),
-  );
+  let previous = sorted[0];
+  for (const time of sorted) {
+    total += Math.log1p((time - previous) / LINEAR_MS);
+    places.set(time, total);
+    previous = time;
+  }
   return (/** @type {number} */ time) =>
     ((places.get(time) ?? 0) / (total || 1)) * (100 - THINNEST);
 }
@@ -63,10 +67,13 @@ function stepDisplayState(job, { type, state, ended_at: ended, until, error }) {
   const reserved = RESERVED_CODES.get(error?.code ?? "")?.state;
   if (reserved === "running" && job.state !== "running" && !job.stopping) return "interrupted";
   if (reserved) return reserved;
-  if (state === "done" && type === "sleep" && ended && until && ended < until) return "skipped";
+  const endedEarly = ended && until && ended < until;
+  if (state === "done" && type === "sleep" && endedEarly) return "skipped";
   if (state !== "open") return state;
   if (hasEnded(job)) return "unfinished";
-  return type === "run" ? "failing" : type === "sleep" ? "sleeping" : "waiting";
+  if (type === "run") return "failing";
+  if (type === "sleep") return "sleeping";
+  return "waiting";
 }
 
 /** Says in plain words what a reserved code or name means; returns undefined for other steps.
@@ -83,30 +90,25 @@ function reservedNote(job, { name, result, error }) {
 const isResultOmitted = (step) => step.result === null && step.result_bytes > 1;
 
 /** @param {{job: Job, step: Step, toggle: () => void}} $ */
-function StepSummary({ job, step, toggle }) {
-  const { error, result, signals, tries, until } = step,
-    open = step.state === "open";
-  return html`${tries > 1 && html`<small>${formatCount(tries)} tries </small>`}${
-    signals && `${quoteNames(signals)} `
-  }${
-    reservedNote(job, step) ??
-    (error
-      ? toOneLine(error.message || error.code)
-      : result !== null
-        ? html`<code>${toOneLine(JSON.stringify(result))}</code>`
-        : isResultOmitted(step)
-          ? html`<button onClick=${toggle}>Show ${pluralize(step.result_bytes, "byte")}</button>`
-          : open && step.type === "call"
-            ? html`<${BatchLink} name=${callStepBatchName(job, step)} />`
-            : open && until && html`<small>until ${formatTime(until)}</small>`)
-  }`;
+function StepOutcome({ job, step, toggle }) {
+  const { error, result, until } = step;
+  const note = reservedNote(job, step);
+  if (note !== undefined) return note;
+  if (error) return toOneLine(error.message || error.code);
+  if (result !== null) return html`<code>${toOneLine(JSON.stringify(result))}</code>`;
+  if (isResultOmitted(step))
+    return html`<button onClick=${toggle}>Show ${pluralize(step.result_bytes, "byte")}</button>`;
+  if (step.state !== "open") return null;
+  if (step.type === "call") return html`<${BatchLink} name=${callStepBatchName(job, step)} />`;
+  return until && html`<small>until ${formatTime(until)}</small>`;
 }
 
 /** @param {{value: unknown}} $ */
-const StepResult = ({ value }) =>
-  html`<pre class="cmd" tabindex="0"><code>${prettyPrint(
-    value,
-  )}</code><${CopyButton} text=${() => JSON.stringify(value)} /></pre>`;
+const StepResult = ({ value }) => html`
+  <pre class="cmd" tabindex="0">
+    <code>${prettyPrint(value)}</code>
+    <${CopyButton} text=${() => JSON.stringify(value)} />
+  </pre>`;
 
 /** Fetches a result that was not sent with the job. @param {{job: Job, step: Step}} $ */
 function OmittedResult({ job, step: { name, origin } }) {
@@ -117,110 +119,143 @@ function OmittedResult({ job, step: { name, origin } }) {
   );
   if (!data) return error?.message ?? "Loading…";
   const value = data.steps?.find((one) => one.name === name)?.result ?? null;
-  return value !== null
-    ? html`<${StepResult} value=${value} />`
-    : "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
+  if (value !== null) return html`<${StepResult} value=${value} />`;
+  return "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
+}
+
+/** @param {Step} step */
+function describeError({ error }) {
+  if (!error || RESERVED_CODES.has(error.code)) return "";
+  return escapeControls(`${error.code}: ${error.message ?? ""}`);
 }
 
 /** @param {{job: Job, step: Step}} $ */
-const StepDetails = ({ job, step }) => html`<tr class="more"><td class="fill" colspan="7">
-    <${DefinitionList} rows=${[
-      ["Started", formatExactTime(step.started_at)],
-      ["Ended", step.ended_at && formatExactTime(step.ended_at)],
-      ["Deadline", step.until && formatExactTime(step.until)],
-      ["Tries", step.tries > 0 && formatCount(step.tries)],
-      [
-        "Batch",
-        step.type === "call" && html`<${BatchLink} name=${callStepBatchName(job, step)} />`,
-      ],
-      ["Signal", step.signals && quoteNames(step.signals)],
-      ["Note", reservedNote(job, step)],
-      [
-        step.state === "open" ? "Last error" : "Error",
-        step.error &&
-          !RESERVED_CODES.has(step.error.code) &&
-          escapeControls(`${step.error.code}: ${step.error.message ?? ""}`),
-      ],
-      [
-        "Result",
-        isResultOmitted(step)
-          ? html`<${OmittedResult} job=${job} step=${step} />`
-          : step.result !== null && html`<${StepResult} value=${step.result} />`,
-      ],
-    ]} /></td></tr>`;
+function StepDetails({ job, step }) {
+  const result = step.result !== null && html`<${StepResult} value=${step.result} />`;
+  const omittedResult = html`<${OmittedResult} job=${job} step=${step} />`;
+  const rows = [
+    ["Started", formatExactTime(step.started_at)],
+    ["Ended", step.ended_at && formatExactTime(step.ended_at)],
+    ["Deadline", step.until && formatExactTime(step.until)],
+    ["Tries", step.tries > 0 && formatCount(step.tries)],
+    ["Batch", step.type === "call" && html`<${BatchLink} name=${callStepBatchName(job, step)} />`],
+    ["Signal", step.signals && quoteNames(step.signals)],
+    ["Note", reservedNote(job, step)],
+    [step.state === "open" ? "Last error" : "Error", describeError(step)],
+    ["Result", isResultOmitted(step) ? omittedResult : result],
+  ];
+  return html`
+    <tr class="more">
+      <td class="fill" colspan="7"><${DefinitionList} rows=${rows} /></td>
+    </tr>`;
+}
 
-/** Shows the time since a step began. It updates by itself, since a sleeping job is not read again.
+/** Shows the time since a step began. It redraws itself, since a sleeping job is not read again.
  * @param {{since: number}} $ */
 function ElapsedCell({ since }) {
   useStore((from) => from.held || from.heard);
   return html`<${DurationCell} ms=${brokerNow() - since} />`;
 }
 
-/** @param {{job: Job, step: Step, times: ReturnType<typeof stepTimes>,
- *          x: ReturnType<typeof logGapScale>, open: boolean, toggle: () => void}} $ */
-function StepRow({ job, step, times: { begin, end, limit, ongoing, untimed }, x, open, toggle }) {
-  const state = stepDisplayState(job, step),
-    width = Math.max(x(limit) - x(begin), THINNEST);
-  const passed = limit > end ? (width * (end - begin)) / (limit - begin) : width;
-  const bar = (/** @type {string} */ look, /** @type {number} */ percent) => html`<rect
-        class=${look} data-state=${state} x="${x(begin)}%" width="${percent}%" height="10" />`;
-  return html`<tr>
-        <td data-state=${state}>${state}</td>
-        <th scope="row"><button class="name" dir="auto" aria-expanded=${open} onClick=${toggle}>${escapeControls(
-          step.name,
-        )}</button></th>
-        <td class="no">${step.type}</td>
-        <td class="n mid">${formatTime(step.started_at)}</td>
-        <td class="time"><svg height="10" aria-hidden="true">${limit > end && bar("area", width)}${bar(
-          step.type,
-          Math.max(passed, THINNEST),
-        )}</svg></td>
-        ${
-          ongoing
-            ? html`<${ElapsedCell} since=${begin} />`
-            : html`<${DurationCell}
-            ms=${untimed ? null : end - begin} />`
-        }
-        <td class="cut fill"><${StepSummary} job=${job} step=${step} toggle=${toggle} /></td></tr>
-        ${open && html`<${StepDetails} job=${job} step=${step} />`}`;
+/** @typedef {ReturnType<typeof stepTimes>} StepTimes */
+/** @typedef {ReturnType<typeof logGapScale>} Scale */
+
+/** @param {{times: StepTimes}} $ */
+function StepDurationCell({ times: { begin, end, ongoing, untimed } }) {
+  if (ongoing) return html`<${ElapsedCell} since=${begin} />`;
+  return html`<${DurationCell} ms=${untimed ? null : end - begin} />`;
 }
 
-/** Returns the labels of the pages: "1–100", "101–200", "201–250". @param {number} total */
-const pageRangeLabels = (total) =>
-  Array.from(
-    { length: Math.ceil(total / PAGE) },
-    (_, page) => `${page * PAGE + 1}–${Math.min((page + 1) * PAGE, total)}`,
-  );
+/** A step's bar on the time line. Until its deadline, only the time that has passed is filled in.
+ * @param {{type: string, state: string, times: StepTimes, x: Scale}} $ */
+function StepBar({ type, state, times: { begin, end, limit }, x }) {
+  const width = Math.max(x(limit) - x(begin), THINNEST);
+  const hasTimeLeft = limit > end;
+  const passed = hasTimeLeft ? (width * (end - begin)) / (limit - begin) : width;
+  /** @param {string} look @param {number} percent */
+  const bar = (look, percent) => html`
+    <rect class=${look} data-state=${state} x="${x(begin)}%" width="${percent}%" height="10" />`;
+  return html`
+    <svg height="10" aria-hidden="true">
+      ${hasTimeLeft && bar("area", width)}
+      ${bar(type, Math.max(passed, THINNEST))}
+    </svg>`;
+}
+
+/** @param {{job: Job, step: Step, times: StepTimes, x: Scale, open: boolean,
+ *          toggle: () => void}} $ */
+function StepRow({ job, step, times, x, open, toggle }) {
+  const state = stepDisplayState(job, step);
+  return html`
+    <tr>
+      <td data-state=${state}>${state}</td>
+      <th scope="row">
+        <button class="name" dir="auto" aria-expanded=${open} onClick=${toggle}>
+          ${escapeControls(step.name)}
+        </button>
+      </th>
+      <td class="no">${step.type}</td>
+      <td class="n mid">${formatTime(step.started_at)}</td>
+      <td class="time"><${StepBar} type=${step.type} state=${state} times=${times} x=${x} /></td>
+      <${StepDurationCell} times=${times} />
+      <td class="cut fill">
+        ${step.tries > 1 && html`<small>${formatCount(step.tries)} tries </small>`}
+        ${step.signals && `${quoteNames(step.signals)} `}
+        <${StepOutcome} job=${job} step=${step} toggle=${toggle} />
+      </td>
+    </tr>
+    ${open && html`<${StepDetails} job=${job} step=${step} />`}`;
+}
+
+/** Returns the labels of the pages, such as "1–100" and "101–150", or none for a short list.
+ * @param {number} total */
+function pageRangeLabels(total) {
+  if (total <= LATEST) return [];
+  const labels = [];
+  for (let at = 0; at < total; at += PAGE) labels.push(`${at + 1}–${Math.min(at + PAGE, total)}`);
+  return labels;
+}
 
 /** The table of a job's steps: one page of them, or the latest ones and all that are open or have
  * failed. @param {{job: Job, steps: Step[]}} $ */
 export function StepsTable({ job, steps }) {
   const [page, setPage] = useState(-1);
   const [opened, setOpened] = useState("");
-  const pages = steps.length > LATEST ? pageRangeLabels(steps.length) : [];
-  const shown = pages[page]
-    ? steps.slice(page * PAGE, (page + 1) * PAGE)
-    : steps.filter(
-        ({ name, state }, i) =>
-          i >= steps.length - LATEST || name === opened || state === "open" || state === "failed",
-      );
+  const pages = pageRangeLabels(steps.length);
+  /** @param {Step} step @param {number} i */
+  const isNotable = ({ name, state }, i) =>
+    i >= steps.length - LATEST || name === opened || state === "open" || state === "failed";
+  const shown = pages[page] ? steps.slice(page * PAGE, (page + 1) * PAGE) : steps.filter(isNotable);
   const times = shown.map((step) => stepTimes(job, step));
   const x = logGapScale(times.flatMap(({ begin, limit }) => [begin, limit]));
-  return html`<div class="head"><h2>Steps</h2>${
-    pages.length > 0 &&
-    html`
-            <small>${formatCount(shown.length)} of ${formatCount(steps.length)}</small>
-            <${ChoiceButtons} label="Steps to show" words=${["Latest", ...pages]}
-                value=${pages[page] ?? "Latest"}
-                set=${(/** @type {string} */ word) => setPage(pages.indexOf(word))} />`
-  }</div>
-        <table class="stack steps" aria-label="Steps"><thead><tr>
-            <th>State</th><th>Name</th><th>Type</th><th class="n mid">Started</th>
-            <th class="time">Long times are drawn shorter</th>
-            <th class="n">Took <small></small></th><th>Result or error</th></tr></thead>
-        <tbody>${shown.map(
-          (step, i) => html`<${StepRow} key=${step.name} job=${job} step=${step}
-            times=${times[i]} x=${x} open=${step.name === opened}
-            toggle=${() => setOpened(step.name === opened ? "" : step.name)} />`,
-        )}</tbody></table>`;
+  const rows = shown.map((step, i) => {
+    const open = step.name === opened;
+    return html`
+      <${StepRow} key=${step.name} job=${job} step=${step} times=${times[i]} x=${x} open=${open}
+        toggle=${() => setOpened(open ? "" : step.name)} />`;
+  });
+  const pager = html`
+    <small>${formatCount(shown.length)} of ${formatCount(steps.length)}</small>
+    <${ChoiceButtons} label="Steps to show" words=${["Latest", ...pages]}
+      value=${pages[page] ?? "Latest"}
+      set=${(/** @type {string} */ word) => setPage(pages.indexOf(word))} />`;
+  return html`
+    <div class="head">
+      <h2>Steps</h2>
+      ${pages.length > 0 && pager}
+    </div>
+    <table class="stack steps" aria-label="Steps">
+      <thead>
+        <tr>
+          <th>State</th>
+          <th>Name</th>
+          <th>Type</th>
+          <th class="n mid">Started</th>
+          <th class="time">Timeline (not to scale)</th>
+          <th class="n">Took <small></small></th>
+          <th>Result or error</th>
+        </tr>
+      </thead>
+      <tbody>${rows}</tbody>
+    </table>`;
 }

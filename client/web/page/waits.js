@@ -44,21 +44,19 @@ export const stepWaitState = (job) => AT_STEP[job.waits?.reason ?? ""];
 
 /** Returns the sleep, wait or call at which the job waits. Earlier open steps are left over from an
  * older version of its code. @param {Job} job */
-export const awaitedStep = (job) =>
-  hasEnded(job)
-    ? undefined
-    : job.steps?.findLast((step) => step.state === "open" && step.type !== "run");
+export function awaitedStep(job) {
+  if (hasEnded(job)) return undefined;
+  return job.steps?.findLast((step) => step.state === "open" && step.type !== "run");
+}
 
 /** Returns the names of the signals that can end an open step. One that has come already was taken
  * by an earlier wait. @param {Job} job @param {Step} step */
-export const awaitedSignals = (job, { name, signals = [name] }) =>
-  signals.filter(
-    (signal) =>
-      !job.steps?.some(
-        (one) =>
-          ["done", "failed"].includes(one.state) && (one.signals?.[0] ?? one.name) === signal,
-      ),
-  );
+export function awaitedSignals(job, { name, signals = [name] }) {
+  const taken = (job.steps ?? [])
+    .filter((step) => step.state === "done" || step.state === "failed")
+    .map((step) => step.signals?.[0] ?? step.name);
+  return signals.filter((signal) => !taken.includes(signal));
+}
 
 /** Returns "“approved” or “rejected”". @param {string[]} names */
 export const quoteNames = (names) => names.map((name) => `“${escapeControls(name)}”`).join(" or ");
@@ -73,25 +71,23 @@ export const formatWaitDeadline = ({ run_at: due }) =>
 
 /** Returns the text that follows "KIND is " for a job that waits at a step. @param {Job} job */
 export function describeStepWait(job) {
-  const step = awaitedStep(job),
-    reason = job.waits?.reason;
-  const name = quoteNames(step ? awaitedSignals(job, step) : []);
-  return `${
-    reason === "sleep"
-      ? "sleeping"
-      : reason === "signal"
-        ? `waiting for the signal ${name}`
-        : `waiting for the jobs of ${name}`
-  } ${formatWaitDeadline(job)}`.trimEnd();
+  const step = awaitedStep(job);
+  const names = step ? quoteNames(awaitedSignals(job, step)) : "";
+  const texts = /** @type {Record<string, string>} */ ({
+    sleep: "sleeping",
+    signal: `waiting for the signal ${names}`,
+    call: `waiting for the jobs of ${names}`,
+  });
+  return `${texts[waitReason(job)]} ${formatWaitDeadline(job)}`.trimEnd();
 }
 
 /** Returns the state to show for a job, which also selects its symbol. @param {Job} job */
-export const displayState = (job) =>
-  job.blocked
-    ? "blocked"
-    : job.waits && REASONS.includes(job.waits.reason)
-      ? job.waits.reason
-      : (stepWaitState(job) ?? job.state);
+export function displayState(job) {
+  if (job.blocked) return "blocked";
+  const reason = waitReason(job);
+  if (REASONS.includes(reason)) return reason;
+  return stepWaitState(job) ?? job.state;
+}
 
 /** Returns why a job waits, as the text that follows "KIND is waiting: ". @param {Job} job */
 export function describeWaitReason(job) {
@@ -120,50 +116,61 @@ const CONDITIONS = /** @type {[string, string[]][]} */ ([
   ["Its turn", ["behind"]],
 ]);
 
+const WORKER_CONDITION = 2; // its index in CONDITIONS
+const WORKERS_SHOWN = 5;
+
 /** @param {Job} job @param {Worker[]} workers */
 const capableWorkers = (job, workers) =>
-  workers.filter(
-    (one) =>
-      one.queues.includes(job.queue) && (one.kinds.includes(job.kind) || one.kinds.includes("*")),
-  );
+  workers
+    .filter((one) => one.queues.includes(job.queue))
+    .filter((one) => one.kinds.includes(job.kind) || one.kinds.includes("*"));
 
 /** @param {Worker[]} workers */
-const listWorkerNames = (workers) =>
-  workers
-    .slice(0, 5)
-    .map((one) => one.name)
-    .join(", ") + (workers.length > 5 ? ` and ${workers.length - 5} more` : "");
+function listWorkerNames(workers) {
+  const names = workers.slice(0, WORKERS_SHOWN).map((one) => one.name);
+  const more = workers.length - names.length;
+  return more ? `${names.join(", ")} and ${more} more` : names.join(", ");
+}
+
+/** Names the workers that can run a job, or explains why there are none.
+ * @param {Job} job @param {Worker[]} workers */
+function describeWorkers(job, workers) {
+  if (!workers.length) return "No worker is connected.";
+  const capable = capableWorkers(job, workers);
+  if (capable.length) return listWorkerNames(capable);
+
+  const elsewhere = workers.filter((one) => one.kinds.includes(job.kind));
+  if (elsewhere.length) {
+    const handle = elsewhere.length > 1 ? "handle" : "handles";
+    const queues = [...new Set(elsewhere.flatMap((one) => one.queues))].join(", ");
+    return `${listWorkerNames(elsewhere)} ${handle} ${job.kind}, but only in ${queues}.`;
+  }
+
+  const serving = workers.filter((one) => one.queues.includes(job.queue));
+  if (!serving.length) return `No worker serves queue ${job.queue}.`;
+  const workersServe = pluralize(serving.length, "worker serves", "workers serve");
+  return `${workersServe} queue ${job.queue}, but only for other kinds.`;
+}
+
+/** @param {Job} job @param {Worker[]} workers */
+function describeBusySlots(job, workers) {
+  const capable = capableWorkers(job, workers);
+  const dividedByQueue = capable.some((one) => Object.keys(one.queue_slots ?? {}).length);
+  if (dividedByQueue) return job.waits?.text ?? "";
+  const running = capable.reduce((sum, one) => sum + one.running, 0);
+  const slots = capable.reduce((sum, one) => sum + one.slots, 0);
+  return `${running} of ${slots} are busy`;
+}
 
 /** Returns a text for each of the CONDITIONS. @param {Job} job @param {Worker[]} workers */
 function startConditionTexts(job, workers) {
-  const fits = capableWorkers(job, workers),
-    reason = job.waits?.reason;
-  const serve = workers.filter((one) => one.queues.includes(job.queue));
-  const elsewhere = workers.filter((one) => one.kinds.includes(job.kind));
-  const served = [...new Set(elsewhere.flatMap((one) => one.queues))].join(", ");
-  const none = !workers.length
-    ? "No worker is connected."
-    : elsewhere.length
-      ? `${listWorkerNames(elsewhere)} ${
-          elsewhere.length > 1 ? "handle" : "handles"
-        } ${job.kind}, but only in ${served}.`
-      : serve.length
-        ? `${pluralize(serve.length, "worker serves", "workers serve")} queue ${
-            job.queue
-          }, but only for other kinds.`
-        : `No worker serves queue ${job.queue}.`;
-  const divided = fits.some((one) => Object.keys(one.queue_slots ?? {}).length);
-  const sum = (/** @type {"running" | "slots"} */ key) =>
-    fits.reduce((total, one) => total + one[key], 0);
-  const slotsText = divided
-    ? (job.waits?.text ?? "")
-    : `${sum("running")} of ${sum("slots")} are busy`;
+  const reason = waitReason(job);
   const due = formatTime(job.run_at ?? job.created_at);
   return [
     reason === "scheduled" || reason === "retry" ? `at ${due}` : `since ${due}`,
     reason === "paused" ? `${job.queue} is paused` : job.queue,
-    fits.length ? listWorkerNames(fits) : none,
-    reason === "no_credit" ? slotsText : describeWaitReason(job),
+    describeWorkers(job, workers),
+    reason === "no_credit" ? describeBusySlots(job, workers) : describeWaitReason(job),
     describeWaitReason(job),
   ];
 }
@@ -176,126 +183,164 @@ const Advice = ({ title = "How to fix it", children }) =>
 const WhatHappensNext = ({ children }) =>
   html`<${Advice} title="What happens next">${children}<//>`;
 
-/** @param {{job: Job, workers: Worker[]}} $ */
-function WaitAdvice({ job, workers }) {
-  const command = `muster-worker --queue ${shellQuote(job.queue)} --exec ${shellQuote(
-    `${job.kind}=./COMMAND`,
-  )}`;
-  switch (job.waits?.reason) {
-    case "retry":
-      return html`<${WhatHappensNext}><p>It retries by itself${
-        ofMaxAttempts(job) && `, with ${pluralize(job.max_attempts - job.failures, "attempt")} left`
-      }.${
-        hasRole("operate") &&
-        html` If you
-        have fixed the problem, press <b>Run now</b>.`
-      }</p><//>`;
-    case "scheduled":
-      return html`<${WhatHappensNext}><p>It starts by itself.${
-        hasRole("operate") &&
-        html` <b>Run now</b> ends its delay; limits, the order of its group and
-        its batches still apply.`
-      }</p><//>`;
-    case "paused":
-      return html`<${Advice}>
-        <p><${ActionButton} class="go" label="Resume ${job.queue}"
-            run=${() => post(apiPath("queues", job.queue, "resume"))} />${" "}
-            <small>${
-              hasRole("operate")
-                ? "Its jobs then start in order."
-                : "Someone with the role operate can resume it."
-            }</small></p><//>`;
-    case "no_worker":
-      return html`<${Advice}>
+/** The advice for each reason to wait.
+ * @type {Record<string, ((job: Job, workers: Worker[]) => any) | undefined>} */
+const ADVICE = {
+  retry(job) {
+    const left = pluralize(job.max_attempts - job.failures, "attempt");
+    return html`
+      <${WhatHappensNext}>
+        <p>
+          It retries automatically${ofMaxAttempts(job) && `, with ${left} left`}.
+          ${hasRole("operate") && html` If you have fixed the problem, press <b>Run now</b>.`}
+        </p>
+      <//>`;
+  },
+
+  scheduled() {
+    const hint = html`${" "}
+      <b>Run now</b> ends its delay; limits, the order of its group and its batches still apply.`;
+    return html`
+      <${WhatHappensNext}>
+        <p>It starts automatically.${hasRole("operate") && hint}</p>
+      <//>`;
+  },
+
+  paused({ queue }) {
+    const resume = () => post(apiPath("queues", queue, "resume"));
+    const hint = hasRole("operate")
+      ? "Its jobs then start in order."
+      : "Someone with the operate role can resume it.";
+    return html`
+      <${Advice}>
+        <p>
+          <${ActionButton} class="go" label="Resume ${queue}" run=${resume} />${" "}
+          <small>${hint}</small>
+        </p>
+      <//>`;
+  },
+
+  no_worker({ kind, queue }) {
+    const exec = shellQuote(`${kind}=./COMMAND`);
+    return html`
+      <${Advice}>
         <p>Start a worker for it, with your own command instead of <code>./COMMAND</code>:</p>
-        <${CopyableCommand} text=${command} />
-        <p><small>Waiting jobs start as soon as it connects. If a worker handles ${job.kind} in
-            other queues, you can instead restart it with <code>--queue ${job.queue}</code>,
-            too.</small></p><//>`;
-    case "cannot_start":
-      return html`<${Advice}>
-        <p>The command for ${job.kind} is missing on the workers' machines or is not executable.
-            See the workers' logs.${" "}<a href=${viewUrl("workers")}>Workers</a></p><//>`;
-    case "drained":
-      return html`<${Advice}>
-        <p>Let a worker take jobs again:</p>${capableWorkers(job, workers)
-          .slice(0, 5)
-          .map(
-            (one) => html`
-            <p><${ActionButton} key=${one.name} label="Resume ${one.name}"
-                run=${() => post(apiPath("workers", one.name, "resume"))} /></p>`,
-          )}<//>`;
-    case "no_credit":
-      return html`<${WhatHappensNext}>
-        <p>It starts when a slot is free.${" "}
-            <a href=${viewUrl("workers")}>What the workers are running</a></p><//>`;
-    case "restart":
-      return html`<${WhatHappensNext}>
-        <p>The broker has restarted and gives the job's worker time to reconnect. After that,
-            another worker runs it.</p><//>`;
-    default:
-      return null;
+        <${CopyableCommand} text="muster-worker --queue ${shellQuote(queue)} --exec ${exec}" />
+        <p>
+          <small>
+            Waiting jobs start as soon as it connects. If a worker handles ${kind} in other queues,
+            you can instead add <code>--queue ${queue}</code> and restart it.
+          </small>
+        </p>
+      <//>`;
+  },
+
+  cannot_start: ({ kind }) => html`
+    <${Advice}>
+      <p>
+        The command for ${kind} is missing on the workers' machines or is not executable.
+        See the workers' logs. <a href=${viewUrl("workers")}>Workers</a>
+      </p>
+    <//>`,
+
+  drained(job, workers) {
+    const shown = capableWorkers(job, workers).slice(0, WORKERS_SHOWN);
+    const buttons = shown.map(({ name }) => {
+      const resume = () => post(apiPath("workers", name, "resume"));
+      return html`<p><${ActionButton} key=${name} label="Resume ${name}" run=${resume} /></p>`;
+    });
+    return html`
+      <${Advice}>
+        <p>Let a worker take jobs again:</p>
+        ${buttons}
+      <//>`;
+  },
+
+  no_credit: () => html`
+    <${WhatHappensNext}>
+      <p>
+        It starts when a slot is free.${" "}
+        <a href=${viewUrl("workers")}>What the workers are running</a>
+      </p>
+    <//>`,
+
+  restart: () => html`
+    <${WhatHappensNext}>
+      <p>
+        The broker has restarted and gives the job's worker time to reconnect. After that,
+        another worker runs it.
+      </p>
+    <//>`,
+};
+
+/** Links to whatever holds a job back. @param {{job: Job}} $ */
+function HeldBackLinks({ job: { waits, after, queue } }) {
+  if (waits?.reason === "batch") {
+    return after?.map(
+      (name) => html`<a class="button" href=${viewUrl("batch", { name })}>View ${name}</a> `,
+    );
   }
+  const id = waits?.job;
+  const label = waits?.reason === "hold" ? "View the job that set the hold" : "View the job ahead";
+  return html`
+    ${id && html`<a class="button" href=${viewUrl("job", { id })}>${label}</a> `}
+    <a class="button" href=${viewUrl("queue", { name: queue })}>Limits and groups of ${queue}</a>`;
 }
 
 /** Shows why a job is held back, in the broker's own words, which include the numbers.
  * @param {{job: Job}} $ */
 function HeldBackNotice({ job }) {
-  const { reason, text = "", job: other } = job.waits ?? {};
-  return html`<${Advice} title="Why it is waiting">
-        <p>${escapeControls(text.charAt(0).toUpperCase() + text.slice(1))}.</p>
-        ${
-          reason === "batch"
-            ? html`<p>${job.after?.map(
-                (name) => html`<a class="button"
-            href=${viewUrl("batch", { name })}>View ${name}</a> `,
-              )}</p>`
-            : html`<p>${
-                other &&
-                html`<a class="button" href=${viewUrl("job", { id: other })}>${
-                  reason === "hold" ? "View the job that set the hold" : "View the job ahead"
-                }</a> `
-              }
-            <a class="button" href=${viewUrl("queue", { name: job.queue })}>
-                Limits and groups of ${job.queue}</a></p>`
-        }<//>`;
+  const text = job.waits?.text ?? "";
+  return html`
+    <${Advice} title="Why it is waiting">
+      <p>${escapeControls(text.charAt(0).toUpperCase() + text.slice(1))}.</p>
+      <p><${HeldBackLinks} job=${job} /></p>
+    <//>`;
+}
+
+/** Returns the text that follows "It continues ". @param {Job} job @param {Step} step */
+function describeWaitEnd(job, step) {
+  if (step.type === "sleep") return "automatically";
+  const orTimeout = step.until && ", or at the timeout";
+  if (step.type === "wait") return html`when the signal arrives${orTimeout}`;
+  const batch = viewUrl("batch", { name: callStepBatchName(job, step) });
+  return html`when <a href=${batch}>its batch</a> has ended${orTimeout}`;
 }
 
 /** Says what will end the wait of a job that waits at a step. @param {{job: Job}} $ */
 export function StepWaitNotice({ job }) {
   const step = awaitedStep(job);
   if (!step) return null;
-  const batch = viewUrl("batch", { name: callStepBatchName(job, step) });
-  const end =
-    step.type === "sleep"
-      ? "by itself"
-      : step.type === "wait"
-        ? "when the signal comes"
-        : html`when <a href=${batch}>its batch</a> has ended`;
-  return html`<p>It continues ${end}${
-    step.type !== "sleep" && step.until && ", or at the timeout"
-  }. Until then, it holds no slot and uses no attempt.</p>`;
+  const when = describeWaitEnd(job, step);
+  return html`<p>It continues ${when}. Until then, it holds no slot and uses no attempt.</p>`;
 }
+
+/** @param {string} state @param {unknown} name @param {unknown} text */
+const conditionRow = (state, name, text) => html`
+  <tr>
+    <th scope="row" data-state=${state}>${name}</th>
+    <td class="fill">${text}</td>
+  </tr>`;
 
 /** @param {{job: Job}} $ */
 export function StartConditions({ job }) {
   const { data, error } = useGet("workers", {}, 5000);
   const reason = waitReason(job);
   if (reason in HELD) return html`<${HeldBackNotice} job=${job} />`;
-  const failed = CONDITIONS.findIndex(([, reasons]) => reasons.includes(reason));
-  const texts = startConditionTexts(job, data ?? []);
-  if (!data && !error) texts[2] = ""; // not known yet
-  if (error) texts[2] = describeWaitReason(job);
-  return html`<div class="head"><h2>What it needs to start</h2></div>
-        <table><tbody>${CONDITIONS.map(
-          ([name], i) => html`<tr>
-            ${
-              i === failed
-                ? html`<th scope="row" data-state=${reason}><b>${name}</b></th>
-                    <td class="fill">${texts[i]}</td>`
-                : html`<th scope="row" data-state=${i < failed ? "completed" : "ready"}>${name}</th>
-                    <td class="fill"><small>${i < failed ? texts[i] : "not known yet"}</small></td>`
-            }</tr>`,
-        )}</tbody></table>
-        <${WaitAdvice} job=${job} workers=${data ?? []} />`;
+
+  const workers = data ?? [];
+  const texts = startConditionTexts(job, workers);
+  if (error) texts[WORKER_CONDITION] = describeWaitReason(job);
+  else if (!data) texts[WORKER_CONDITION] = ""; // still loading
+
+  const unmet = CONDITIONS.findIndex(([, reasons]) => reasons.includes(reason));
+  const rows = CONDITIONS.map(([name], i) => {
+    if (i < unmet) return conditionRow("completed", name, html`<small>${texts[i]}</small>`);
+    if (i === unmet) return conditionRow(reason, html`<b>${name}</b>`, texts[i]);
+    return conditionRow("ready", name, html`<small>not known yet</small>`);
+  });
+  return html`
+    <div class="head"><h2>What it needs to start</h2></div>
+    <table><tbody>${rows}</tbody></table>
+    ${ADVICE[reason]?.(job, workers)}`;
 }
