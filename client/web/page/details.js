@@ -5,8 +5,8 @@ import { bullMqMeta, openEnvelope, shownArgs, shownResult } from "./envelope.js"
 import { escapeControls, html, toOneLine } from "./parts.js";
 import { formatProgress } from "./text.js";
 
-const BEFORE = 24,
-  AFTER = 80; // characters around a match
+const AROUND = 24; // characters kept on each side of a match
+const AFTER_LAST = 80; // characters kept after the last match
 const OTHERS = 8; // fields after those that match
 
 /** @typedef {{name: string, text: string}} Field */
@@ -15,14 +15,12 @@ const OTHERS = 8; // fields after those that match
  * array is listed with an empty text.
  * @param {unknown} value @param {string} name @returns {Field[]} */
 function flattenFields(value, name) {
+  if (typeof value === "string") return [{ name, text: value }];
   if (typeof value !== "object" || value === null || "rawJSON" in value)
-    return [{ name, text: typeof value === "string" ? value : JSON.stringify(value) }];
-  return [
-    { name, text: "" },
-    ...(Array.isArray(value)
-      ? value.flatMap((one) => flattenFields(one, name))
-      : Object.entries(value).flatMap(([key, one]) => flattenFields(one, key))),
-  ];
+    return [{ name, text: JSON.stringify(value) }];
+  const parent = { name, text: "" };
+  if (Array.isArray(value)) return [parent, ...value.flatMap((one) => flattenFields(one, name))];
+  return [parent, ...Object.entries(value).flatMap(([key, one]) => flattenFields(one, key))];
 }
 
 /** Whether a search word of the form NAME:VALUE matches this field, by the same rule as in the
@@ -30,42 +28,50 @@ function flattenFields(value, name) {
  * @param {Field} field
  * @param {string} word */
 function matchesField({ name, text }, word) {
+  if (text === "" || !word.startsWith(`${name.toLowerCase()}:`)) return false;
   const both = `${name}:${text}`.toLowerCase();
-  return (
-    text !== "" &&
-    word.startsWith(`${name.toLowerCase()}:`) &&
-    (word.endsWith("*") ? both.startsWith(word.slice(0, -1)) : both === word)
-  );
+  return word.endsWith("*") ? both.startsWith(word.slice(0, -1)) : both === word;
 }
 
 /** @param {string} text @param {string} word */
 const hasSubstring = (text, word) => text.toLowerCase().includes(word);
 
+/** Keeps `head` characters at the start and `tail` at the end, unless that would save little.
+ * @param {string} text @param {number} head @param {number} tail */
+function abridge(text, head, tail) {
+  if (text.length <= head + tail + AROUND) return escapeControls(text);
+  return escapeControls(`${text.slice(0, head)}…${text.slice(text.length - tail)}`);
+}
+
+/** Splits a text so that the pieces at odd positions are the matches.
+ * @param {string} text @param {string[]} words */
+function splitAtMatches(text, words) {
+  const pattern = words.map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
+  if (!pattern) return [text];
+  return text.split(new RegExp(`(${pattern})`, "i"), 2 * OTHERS + 1);
+}
+
 /** Shows a text with the search words highlighted. A long text is cut down to their surroundings.
  * @param {{text: string, words: string[]}} $ */
 export function HighlightedText({ text, words }) {
-  const any = words.map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
-  const pieces = any ? text.split(new RegExp(`(${any})`, "i"), 2 * OTHERS + 1) : [text];
+  const pieces = splitAtMatches(text, words);
   return pieces.map((piece, i) => {
     if (i % 2) return html`<mark>${escapeControls(piece)}</mark>`;
-    const last = i === pieces.length - 1;
-    const head = last ? AFTER : i ? BEFORE : 0,
-      tail = last ? 0 : BEFORE;
-    return escapeControls(
-      piece.length <= head + tail + BEFORE
-        ? piece
-        : `${piece.slice(0, head)}…${piece.slice(piece.length - tail)}`,
-    );
+    if (i === pieces.length - 1) return abridge(piece, AFTER_LAST, 0);
+    if (i === 0) return abridge(piece, 0, AROUND);
+    return abridge(piece, AROUND, AROUND);
   });
 }
 
 /** @param {{field: Field, words: string[]}} $ */
-const HighlightedField = ({ field, words }) =>
-  words.some((word) => matchesField(field, word))
-    ? html`<mark>${toOneLine(field.name)}: ${toOneLine(field.text)}</mark>`
-    : html`<${HighlightedText} text=${field.name} words=${words} />${
-        field.text && ": "
-      }<${HighlightedText} text=${field.text} words=${words} />`;
+function HighlightedField({ field, words }) {
+  if (words.some((word) => matchesField(field, word)))
+    return html`<mark>${toOneLine(field.name)}: ${toOneLine(field.text)}</mark>`;
+  return html`
+    <${HighlightedText} text=${field.name} words=${words} />
+    ${field.text && ": "}
+    <${HighlightedText} text=${field.text} words=${words} />`;
+}
 
 /** Returns the field that matches each search word, followed by some other fields. Returns none if
  * no word matches. @param {Job} job @param {string[]} words @returns {Field[]} */
@@ -73,9 +79,9 @@ function fieldsToShow(job, words) {
   if (!words.length) return [];
   const { worker, schedule, batch, group_key: group } = job;
   const meta = bullMqMeta(job) ? null : job.meta;
-  const values = Object.entries({ args: shownArgs(job), result: shownResult(job), meta }).flatMap(
-    ([name, value]) => (value === null ? [] : flattenFields(value, name)),
-  );
+  const values = Object.entries({ args: shownArgs(job), result: shownResult(job), meta })
+    .filter(([, value]) => value !== null)
+    .flatMap(([name, value]) => flattenFields(value, name));
   const facts = Object.entries({ worker, schedule, group, batch }).map(([name, text]) => ({
     name,
     text: text ?? "",
@@ -89,30 +95,43 @@ function fieldsToShow(job, words) {
       searched.find((one) => hasSubstring(one.name, word)) ??
       [],
   );
+  if (!matches.length) return [];
   const others = values.filter((one) => one.text).slice(0, OTHERS);
-  return matches.length ? [...new Set([...matches, ...others])] : [];
+  return [...new Set([...matches, ...others])];
+}
+
+/** The error of a completed job is shown only if it matches the search.
+ * @param {Job} job @param {string[]} words */
+function errorSummary({ error, state }, words) {
+  const text = error ? `${error.code}: ${error.message ?? ""}` : "";
+  if (words.some((word) => hasSubstring(text, word)))
+    return html`<${HighlightedText} text=${text} words=${words} />`;
+  return state !== "completed" && toOneLine(text);
+}
+
+/** Returns the fields that match the search, or else the job's args, progress and result.
+ * @param {Job} job @param {string[]} words */
+function valuesSummary(job, words) {
+  const fields = fieldsToShow(job, words);
+  if (fields.length) {
+    return fields.map(
+      (field, i) => html`${i > 0 && ", "}<${HighlightedField} field=${field} words=${words} />`,
+    );
+  }
+  const progress = job.state === "running" && formatProgress(job.progress);
+  const parts = [toOneLine(shownArgs(job)), progress, toOneLine(shownResult(job))];
+  return parts.filter(Boolean).join(": ");
 }
 
 /** @param {{job: Job, words: string[]}} $ */
 export function JobDetailsCell({ job, words }) {
-  const error = job.error ? `${job.error.code}: ${job.error.message ?? ""}` : "";
-  const errorMatches = words.some((word) => hasSubstring(error, word));
-  const errorText = errorMatches
-    ? html`<${HighlightedText} text=${error} words=${words} />`
-    : job.state !== "completed" && toOneLine(error);
-  const fields = fieldsToShow(job, words);
-  const rest = fields.length
-    ? fields.map(
-        (field, i) => html`${i ? ", " : ""}<${HighlightedField} field=${field} words=${words} />`,
-      )
-    : [
-        toOneLine(shownArgs(job)),
-        formatProgress(job.state === "running" ? job.progress : null),
-        toOneLine(shownResult(job)),
-      ]
-        .filter(Boolean)
-        .join(": ");
-  return html`<td class="cut fill"><div class="pair">${
-    errorText && html`<span>${errorText}</span>`
-  }${rest && html`<small>${rest}</small>`}</div></td>`;
+  const error = errorSummary(job, words);
+  const values = valuesSummary(job, words);
+  return html`
+    <td class="cut fill">
+      <div class="pair">
+        ${error && html`<span>${error}</span>`}
+        ${values && html`<small>${values}</small>`}
+      </div>
+    </td>`;
 }

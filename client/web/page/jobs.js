@@ -29,28 +29,34 @@ const OPEN = ["scheduled", "ready", "running"];
 const COUNTED = ["parked", "failing", "running", "ready", "blocked", "scheduled"];
 const COUNT_MOST = 10000; // jobs read at most to count those that an order will change
 
+/** @typedef {import("./find.js").Filter} Filter */
+/** @typedef {"retry" | "cancel" | "delete"} Order */
+
+/** @param {Job[]} jobs */
+const idsOf = (jobs) => jobs.map((job) => job.id);
+
 // ---- words ----
 
 /** Whether the filter has words or times, so that the broker must examine jobs one by one.
- * @param {import("./find.js").Filter} filter */
+ * @param {Filter} filter */
 const needsJobScan = ({ words, since, until, ended }) =>
   words.length > 0 || Boolean(since ?? until ?? ended);
 
 /** Formats a time filter, such as "since 13:00".
  * @param {string} word @param {string | undefined} time */
-const describeTimeFilter = (word, time) =>
-  time && `${word} ${/^[a-z]+$/.test(time) ? time : formatTime(parseTime(time) ?? "", true)}`;
+function describeTimeFilter(word, time) {
+  if (!time) return "";
+  if (/^[a-z]+$/.test(time)) return `${word} ${time}`;
+  return `${word} ${formatTime(parseTime(time) ?? "", true)}`;
+}
 
 /** Describes a filter in words, such as "parked email.send jobs in mail since yesterday".
- * @param {import("./find.js").Filter} filter */
-const describeFilter = (
-  { state, kind, queue, group, batch, words, since, until, ended },
-  one = false,
-) =>
-  [
+ * @param {Filter} filter @param {number} [count] of the jobs, to choose singular or plural */
+function describeFilter({ state, kind, queue, group, batch, words, since, until, ended }, count) {
+  const parts = [
     state,
     kind,
-    one ? "job" : "jobs",
+    count === 1 ? "job" : "jobs",
     group && `of group ${escapeControls(group)}`,
     batch && `of batch ${batch}`,
     queue && `in ${queue}`,
@@ -58,51 +64,49 @@ const describeFilter = (
     describeTimeFilter("since", since),
     describeTimeFilter("ended since", ended),
     describeTimeFilter("until", until),
-  ]
-    .filter(Boolean)
-    .join(" ");
+  ];
+  return parts.filter(Boolean).join(" ");
+}
 
-/** @param {import("./find.js").Filter} filter @param {Jobs} page @param {number | null} all */
-function listTitle(filter, page, all) {
-  const number = page.jobs.filter(
-    (job) =>
-      !filter.state ||
-      filter.state === "failed" ||
-      (filter.state === "failing" && job.failures && OPEN.includes(job.state)) ||
-      (job.blocked ? "blocked" : job.state) === filter.state,
-  ).length;
-  if (!number)
-    return page.next ? `No ${describeFilter(filter)} so far` : `No ${describeFilter(filter)}`;
-  if (!page.next) return `${formatCount(number)} ${describeFilter(filter, number === 1)}`;
-  const of = all && all > number ? ` of ${formatCount(all)}` : "";
-  return `The newest ${formatCount(number)}${of} ${describeFilter(filter)}`;
+/** @param {Job} job @param {string | undefined} state of the filter that found the job */
+function isStillInState(job, state) {
+  if (!state || state === "failed") return true;
+  if (state === "failing") return job.failures > 0 && OPEN.includes(job.state);
+  if (job.blocked) return state === "blocked";
+  return state === job.state;
+}
+
+/** @param {Filter} filter @param {Jobs} page @param {number | null} total */
+function listTitle(filter, page, total) {
+  const count = page.jobs.filter((job) => isStillInState(job, filter.state)).length;
+  const jobs = describeFilter(filter);
+  if (!count) return page.next ? `No ${jobs} so far` : `No ${jobs}`;
+  if (!page.next) return `${formatCount(count)} ${describeFilter(filter, count)}`;
+  const newest = `The newest ${formatCount(count)}`;
+  if (total && total > count) return `${newest} of ${formatCount(total)} ${jobs}`;
+  return `${newest} ${jobs}`;
 }
 
 /** Returns how many of the filter's jobs are in a state, from the counts of the queues. Returns
  * null if those cannot tell.
- * @param {import("./find.js").Filter} filter @param {string | undefined} state
- * @param {Queue[] | null} queues */
-const countInState = (filter, state, queues) =>
-  !queues ||
-  filter.kind ||
-  filter.group ||
-  filter.batch ||
-  needsJobScan(filter) ||
-  !state ||
-  !COUNTED.includes(state)
-    ? null
-    : queues
-        .filter((one) => !filter.queue || one.queue === filter.queue)
-        .reduce((all, one) => all + (one[/** @type {"blocked"} */ (state)] ?? 0), 0);
+ * @param {Filter} filter @param {string | undefined} state @param {Queue[] | null} queues */
+function countInState(filter, state, queues) {
+  if (!queues || !state || !COUNTED.includes(state)) return null;
+  if (filter.kind || filter.group || filter.batch || needsJobScan(filter)) return null;
+  return queues
+    .filter((one) => !filter.queue || one.queue === filter.queue)
+    .reduce((sum, one) => sum + (one[/** @type {"blocked"} */ (state)] ?? 0), 0);
+}
 
 /** Returns for how long a job has been in its state or, if it has completed, how long it ran.
  * @param {Job} job */
 function msInState(job) {
-  const since = {
+  const enteredAt = /** @type {Record<string, string | null>} */ ({
     running: job.started_at,
     ready: job.run_at ?? job.created_at,
     parked: job.finished_at,
-  }[/** @type {string} */ (job.state)];
+  });
+  const since = enteredAt[job.state];
   if (since) return brokerNow() - Date.parse(since);
   if (job.state !== "completed" || !job.started_at || !job.finished_at) return undefined;
   return Date.parse(job.finished_at) - Date.parse(job.started_at);
@@ -110,320 +114,359 @@ function msInState(job) {
 
 // ---- the list ----
 
-/** @param {{job: Job, words: string[], selected: boolean, select: (id: string) => void}} $ */
-function JobRow({ job, words, selected, select }) {
-  const state = displayState(job),
-    ms = msInState(job);
-  return html`<tr>
-        <td><input type="checkbox" aria-label="Select ${job.id}" checked=${selected}
-            onChange=${() => select(job.id)} /></td>
-        <td data-state=${state}>${job.stopping ? "stopping" : state.replace("_", " ")}${
-          ["scheduled", "retry"].includes(state) &&
-          job.run_at &&
-          html`${" "}
-                <small>${formatTime(job.run_at, true)}</small>`
-        }${stepWaitState(job) && html` <small>${formatWaitDeadline(job)}</small>`}</td>
-        ${
-          ms === undefined
-            ? html`<td class="n mid"></td>`
-            : html`<${DurationCell}
-            class="mid" ms=${ms} />`
-        }
-        <td><a href=${viewUrl("job", { id: job.id })}><${HighlightedText} text=${shownName(job)}
-            words=${words} /></a></td>
-        <${JobDetailsCell} job=${job} words=${words} />
-        <td class="mid"><a href=${viewUrl("queue", { name: job.queue })}>${job.queue}</a></td>
-        <td class="n wide">${job.failures > 0 && `${job.failures}${ofMaxAttempts(job)}`}</td>
-        <td class="n">${formatTime(job.created_at)}</td>
-        <td class="wide"><code>${job.id}</code></td></tr>`;
+/** @param {{job: Job}} $ */
+function StateCell({ job }) {
+  const state = displayState(job);
+  const due = ["scheduled", "retry"].includes(state) && job.run_at;
+  return html`
+    <td data-state=${state}>
+      ${job.stopping ? "stopping" : state.replace("_", " ")}
+      ${due && html` <small>${formatTime(due, true)}</small>`}
+      ${stepWaitState(job) && html` <small>${formatWaitDeadline(job)}</small>`}
+    </td>`;
 }
 
-/** Links that filter by state, each with its number of jobs if that is known.
- * @param {{filter: import("./find.js").Filter, queues: Queue[] | null}} $ */
-function StateTabs({ filter, queues }) {
-  const number = (/** @type {string} */ state) => {
-    const all = countInState(filter, state, queues);
-    return all === null ? "" : `${formatCount(all)} `;
-  };
-  const to = (/** @type {string | undefined} */ state) =>
-    viewUrl("jobs", { q: formatFilter({ ...filter, state }) });
-  const absent = [
-    !queues?.some((one) => one.blocked) && "blocked",
-    queues?.some((one) => one.failing === undefined) && "failing",
-  ]; // with an older broker
-  const states = STATES.filter((state) => filter.state === state || !absent.includes(state));
-  return html`<nav aria-label="States">
-        <a href=${to(undefined)} aria-current=${filter.state ? undefined : "true"}>all</a>${" "}
-        ${states.map(
-          (state) => html`<a href=${to(state)} data-state=${state}
-            aria-current=${filter.state === state ? "true" : undefined}>
-                ${number(state)}${state}</a> `,
-        )}</nav>`;
+/** @param {{job: Job}} $ */
+function TimeInStateCell({ job }) {
+  const ms = msInState(job);
+  if (ms === undefined) return html`<td class="n mid"></td>`;
+  return html`<${DurationCell} class="mid" ms=${ms} />`;
 }
 
-/** The orders that can apply to all matching jobs in a state, also to those that are not shown.
- * @type {Record<string, ["retry" | "cancel" | "delete", string][]>} */
-const ORDERS_BY_STATE = {
-  parked: [
-    ["retry", "Retry"],
-    ["delete", "Delete"],
-  ],
-  ready: [["cancel", "Cancel"]],
-  running: [["cancel", "Cancel"]],
-  scheduled: [["cancel", "Cancel"]],
-};
+/** @param {{job: Job, words: string[], selected: boolean, toggle: () => void}} $ */
+const JobRow = ({ job, words, selected, toggle }) => html`
+  <tr>
+    <td>
+      <input type="checkbox" aria-label="Select ${job.id}" checked=${selected} onChange=${toggle} />
+    </td>
+    <${StateCell} job=${job} />
+    <${TimeInStateCell} job=${job} />
+    <td>
+      <a href=${viewUrl("job", { id: job.id })}>
+        <${HighlightedText} text=${shownName(job)} words=${words} />
+      </a>
+    </td>
+    <${JobDetailsCell} job=${job} words=${words} />
+    <td class="mid"><a href=${viewUrl("queue", { name: job.queue })}>${job.queue}</a></td>
+    <td class="n wide">${job.failures > 0 && `${job.failures}${ofMaxAttempts(job)}`}</td>
+    <td class="n">${formatTime(job.created_at)}</td>
+    <td class="wide"><code>${job.id}</code></td>
+  </tr>`;
 
-/** Whether an order by filter would affect exactly the jobs of this list. Cancelling scheduled jobs
- * also cancels blocked ones, so there must be none.
- * @param {import("./find.js").Filter} filter @param {Queue[] | null} queues */
-const canOrderAll = (filter, queues) =>
-  !needsJobScan(filter) &&
-  (filter.state ?? "") in ORDERS_BY_STATE &&
-  (filter.state !== "scheduled" ||
-    countInState({ queue: filter.queue, words: [] }, "blocked", queues) === 0);
-
-/** @typedef {"retry" | "cancel" | "delete"} Order */
-
-/** Asks to confirm an order for all matching jobs. It counts them itself if the filter has a kind,
- * group or batch, by which queues do not count.
- * @param {{filter: import("./find.js").Filter, all: number | null, what: Order, verb: string,
- *          run: () => Promise<void>, close: () => void}} $ */
-function ConfirmOrderAll({ filter, all, what, verb, ...confirm }) {
-  const { state, kind, queue, group, batch } = filter,
-    [asked] = useState(brokerNow);
-  const { data, error } = useCachedRead(
-    `count ${asked}`,
-    async () =>
-      all === null
-        ? getNewestJobs({ state, kind, queue, group_key: group, batch }, COUNT_MOST)
-        : null,
-    60000,
-  );
-  const number = all ?? data?.jobs.length;
-  if (number === undefined)
-    return html`<${ConfirmPrompt} label="" ...${confirm}>${error?.message ?? "Counting…"}<//>`;
-  const many = `${data?.next ? "at least " : ""}${formatCount(number)}`;
-  return html`<${ConfirmPrompt} label="${verb} ${many}" ...${confirm}>${orderWarningText(
-    what,
-    `${many} ${describeFilter(filter, number === 1)}`,
-  )}<//>`;
-}
-
-/** @param {{filter: import("./find.js").Filter, all: number | null, clear: () => void,
- *          restart: () => void}} $ */
-function AllMatchingBar({ filter, all, clear, restart }) {
-  const { state = "", kind, queue, group, batch } = filter,
-    [result, setResult] = useState("");
-  const [dialog, setDialog] = useState(/** @type {{what: Order, verb: string} | null} */ (null));
-  const run = (/** @type {Order} */ what) => async () => {
-    const done = DONE[what],
-      answer = await post(`jobs/${what}`, {
-        kind,
-        queue,
-        all: kind || queue ? null : true,
-        state: what === "delete" ? null : state,
-        group_key: group,
-        batch,
-      });
-    setResult(`${formatCount(answer[done])} ${done}`);
-    restart();
-  };
-  const number = all ? `all ${formatCount(all)}` : "all";
-  return html`<div class="bar" role="region" aria-label="Selected jobs">
-        <b class="tally" role="status">${
-          result || `A${number.slice(1)} ${describeFilter(filter)} selected`
-        }</b>
-        ${
-          !result &&
-          ORDERS_BY_STATE[state].map(([what, verb]) =>
-            what === "retry"
-              ? html`<${ActionButton} class="go" label="${verb} ${number}" run=${run(what)} />`
-              : html`<button aria-expanded=${dialog !== null}
-                onClick=${() => setDialog({ what, verb })}>${verb} ${number}…</button>`,
-          )
-        }
-        ${
-          dialog &&
-          html`<${ConfirmOrderAll} filter=${filter} all=${all} ...${dialog}
-            run=${run(dialog.what)} close=${() => setDialog(null)} />`
-        }
-        <button class="quiet" onClick=${clear}>Clear</button></div>`;
-}
-
-/** The actions for the selected jobs. Buttons are disabled instead of hidden, so that none moves. A
- * confirmation applies to the jobs that were selected when it opened.
- * @param {{jobs: Job[], clear: () => void, whole: (() => void) | null,
- *          renew: (jobs: Job[]) => Promise<void>}} $ */
-function SelectionBar({ jobs, clear, whole, renew }) {
-  const failed = jobs.filter((job) => job.state === "parked" || displayState(job) === "retry");
-  const parked = jobs.filter((job) => job.state === "parked");
-  const open = jobs.filter((job) => OPEN.includes(job.state));
-  const ids = (/** @type {Job[]} */ some) => some.map((job) => job.id);
-  const [result, setResult] = useState("");
-  const [known, setKnown] = useState(true); // whether their states are up to date
-  const [dialog, setDialog] = useState(/** @type {[Order, string, Job[]] | null} */ (null));
-  const run = (/** @type {Order} */ what, /** @type {Job[]} */ some) => async () => {
-    setResult(await applyJobAction(what, ids(some)));
-    setKnown(false);
-    await renew(some);
-    setKnown(true);
-  };
-  useEffect(() => {
-    setResult("");
-    setDialog(null);
-  }, [jobs.length]);
-  const states = new Map(jobs.map((job) => [displayState(job), 0]));
-  for (const job of jobs) states.set(displayState(job), (states.get(displayState(job)) ?? 0) + 1);
-  const irreversible = /** @type {[Order, string, Job[]][]} */ ([
-    ["cancel", "Cancel", open],
-    ["delete", "Delete", parked],
-  ]);
-  return html`<div class="bar" role="region" aria-label="Selected jobs">
-        <div class="tally"><b role="status">${result || `${formatCount(jobs.length)} selected`}</b>
-            ${[...states].map(
-              ([state, number]) =>
-                html`<span class="mid" data-state=${state}>${formatCount(
-                  number,
-                )} ${state.replace("_", " ")}</span>`,
-            )}</div>
-        ${whole && html`<button onClick=${whole}>Select all that match</button>`}
-        <${ActionButton} class="go order" label="Retry ${formatCount(failed.length)}"
-            off=${!known || !failed.length} run=${run("retry", failed)} />
-        ${
-          hasRole("operate") &&
-          irreversible.map(
-            ([what, verb, some]) => html`<button class="order"
-            disabled=${!known || !some.length} aria-expanded=${dialog?.[0] === what}
-            onClick=${() => setDialog([what, verb, some])}>${verb} ${formatCount(
-              some.length,
-            )}…</button>`,
-          )
-        }
-        ${
-          dialog &&
-          html`<${ConfirmPrompt} key=${dialog[0]}
-            label="${dialog[1]} ${formatCount(dialog[2].length)}"
-            run=${run(dialog[0], dialog[2])} close=${() => setDialog(null)}>${orderWarningText(
-              dialog[0],
-              pluralize(dialog[2].length, "job"),
-            )}<//>`
-        }
-        <${CopyButton} class="mid" label="Copy IDs" text=${ids(jobs).join("\n")} />
-        <button class="quiet" onClick=${clear}>Clear</button></div>`;
-}
-
-/** Shows how far back the search has looked, and offers to go on, stop, or change the search.
- * @param {{filter: import("./find.js").Filter, page: Jobs, looking: boolean, look: () => void,
- *          stop: () => void}} $ */
-function SearchFooter({ filter, page, looking, look, stop }) {
-  const typed = formatFilter(filter),
-    meant = page.jobs.length ? typed : correctFilterKeys(typed);
-  const wider = formatWidenedFilter(filter);
-  const far = page.looked_to && (looking || page.jobs.length < 100 || needsJobScan(filter));
-  return html`<p>${far && html`<small>Looked back to ${formatTime(page.looked_to ?? "")}.</small> `}
-        ${
-          looking
-            ? html`<button onClick=${stop}>Stop</button>`
-            : page.next &&
-              html`<button onClick=${look}>${far ? "Look further back" : "Show older"}</button>`
-        }
-        ${
-          !page.next &&
-          filter.words.length > 0 &&
-          html`<small>All jobs were searched. Finished
-            jobs may have lost their args (<code>retain-args</code>).</small>`
-        }</p>
-        ${
-          wider !== typed &&
-          !/\s/.test(filter.group ?? "") &&
-          html`<p><a
-            href=${viewUrl("jobs", { q: wider })}>Look in args and errors, too</a></p>`
-        }
-        ${
-          meant !== typed &&
-          html`<p>Did you mean${" "}
-            <a href=${viewUrl("jobs", { q: meant })}>${meant}</a>?</p>`
-        }`;
-}
-
-/** @param {{q: string}} $ */
-function JobList({ q }) {
-  const { filter, error, shown, newer, looking, ...search } = useSearch(q);
-  const [selected, setSelected] = useState(/** @type {Set<string>} */ (new Set()));
-  const { data: queues } = useGet("queues");
-  const [dialog, setDialog] = useState(false);
-  const [whole, setWhole] = useState(false);
-  const clear = () => {
-    setSelected(new Set());
-    setWhole(false);
-  };
-  if (!shown) return html`<${LoadingOrError} title="Jobs" error=${error} />`;
-  const select = (/** @type {string} */ id) => {
+/** @param {{jobs: Job[], words: string[], selected: Set<string>,
+ *          setSelected: (ids: Set<string>) => void}} $ */
+function JobTable({ jobs, words, selected, setSelected }) {
+  if (!jobs.length) return null;
+  const all = jobs.every((job) => selected.has(job.id));
+  const toggleAll = () => setSelected(new Set(all ? [] : idsOf(jobs)));
+  const toggle = (/** @type {string} */ id) => {
     const next = new Set(selected);
     if (!next.delete(id)) next.add(id);
     setSelected(next);
   };
-  const chosen = shown.jobs.filter((job) => selected.has(job.id));
-  const all = chosen.length > 0 && chosen.length === shown.jobs.length;
-  const more = all && shown.next && canOrderAll(filter, queues) && hasRole("operate");
-  const selectAll = () => setSelected(new Set(all ? [] : shown.jobs.map((job) => job.id)));
+  const rows = jobs.map(
+    (job) => html`
+      <${JobRow} key=${job.id} job=${job} words=${words} selected=${selected.has(job.id)}
+        toggle=${() => toggle(job.id)} />`,
+  );
+  return html`
+    <table class="stack">
+      <thead>
+        <tr>
+          <th class="pick">
+            <input type="checkbox" aria-label="Select all" checked=${all} onChange=${toggleAll} />
+            ${" "}<small class="narrow">Select all</small>
+          </th>
+          <th>State</th>
+          <th class="n mid">Duration <small></small></th>
+          <th>Kind</th>
+          <th>Details</th>
+          <th class="mid">Queue</th>
+          <th class="n wide">Failures</th>
+          <th class="n">Submitted</th>
+          <th class="wide">ID</th>
+        </tr>
+      </thead>
+      <tbody>${rows}</tbody>
+    </table>`;
+}
+
+/** Whether a state is worth a tab. Older brokers do not count failing jobs.
+ * @param {string} state @param {Queue[] | null} queues */
+function hasTab(state, queues) {
+  if (state === "blocked") return queues?.some((one) => one.blocked);
+  if (state === "failing") return !queues?.some((one) => one.failing === undefined);
+  return true;
+}
+
+/** Links that filter by state, each with its number of jobs if that is known.
+ * @param {{filter: Filter, queues: Queue[] | null}} $ */
+function StateTabs({ filter, queues }) {
+  const current = filter.state || undefined;
+  const states = STATES.filter((state) => state === current || hasTab(state, queues));
+  const tabs = [undefined, ...states].map((state) => {
+    const count = countInState(filter, state, queues);
+    const url = viewUrl("jobs", { q: formatFilter({ ...filter, state }) });
+    return html`
+      <a href=${url} data-state=${state} aria-current=${state === current ? "true" : undefined}>
+        ${count !== null && `${formatCount(count)} `}${state ?? "all"}
+      </a> `;
+  });
+  return html`<nav aria-label="States">${tabs}</nav>`;
+}
+
+// ---- orders for selected jobs ----
+
+const VERBS = { retry: "Retry", cancel: "Cancel", delete: "Delete" };
+
+/** The orders that can apply to all matching jobs in a state, even to those that are not shown.
+ * @type {Record<string, Order[]>} */
+const ORDERS_BY_STATE = {
+  parked: ["retry", "delete"],
+  ready: ["cancel"],
+  running: ["cancel"],
+  scheduled: ["cancel"],
+};
+
+/** Whether an order by filter would affect exactly the jobs of this list. Cancelling scheduled jobs
+ * also cancels blocked ones, so there must be none.
+ * @param {Filter} filter @param {Queue[] | null} queues */
+function canOrderAll(filter, queues) {
+  const { state = "", queue } = filter;
+  if (needsJobScan(filter)) return false;
+  if (state === "scheduled") return countInState({ queue, words: [] }, "blocked", queues) === 0;
+  return state in ORDERS_BY_STATE;
+}
+
+/** Applies an order to all matching jobs, and returns a text such as "120 cancelled".
+ * @param {Order} what @param {Filter} filter */
+async function orderAll(what, { state, kind, queue, group, batch }) {
+  const answer = await post(`jobs/${what}`, {
+    kind,
+    queue,
+    all: kind || queue ? null : true,
+    state: what === "delete" ? null : state,
+    group_key: group,
+    batch,
+  });
+  const done = DONE[what];
+  return `${formatCount(answer[done])} ${done}`;
+}
+
+/** Asks to confirm an order for all matching jobs. It counts them itself if the filter has a kind,
+ * group or batch, by which queues do not count.
+ * @param {{filter: Filter, total: number | null, what: Order, run: () => Promise<void>,
+ *          close: () => void}} $ */
+function ConfirmOrderAll({ filter, total, what, ...confirm }) {
+  const { state, kind, queue, group, batch } = filter;
+  const [asked] = useState(brokerNow);
+  const readMatching = async () => {
+    if (total !== null) return null;
+    return getNewestJobs({ state, kind, queue, group_key: group, batch }, COUNT_MOST);
+  };
+  const { data, error } = useCachedRead(`count ${asked}`, readMatching, 60000);
+  const count = total ?? data?.jobs.length;
+  if (count === undefined)
+    return html`<${ConfirmPrompt} label="" ...${confirm}>${error?.message ?? "Counting…"}<//>`;
+  const many = data?.next ? `at least ${formatCount(count)}` : formatCount(count);
+  return html`
+    <${ConfirmPrompt} label="${VERBS[what]} ${many}" ...${confirm}>
+      ${orderWarningText(what, `${many} ${describeFilter(filter, count)}`)}
+    <//>`;
+}
+
+/** @param {{filter: Filter, total: number | null, clear: () => void, restart: () => void}} $ */
+function AllMatchingBar({ filter, total, clear, restart }) {
+  const [result, setResult] = useState("");
+  const [confirming, setConfirming] = useState(/** @type {Order | null} */ (null));
+  const count = total ? ` ${formatCount(total)}` : "";
+  /** @param {Order} what */
+  const run = async (what) => {
+    setResult(await orderAll(what, filter));
+    restart();
+  };
+  /** @param {Order} what */
+  const orderButton = (what) => {
+    const label = `${VERBS[what]} all${count}`;
+    if (what === "retry")
+      return html`<${ActionButton} class="go" label=${label} run=${() => run(what)} />`;
+    return html`
+      <button aria-expanded=${confirming !== null} onClick=${() => setConfirming(what)}>
+        ${label}…
+      </button>`;
+  };
+  /** @param {Order} what */
+  const confirmation = (what) => html`
+    <${ConfirmOrderAll} filter=${filter} total=${total} what=${what} run=${() => run(what)}
+      close=${() => setConfirming(null)} />`;
+  const status = result || `All${count} ${describeFilter(filter)} selected`;
+  return html`
+    <div class="bar" role="region" aria-label="Selected jobs">
+      <b class="tally" role="status">${status}</b>
+      ${!result && ORDERS_BY_STATE[filter.state ?? ""].map(orderButton)}
+      ${confirming && confirmation(confirming)}
+      <button class="quiet" onClick=${clear}>Clear</button>
+    </div>`;
+}
+
+/** @param {{jobs: Job[]}} $ */
+function StateCounts({ jobs }) {
+  const counts = /** @type {Map<string, number>} */ (new Map());
+  for (const state of jobs.map(displayState)) counts.set(state, (counts.get(state) ?? 0) + 1);
+  return [...counts].map(
+    ([state, count]) => html`
+      <span class="mid" data-state=${state}>
+        ${formatCount(count)} ${state.replace("_", " ")}
+      </span>`,
+  );
+}
+
+/** @typedef {{what: Order, targets: Job[]}} SelectionOrder */
+
+/** The actions for the selected jobs. Buttons are disabled instead of hidden, so that none moves. A
+ * confirmation applies to the jobs that were selected when it opened.
+ * @param {{jobs: Job[], clear: () => void, selectMatching: (() => void) | null,
+ *          renew: (jobs: Job[]) => Promise<void>}} $ */
+function SelectionBar({ jobs, clear, selectMatching, renew }) {
+  const [result, setResult] = useState("");
+  const [stale, setStale] = useState(false); // while their states are read again
+  const [confirming, setConfirming] = useState(/** @type {SelectionOrder | null} */ (null));
+  useEffect(() => {
+    setResult("");
+    setConfirming(null);
+  }, [jobs.length]);
+
+  /** @param {Order} what @param {Job[]} targets */
+  const run = async (what, targets) => {
+    setResult(await applyJobAction(what, idsOf(targets)));
+    setStale(true);
+    await renew(targets);
+    setStale(false);
+  };
+  /** @param {Order} what @param {Job[]} targets */
+  const orderButton = (what, targets) => html`
+    <button class="order" disabled=${stale || !targets.length}
+      aria-expanded=${confirming?.what === what} onClick=${() => setConfirming({ what, targets })}>
+      ${VERBS[what]} ${formatCount(targets.length)}…
+    </button>`;
+  /** @param {SelectionOrder} order */
+  const confirmation = ({ what, targets }) => html`
+    <${ConfirmPrompt} key=${what} label="${VERBS[what]} ${formatCount(targets.length)}"
+      run=${() => run(what, targets)} close=${() => setConfirming(null)}>
+      ${orderWarningText(what, pluralize(targets.length, "job"))}
+    <//>`;
+
+  const failed = jobs.filter((job) => job.state === "parked" || displayState(job) === "retry");
+  const parked = jobs.filter((job) => job.state === "parked");
+  const open = jobs.filter((job) => OPEN.includes(job.state));
+  return html`
+    <div class="bar" role="region" aria-label="Selected jobs">
+      <div class="tally">
+        <b role="status">${result || `${formatCount(jobs.length)} selected`}</b>
+        <${StateCounts} jobs=${jobs} />
+      </div>
+      ${selectMatching && html`<button onClick=${selectMatching}>Select all that match</button>`}
+      <${ActionButton} class="go order" label="Retry ${formatCount(failed.length)}"
+        off=${stale || !failed.length} run=${() => run("retry", failed)} />
+      ${hasRole("operate") && [orderButton("cancel", open), orderButton("delete", parked)]}
+      ${confirming && confirmation(confirming)}
+      <${CopyButton} class="mid" label="Copy IDs" text=${idsOf(jobs).join("\n")} />
+      <button class="quiet" onClick=${clear}>Clear</button>
+    </div>`;
+}
+
+// ---- the page ----
+
+/** Shows how far back the search has looked, and offers to continue or stop it.
+ * @param {{filter: Filter, page: Jobs, looking: boolean, look: () => void, stop: () => void}} $ */
+function SearchProgress({ filter, page, looking, look, stop }) {
+  const isSearch = looking || page.jobs.length < 100 || needsJobScan(filter);
+  const lookedTo = isSearch && page.looked_to;
+  const lookLabel = lookedTo ? "Look further back" : "Show older";
+  const lookButton = page.next && html`<button onClick=${look}>${lookLabel}</button>`;
+  const searchedAll = html`
+    <small>
+      All jobs were searched. Finished jobs may have lost their args (<code>retain-args</code>).
+    </small>`;
+  return html`
+    <p>
+      ${lookedTo && html`<small>Looked back to ${formatTime(lookedTo)}.</small> `}
+      ${looking ? html`<button onClick=${stop}>Stop</button>` : lookButton}
+      ${!page.next && filter.words.length > 0 && searchedAll}
+    </p>`;
+}
+
+/** Offers a wider search and, if nothing was found, a corrected one.
+ * @param {{filter: Filter, page: Jobs}} $ */
+function SearchSuggestions({ filter, page }) {
+  const typed = formatFilter(filter);
+  const meant = page.jobs.length ? typed : correctFilterKeys(typed);
+  const wider = formatWidenedFilter(filter);
+  const canWiden = wider !== typed && !/\s/.test(filter.group ?? "");
+  /** @param {string} q @param {string} label */
+  const link = (q, label) => html`<a href=${viewUrl("jobs", { q })}>${label}</a>`;
+  return html`
+    ${canWiden && html`<p>${link(wider, "Look in args and errors, too")}</p>`}
+    ${meant !== typed && html`<p>Did you mean ${link(meant, meant)}?</p>`}`;
+}
+
+/** @param {string} name of a batch, or a pattern that ends in "*" */
+const batchUrl = (name) =>
+  name.endsWith("*") ? viewUrl("batches", { q: name }) : viewUrl("batch", { name });
+
+/** @param {{title: string, filter: Filter, newer: number, showNewer: () => void,
+ *          creating: boolean, setCreating: (open: boolean) => void}} $ */
+function ListHeading({ title, filter, newer, showNewer, creating, setCreating }) {
+  const { queue, group, batch } = filter;
+  const close = () => setCreating(false);
+  const newJobButton = html`
+    <button aria-expanded=${creating} onClick=${() => setCreating(!creating)}>New job…</button>`;
+  return html`
+    <${PageHeading} title=${title}>
+      ${newer > 0 && html`<button onClick=${showNewer}>Show ${formatCount(newer)} newer</button>`}
+      ${queue && html`<a href=${viewUrl("queue", { name: queue })}>Queue ${queue}</a>`}
+      ${batch && html`<a href=${batchUrl(batch)}>Batch ${batch}</a>`}
+      ${hasRole("submit") && newJobButton}
+    <//>
+    ${creating && html`<${NewJobForm} queue=${queue} group=${group} close=${close} />`}`;
+}
+
+/** @param {{q: string}} $ */
+function JobList({ q }) {
+  const { filter, error, shown, newer, showNewer, renew, restart, ...progress } = useSearch(q);
+  const { data: queues } = useGet("queues");
+  const [selected, setSelected] = useState(/** @type {Set<string>} */ (new Set()));
+  const [allMatching, setAllMatching] = useState(false);
+  const [creating, setCreating] = useState(false);
+  if (!shown) return html`<${LoadingOrError} title="Jobs" error=${error} />`;
+
   const total = countInState(filter, filter.state, queues);
-  return html`<${PageHeading} title=${listTitle(filter, shown, total)}>
-        ${
-          newer.length > 0 &&
-          html`<button onClick=${search.showNewer}>
-                Show ${formatCount(newer.length)} newer</button>`
-        }
-        ${
-          filter.queue &&
-          html`<a href=${viewUrl("queue", { name: filter.queue })}>Queue ${filter.queue}</a>`
-        }
-        ${
-          filter.batch &&
-          html`<a href=${
-            filter.batch.endsWith("*")
-              ? viewUrl("batches", { q: filter.batch })
-              : viewUrl("batch", { name: filter.batch })
-          }>Batch ${filter.batch}</a>`
-        }
-        ${
-          hasRole("submit") &&
-          html`<button
-            aria-expanded=${dialog} onClick=${() => setDialog(!dialog)}>
-            New job…</button>`
-        }<//>
-        ${
-          dialog &&
-          html`<${NewJobForm} queue=${filter.queue} group=${filter.group}
-            close=${() => setDialog(false)} />`
-        }
-        <${StateTabs} filter=${filter} queues=${queues} />
-        ${
-          shown.jobs.length > 0 &&
-          html`<table class="stack">
-            <thead><tr>
-                <th class="pick"><input type="checkbox" aria-label="Select all" checked=${all}
-                    onChange=${selectAll} /> <small class="narrow">Select all</small></th>
-                <th>State</th><th class="n mid">For <small></small></th><th>Kind</th>
-                <th>Details</th>
-                <th class="mid">Queue</th><th class="n wide">Failures</th>
-                <th class="n">Submitted</th>
-                <th class="wide">ID</th></tr></thead>
-            <tbody>${shown.jobs.map(
-              (job) =>
-                html`<${JobRow} key=${job.id} job=${job} words=${filter.words}
-                selected=${selected.has(job.id)} select=${select} />`,
-            )}</tbody></table>`
-        }
-        <${SearchFooter} filter=${filter} page=${shown} looking=${looking} ...${search} />
-        ${
-          whole
-            ? html`<${AllMatchingBar} filter=${filter} clear=${clear} restart=${search.restart}
-                all=${total} />`
-            : chosen.length > 0 &&
-              html`<${SelectionBar} jobs=${chosen} clear=${clear}
-                renew=${search.renew} whole=${more ? () => setWhole(true) : null} />`
-        }`;
+  const clear = () => {
+    setSelected(new Set());
+    setAllMatching(false);
+  };
+  const actionBar = () => {
+    if (allMatching) {
+      return html`
+        <${AllMatchingBar} filter=${filter} total=${total} clear=${clear} restart=${restart} />`;
+    }
+    const chosen = shown.jobs.filter((job) => selected.has(job.id));
+    if (!chosen.length) return null;
+    const allShown = chosen.length === shown.jobs.length;
+    const canExtend = allShown && shown.next && canOrderAll(filter, queues) && hasRole("operate");
+    return html`
+      <${SelectionBar} jobs=${chosen} clear=${clear} renew=${renew}
+        selectMatching=${canExtend ? () => setAllMatching(true) : null} />`;
+  };
+  return html`
+    <${ListHeading} title=${listTitle(filter, shown, total)} filter=${filter} newer=${newer.length}
+      showNewer=${showNewer} creating=${creating} setCreating=${setCreating} />
+    <${StateTabs} filter=${filter} queues=${queues} />
+    <${JobTable} jobs=${shown.jobs} words=${filter.words} selected=${selected}
+      setSelected=${setSelected} />
+    <${SearchProgress} filter=${filter} page=${shown} ...${progress} />
+    <${SearchSuggestions} filter=${filter} page=${shown} />
+    ${actionBar()}`;
 }
 
 /** Each filter gets a new list, so that the results of one are never shown for another. */

@@ -15,47 +15,58 @@ const AT_ONCE = 10; // jobs that are read one by one
 const ENDED = ["completed", "cancelled", "expired", "gone"];
 const UNITS = /** @type {Record<string, number>} */ ({ m: DAY / 1440, h: DAY / 24, d: DAY });
 
+/** @typedef {import("./find.js").Filter} Filter */
+
+/** Parses a day, or a date with a time, in the displayed zone unless it names another one. Returns
+ * NaN if it is neither. @param {string} text */
+function parseDate(text) {
+  let date = text;
+  if (text === "today") date = formatDate(brokerNow());
+  if (text === "yesterday") date = formatDate(brokerNow() - DAY);
+  if (/^\d{4}-\d\d-\d\d$/.test(date)) date += "T00:00";
+  const lacksZone = /\dT[\d:.]+$/.test(date);
+  if (lacksZone && usesUtc()) date += "Z";
+  return Date.parse(date);
+}
+
+/** Returns when the clock last showed this time, or NaN. @param {string} text such as "9:30" */
+function parseTimeOfDay(text) {
+  const padded = text.replace(/^\d:/, "0$&");
+  const at = parseDate(`${formatDate(brokerNow())}T${padded}`);
+  return at > brokerNow() ? at - DAY : at;
+}
+
 /** Converts "13:00", "yesterday", "2026-12-22" or "90m" to an ISO time, or throws a Problem.
  * @param {string | undefined} text */
 export function parseTime(text) {
   if (!text) return undefined;
   const [, ago, unit] = /^(\d+)([mhd])$/.exec(text) ?? [];
   if (unit) return new Date(brokerNow() - Number(ago) * UNITS[unit]).toISOString();
-  const today = formatDate(brokerNow()),
-    zone = usesUtc() ? "Z" : "";
-  const clock = /^\d\d?:\d\d(:\d\d)?$/.test(text) && text.replace(/^\d:/, "0$&");
-  const date =
-    text === "today" ? today : text === "yesterday" ? formatDate(brokerNow() - DAY) : text;
-  const at = Date.parse(
-    clock
-      ? `${today}T${clock}${zone}`
-      : /^\d{4}-\d\d-\d\d$/.test(date)
-        ? `${date}T00:00${zone}`
-        : /\dT[\d:.]+$/.test(date)
-          ? date + zone
-          : date,
-  );
-  if (Number.isNaN(at))
-    throw new Problem(
-      400,
-      "invalid",
-      `"${text}" is not a time: write 13:00, yesterday, ${today} or 90m`,
-    );
-  return new Date(clock && at > brokerNow() ? at - DAY : at).toISOString();
+  const isTimeOfDay = /^\d\d?:\d\d(:\d\d)?$/.test(text);
+  const at = isTimeOfDay ? parseTimeOfDay(text) : parseDate(text);
+  if (Number.isNaN(at)) {
+    const examples = `13:00, yesterday, ${formatDate(brokerNow())} or 90m`;
+    throw new Problem(400, "invalid", `"${text}" is not a time: write ${examples}`);
+  }
+  return new Date(at).toISOString();
+}
+
+/** Translates a filter's state into parameters of /v1/jobs. @param {string | undefined} state */
+function stateParams(state) {
+  if (state === "blocked") return { state: "scheduled" };
+  if (state === "failing") return { failing: true };
+  return { state };
 }
 
 /** Reads one page of jobs. The broker counts blocked jobs as scheduled, so these two states are
- * told apart here. @param {import("./find.js").Filter} filter @param {string | null} [before] */
+ * told apart here. @param {Filter} filter @param {string | null} [before] */
 async function readJobsPage({ words, since, until, ended, group, state, ...filter }, before) {
-  const blocked = state === "blocked",
-    failing = state === "failing" || null;
   /** @type {Jobs} */
   const page = await get("jobs", {
     ...filter,
     text: words.join(" "),
     ended: ended && "true",
-    state: blocked ? "scheduled" : failing ? null : state,
-    failing,
+    ...stateParams(state),
     group_key: group,
     since: parseTime(ended ?? since),
     until: parseTime(until),
@@ -63,18 +74,25 @@ async function readJobsPage({ words, since, until, ended, group, state, ...filte
     limit: PAGE,
   });
   for (const { kind } of page.jobs) kinds.add(kind);
-  return !blocked && state !== "scheduled"
-    ? page
-    : { ...page, jobs: page.jobs.filter((job) => Boolean(job.blocked) === blocked) };
+  if (state === "blocked") return { ...page, jobs: page.jobs.filter((job) => job.blocked) };
+  if (state === "scheduled") return { ...page, jobs: page.jobs.filter((job) => !job.blocked) };
+  return page;
 }
 
-/** Reads the current state of jobs that are no longer on the first page. @param {Job[]} jobs */
-const refetchJobs = (jobs) =>
-  Promise.all(
-    jobs.map((job) =>
-      get(`jobs/${job.id}`).catch((error) => (error.isGone ? { ...job, state: "gone" } : job)),
-    ),
-  );
+/** Reads the current state of a job that is no longer on the first page.
+ * @param {Job} job @returns {Promise<Job>} */
+const refetchJob = (job) =>
+  get(`jobs/${job.id}`).catch((error) => (error.isGone ? { ...job, state: "gone" } : job));
+
+/** @param {Job[]} jobs */
+async function refetchJobs(jobs) {
+  const fresh = [];
+  for (let at = 0; at < jobs.length; at += AT_ONCE) {
+    const some = await Promise.all(jobs.slice(at, at + AT_ONCE).map(refetchJob));
+    fresh.push(...some);
+  }
+  return fresh;
+}
 
 /** Returns the same rows, each replaced with its newer version in `jobs` if there is one.
  * @param {Jobs} old @param {Job[]} jobs */
@@ -83,114 +101,147 @@ function replaceUpdatedJobs(old, jobs) {
   return { ...old, jobs: old.jobs.map((job) => fresh.get(job.id) ?? job) };
 }
 
+/** Updates the shown jobs from the first page. An empty list is replaced, but only once there are
+ * jobs, since it records how far back the search has looked.
+ * @param {Jobs | null} shown @param {Jobs} first */
+function applyFirstPage(shown, first) {
+  if (!shown) return first;
+  if (!shown.jobs.length && first.jobs.length) return first;
+  return replaceUpdatedJobs(shown, first.jobs);
+}
+
+/** Returns the shown jobs that may still change, but are not on the first page.
+ * @param {Jobs | null} shown @param {Jobs} first */
+function staleJobs(shown, first) {
+  const fresh = new Set(first.jobs.map((job) => job.id));
+  return shown?.jobs.filter((job) => !fresh.has(job.id) && !ENDED.includes(job.state)) ?? [];
+}
+
+/** Returns the jobs of the first page that belong in the list, but are not shown yet.
+ * @param {Jobs | null} shown @param {Jobs | null} first */
+function newerJobs(shown, first) {
+  if (!shown || !first) return [];
+  const known = new Set(shown.jobs.map((job) => job.id));
+  const oldest = shown.next ?? "";
+  return first.jobs.filter((job) => !known.has(job.id) && job.id > oldest);
+}
+
+/** @param {Job} a @param {Job} b */
+const newestFirst = (a, b) => (a.id < b.id ? 1 : -1);
+
 const KEEP_MS = 60000;
 
 /** The list that was shown last, to restore it when the user comes back from a job. */
 let kept = { q: "", until: 0, shown: /** @type {Jobs | null} */ (null) };
 
+/** Holds the shown list, and restores it after Back or Forward. @param {string} q */
+function useShownList(q) {
+  const restorable = came.back && kept.q === q && Date.now() < kept.until;
+  const [shown, setShown] = useState(restorable ? kept.shown : null);
+  const keep = () => {
+    kept = { q, until: Date.now() + KEEP_MS, shown };
+  };
+  useEffect(() => keep, [shown]);
+  return { shown, setShown };
+}
+
+/** Reads older pages on demand, and passes each to `append`.
+ * @param {Filter} filter @param {(page: Jobs) => void} append */
+function useOlderPages(filter, append) {
+  const [looking, setLooking] = useState(false);
+  const generation = useRef(0); // a search stops when this changes
+
+  const stop = () => {
+    generation.current++;
+    setLooking(false);
+  };
+
+  /** Searches until it has `wanted` older jobs, for at most `patience` ms.
+   * @param {Jobs} from @param {number} wanted @param {number} [patience] */
+  const look = async (from, wanted, patience = Infinity) => {
+    generation.current++;
+    const mine = generation.current;
+    const deadline = Date.now() + patience;
+    let page = from;
+    let found = 0;
+    setLooking(true);
+    try {
+      while (page.next && found < wanted && Date.now() < deadline) {
+        page = await readJobsPage(filter, page.next);
+        if (generation.current !== mine) return;
+        found += page.jobs.length;
+        append(page);
+      }
+    } catch {
+      // The user can press the button again.
+    }
+    if (generation.current === mine) setLooking(false);
+  };
+
+  useEffect(() => stop, []);
+  return { looking, look, stop };
+}
+
 /** Returns the jobs shown for a search, and newer ones that are not shown yet. A shown job is
  * updated in place, even if it no longer matches. @param {string} q */
 export function useSearch(q) {
   const filter = parseFilter(q);
-  const { data, error } = useCachedRead(
-    `list ${q}`,
-    () => readJobsPage(filter),
-    filter.words.length ? 5000 : 2000,
+  const every = filter.words.length ? 5000 : 2000;
+  const { data: first, error } = useCachedRead(`list ${q}`, () => readJobsPage(filter), every);
+  const { shown, setShown } = useShownList(q);
+  const { looking, look, stop } = useOlderPages(filter, (page) =>
+    setShown((old) => old && { ...page, jobs: [...old.jobs, ...page.jobs] }),
   );
-  const [shown, setShown] = useState(() =>
-    came.back && kept.q === q && Date.now() < kept.until ? kept.shown : null,
-  );
-  const [looking, setLooking] = useState(false);
-  const run = useRef({}); // identifies the current search; an older one stops
-  const begun = useRef(shown ? "yes" : "");
-  const turn = useRef(0); // position of the next older rows to refresh
-
-  const stop = () => {
-    run.current = {};
-    setLooking(false);
-  };
-
-  /** Searches for up to `most` older jobs. @param {Jobs} from @param {number} most
-   * @param {number} [patience] */
-  const look = async (from, most, patience = Infinity) => {
-    const mine = (run.current = {}),
-      end = Date.now() + patience;
-    setLooking(true);
-    try {
-      for (let at = from, found = 0; at.next && found < most && Date.now() < end; ) {
-        at = await readJobsPage(filter, at.next);
-        if (run.current !== mine) return;
-        found += at.jobs.length;
-        const more = at;
-        setShown((old) => old && { ...more, jobs: [...old.jobs, ...more.jobs] });
-      }
-    } catch {
-      /* the button is still there */
-    }
-    if (run.current === mine) setLooking(false);
-  };
+  const begun = useRef(shown !== null);
+  const turn = useRef(0); // position of the next stale rows to refresh
 
   /** Reads these jobs again, and updates their rows together. @param {Job[]} jobs */
   const renew = async (jobs) => {
-    const now = /** @type {Job[]} */ ([]);
-    for (let at = 0; at < jobs.length; at += AT_ONCE)
-      now.push(...(await refetchJobs(jobs.slice(at, at + AT_ONCE))));
-    setShown((old) => old && replaceUpdatedJobs(old, now));
+    const fresh = await refetchJobs(jobs);
+    setShown((old) => old && replaceUpdatedJobs(old, fresh));
   };
 
-  useEffect(() => stop, []);
-  useEffect(
-    () => () => {
-      kept = { q, until: Date.now() + KEEP_MS, shown };
-    },
-    [shown],
-  );
-  useEffect(() => {
-    if (!data) return;
-    // An empty list stays as it is while there is nothing new: it knows how far was looked.
-    setShown((old) =>
-      old && (old.jobs.length || !data.jobs.length) ? replaceUpdatedJobs(old, data.jobs) : data,
-    );
-    const fresh = new Set(data.jobs.map((job) => job.id));
-    const others =
-      shown?.jobs.filter((job) => !fresh.has(job.id) && !ENDED.includes(job.state)) ?? [];
-    turn.current = turn.current < others.length ? turn.current : 0;
-    const some = others.slice(turn.current, (turn.current += AT_ONCE));
-    if (some.length)
-      void refetchJobs(some).then((jobs) =>
-        setShown((old) => old && replaceUpdatedJobs(old, jobs)),
-      );
-    if (begun.current) return;
-    begun.current = "yes";
-    const missing = PAGE - data.jobs.length;
-    if (missing > 0 && data.next) void look(data, missing, PATIENCE);
-  }, [data]);
+  /** @param {Job[]} stale */
+  const renewNextFew = (stale) => {
+    if (turn.current >= stale.length) turn.current = 0;
+    const some = stale.slice(turn.current, turn.current + AT_ONCE);
+    turn.current += AT_ONCE;
+    if (some.length) void renew(some);
+  };
 
-  const top = shown?.jobs[0]?.id ?? "";
-  const known = new Set(shown?.jobs.map((job) => job.id));
-  const newer =
-    shown && data
-      ? data.jobs.filter((job) => !known.has(job.id) && (!shown.next || job.id > shown.next))
-      : [];
-  const gap = data?.next && data.next > top; // not all that are newer were read
+  useEffect(() => {
+    if (!first) return;
+    setShown((old) => applyFirstPage(old, first));
+    renewNextFew(staleJobs(shown, first));
+    if (begun.current) return;
+    begun.current = true;
+    const missing = PAGE - first.jobs.length;
+    if (missing > 0 && first.next) void look(first, missing, PATIENCE);
+  }, [first]);
+
+  const newer = newerJobs(shown, first);
+  const showNewer = () => {
+    const top = shown?.jobs[0]?.id ?? "";
+    const gap = first?.next && first.next > top; // not all newer jobs fit on the first page
+    setShown((old) => {
+      if (!old || gap) return first;
+      return { ...old, jobs: [...newer, ...old.jobs].sort(newestFirst) };
+    });
+  };
+  const restart = () => {
+    begun.current = false;
+    setShown(null);
+  };
   return {
     filter,
     error,
-    shown: shown ?? data,
+    shown: shown ?? first,
     newer,
     looking,
     stop,
     renew,
-    restart: () => {
-      begun.current = "";
-      setShown(null);
-    },
+    restart,
+    showNewer,
     look: () => shown && look(shown, PAGE),
-    showNewer: () =>
-      setShown((old) =>
-        !old || gap
-          ? data
-          : { ...old, jobs: [...newer, ...old.jobs].sort((a, b) => (a.id < b.id ? 1 : -1)) },
-      ),
   };
 }
