@@ -68,9 +68,8 @@ function openCelery({ celery, canvas, retry_of: _, ...body }) {
 /** Returns the parsed meta of a job or schedule of BullMQ, or else null.
  * @param {{meta?: string | null}} job @returns {{bullmq: string, opts?: any} | null} */
 export function bullMqMeta({ meta }) {
-  if (!meta?.startsWith('{"bullmq":"')) return null;
   try {
-    return parseJson(meta);
+    return meta?.startsWith('{"bullmq":"') ? parseJson(meta) : null;
   } catch {
     return null; // anybody can write a meta
   }
