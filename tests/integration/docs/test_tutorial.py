@@ -6,6 +6,7 @@ test_tutorial.py BIN_FOLDER [--write]
 """
 import os
 import pathlib
+import re
 import sys
 import unittest
 
@@ -16,7 +17,7 @@ TOP = pathlib.Path(__file__).resolve().parents[3]
 PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security.md",
          "docs/operations.md", "docs/http.md", "docs/web.md", "docs/channel.md", "docs/limits.md",
          "docs/batches.md", "docs/import.md", "docs/install.md", "docs/scaling.md",
-         "docs/retries.md", "docs/progress.md", "docs/backups.md",
+         "docs/retries.md", "docs/progress.md", "docs/backups.md", "docs/troubleshooting.md",
          "docs/man/muster.1.md", "docs/man/muster-worker.1.md", "docs/man/musterd.8.md")
 
 
@@ -48,6 +49,14 @@ class Pages(unittest.TestCase):
                     if not matches_page(expected, output):
                         self.assertEqual(output, expected, f"{page}: {command}")
                 self.assertGreaterEqual(count, 1, page)
+
+    def test_troubleshooting_explains_every_reason_for_waiting(self):
+        source = (TOP / "broker/core/inspect/view.c").read_text(encoding="utf-8")
+        page = (TOP / "docs/troubleshooting.md").read_text(encoding="utf-8")
+        table = re.search(r"^\| reason \|.*?\n\n", page, re.M | re.S)[0]
+        first_column = "".join(re.findall(r"^\|[^|]*", table, re.M))
+        self.assertCountEqual(re.findall(r"`(\w+)`", first_column),
+                              re.findall(r'\[WAITS_\w+\] = "(\w+)"', source))
 
 
 if __name__ == "__main__":
