@@ -69,55 +69,72 @@ export const hooks = { missing: (/** @type {string} */ _) => {} };
 const streams = new Set();
 
 /** A stream whose connection was lost would stay silent. */
-export const restartStreams = () => streams.forEach((restart) => restart());
+export function restartStreams() {
+  for (const restart of streams) restart();
+}
 
-/** Aborts reads and restarts streams. Writes go on, or nobody would know whether they were done. */
+/** Aborts reads and restarts streams. Writes continue, or their outcome would be unknown. */
 export function abortReads() {
-  reads.forEach((read) => read.abort());
+  for (const read of reads) read.abort();
   restartStreams();
+}
+
+/** @param {string} where @param {Record<string, any>} params empty ones are left out */
+function apiUrl(where, params) {
+  const url = new URL(`v1/${where}`, base);
+  for (const [name, value] of Object.entries(params))
+    if (value !== undefined && value !== null && value !== "") url.searchParams.set(name, value);
+  return url;
+}
+
+/** Returns null if the body is not JSON, such as a proxy's error page. @param {string} text */
+function parseBody(text) {
+  try {
+    return parseJson(text);
+  } catch {
+    return null;
+  }
 }
 
 /**
  * @param {string} method
- * @param {string} where behind /v1/
+ * @param {string} where the path after /v1/
  * @param {Record<string, any>} [params]
  * @param {unknown} [body]
  * @param {Record<string, string>} [headers]
  */
 export async function callApi(method, where, params = {}, body, headers = {}) {
-  const url = new URL(`v1/${where}`, base);
-  for (const [name, value] of Object.entries(params))
-    if (value !== undefined && value !== null && value !== "") url.searchParams.set(name, value);
+  const url = apiUrl(where, params);
   if (body !== undefined) headers = { ...headers, "Content-Type": "application/json" };
-  const read = new AbortController(),
-    { signal } = read;
-  const timer = method === "GET" ? setTimeout(() => read.abort(), READ_MS) : 0;
-  if (timer) reads.add(read);
-  let answer, text;
+  const isRead = method === "GET";
+  const read = new AbortController();
+  let timer = 0;
+  if (isRead) {
+    timer = setTimeout(() => read.abort(), READ_MS);
+    reads.add(read);
+  }
+
+  let answer;
+  let text;
   try {
-    answer = await fetch(url, { method, headers, body: JSON.stringify(body), signal });
+    answer = await fetch(url, { method, headers, body: JSON.stringify(body), signal: read.signal });
     text = await answer.text();
   } catch {
-    throw new Problem(0, "no_server", "muster web does not answer");
+    throw new Problem(0, "no_server", "muster web is not responding");
   } finally {
     clearTimeout(timer);
     reads.delete(read);
   }
-  if (method !== "GET") inFlight.clear(); // an answer from before would not show what was done
-  let value = null;
-  try {
-    value = parseJson(text);
-  } catch {
-    /* a proxy's page */
+  if (!isRead) inFlight.clear(); // an earlier read would not show the effect of this write
+
+  const value = parseBody(text);
+  if (!answer.ok || value === null) {
+    const fallback = `${where}: ${answer.status} ${answer.statusText}`;
+    throw new Problem(answer.status, value?.code ?? "", value?.detail || value?.title || fallback);
   }
-  if (!answer.ok || value === null)
-    throw new Problem(
-      answer.status,
-      value?.code ?? "",
-      value?.detail || value?.title || `${where}: ${answer.status} ${answer.statusText}`,
-    );
   if (where === "queues") hooks.missing(answer.headers.get("Muster-Missing-Shards") ?? "");
-  return (method === "GET" && MERGES.get(where)?.(value)) || value;
+  const merge = MERGES.get(where);
+  return isRead && merge ? merge(value) : value;
 }
 
 /** @type {Map<string, Promise<any>>} */
@@ -164,7 +181,8 @@ const PATIENCE = 2000; // ms
  * @returns {Promise<Job[]>} */
 export async function getOldestReadyJobs(queue, limit) {
   const end = Date.now() + PATIENCE;
-  for (let after = "0".repeat(13); ; ) {
+  let after = "0".repeat(13);
+  while (true) {
     const { jobs, next } = await get("jobs", { queue, state: "ready", after, limit });
     if (jobs.length || !next || Date.now() > end) return jobs;
     after = next;
@@ -178,27 +196,34 @@ export async function getOldestReadyJobs(queue, limit) {
 const STREAMS = 4;
 const AGAIN_MS = 5000;
 
+/** Takes a lock that all windows share, unless another one holds it.
+ * @param {string} name @returns {Promise<(() => void) | null>} releases the lock */
+function tryLock(name) {
+  return new Promise((resolve) => {
+    void navigator.locks.request(name, { ifAvailable: true }, (lock) => {
+      if (!lock) return resolve(null);
+      // The browser holds the lock until this promise resolves.
+      return new Promise((release) => resolve(() => release(null)));
+    });
+  });
+}
+
 /** @returns {Promise<(() => void) | null>} releases the slot */
 async function acquireStreamSlot() {
   if (!navigator.locks) return () => {}; // plain HTTP from another machine
   for (let i = 0; i < STREAMS; i++) {
-    const free = await new Promise(
-      (give) =>
-        void navigator.locks.request(`muster-stream-${i}`, { ifAvailable: true }, (lock) =>
-          lock ? new Promise((end) => give(end)) : give(null),
-        ),
-    );
+    const free = await tryLock(`muster-stream-${i}`);
     if (free) return free;
   }
   return null;
 }
 
 /**
- * Listens to a stream of /v1 while somebody looks at the page, and comes back after whatever ends
- * it: a browser gives up for good when it is refused once.
+ * Listens to a stream of /v1 while the page is visible. Reconnects whenever the stream ends, since
+ * a browser stops trying after a single refusal.
  * @param {string} where
- * @param {Record<string, (data: any) => void>} on by the events' names; "message" has none, and
- *     "open" is for a stream that begins anew, not for one that goes on after a lost connection
+ * @param {Record<string, (data: any) => void>} on handlers by event name. "message" gets unnamed
+ *     events. "open" is called for a new stream, but not when the browser resumes one.
  */
 export function listenToStream(where, on) {
   const state = { wanted: true, trying: false, timer: 0, heard: 0, free: () => {} };
@@ -211,32 +236,38 @@ export function listenToStream(where, on) {
     state.free();
     state.free = () => {};
   };
-  const start = async () => {
-    clearTimeout(state.timer);
-    if (source || state.trying || !state.wanted || document.hidden) return;
-    state.trying = true;
-    const free = await acquireStreamSlot();
-    state.trying = false;
-    if (free && (!state.wanted || document.hidden)) return free();
-    if (!free) return void (state.timer = setTimeout(start, AGAIN_MS));
-    state.free = free;
-    const made = (source = new EventSource(new URL(`v1/${where}`, base)));
+  const retryLater = () => {
+    state.timer = setTimeout(start, AGAIN_MS);
+  };
+  const connect = () => {
+    const made = new EventSource(apiUrl(where, {}));
+    source = made;
     state.heard = Date.now();
-    for (const [name, callback] of Object.entries(on))
-      made.addEventListener(
-        name,
-        (event) => {
-          if (made !== source) return;
-          state.heard = Date.now();
-          callback(event.data ? JSON.parse(event.data) : null);
-        },
-        { once: name === "open" },
-      );
+    for (const [name, callback] of Object.entries(on)) {
+      const onEvent = (/** @type {MessageEvent} */ event) => {
+        if (made !== source) return;
+        state.heard = Date.now();
+        callback(event.data ? JSON.parse(event.data) : null);
+      };
+      made.addEventListener(name, onEvent, { once: name === "open" });
+    }
     made.onerror = () => {
       if (made !== source || made.readyState !== EventSource.CLOSED) return;
       stop();
-      state.timer = setTimeout(start, AGAIN_MS);
+      retryLater();
     };
+  };
+  const isNeeded = () => state.wanted && !document.hidden;
+  const start = async () => {
+    clearTimeout(state.timer);
+    if (source || state.trying || !isNeeded()) return;
+    state.trying = true;
+    const free = await acquireStreamSlot();
+    state.trying = false;
+    if (!free) return retryLater();
+    if (!isNeeded()) return free();
+    state.free = free;
+    connect();
   };
   const onVisibility = () => (document.hidden ? stop() : void start());
   const restart = () => {

@@ -10,6 +10,10 @@ export const came = { back: false };
 /** @type {Set<() => void>} */
 const watchers = new Set();
 
+function notifyWatchers() {
+  for (const callback of watchers) callback();
+}
+
 /** @param {() => void} callback called when the address has changed */
 export function onRouteChange(callback) {
   watchers.add(callback);
@@ -17,8 +21,8 @@ export function onRouteChange(callback) {
 }
 
 export function currentRoute() {
-  const address = new URL(location.href),
-    view = address.pathname.slice(base.pathname.length);
+  const address = new URL(location.href);
+  const view = address.pathname.slice(base.pathname.length);
   // "home" is for applications that drop the slash at the end of PREFIX/.
   return { view: view === "home" ? "" : view, params: address.searchParams };
 }
@@ -29,7 +33,8 @@ export function currentRoute() {
 export function viewUrl(view, params = {}) {
   const given = Object.entries(params).filter(([, value]) => value);
   const query = new URLSearchParams(/** @type {[string, string][]} */ (given));
-  return `${view || "./"}${given.length ? `?${query}` : ""}`;
+  const path = view || "./";
+  return given.length ? `${path}?${query}` : path;
 }
 
 /** The list of jobs with the filter that it had last. */
@@ -45,23 +50,28 @@ export function menuLinkUrl(view) {
 
 /** @param {string} address @param {boolean} [replace] without a step to come back to */
 export function navigate(address, replace = false) {
-  const to = new URL(address, base),
-    same = to.href === location.href;
+  const to = new URL(address, base);
   came.back = false;
-  history[replace || same ? "replaceState" : "pushState"](null, "", to);
+  if (replace || to.href === location.href) history.replaceState(null, "", to);
+  else history.pushState(null, "", to);
   if (!replace) scrollTo(0, 0);
-  for (const callback of watchers) callback();
+  notifyWatchers();
+}
+
+/** @param {URL} address */
+function isViewUrl({ origin, pathname }) {
+  if (origin !== base.origin || !pathname.startsWith(base.pathname)) return false;
+  return !pathname.slice(base.pathname.length).includes("/");
 }
 
 /** Follows links within the page without a reload. @param {MouseEvent} event */
 function onLinkClick(event) {
-  const at = event.target instanceof Element ? event.target.closest("a") : null;
   const plain = !event.button && !event.ctrlKey && !event.metaKey && !event.shiftKey;
-  if (!at || !plain || at.target || at.hasAttribute("download") || event.defaultPrevented) return;
-  const address = new URL(at.href);
-  const view = address.pathname.slice(base.pathname.length);
-  if (address.origin !== base.origin || !address.pathname.startsWith(base.pathname)) return;
-  if (view.includes("/")) return;
+  if (!plain || event.defaultPrevented || !(event.target instanceof Element)) return;
+  const link = event.target.closest("a");
+  if (!link || link.target || link.hasAttribute("download")) return;
+  const address = new URL(link.href);
+  if (!isViewUrl(address)) return;
   event.preventDefault();
   navigate(address.href);
 }
@@ -73,6 +83,6 @@ export function startRouter() {
   document.addEventListener("click", onLinkClick);
   addEventListener("popstate", () => {
     came.back = true;
-    watchers.forEach((callback) => callback());
+    notifyWatchers();
   });
 }

@@ -15,20 +15,22 @@ const makeRowMerger = (keyOf, merge) => (/** @type {T[]} */ rows) => {
   return [...all.values()];
 };
 
+/** As in the history, the median is closer to that of the busier shard.
+ * @param {Times | null} a @param {Times | null} b @param {number} share the weight of a, 0 to 1 */
+function mergeTimes(a, b, share) {
+  if (!a || !b) return a ?? b;
+  return {
+    p95: Math.max(a.p95, b.p95),
+    p99: Math.max(a.p99, b.p99),
+    p50: b.p50 + (a.p50 - b.p50) * share,
+  };
+}
+
 /** @param {Queue} a @param {Queue} b @returns {Queue} */
 function mergeQueues(a, b) {
-  const sum = { ...b },
-    share = a.completed_per_s / (a.completed_per_s + b.completed_per_s);
-  /** As in the history: the median is closer to the busier one's.
-   * @param {Times | null} x @param {Times | null} y */
-  const times = (x, y) =>
-    !x || !y
-      ? (x ?? y)
-      : {
-          p95: Math.max(x.p95, y.p95),
-          p99: Math.max(x.p99, y.p99),
-          p50: y.p50 + (x.p50 - y.p50) * (isNaN(share) ? 0.5 : share),
-        };
+  const completed = a.completed_per_s + b.completed_per_s;
+  const share = completed ? a.completed_per_s / completed : 0.5;
+  const sum = { ...b };
   for (const [key, value] of Object.entries(a))
     if (typeof value === "number") sum[/** @type {"ready"} */ (key)] += value;
   return {
@@ -37,10 +39,15 @@ function mergeQueues(a, b) {
     partly_paused: a.partly_paused || a.paused !== b.paused,
     oldest_ready_s: Math.max(a.oldest_ready_s, b.oldest_ready_s),
     oldest_waiting_s: Math.max(oldestWaitSeconds(a), oldestWaitSeconds(b)),
-    wait_ms: times(a.wait_ms, b.wait_ms),
-    run_ms: times(a.run_ms, b.run_ms),
+    wait_ms: mergeTimes(a.wait_ms, b.wait_ms, share),
+    run_ms: mergeTimes(a.run_ms, b.run_ms, share),
   };
 }
+
+const firstOfEachKind = makeRowMerger(
+  (/** @type {Failing} */ one) => one.kind,
+  (first) => first,
+);
 
 /** Each broker is told all of a worker's slots. @param {Worker} a @param {Worker} b */
 const mergeWorkers = (a, b) => ({
@@ -49,10 +56,7 @@ const mergeWorkers = (a, b) => ({
   drained: a.drained || b.drained,
   running: a.running + b.running,
   jobs: [...a.jobs, ...b.jobs],
-  failing: makeRowMerger(
-    (/** @type {Failing} */ one) => one.kind,
-    (first) => first,
-  )([...a.failing, ...b.failing]),
+  failing: firstOfEachKind([...a.failing, ...b.failing]),
 });
 
 /** Brokers whose settings differ keep their own rows. @param {Limit} one */
@@ -78,14 +82,12 @@ export const MERGES = new Map(
 export function describeMissingShards(header) {
   const all = header.split(", ").map((one) => one.split(";shard="));
   const names = all.map(([endpoint, shard]) => (shard ? `shard ${shard} (${endpoint})` : endpoint));
+  const [, firstShard] = all[0];
+  let subject = "A shard is";
+  if (all.length > 1) subject = `${all.length} shards are`;
+  else if (firstShard) subject = `Shard ${firstShard} is`;
   return {
-    title: `${
-      all.length > 1
-        ? `${all.length} shards are`
-        : all[0][1]
-          ? `Shard ${all[0][1]} is`
-          : "A shard is"
-    } not responding`,
+    title: `${subject} not responding`,
     text: `The jobs of ${names.join(", ")} are missing from all lists and figures.`,
   };
 }

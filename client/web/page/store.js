@@ -53,7 +53,10 @@ export const kinds = new Set();
 
 /** @type {Set<() => void>} */
 const watchers = new Set();
-const notifyWatchers = () => watchers.forEach((callback) => callback());
+
+function notifyWatchers() {
+  for (const callback of watchers) callback();
+}
 
 /** Returns a value from the store, and redraws the component when it changes.
  * @template T
@@ -88,16 +91,17 @@ async function refreshSource(source) {
   }
   source.busy = false;
   source.at = Date.now();
-  source.shown.forEach((callback) => callback());
+  for (const callback of source.shown) callback();
 }
 
 function refreshStale() {
   if (document.hidden || store.held) return;
   for (const [key, source] of sources) {
     const age = Date.now() - source.at;
-    if (!source.shown.size && age > KEEP_MS) sources.delete(key);
-    else if (source.shown.size && source.stale && !source.busy && age >= source.every)
-      void refreshSource(source);
+    const isShown = source.shown.size > 0;
+    const isDue = source.stale && !source.busy && age >= source.every;
+    if (isShown && isDue) void refreshSource(source);
+    else if (!isShown && age > KEEP_MS) sources.delete(key);
   }
 }
 
@@ -137,8 +141,8 @@ export function useCachedRead(key, how, every = 2000) {
     draw({});
     return () => void source.shown.delete(callback);
   }, [key, every]);
-  const source = sources.get(key);
-  return { data: source?.data ?? null, error: source?.data ? null : (source?.error ?? null) };
+  const { data = null, error = null } = sources.get(key) ?? {};
+  return { data, error: data ? null : error };
 }
 
 /**
@@ -165,6 +169,16 @@ const brokers = new Map();
 export const brokerVersions = () =>
   [...new Set([...brokers.values()].map((one) => describeVersion(one.stats)))].sort().join(", ");
 
+/** The job counts that are added up over all brokers. */
+const COUNTS = /** @type {const} */ ([
+  "ready",
+  "running",
+  "scheduled",
+  "failing",
+  "parked",
+  "failed",
+]);
+
 /** Adds up the latest statistics of all brokers. @param {Stats} newest */
 function mergeShardStats(newest) {
   brokers.set(newest.shard, { stats: newest, at: Date.now() });
@@ -187,44 +201,43 @@ function mergeShardStats(newest) {
       warnings: findings("warnings"),
     },
   };
-  for (const key of /** @type {const} */ ([
-    "ready",
-    "running",
-    "scheduled",
-    "failing",
-    "parked",
-    "failed",
-  ]))
-    sum[key] = all.some((one) => one[key] === null)
-      ? /** @type {any} */ (null)
-      : all.reduce((total, one) => total + (one[key] ?? 0), 0);
+  for (const key of COUNTS) {
+    const isUnknown = all.some((one) => one[key] === null);
+    const total = all.reduce((count, one) => count + (one[key] ?? 0), 0);
+    sum[key] = isUnknown ? /** @type {any} */ (null) : total;
+  }
   return sum;
+}
+
+/** Marks the page as live until the next pulse is overdue. */
+function recordPulse() {
+  store.heard = brokerNow();
+  store.live = true;
+  clearTimeout(lateTimer);
+  const timeout = stream?.open() ? LATE_MS : SILENT_MS;
+  lateTimer = setTimeout(() => {
+    store.live = false;
+    notifyWatchers();
+  }, timeout);
 }
 
 /** @param {Stats | null} stats of one broker; null: this token does not see them */
 function onBrokerStats(stats) {
   const before = stats && brokers.get(stats.shard)?.stats;
+  const isIdle = before && !stats.running && stats.commits === before.commits;
+  const hasRestarted = before && before.epoch !== stats.epoch;
   if (stats) syncToBrokerClock(stats.time);
-  if (!stats || stats.running || !before || stats.commits !== before.commits)
-    busyUntil = Date.now() + FADE_MS;
-  store.heard = brokerNow();
-  store.live = true;
-  clearTimeout(lateTimer);
-  lateTimer = setTimeout(
-    () => {
-      store.live = false;
-      notifyWatchers();
-    },
-    stream?.open() ? LATE_MS : SILENT_MS,
-  );
+  if (!isIdle) busyUntil = Date.now() + FADE_MS;
+  recordPulse();
   const all = stats && mergeShardStats(stats);
   if (!store.held) store.stats = all;
+
   const { cut, away } = store;
   store.cut = false;
   store.away = 0;
-  if (cut)
-    abortAndRefresh(); // others may still wait on lines that were lost
-  else if (away || (before && before.epoch !== stats.epoch)) refreshAll();
+  // After a cut, other reads may still be waiting on lost connections.
+  if (cut) abortAndRefresh();
+  else if (away || hasRestarted) refreshAll();
   if (!store.session) void loadSession();
   if (Date.now() < busyUntil || store.missing)
     for (const source of sources.values()) source.stale ||= source.error?.status !== 403;
@@ -241,34 +254,44 @@ hooks.missing = (shards) => {
 
 const areStatsOverdue = () => brokerNow() - store.heard > SILENT_MS;
 
+/** Reads the statistics of all brokers. Returns null if the token may not see them; any other
+ * answer then shows that the broker is reachable. @returns {Promise<Stats[] | null>} */
+async function readStats() {
+  const { session } = store;
+  if (session && !hasUnscopedToken()) {
+    await get(session.queues.length ? "queues" : "schedules");
+    return null;
+  }
+  return get("stats", { all: true }).catch((error) => {
+    if (error.status === 403) return null;
+    throw error;
+  });
+}
+
+/** @param {Problem | null} problem null: the error did not come from the API */
+function onPollFailure(problem) {
+  if (problem?.status === 401) return requireSignIn();
+  // The user has signed out of the application around the page.
+  if (problem?.status === 404 && store.session?.user) return location.reload();
+  if (!areStatsOverdue()) return;
+  store.fault = problem?.status === 502 && problem.code ? problem.message : "";
+  // A proxy's error has no code of muster's.
+  store.cut = problem?.code === "" || problem?.code === "no_server";
+  store.away ||= store.heard || brokerNow();
+  notifyWatchers();
+}
+
 /** Asks for the statistics, and notes if the broker does not answer. */
-export async function pollStats() {
+async function pollStats() {
   if (askedAt) return;
   askedAt = Date.now();
   try {
-    const { session } = store;
-    const what =
-      !session || hasUnscopedToken() ? "stats" : session.queues.length ? "queues" : "schedules";
-    const answer = await get(what, what === "stats" ? { all: true } : {}).catch((error) => {
-      if (what === "stats" && error.status === 403) return null;
-      throw error;
-    });
-    const stats = what === "stats" ? answer : null;
+    const stats = await readStats();
     for (const one of stats ?? [null]) onBrokerStats(one);
     // A stream that is alive brings them each second.
     if (stats && stream && stream.silent() > 2 * lostAfter) restartStreams();
   } catch (error) {
-    if (error instanceof Problem && error.status === 401) requireSignIn();
-    else if (error instanceof Problem && error.status === 404 && store.session?.user)
-      location.reload(); // the user has signed out of the application around the page
-    else if (areStatsOverdue()) {
-      store.fault =
-        error instanceof Problem && error.status === 502 && error.code ? error.message : "";
-      // A proxy's error has no code of muster's.
-      store.cut = error instanceof Problem && ["", "no_server"].includes(error.code);
-      store.away ||= store.heard || brokerNow();
-      notifyWatchers();
-    }
+    onPollFailure(error instanceof Problem ? error : null);
   }
   // The next one has twice the time that this one took, given up or not: the line may be slow.
   lostAfter = Math.max(2 * Math.min(Date.now() - askedAt, lostAfter), LOST_MS);
@@ -299,12 +322,19 @@ function dispatchFeedEvent(event) {
     store.events = [event, ...store.events].slice(0, EVENTS_MAX);
 }
 
-let polls = 0;
+let ticksWithoutStream = 0;
 
+/** Runs each second. Without a stream, it polls every other time. */
 function pollStatsIfNeeded() {
   if (document.hidden || store.locked) return;
-  if (askedAt && Date.now() - askedAt > lostAfter) abortAndRefresh();
-  else if (areStatsOverdue() || (!stream?.open() && ++polls % 2)) void pollStats();
+  if (askedAt && Date.now() - askedAt > lostAfter) {
+    abortAndRefresh();
+  } else if (areStatsOverdue()) {
+    void pollStats();
+  } else if (!stream?.open()) {
+    ticksWithoutStream++;
+    if (ticksWithoutStream % 2 === 1) void pollStats();
+  }
 }
 
 /** The session's role determines which buttons there are. */

@@ -29,25 +29,26 @@ export function durationParts(ms) {
   ]);
   const [, size, unit] = units.find(([end]) => ms < end) ?? units[4];
   const number = Math.max(ms, 0) / size;
+  if (number < 1) return ["<1", unit];
   const digits = unit !== "ms" && number < 9.95 ? 1 : 0;
-  return [number < 1 ? "<1" : number.toFixed(digits).replace(/\.0$/, ""), unit];
+  return [number.toFixed(digits).replace(/\.0$/, ""), unit];
 }
 
 /** Formats a duration: "4.3 min". @param {number} ms */
 export const formatDuration = (ms) => durationParts(ms).join(" ");
 
+/** @param {Progress} progress */
+function formatProgressFigure({ done, total, percent }) {
+  if (total) return `${formatCount(done ?? 0)} of ${formatCount(total)}`;
+  if (typeof percent === "number") return `${Math.round(percent)} %`;
+  if (typeof done === "number") return formatCount(done);
+  return "";
+}
+
 /** "14,650 of 20,000 rows", "14,650 rows" or "73 %". @param {Progress | null} progress */
 export function formatProgress(progress) {
   if (!progress) return "";
-  const { done, total, percent, text } = progress;
-  const figure = total
-    ? `${formatCount(done ?? 0)} of ${formatCount(total)}`
-    : typeof percent === "number"
-      ? `${Math.round(percent)} %`
-      : typeof done === "number"
-        ? formatCount(done)
-        : "";
-  return [figure, text].filter(Boolean).join(" ");
+  return [formatProgressFigure(progress), progress.text].filter(Boolean).join(" ");
 }
 
 /** Whether a text has all of these words. @param {string} text @param {string} words */
@@ -118,33 +119,36 @@ export const formatHhMm = (time) => toDisplayZone(time).toISOString().slice(11, 
 /** "14:06:32". @param {string | number} time */
 export const formatHhMmSs = (time) => toDisplayZone(time).toISOString().slice(11, 19);
 
+/** @param {string | number} time */
+const isToday = (time) => formatDate(time) === formatDate(brokerNow());
+
 /** "14:06:32" today, "Thu 14:06" in the days around it, else "2 Dec 14:06", with the year if it is
  * more than half a year away.
  * @param {string | number} time @param {boolean} [short] without seconds */
 export function formatTime(time, short = false) {
   const at = typeof time === "number" ? time : Date.parse(time);
-  if (formatDate(at) === formatDate(brokerNow())) return short ? formatHhMm(at) : formatHhMmSs(at);
-  const near = Math.abs(at - brokerNow()) < 6 * DAY;
-  const date = near ? formatWeekday(at) : formatDayMonth(at);
-  const year =
-    Math.abs(at - brokerNow()) > 183 * DAY ? ` ${toDisplayZone(at).getUTCFullYear()}` : "";
-  return `${date}${year} ${formatHhMm(at)}`;
+  if (isToday(at)) return short ? formatHhMm(at) : formatHhMmSs(at);
+  const distance = Math.abs(at - brokerNow());
+  if (distance < 6 * DAY) return `${formatWeekday(at)} ${formatHhMm(at)}`;
+  if (distance <= 183 * DAY) return `${formatDayMonth(at)} ${formatHhMm(at)}`;
+  return `${formatDayMonth(at)} ${toDisplayZone(at).getUTCFullYear()} ${formatHhMm(at)}`;
 }
 
 /** To be compared with logs: "14:06:32" today, else "Tue 22 Dec 14:06:32". @param {string} time */
-export const formatExactTime = (time) =>
-  formatDate(time) === formatDate(brokerNow())
-    ? formatHhMmSs(time)
-    : `${formatWeekday(time)} ${formatDayMonth(time)} ${formatHhMmSs(time)}`;
+export function formatExactTime(time) {
+  if (isToday(time)) return formatHhMmSs(time);
+  return `${formatWeekday(time)} ${formatDayMonth(time)} ${formatHhMmSs(time)}`;
+}
 
 /** "Local time, UTC+5:30" */
 export function timeZoneLabel() {
-  const offset = -new Date().getTimezoneOffset(),
-    far = Math.abs(offset),
-    rest = far % 60;
-  return clock.utc
-    ? "UTC"
-    : `Local time, UTC${offset < 0 ? "−" : "+"}${Math.floor(far / 60)}${rest ? `:${rest}` : ""}`;
+  if (clock.utc) return "UTC";
+  const offset = -new Date().getTimezoneOffset();
+  const sign = offset < 0 ? "−" : "+";
+  const hours = Math.floor(Math.abs(offset) / 60);
+  const minutes = Math.abs(offset) % 60;
+  const label = `Local time, UTC${sign}${hours}`;
+  return minutes ? `${label}:${minutes}` : label;
 }
 
 // ---- pictures of time ----
@@ -152,6 +156,13 @@ export function timeZoneLabel() {
 const STEPS = [
   1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14400, 28800, 86400,
 ].map((step) => step * SECOND);
+
+/** @param {number} time @param {number} step between labels, in ms */
+function formatAxisLabel(time, step) {
+  if (step >= DAY) return `${formatWeekday(time)} ${dayOfMonth(time)}`;
+  if (step >= MINUTE) return formatHhMm(time);
+  return formatHhMmSs(time);
+}
 
 /** Makes a time axis of six equal parts that begin at round times and cover the `ms` before `last`.
  * A part is at least `least` long, or a live chart would move all the time.
@@ -163,13 +174,11 @@ export function makeTimeAxis(ms, last = brokerNow(), least = MINUTE) {
   const shift = clock.utc || step < HOUR ? 0 : new Date().getTimezoneOffset() * MINUTE;
   const end = (Math.floor((last - shift) / step) + 1) * step + shift;
   const begin = end - 6 * step;
-  const date = (/** @type {number} */ time) => `${formatWeekday(time)} ${dayOfMonth(time)}`;
-  const label = step >= DAY ? date : step >= MINUTE ? formatHhMm : formatHhMmSs;
   return {
     begin,
     end,
     step,
-    labels: Array.from({ length: 6 }, (_, part) => label(begin + part * step)),
+    labels: Array.from({ length: 6 }, (_, part) => formatAxisLabel(begin + part * step, step)),
     /** In percent of the width. @param {number} time */
     x: (time) => Math.min(Math.max((time - begin) / (end - begin), 0), 1) * 100,
   };

@@ -3,10 +3,9 @@
 const KEY = "muster-theme";
 const dark = matchMedia("(prefers-color-scheme: dark)");
 
-export const isDark = () => {
-  const { theme } = document.documentElement.dataset;
-  return theme ? theme === "dark" : dark.matches;
-};
+const systemTheme = () => (dark.matches ? "dark" : "light");
+
+export const isDark = () => (document.documentElement.dataset.theme || systemTheme()) === "dark";
 
 /** @param {string | null} theme */
 function applyTheme(theme) {
@@ -17,7 +16,7 @@ function applyTheme(theme) {
 /** Switches the theme, and stores it unless it is the system's. */
 export function toggleDarkMode() {
   const wanted = isDark() ? "light" : "dark";
-  const own = (wanted === "dark") !== dark.matches ? wanted : null;
+  const own = wanted === systemTheme() ? null : wanted;
   applyTheme(own);
   try {
     if (own) localStorage.setItem(KEY, own);
