@@ -48,18 +48,19 @@ const WHAT = {
 
 /** @param {string} value */
 function unquote(value) {
+  if (!value.startsWith('"')) return value;
   try {
-    return value.startsWith('"') ? String(JSON.parse(value)) : value;
+    return String(JSON.parse(value));
   } catch {
     return value;
   }
 }
 
 /** @param {string} [value] */
-const quoteIfNeeded = (value = "") =>
-  /[\s"]/.test(value) || escapeControls(value) !== value
-    ? escapeControls(JSON.stringify(value))
-    : value;
+function quoteIfNeeded(value = "") {
+  const needsQuotes = /[\s"]/.test(value) || escapeControls(value) !== value;
+  return needsQuotes ? escapeControls(JSON.stringify(value)) : value;
+}
 
 /** @param {string} text @returns {Filter} */
 export function parseFilter(text) {
@@ -84,15 +85,12 @@ export const formatFilter = (filter) =>
 
 /** Turns group and batch into words, which are also found in args and errors.
  * @param {Filter} filter */
-export const formatWidenedFilter = ({ group, batch, ...filter }) =>
-  formatFilter({
-    ...filter,
-    words: [
-      ...filter.words,
-      ...(group ? [`group:${group}`] : []),
-      ...(batch ? [`batch:${batch}`] : []),
-    ],
-  });
+export function formatWidenedFilter({ group, batch, ...filter }) {
+  const words = [...filter.words];
+  if (group) words.push(`group:${group}`);
+  if (batch) words.push(`batch:${batch}`);
+  return formatFilter({ ...filter, words });
+}
 
 /** Corrects misspelled keys: "stat:parked" becomes "state:parked". @param {string} text */
 export const correctFilterKeys = (text) =>
@@ -104,21 +102,22 @@ export const correctFilterKeys = (text) =>
 /** Returns completions of the last word; without one, a few of each sort.
  * @param {string} text @param {Queue[]} queues @param {Worker[]} workers */
 function suggestCompletions(text, queues, workers) {
-  const last = /\S*$/.exec(text)?.[0] ?? "",
-    lower = last.toLowerCase();
-  const before = text.slice(0, text.length - last.length),
-    given = parseFilter(before);
+  const last = /\S*$/.exec(text)?.[0] ?? "";
+  const lower = last.toLowerCase();
+  const before = text.slice(0, text.length - last.length);
+  const given = parseFilter(before);
   const known = new Set([...kinds, ...workers.flatMap((one) => one.kinds)]);
   known.delete("*");
   const hour = `${formatHhMm(brokerNow() - 3600000).slice(0, 2)}:00`;
-  const all = /** @type {const} */ ([
+  const times = [hour, "today", "yesterday"];
+  /** @type {[keyof WHAT, string[]][]} */
+  const all = [
     ["state", [...STATES, "failed"]],
     ["kind", [...known].sort()],
     ["queue", queues.map((one) => one.queue)],
-    ["since", [hour, "today", "yesterday"]],
-    ["ended", last ? [hour, "today", "yesterday"] : []],
-    ["worker", last ? [...new Set(workers.map((one) => one.name))] : []],
-  ]);
+    ["since", times],
+  ];
+  if (last) all.push(["ended", times], ["worker", [...new Set(workers.map((one) => one.name))]]);
   return all
     .filter(([key]) => !(key in given))
     .flatMap(([key, values]) =>
@@ -131,8 +130,10 @@ function suggestCompletions(text, queues, workers) {
     .slice(0, HINTS);
 }
 
-/** @param {{text: string, at: number, take: (text: string) => void}} $ */
-function Suggestions({ text, at, take }) {
+/** Lists completions, and puts them into `offered` for the field's key handlers.
+ * @param {{text: string, at: number, take: (text: string) => void,
+ *          offered: {current: {text: string}[]}}} $ */
+function Suggestions({ text, at, take, offered }) {
   const { data: queues } = useGet("queues", {}, 10000);
   const { data: workers } = useGet("workers", {}, 10000);
   const hints = suggestCompletions(text, queues ?? [], workers ?? []);
@@ -140,19 +141,19 @@ function Suggestions({ text, at, take }) {
     event.preventDefault(); // the field keeps the focus
     take(word);
   };
-  useEffect(() => void (Suggestions.shown = hints));
-  return (
-    hints.length > 0 &&
-    html`<ul role="listbox" id="hints" aria-label="Suggestions">
-        ${hints.map(
-          (hint, i) => html`<li role="option" id="hint-${i}" aria-selected=${i === at}
-            onMouseDown=${press(hint.text)}>
-            <code>${hint.word}</code><small>${hint.what}</small></li>`,
-        )}</ul>`
+  useEffect(() => {
+    offered.current = hints;
+  });
+  if (!hints.length) return null;
+  const options = hints.map(
+    (hint, i) => html`
+      <li role="option" id="hint-${i}" aria-selected=${i === at} onMouseDown=${press(hint.text)}>
+        <code>${hint.word}</code>
+        <small>${hint.what}</small>
+      </li>`,
   );
+  return html`<ul role="listbox" id="hints" aria-label="Suggestions">${options}</ul>`;
 }
-/** @type {{text: string}[]} */
-Suggestions.shown = [];
 
 /** Opens the job for an ID, and the list for any other text. @param {string} text */
 function openJobOrSearch(text) {
@@ -160,12 +161,11 @@ function openJobOrSearch(text) {
   navigate(ID.test(q) ? viewUrl("job", { id: q.toLowerCase() }) : viewUrl("jobs", { q }));
 }
 
-export function SearchField() {
+/** Holds the field's text, which follows the query in the URL. */
+function useSearchText() {
   const { view, params } = currentRoute();
   const given = view === "jobs" ? (params.get("q") ?? "") : "";
   const [text, setText] = useState(given);
-  const [active, setActive] = useState(false);
-  const [at, setAt] = useState(-1);
   // Only when the address has changed: what is typed before the first effect stays.
   const shown = useRef(`${view} ${given}`);
   useEffect(() => {
@@ -173,6 +173,14 @@ export function SearchField() {
     shown.current = `${view} ${given}`;
     setText(given);
   }, [given, view]);
+  return /** @type {const} */ ([text, setText]);
+}
+
+export function SearchField() {
+  const [text, setText] = useSearchText();
+  const [active, setActive] = useState(false);
+  const [at, setAt] = useState(-1);
+  const offered = useRef(/** @type {{text: string}[]} */ ([]));
   const take = (/** @type {string} */ word) => {
     setText(`${word} `);
     setAt(-1);
@@ -190,25 +198,26 @@ export function SearchField() {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step) {
       event.preventDefault();
-      setAt(Math.min(Math.max(at + step, -1), Suggestions.shown.length - 1));
+      setAt(Math.min(Math.max(at + step, -1), offered.current.length - 1));
     } else if (event.key === "Escape") {
       /** @type {HTMLElement} */ (event.target).blur();
     }
   };
   const submit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const hint = Suggestions.shown[at];
+    const hint = offered.current[at];
     if (active && hint) return take(hint.text);
     openJobOrSearch(text);
     /** @type {HTMLElement | null} */ (document.activeElement)?.blur();
   };
-  return html`<form class="find" role="search" onSubmit=${submit}>
-        <input type="search" name="q" value=${text} aria-label="Find jobs" autocomplete="off"
-            placeholder="/  Find a job: ID, kind, queue, state, words, userId:17"
-            role="combobox" aria-controls="hints" aria-expanded=${active}
-            aria-activedescendant=${at >= 0 ? `hint-${at}` : undefined} spellcheck="false"
-            onInput=${onInput} onKeyDown=${press} onFocus=${() => setActive(true)}
-                onBlur=${leave} />
-        ${active && !store.locked && html`<${Suggestions} text=${text} at=${at} take=${take} />`}
+  const suggests = active && !store.locked;
+  return html`
+    <form class="find" role="search" onSubmit=${submit}>
+      <input type="search" name="q" value=${text} aria-label="Find jobs" autocomplete="off"
+        placeholder="/  Find a job: ID, kind, queue, state, words, userId:17"
+        role="combobox" aria-controls="hints" aria-expanded=${active}
+        aria-activedescendant=${at >= 0 ? `hint-${at}` : undefined} spellcheck="false"
+        onInput=${onInput} onKeyDown=${press} onFocus=${() => setActive(true)} onBlur=${leave} />
+      ${suggests && html`<${Suggestions} text=${text} at=${at} take=${take} offered=${offered} />`}
     </form>`;
 }

@@ -19,90 +19,122 @@ import { formatHhMmSs, setUtc, timeZoneLabel, usesUtc } from "./text.js";
 import { isDark, toggleDarkMode } from "./theme.js";
 import { useEffect, useRef } from "./vendor/hooks.js";
 
-const MARK = html`<svg viewBox="0 0 16 12" width="16" height="12" aria-hidden="true">
-    <path fill="currentColor" d="M0 0h16v12h-4V3h-2v9H6V3H4v9H0z" /></svg>`;
+const MARK = html`
+  <svg viewBox="0 0 16 12" width="16" height="12" aria-hidden="true">
+    <path fill="currentColor" d="M0 0h16v12h-4V3h-2v9H6V3H4v9H0z" />
+  </svg>`;
 
 function AttentionBadge() {
   const { data } = useAttention();
   const number = data?.items.length;
-  return number ? html`<b aria-label="${number} need attention">${number}</b>` : null;
+  if (!number) return null;
+  return html`<b aria-label="${number} need attention">${number}</b>`;
+}
+
+/** @param {boolean} live @param {number} heard the time of the last pulse, or 0 */
+function describeConnection(live, heard) {
+  if (live) return { state: "live", label: "Live" };
+  if (heard) return { state: "suspect", label: "As of" };
+  return { state: "ready", label: "Connecting" };
 }
 
 function LiveStatus() {
-  const away = useStore((from) => from.away),
-    held = useStore((from) => from.held);
+  const away = useStore((from) => from.away);
+  const held = useStore((from) => from.held);
   const heard = useStore((from) => Math.floor(from.heard / 1000) * 1000);
-  const live = useStore((from) => from.live),
-    locked = useStore((from) => from.locked);
+  const live = useStore((from) => from.live);
+  const locked = useStore((from) => from.locked);
   if (locked) return null;
   if (away)
-    return html`<button class="quiet" data-state="lost" disabled>As of${" "}
-            <time>${formatHhMmSs(away)}</time></button>`;
-  return held
-    ? html`<button class="quiet" data-state="paused" onClick=${toggleLiveUpdates}
-            title="Resume updates">Paused <time>${formatHhMmSs(held)}</time></button>`
-    : html`<button class="quiet" data-state=${live ? "live" : heard ? "suspect" : "ready"}
-            onClick=${toggleLiveUpdates} title="Pause updates">${
-              live ? "Live" : heard ? "As of" : "Connecting"
-            }
-            ${" "}<time>${heard ? formatHhMmSs(heard) : ""}</time></button>`;
+    return html`
+      <button class="quiet" data-state="lost" disabled>
+        As of <time>${formatHhMmSs(away)}</time>
+      </button>`;
+  if (held)
+    return html`
+      <button class="quiet" data-state="paused" onClick=${toggleLiveUpdates} title="Resume updates">
+        Paused <time>${formatHhMmSs(held)}</time>
+      </button>`;
+  const { state, label } = describeConnection(live, heard);
+  return html`
+    <button class="quiet" data-state=${state} onClick=${toggleLiveUpdates} title="Pause updates">
+      ${label} <time>${heard > 0 && formatHhMmSs(heard)}</time>
+    </button>`;
 }
 
 /** @param {{view: string}} $ */
 function Header({ view }) {
   const current = { job: "jobs", batch: "batches", queue: "" }[view] ?? view;
-  return html`<header>
-        <a class="brand" href=${viewUrl("")}>${MARK}muster</a>
-        <nav aria-label="Pages">${VIEWS.map(
-          ([name, title]) => html`
-            <a href=${menuLinkUrl(name)} aria-current=${name === current ? "page" : undefined}>${
-              title
-            }${!name && html`<${AttentionBadge} />`}</a>`,
-        )}</nav>
-        <${SearchField} /><${LiveStatus} />
+  const links = VIEWS.map(
+    ([name, title]) => html`
+      <a href=${menuLinkUrl(name)} aria-current=${name === current ? "page" : undefined}>
+        ${title}${!name && html`<${AttentionBadge} />`}
+      </a>`,
+  );
+  return html`
+    <header>
+      <a class="brand" href=${viewUrl("")}>${MARK}muster</a>
+      <nav aria-label="Pages">${links}</nav>
+      <${SearchField} />
+      <${LiveStatus} />
     </header>`;
 }
 
+/** @param {boolean} cut whether muster web itself is unreachable */
+function outageAdvice(cut) {
+  if (cut)
+    return html`
+      muster web is not responding. Jobs keep running without it.${" "}
+      Check your connection, then <code>journalctl -u muster-web</code> on its machine`;
+  return html`
+    Running jobs continue and submitted jobs are safe, but no new ones start.${" "}
+    On the broker's machine, see <code>journalctl -u musterd</code>`;
+}
+
 function OfflineBar() {
-  const away = useStore((from) => from.away),
-    cut = useStore((from) => from.cut);
-  const database = useStore(databaseOutageText),
-    heard = useStore((from) => from.heard > 0);
+  const away = useStore((from) => from.away);
+  const cut = useStore((from) => from.cut);
+  const database = useStore(databaseOutageText);
+  const heard = useStore((from) => from.heard > 0);
   const fault = useStore((from) => from.fault);
-  if (database && !away)
-    return html`<div class="bar" role="alert">
-            <b data-state="lost">The broker cannot use its database</b>
-            <span>Running jobs continue, but ${database}</span></div>`;
-  return (
-    away > 0 &&
-    html`<div class="bar" role="alert">
+  if (away)
+    return html`
+      <div class="bar" role="alert">
         <b data-state="lost">No answer${heard && ` since ${formatHhMmSs(away)}`}</b>
-        ${
-          fault
-            ? html`<span>${fault}</span>`
-            : cut
-              ? html`<span>muster web does not answer. Jobs keep running without it. Check your
-                connection, then <code>journalctl -u muster-web</code> on its machine</span>`
-              : html`<span>Running jobs continue and submitted jobs are safe, but no new ones start.
-                On the broker's machine, see <code>journalctl -u musterd</code></span>`
-        }
-        <button class="go" onClick=${abortAndRefresh}>Try again</button></div>`
-  );
+        <span>${fault || outageAdvice(cut)}</span>
+        <button class="go" onClick=${abortAndRefresh}>Try again</button>
+      </div>`;
+  if (database)
+    return html`
+      <div class="bar" role="alert">
+        <b data-state="lost">The broker cannot use its database</b>
+        <span>Running jobs continue, but ${database}</span>
+      </div>`;
+  return null;
 }
 
 /** Home shows this warning as its first item instead. */
 function MissingShardsAlert() {
   const missing = useStore((from) => (from.away ? "" : from.missing));
+  if (!missing) return null;
   const { title, text } = describeMissingShards(missing);
-  return (
-    missing &&
-    html`<p class="partial" role="alert"><b data-state="lost">${title}.</b>${" "}
-        ${text}</p>`
-  );
+  return html`<p class="partial" role="alert"><b data-state="lost">${title}.</b> ${text}</p>`;
 }
 
-/** @param {{keys: () => void}} $ */
-function Footer({ keys }) {
+async function signOut() {
+  await callApi("DELETE", "session");
+  location.reload();
+}
+
+/** A user of the application around the page signs out there. @param {{session: Session}} $ */
+function Account({ session: { user, name } }) {
+  if (user) return html`<span>${escapeControls(user)}</span>`;
+  if (name) return html`<button class="quiet" onClick=${signOut}>Sign out ${name}</button>`;
+  return null;
+}
+
+/** @param {{toggleHelp: () => void}} $ */
+function Footer({ toggleHelp }) {
   const { session } = store;
   const versions = useStore(brokerVersions);
   const draw = () => navigate(location.href, true);
@@ -114,26 +146,16 @@ function Footer({ keys }) {
     toggleDarkMode();
     draw();
   };
-  const signOut = async () => {
-    await callApi("DELETE", "session");
-    location.reload();
-  };
-  return html`<footer>
-        <span>${timeZoneLabel()}</span>
-        <button class="quiet" onClick=${toggleUtc}>${
-          usesUtc() ? "Use local time" : "Use UTC"
-        }</button>
-        <button class="quiet" onClick=${toggleTheme}>${isDark() ? "Light" : "Dark"} mode</button>
-        <button class="quiet mid" onClick=${keys}>Shortcuts: ?</button>
-        <a href=${viewUrl("orders")}>Audit log</a>
-        ${versions && html`<span>musterd ${versions}</span>`}
-        ${session && html`<span>Role: ${session.role}</span>`}
-        ${
-          session?.user
-            ? html`<span>${escapeControls(session.user)}</span>`
-            : session?.name &&
-              html`<button class="quiet" onClick=${signOut}>Sign out ${session.name}</button>`
-        }
+  return html`
+    <footer>
+      <span>${timeZoneLabel()}</span>
+      <button class="quiet" onClick=${toggleUtc}>Use ${usesUtc() ? "local time" : "UTC"}</button>
+      <button class="quiet" onClick=${toggleTheme}>${isDark() ? "Light" : "Dark"} mode</button>
+      <button class="quiet mid" onClick=${toggleHelp}>Shortcuts: ?</button>
+      <a href=${viewUrl("orders")}>Audit log</a>
+      ${versions && html`<span>musterd ${versions}</span>`}
+      ${session && html`<span>Role: ${session.role}</span>`}
+      ${session && html`<${Account} session=${session} />`}
     </footer>`;
 }
 
@@ -141,11 +163,11 @@ function Footer({ keys }) {
 function useFocusOnNavigation() {
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const first = useRef(true);
-  const { view, params } = currentRoute(),
-    place = `${view} ${params.get("id") ?? params.get("name")}`;
+  const { view, params } = currentRoute();
+  const place = `${view} ${params.get("id") ?? params.get("name")}`;
   useEffect(() => {
-    const { activeElement: at } = document;
-    if (!first.current && !at?.closest(".find")) main.current?.focus({ preventScroll: true });
+    const isSearching = document.activeElement?.closest(".find");
+    if (!first.current && !isSearching) main.current?.focus({ preventScroll: true });
     first.current = false;
   }, [place]);
   return main;
@@ -154,16 +176,20 @@ function useFocusOnNavigation() {
 /** @param {{view: string, children: any}} $ */
 export function Frame({ view, children }) {
   const away = useStore((from) => from.away);
-  const [keys, turnKeys] = useShortcuts();
+  const [showsHelp, toggleHelp] = useShortcuts();
   const main = useFocusOnNavigation();
   const skip = (/** @type {Event} */ event) => {
     event.preventDefault();
     main.current?.focus();
   };
-  return html`<a class="skip" href="#main" onClick=${skip}>Skip to content</a>
-        <${Header} view=${view} />
-        <main id="main" tabindex="-1" ref=${main}>${view && html`<${MissingShardsAlert} />`}
-            <fieldset class=${away ? "stale" : ""} disabled=${away > 0}>${children}</fieldset>
-            <${OfflineBar} />${keys && html`<${ShortcutsHelp} close=${turnKeys} />`}</main>
-        <${Footer} keys=${turnKeys} />`;
+  return html`
+    <a class="skip" href="#main" onClick=${skip}>Skip to content</a>
+    <${Header} view=${view} />
+    <main id="main" tabindex="-1" ref=${main}>
+      ${view && html`<${MissingShardsAlert} />`}
+      <fieldset class=${away ? "stale" : ""} disabled=${away > 0}>${children}</fieldset>
+      <${OfflineBar} />
+      ${showsHelp && html`<${ShortcutsHelp} close=${toggleHelp} />`}
+    </main>
+    <${Footer} toggleHelp=${toggleHelp} />`;
 }

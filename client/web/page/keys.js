@@ -46,13 +46,26 @@ const visibleElements = (selector) =>
 function focusAdjacentRow(step) {
   const rows = visibleElements("main tbody tr").filter((row) => row.querySelector("a, button"));
   const at = rows.findIndex((row) => row.contains(document.activeElement));
-  const row = rows[at < 0 ? (step > 0 ? 0 : rows.length - 1) : at + step];
+  const start = step > 0 ? 0 : rows.length - 1;
+  const row = rows[at < 0 ? start : at + step];
   /** @type {HTMLElement | null | undefined} */ (row?.querySelector("a, button"))?.focus();
 }
 
 function toggleRowCheckbox() {
   const row = document.activeElement?.closest("tr");
   /** @type {HTMLElement | null | undefined} */ (row?.querySelector("[type=checkbox]"))?.click();
+}
+
+function focusActions() {
+  const button =
+    visibleElements("main .bar button:enabled")[0] ?? visibleElements("main .head button")[0];
+  button?.focus();
+}
+
+function focusNextRowOrOpenJobs() {
+  const inList = currentRoute().view === "jobs" || document.activeElement?.closest("main tbody");
+  if (inList) focusAdjacentRow(1);
+  else navigate(menuLinkUrl("jobs"));
 }
 
 /** @type {Record<string, () => void>} */
@@ -62,16 +75,10 @@ const ACTS = {
   p: () => focusAdjacentRow(-1),
   k: () => focusAdjacentRow(-1),
   x: toggleRowCheckbox,
-  a: () =>
-    (
-      visibleElements("main .bar button:enabled")[0] ?? visibleElements("main .head button")[0]
-    )?.focus(),
+  a: focusActions,
   l: toggleLiveUpdates,
   ...Object.fromEntries(VIEWS.map(([view, , key]) => [key, () => navigate(menuLinkUrl(view))])),
-  j: () =>
-    currentRoute().view === "jobs" || document.activeElement?.closest("main tbody")
-      ? focusAdjacentRow(1)
-      : navigate(menuLinkUrl("jobs")),
+  j: focusNextRowOrOpenJobs,
 };
 
 /** Returns whether the list of keys is shown, and a function that toggles it. */
@@ -107,12 +114,13 @@ export function ShortcutsHelp({ close }) {
     }
     setOff(areShortcutsOff);
   };
-  return html`<div class="bar" role="region" aria-label="Shortcuts">
-        ${
-          off
-            ? html`<span>Shortcuts are off. Tab and Enter still reach everything.</span>`
-            : KEYS.map(([key, what]) => html`<span><kbd>${key}</kbd> <small>${what}</small></span>`)
-        }
-        <button onClick=${change}>${off ? "Turn shortcuts on" : "Turn shortcuts off"}</button>
-        <button class="quiet" onClick=${close}>Close</button></div>`;
+  const keys = KEYS.map(
+    ([key, what]) => html`<span><kbd>${key}</kbd> <small>${what}</small></span>`,
+  );
+  return html`
+    <div class="bar" role="region" aria-label="Shortcuts">
+      ${off ? html`<span>Shortcuts are off. Tab and Enter still reach everything.</span>` : keys}
+      <button onClick=${change}>${off ? "Turn shortcuts on" : "Turn shortcuts off"}</button>
+      <button class="quiet" onClick=${close}>Close</button>
+    </div>`;
 }

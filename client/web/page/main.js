@@ -25,13 +25,16 @@ const VIEWS = /** @type {Record<string, () => Promise<() => any>>} */ ({
 /** Views that are loaded. */
 const loaded = /** @type {Record<string, () => any>} */ ({ "": HomePage });
 
-const NotFound = () => html`<${PageHeading} title="Page not found" />
-    <p>Choose a page above.</p>`;
+const NotFound = () => html`
+  <${PageHeading} title="Page not found" />
+  <p>Choose a page above.</p>`;
 
 /** After an update of muster web, this page's files no longer exist, so it must be reloaded. */
-const LoadFailed = () => html`<${PageHeading} title="This page could not be loaded" tab="muster">
-        <button class="go" onClick=${() => location.reload()}>Reload</button><//>
-    <p>muster web did not answer, or it was updated.</p>`;
+const LoadFailed = () => html`
+  <${PageHeading} title="This page could not be loaded" tab="muster">
+    <button class="go" onClick=${() => location.reload()}>Reload</button>
+  <//>
+  <p>muster web did not answer, or it was updated.</p>`;
 
 const TRIES = 4;
 
@@ -50,36 +53,43 @@ async function loadView(name, tries = TRIES) {
 
 /** @param {{name: string}} $ */
 function LazyView({ name }) {
-  const [come, setCome] = useState({ name: "", view: /** @type {any} */ (null) });
+  const [result, setResult] = useState({ name: "", view: /** @type {any} */ (null) });
   const known = loaded[name]; // now: it may be loaded by the time that the effect runs
   useEffect(() => {
     let shown = true;
     const tryLoad = async () => {
       const view = await loadView(name);
-      if (shown) setCome({ name, view });
-      if (shown && view === LoadFailed) void tryLoad(); // the line may come back
+      if (!shown) return;
+      setResult({ name, view });
+      if (view === LoadFailed) void tryLoad(); // the connection may come back
     };
     if (!known) void tryLoad();
-    return () => void (shown = false);
+    return () => {
+      shown = false;
+    };
   }, [name]);
-  const view = known ?? (come.name === name ? come.view : null);
-  return view ? html`<${view} />` : html`<div class="head" aria-busy="true"><h1> </h1></div>`;
+  if (known) return html`<${known} />`;
+  if (result.name === name) return html`<${result.view} />`;
+  return html`<div class="head" aria-busy="true"><h1> </h1></div>`;
 }
 
 function App() {
   const [, draw] = useState({});
   const locked = useStore((from) => from.locked);
   useStore((from) => from.session);
-  const { view } = currentRoute(),
-    name = locked ? "sign in" : view;
   useEffect(() => onRouteChange(() => draw({})), []);
-  return html`<${Frame} view=${view}>
-        <${!name || VIEWS[name] ? LazyView : NotFound} name=${name} /><//>`;
+  const { view } = currentRoute();
+  const name = locked ? "sign in" : view;
+  const Content = !name || VIEWS[name] ? LazyView : NotFound;
+  return html`<${Frame} view=${view}><${Content} name=${name} /><//>`;
+}
+
+/** Loads the other views early, so that they still work after an update. */
+function preloadViews() {
+  for (const name of Object.keys(VIEWS)) void loadView(name);
 }
 
 startRouter();
 render(html`<${App} />`, document.body);
 void startStore();
-// Load the other views early, so that they also work after an update.
-const preloadViews = () => Object.keys(VIEWS).forEach((name) => loadView(name));
 addEventListener("load", () => setTimeout(preloadViews, 1000));

@@ -12,7 +12,9 @@ export const html = htm.bind(h);
 
 /** Sets the title of the browser's tab. @param {string} title */
 function useTitle(title) {
-  useEffect(() => void (document.title = `${title} · muster`), [title]);
+  useEffect(() => {
+    document.title = `${title} · muster`;
+  }, [title]);
 }
 
 /** A view's heading. Screen readers announce its changes, unless it is `quiet`.
@@ -20,8 +22,18 @@ function useTitle(title) {
 export function PageHeading({ title, tab, quiet, children }) {
   const away = useStore((from) => from.away > 0);
   useTitle(away ? "No answer" : (tab ?? title));
-  return html`<div class="head">
-        <h1 aria-live=${quiet ? "off" : "polite"}>${title}</h1>${children}</div>`;
+  return html`
+    <div class="head">
+      <h1 aria-live=${quiet ? "off" : "polite"}>${title}</h1>
+      ${children}
+    </div>`;
+}
+
+/** @param {string} missingShards @param {Error | null} error */
+function describeDelay(missingShards, error) {
+  if (missingShards) return "This may have to wait for the missing shard…";
+  if (error) return "The broker is taking longer than usual. Trying again…";
+  return "Loading…";
 }
 
 /** The placeholder until the first answer, or the error instead of it.
@@ -36,35 +48,26 @@ export function LoadingOrError({ title, error }) {
   }, []);
   const text = error && !error.isUnreachable ? error.message : "";
   const message = text.charAt(0).toUpperCase() + text.slice(1);
-  return html`<div aria-busy=${!error}>
-        <${PageHeading} title=${message || title} tab=${title} />${
-          late &&
-          !message &&
-          !away &&
-          html`<p><small>${
-            missing
-              ? "This may have to wait for the missing shard…"
-              : error
-                ? "The broker is taking longer than usual. Trying again…"
-                : "Loading…"
-          }</small></p>`
-        }</div>`;
+  const showsDelay = late && !message && !away;
+  return html`
+    <div aria-busy=${!error}>
+      <${PageHeading} title=${message || title} tab=${title} />
+      ${showsDelay && html`<p><small>${describeDelay(missing, error)}</small></p>`}
+    </div>`;
 }
 
 // ---- figures ----
 
 /** A number's cell. `unit` is for narrow screens, where columns have no heading.
  * @param {{of: number, class?: string, text?: string, unit?: string}} $ */
-export const NumberCell = ({ of, class: more = "", text = formatCount(of), unit }) =>
-  html`<td class="n ${more} ${Number(text) === 0 ? "no" : ""}">${text}${
-    unit && html`<span class="narrow"> ${unit}</span>`
-  }</td>`;
+export const NumberCell = ({ of, class: more = "", text = formatCount(of), unit }) => html`
+  <td class="n ${more} ${Number(text) === 0 ? "no" : ""}">
+    ${text}${unit && html`<span class="narrow"> ${unit}</span>`}
+  </td>`;
 
 /** A table cell with a duration. @param {{ms: number | null | undefined, class?: string}} $ */
 export function DurationCell({ ms, class: more = "" }) {
-  if (ms === null || ms === undefined)
-    return html`<td class="n no ${more}">–${" "}
-        <small /></td>`;
+  if (ms === null || ms === undefined) return html`<td class="n no ${more}">– <small /></td>`;
   const [number, unit] = durationParts(ms);
   return html`<td class="n ${more}">${number} <small>${unit}</small></td>`;
 }
@@ -92,8 +95,9 @@ export function ActionButton({ label, run, done, need = "operate", class: look, 
   };
   if (!hasRole(need)) return null;
   if (result) return html`<small role="status">${result}</small>`;
-  return html`${failure && html`<span role="alert">${failure}</span>`} <button class=${look}
-        disabled=${busy || off} onClick=${press}>${label}</button>`;
+  return html`
+    ${failure && html`<span role="alert">${failure}</span>`}${" "}
+    <button class=${look} disabled=${busy || off} onClick=${press}>${label}</button>`;
 }
 
 /** Makes a key handler: Escape closes a form and focuses the button that opened it.
@@ -104,23 +108,25 @@ export const closeOnEscape = (close) => (/** @type {any} */ event) => {
   close();
 };
 
-/** Asks before an action that cannot be undone, beside the button that opened it.
+/** Asks before an action that cannot be undone, next to the button that opened it.
  * @param {{label: string, run: () => Promise<any>, close: () => void, children: any,
  *          need?: "submit" | "operate"}} $ */
-export const ConfirmPrompt = ({ label, run, close, need, children }) => html`
+export function ConfirmPrompt({ label, run, close, need, children }) {
+  const confirm = () => run().then(close);
+  return html`
     <p class="ask confirm" role="group" aria-label="Confirm" onKeyDown=${closeOnEscape(close)}>
-        <span role="status">${children}</span>${" "}
-        ${
-          label &&
-          html`<${ActionButton} label=${label} need=${need}
-            run=${() => run().then(close)} />`
-        }${" "}<button class="quiet" onClick=${close}>Keep</button></p>`;
+      <span role="status">${children}</span>${" "}
+      ${label && html`<${ActionButton} label=${label} need=${need} run=${confirm} />`}${" "}
+      <button class="quiet" onClick=${close}>Keep</button>
+    </p>`;
+}
 
 /** Warns what a delete or cancel does. @param {string} what @param {string} jobs "3 jobs" */
-export const orderWarningText = (what, jobs) =>
-  what === "delete"
-    ? `This deletes ${jobs} for good, with args, results and logs.`
-    : `This cancels ${jobs} for good. Running jobs are stopped.`;
+export function orderWarningText(what, jobs) {
+  if (what === "delete")
+    return `This permanently deletes ${jobs}, including args, results and logs.`;
+  return `This permanently cancels ${jobs}. Running jobs are stopped.`;
+}
 
 /** Falls back to execCommand() where there is no clipboard API, as over plain HTTP.
  * @param {string} text */
@@ -132,7 +138,7 @@ async function copyToClipboard(text) {
   area.select();
   const copied = document.execCommand("copy");
   area.remove();
-  if (!copied) throw new Error("the browser does not let this page copy");
+  if (!copied) throw new Error("The browser blocked access to the clipboard");
 }
 
 /** @param {{text: string | (() => string), label?: string, class?: string}} $ */
@@ -144,12 +150,14 @@ export function CopyButton({ text, label = "Copy", class: look }) {
       (error) => setResult(error.message),
     );
   useEffect(() => {
-    const timer = result ? setTimeout(setResult, 2000, "") : 0;
+    if (!result) return;
+    const timer = setTimeout(setResult, 2000, "");
     return () => clearTimeout(timer);
   }, [result]);
-  return html`<button class=${look} data-room=${`${label}\nCopied`} onClick=${press}>${
-    result || label
-  }</button>`;
+  return html`
+    <button class=${look} data-room=${`${label}\nCopied`} onClick=${press}>
+      ${result || label}
+    </button>`;
 }
 
 /** A command with a button that copies it. @param {{text: string}} $ */
@@ -157,37 +165,48 @@ export const CopyableCommand = ({ text }) =>
   html`<pre class="cmd"><code>${text}</code><${CopyButton} text=${text} /></pre>`;
 
 /** Buttons to choose one of several words.
- * @param {{label: string, words: string[], value: string,
- * set: (word: string) => void}} $ */
-export const ChoiceButtons = ({ label, words, value, set }) => html`
-    <div role="group" aria-label=${label}>${words.map(
-      (word) => html`<button class="quiet"
-        aria-pressed=${word === value} onClick=${() => set(word)}>${word}</button>`,
-    )}</div>`;
+ * @param {{label: string, words: string[], value: string, set: (word: string) => void}} $ */
+export function ChoiceButtons({ label, words, value, set }) {
+  const buttons = words.map(
+    (word) => html`
+      <button class="quiet" aria-pressed=${word === value} onClick=${() => set(word)}>
+        ${word}
+      </button>`,
+  );
+  return html`<div role="group" aria-label=${label}>${buttons}</div>`;
+}
 
 /** @param {{name: string, label: string, value: string, set: (value: string) => void,
  *          words?: string[], hint?: string, at?: any}} $ */
-export const TextField = ({ name, label, value, set, words = [], hint, at }) => html`<label>
+export const TextField = ({ name, label, value, set, words = [], hint, at }) => html`
+  <label>
     <small>${label}</small>
     <input name=${name} list="known-${name}" value=${value} placeholder=${hint} ref=${at}
-        autocomplete="off" spellcheck="false"
-        onInput=${(/** @type {any} */ event) => set(event.target.value)} />
+      autocomplete="off" spellcheck="false"
+      onInput=${(/** @type {any} */ event) => set(event.target.value)} />
     <datalist id="known-${name}">${words.map((word) => html`<option value=${word} />`)}</datalist>
-    </label>`;
+  </label>`;
 
 /** A definition list, without the rows that have no value. @param {{rows: [string, any][]}} $ */
-export const DefinitionList = ({ rows }) =>
-  html`<dl>${rows
+export function DefinitionList({ rows }) {
+  const items = rows
     .filter(([, value]) => value)
-    .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`)}</dl>`;
+    .map(([name, value]) => html`<dt>${name}</dt><dd dir="auto">${value}</dd>`);
+  return html`<dl>${items}</dl>`;
+}
 
-/** A filter field whose text goes into the URL, beside the parameters in `keep`.
+/** A filter field whose text goes into the URL, along with the parameters in `keep`.
  * @param {{view: string, value: string, by: string, keep?: Record<string, string>}} $ */
-export const FilterField = ({ view, value, by, keep }) => html`<form class="ask" role="search"
-        onSubmit=${(/** @type {Event} */ event) => event.preventDefault()}>
-    <input type="search" value=${value} aria-label="Filter" placeholder="Filter by ${by}"
-        onInput=${(/** @type {any} */ event) =>
-          navigate(viewUrl(view, { q: event.target.value, ...keep }), true)} /></form>`;
+export function FilterField({ view, value, by, keep }) {
+  const onSubmit = (/** @type {Event} */ event) => event.preventDefault();
+  const onInput = (/** @type {any} */ event) =>
+    navigate(viewUrl(view, { q: event.target.value, ...keep }), true);
+  return html`
+    <form class="ask" role="search" onSubmit=${onSubmit}>
+      <input type="search" value=${value} aria-label="Filter" placeholder="Filter by ${by}"
+        onInput=${onInput} />
+    </form>`;
+}
 
 // ---- what users wrote ----
 
@@ -198,6 +217,7 @@ export const shellQuote = (text) =>
 /** Escapes control characters and those that change the writing direction. @param {string} text */
 export const escapeControls = (text) =>
   text.replace(
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it escapes
     /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );

@@ -16,12 +16,15 @@ export function SignIn() {
       setFailure(error instanceof Error ? error.message : String(error));
     }
   };
-  return html`<${PageHeading} title="Sign in with a token" tab="Sign in" />
-        <p>An administrator can create one: <code>muster web token NAME --role read --tokens
-            FILE</code></p>
-        <form class="ask" onSubmit=${submit}>
-            <input type="password" name="token" aria-label="Token" placeholder="muster_..." required
-                autocomplete="current-password" />
-            <button class="go">Sign in</button>
-            ${failure && html`<span role="alert">${failure}</span>`}</form>`;
+  return html`
+    <${PageHeading} title="Sign in with a token" tab="Sign in" />
+    <p>
+      An administrator can create one: <code>muster web token NAME --role read --tokens FILE</code>
+    </p>
+    <form class="ask" onSubmit=${submit}>
+      <input type="password" name="token" aria-label="Token" placeholder="muster_..." required
+        autocomplete="current-password" />
+      <button class="go">Sign in</button>
+      ${failure && html`<span role="alert">${failure}</span>`}
+    </form>`;
 }
