@@ -34,11 +34,28 @@ const MANY = 30; // workers; more are grouped by host
 const FAILS = 3; // failed runs in a row that mark a worker as failing
 const SLOTS = 50; // running jobs shown for one worker
 const GONE = 20; // lost workers shown
+const FILTER_ABOVE = 20; // with more workers, there is a filter field
+const FILTER_BY = "name, host, state, kind, queue or version";
 
 /** @typedef {import("./roster.js").Piece} Piece */
 /** @typedef {import("./roster.js").Busy} Busy */
 /** @typedef {import("./roster.js").Mark} Mark */
-/** @typedef {ReturnType<typeof makeTimeAxis>} Axis */
+/** @typedef {import("./roster.js").Axis} Axis */
+
+/** @template T @param {T[]} items @param {(item: T) => string} keyOf */
+function groupBy(items, keyOf) {
+  /** @type {Map<string, T[]>} */
+  const groups = new Map();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group) group.push(item);
+    else groups.set(keyOf(item), [item]);
+  }
+  return groups;
+}
+
+/** @param {Worker[]} workers @param {"running" | "slots"} field */
+const sumOf = (workers, field) => workers.reduce((total, worker) => total + worker[field], 0);
 
 // ---- reading ----
 
@@ -49,48 +66,66 @@ const kept = { until: 0, jobs: [] };
 async function readRunningJobs() {
   const begin = Date.now();
   if (begin < kept.until) return kept.jobs;
-  const { jobs } = await get("jobs", { state: "running", limit: 1000 }).catch((error) =>
-    error.isUnreachable ? kept : Promise.reject(error),
-  );
+  const { jobs } = await get("jobs", { state: "running", limit: 1000 }).catch((error) => {
+    if (error.isUnreachable) return kept;
+    throw error;
+  });
   const took = Date.now() - begin;
-  return Object.assign(kept, { jobs, until: Date.now() + Math.min(20 * took, 60000) }).jobs;
+  kept.jobs = jobs;
+  kept.until = Date.now() + Math.min(20 * took, 60000);
+  return kept.jobs;
 }
 
-/** Returns the running jobs of each worker, and since when each failing worker has failed all
- * its runs. */
-async function readRunsAndFailStreaks() {
-  const [now, last] = await Promise.all([readRunningJobs(), getNewestJobs({}, LOOKED)]);
-  /** @type {Map<string, Piece[]>} */
-  const runs = new Map();
-  for (const { id, kind, meta, worker, started_at: begin } of now)
-    if (worker && begin)
-      runs.set(worker, [
-        ...(runs.get(worker) ?? []),
-        { kind: shownName({ kind, meta }), job: id, begin: Date.parse(begin), end: Infinity },
-      ]);
-  /** @type {Map<string, {begin: number, end: number, failed: boolean}[]>} */
-  const ends = new Map();
-  for (const job of last.jobs)
-    for (const run of job.attempts)
-      if (run.worker && run.started_at && run.ended_at)
-        ends.set(run.worker, [
-          ...(ends.get(run.worker) ?? []),
-          {
-            begin: Date.parse(run.started_at),
-            end: Date.parse(run.ended_at),
-            failed: run.outcome === "failed" || run.outcome === "timeout",
-          },
-        ]);
-  /** @type {Map<string, number>} */
-  const fails = new Map();
-  for (const [worker, all] of ends) {
-    const sorted = all.sort((a, b) => b.end - a.end);
-    const good = sorted.findIndex((one) => !one.failed);
-    const bad = good < 0 ? sorted : sorted.slice(0, good);
-    if (bad.length >= FAILS) fails.set(worker, bad[bad.length - 1].begin);
+/** @param {Job[]} running @returns {Map<string, Piece[]>} */
+function groupRunsByWorker(running) {
+  const runs = [];
+  for (const { id, kind, meta, worker, started_at: startedAt } of running) {
+    if (!worker || !startedAt) continue;
+    const begin = Date.parse(startedAt);
+    runs.push({ worker, kind: shownName({ kind, meta }), job: id, begin, end: Infinity });
   }
-  return { runs, fails };
+  return groupBy(runs, (run) => run.worker);
 }
+
+/** Returns since when each failing worker has failed all its runs. @param {Job[]} jobs */
+function findFailStreaks(jobs) {
+  const ended = [];
+  for (const attempt of jobs.flatMap((job) => job.attempts)) {
+    const { worker, started_at: begin, ended_at: end, outcome } = attempt;
+    if (!worker || !begin || !end) continue;
+    const failed = outcome === "failed" || outcome === "timeout";
+    ended.push({ worker, begin: Date.parse(begin), end: Date.parse(end), failed });
+  }
+  ended.sort((a, b) => b.end - a.end);
+
+  /** @type {Map<string, number>} */
+  const since = new Map();
+  for (const [worker, runs] of groupBy(ended, (run) => run.worker)) {
+    const lastGood = runs.findIndex((run) => !run.failed);
+    const streak = lastGood < 0 ? runs.length : lastGood;
+    if (streak >= FAILS) since.set(worker, runs[streak - 1].begin);
+  }
+  return since;
+}
+
+async function readRunsAndFailStreaks() {
+  const [running, newest] = await Promise.all([readRunningJobs(), getNewestJobs({}, LOOKED)]);
+  return { runs: groupRunsByWorker(running), fails: findFailStreaks(newest.jobs) };
+}
+
+/** @param {string} session @returns {Promise<Job[]>} */
+async function readJobsOfWorker(session) {
+  const workers = /** @type {Worker[]} */ (await get("workers"));
+  const ids = workers.find((one) => one.session === session)?.jobs ?? [];
+  const reads = ids.slice(0, SLOTS).map((id) => get(apiPath("jobs", id)).catch(() => null));
+  const jobs = await Promise.all(reads);
+  return jobs.filter((job) => job?.state === "running");
+}
+
+// ---- rows ----
+
+/** @type {WorkersHistory} */
+const NO_HISTORY = { from: "", step_s: 10, workers: [], events: [] };
 
 const MARKS = /** @type {Record<string, string>} */ ({
   "worker.lost": "lost",
@@ -102,312 +137,323 @@ const MARKS = /** @type {Record<string, string>} */ ({
  *             marks: Mark[], runs: Piece[]}} Row */
 
 /** @param {Worker} worker @param {boolean} fails */
-const workerDisplayState = (worker, fails) =>
-  worker.drained ? "draining" : worker.failing.length || fails ? "failed" : worker.state;
+function workerDisplayState(worker, fails) {
+  if (worker.drained) return "draining";
+  if (worker.failing.length || fails) return "failed";
+  return worker.state;
+}
 
-/**
- * @param {Worker[]} workers @param {WorkersHistory | null} past
- * @param {Awaited<ReturnType<typeof readRunsAndFailStreaks>> | null} known @returns {Row[]}
- */
-function buildWorkerRows(workers, past, known) {
-  const names = new Map(workers.map((one) => [one.name, 0]));
-  for (const { name } of workers) names.set(name, (names.get(name) ?? 0) + 1);
-  const kept = new Map((past?.workers ?? []).map((one) => [one.session, one]));
-  const step = (past?.step_s ?? 10) * 1000,
-    begin = Date.parse(past?.from ?? "") || brokerNow();
-  const marks = (/** @type {string} */ name) =>
-    (past?.events ?? [])
-      .filter((event) => event.worker === name && MARKS[event.topic])
-      .map((event) => ({ time: Date.parse(event.time), state: MARKS[event.topic], text: "" }));
-  const others = (/** @type {string} */ name, /** @type {string} */ session) =>
-    (past?.workers ?? []).filter((one) => one.name === name && one.session !== session);
-  const busy = (
-    /** @type {string} */ name,
-    /** @type {string} */ session,
-    /** @type {number} */ slots,
-    /** @type {number} */ fails,
-  ) => {
-    // A worker that was restarted continues in the same row.
-    const before = (names.get(name) ?? 0) > 1 ? [] : others(name, session);
-    const own = kept.get(session)?.running ?? [];
-    const length = Math.max(own.length, ...before.map((one) => one.running.length));
-    const running = Array.from(
-      { length },
-      (_, at) =>
-        own[at] ??
-        before.map((one) => one.running[at]).find((one) => one !== null && one !== undefined) ??
-        null,
-    );
-    const lasting = running.map((_, at) =>
-      Math.max(kept.get(session)?.long[at] ?? 0, ...before.map((one) => one.long[at] ?? 0)),
-    );
-    return {
-      slots,
-      begin,
-      step,
-      running,
-      lasting,
-      long: [],
-      fails,
-      lanes: laneCountForSlots(slots),
-    };
+/** Returns how busy a worker was. A restarted worker continues the history of its earlier
+ * sessions, unless several connected workers share its name.
+ * @param {WorkersHistory} past
+ * @param {{name: string, session: string, slots: number}} worker
+ * @param {boolean} [sharesName]
+ * @returns {Busy} */
+function workerActivity(past, { name, session, slots }, sharesName = false) {
+  const sessions = past.workers.filter((one) => one.session === session).slice(-1);
+  if (!sharesName)
+    sessions.push(...past.workers.filter((one) => one.name === name && one.session !== session));
+  const length = Math.max(0, ...sessions.map((one) => one.running.length));
+  const running = [];
+  const lasting = [];
+  for (let at = 0; at < length; at++) {
+    const connected = sessions.find((one) => typeof one.running[at] === "number");
+    running.push(connected?.running[at] ?? null);
+    lasting.push(Math.max(...sessions.map((one) => one.long[at] ?? 0)));
+  }
+  return {
+    slots,
+    begin: Date.parse(past.from) || brokerNow(),
+    step: past.step_s * 1000,
+    running,
+    lasting,
+    long: [],
+    fails: Infinity,
+    lanes: laneCountForSlots(slots),
   };
-  const here = workers.map((worker) => {
-    const { name, host, session, slots } = worker;
-    const fails = known?.fails.get(name) ?? Infinity,
-      runs = known?.runs.get(name) ?? [];
+}
+
+/** @param {WorkersHistory} past @param {string} name @returns {Mark[]} */
+const workerMarks = (past, name) =>
+  past.events
+    .filter((event) => event.worker === name && MARKS[event.topic])
+    .map((event) => ({ time: Date.parse(event.time), state: MARKS[event.topic], text: "" }));
+
+/** @param {WorkersHistory} past @param {string} name @param {number} time @returns {Row} */
+function buildLostRow(past, name, time) {
+  const last = past.workers.find((one) => one.name === name);
+  const jobs = last?.running.filter((one) => one !== null).pop();
+  const text = jobs ? `lost with ${pluralize(jobs, "job")} at` : "lost at";
+  return {
+    name,
+    host: last?.host ?? "",
+    state: "lost",
+    worker: null,
+    runs: [],
+    marks: [{ time, state: "lost", text }],
+    busy: workerActivity(past, last ?? { name, session: "", slots: 1 }),
+  };
+}
+
+/** Returns the rows of connected and recently lost workers, sorted by name.
+ * @param {Worker[]} workers
+ * @param {WorkersHistory} past
+ * @param {Awaited<ReturnType<typeof readRunsAndFailStreaks>> | null} known
+ * @returns {Row[]} */
+function buildWorkerRows(workers, past, known) {
+  const byName = groupBy(workers, (worker) => worker.name);
+  const connected = workers.map((worker) => {
+    const { name, host } = worker;
+    const fails = known?.fails.get(name) ?? Infinity;
+    const runs = known?.runs.get(name) ?? [];
+    const sharesName = byName.get(name)?.length !== 1;
     return {
       name,
       host,
       worker,
       runs,
-      marks: marks(name),
+      marks: workerMarks(past, name),
       state: workerDisplayState(worker, fails < Infinity),
-      busy: { ...busy(name, session, slots, fails), long: runs },
+      busy: { ...workerActivity(past, worker, sharesName), long: runs, fails },
     };
   });
+
   /** @type {Map<string, Row>} */
   const lost = new Map();
-  for (const event of past?.events ?? []) {
-    const { worker: name, time } = event;
-    if (
-      event.topic !== "worker.lost" ||
-      names.has(name) ||
-      Date.parse(time) < brokerNow() - SHOWN_MS
-    )
-      continue;
-    const last = (past?.workers ?? []).find((one) => one.name === name);
-    const had = last?.running.filter((one) => one !== null).pop();
-    const text = `lost${had ? ` with ${pluralize(had, "job")}` : ""} at`;
-    lost.set(name, {
-      name,
-      host: last?.host ?? "",
-      state: "lost",
-      worker: null,
-      runs: [],
-      marks: [{ time: Date.parse(time), state: "lost", text }],
-      busy: busy(name, last?.session ?? "", last?.slots ?? 1, Infinity),
-    });
+  for (const { topic, worker: name, time } of past.events) {
+    if (topic !== "worker.lost" || byName.has(name)) continue;
+    const lostAt = Date.parse(time);
+    if (lostAt >= brokerNow() - SHOWN_MS) lost.set(name, buildLostRow(past, name, lostAt));
   }
-  return [...here, ...lost.values()];
+
+  const order = new Intl.Collator("en", { numeric: true });
+  return [...connected, ...lost.values()].sort((a, b) => order.compare(a.name, b.name));
 }
 
 // ---- one worker ----
 
+/** A link to the first run of a kind, with the number of runs or the age of a single long one.
+ * @param {string} kind @param {Piece[]} runs */
+function kindSummary(kind, runs) {
+  const link = html`<a href=${viewUrl("job", { id: runs[0].job })}>${kind}</a>`;
+  const age = brokerNow() - runs[0].begin;
+  let detail = "";
+  if (runs.length > 1) detail = ` ${formatCount(runs.length)}`;
+  else if (age > 60000) detail = ` ${formatDuration(age)}`;
+  return html`${link}${detail}`;
+}
+
 /** Summarizes a worker's running jobs by kind, such as "image.resize 3, data.sync 6 min".
  * @param {{row: Row}} $ */
 function RunningKinds({ row: { runs, state, worker } }) {
-  const kinds = new Map(runs.map((piece) => [piece.kind, /** @type {Piece[]} */ ([])]));
-  for (const piece of runs) kinds.get(piece.kind)?.push(piece);
-  const words = [...kinds].slice(0, 3).map(([kind, some], i) => {
-    const lasts = brokerNow() - some[0].begin;
-    const more =
-      some.length > 1
-        ? ` ${formatCount(some.length)}`
-        : lasts > 60000
-          ? ` ${formatDuration(lasts)}`
-          : "";
-    return html`${i ? ", " : ""}<a href=${viewUrl("job", { id: some[0].job })}>${kind}</a>${more}`;
-  });
-  return html`${words}${kinds.size > 3 && `, ${pluralize(kinds.size - 3, "other kind")}`}${
-    state === "failed" && !worker?.failing.length && html`${words.length ? ", " : ""}all fail`
-  }
-        ${worker?.failing.slice(0, 3).map(
-          (fault) => html`<div data-state="failed"
-            title=${fault.message ?? fault.code}>cannot start ${fault.kind}</div>`,
-        )}`;
+  const kinds = [...groupBy(runs, (run) => run.kind)];
+  const failing = worker?.failing ?? [];
+  const parts = kinds.slice(0, 3).map(([kind, some]) => kindSummary(kind, some));
+  if (kinds.length > 3) parts.push(pluralize(kinds.length - 3, "other kind"));
+  if (state === "failed" && !failing.length) parts.push("all failing");
+  const faults = failing.slice(0, 3).map(
+    ({ kind, message, code }) => html`
+      <div data-state="failed" title=${message ?? code}>cannot start ${kind}</div>`,
+  );
+  return html`
+    ${parts.map((part, i) => html`${i > 0 && ", "}${part}`)}
+    ${faults}`;
 }
 
 /** @param {{worker: Worker, class?: string}} $ */
 function DrainButton({ worker: { session, drained, running }, class: look = "quiet" }) {
-  const act = drained ? "resume" : "drain";
-  return html`${
-    drained &&
-    html`<small>${running ? `${pluralize(running, "job")} left` : "idle"}
-        </small> `
-  }<${ActionButton} class=${look} key=${act} label=${drained ? "Resume" : "Drain"}
-        run=${() => post(apiPath("workers", session, act))} />`;
+  const label = drained ? "Resume" : "Drain";
+  const act = label.toLowerCase();
+  const status = running ? `${pluralize(running, "job")} left` : "idle";
+  return html`
+    ${drained && html`<small>${status}</small> `}
+    <${ActionButton} class=${look} key=${act} label=${label}
+      run=${() => post(apiPath("workers", session, act))} />`;
 }
 
 /** @param {{job: Job}} $ */
-const RunningJobRow = ({ job }) => html`<tr>
-    <th scope="row" data-state="running"><a href=${viewUrl("job", { id: job.id })}>${shownName(
-      job,
-    )}</a></th>
-    <td><small>since ${formatTime(job.started_at ?? brokerNow())}</small></td>
-    <td class="n">${formatDuration(brokerNow() - Date.parse(job.started_at ?? ""))}</td>
-    <td class="fill">${
-      typeof job.progress?.percent === "number" &&
-      html`<progress max="100"
-        value=${job.progress.percent} aria-label="How far it is"></progress>`
-    }</td>
-    <td><small>${formatProgress(job.progress)}</small></td></tr>`;
+function RunningJobRow({ job }) {
+  const percent = job.progress?.percent;
+  const hasPercent = typeof percent === "number";
+  return html`
+    <tr>
+      <th scope="row" data-state="running">
+        <a href=${viewUrl("job", { id: job.id })}>${shownName(job)}</a>
+      </th>
+      <td><small>since ${formatTime(job.started_at ?? brokerNow())}</small></td>
+      <td class="n">${formatDuration(brokerNow() - Date.parse(job.started_at ?? ""))}</td>
+      <td class="fill">
+        ${hasPercent && html`<progress max="100" value=${percent} aria-label="Progress" />`}
+      </td>
+      <td><small>${formatProgress(job.progress)}</small></td>
+    </tr>`;
+}
+
+/** @param {string[]} words */
+function abbreviateList(words) {
+  if (words.length <= 6) return words.join(", ");
+  return `${words.slice(0, 5).join(", ")} and ${words.length - 5} more`;
+}
+
+/** Says what a worker handles and where it runs. @param {Worker} worker */
+function describeWorker(worker) {
+  const { kinds, queues, pid, host } = worker;
+  const version = worker.version ? `, version ${describeVersion(worker)}` : "";
+  const where = `Process ${pid} on ${host}${version}.`;
+  if (!kinds.length) return where;
+  const from = queues.length ? ` from ${abbreviateList(queues)}` : "";
+  return `It handles ${abbreviateList(kinds)}${from}. ${where}`;
+}
+
+/** @param {{fault: Failing}} $ */
+const StartFailure = ({ fault: { kind, since, message, code } }) => html`
+  <p data-state="failed">
+    Unable to start ${kind} since ${formatTime(since, true)}: ${escapeControls(message ?? code)}
+  </p>`;
 
 /** Shows the job in each of a worker's slots, and what the worker handles.
  * @param {{worker: Worker}} $ */
 function WorkerDetails({ worker }) {
-  const ids = worker.jobs.slice(0, SLOTS);
-  const { data } = useCachedRead(
-    `slots ${worker.session}`,
-    () =>
-      get("workers").then(async (all) => {
-        const now = /** @type {Worker | undefined} */ (
-          all.find((/** @type {Worker} */ one) => one.session === worker.session)
-        );
-        const found = await Promise.allSettled(
-          (now?.jobs ?? []).slice(0, SLOTS).map((id) => get(apiPath("jobs", id))),
-        );
-        return found.flatMap((one) =>
-          one.status === "fulfilled" && one.value.state === "running" ? [one.value] : [],
-        );
-      }),
-    2000,
-  );
-  const jobs = /** @type {Job[]} */ (data ?? []),
-    free = worker.slots - worker.running;
-  return html`<p class="narrow"><${DrainButton} worker=${worker} class="" /></p>
-        ${worker.failing.map(
-          (fault) => html`<p data-state="failed">It can't start ${fault.kind}
-            since ${formatTime(fault.since, true)}: ${escapeControls(
-              fault.message ?? fault.code,
-            )}</p>`,
-        )}
-        <table class="stack"><tbody>${jobs.map(
-          (job) => html`<${RunningJobRow} key=${job.id} job=${job} />`,
-        )}</tbody></table>
-        <p>${
-          ids.length < worker.running &&
-          html`<small>${formatCount(worker.running - ids.length)} more
-            running. </small>`
-        }${free > 0 && `${pluralize(free, "free slot")}. `}
-        <small>${
-          worker.kinds.length > 0 &&
-          `It handles ${abbreviateList(worker.kinds)}${
-            worker.queues.length > 0 ? ` from ${abbreviateList(worker.queues)}` : ""
-          }. `
-        }Process ${worker.pid} on ${worker.host}${
-          worker.version ? `, version ${describeVersion(worker)}` : ""
-        }.</small></p>`;
+  const { session } = worker;
+  const { data: jobs } = useCachedRead(`slots ${session}`, () => readJobsOfWorker(session), 2000);
+  const unlisted = worker.running - Math.min(worker.jobs.length, SLOTS);
+  const free = worker.slots - worker.running;
+  return html`
+    <p class="narrow"><${DrainButton} worker=${worker} class="" /></p>
+    ${worker.failing.map((fault) => html`<${StartFailure} fault=${fault} />`)}
+    <table class="stack">
+      <tbody>${jobs?.map((job) => html`<${RunningJobRow} key=${job.id} job=${job} />`)}</tbody>
+    </table>
+    <p>
+      ${unlisted > 0 && html`<small>${formatCount(unlisted)} more running. </small>`}
+      ${free > 0 && `${pluralize(free, "free slot")}. `}
+      <small>${describeWorker(worker)}</small>
+    </p>`;
 }
 
-/** @param {string[]} words */
-const abbreviateList = (words) =>
-  words.length > 6
-    ? `${words.slice(0, 5).join(", ")} and ${words.length - 5} more`
-    : words.join(", ");
+/** "3 of 8". @param {Worker[]} workers */
+const formatBusySlots = (workers) =>
+  `${formatCount(sumOf(workers, "running"))} of ${formatCount(sumOf(workers, "slots"))}`;
 
 /** @param {{row: Row, time: Axis}} $ */
 function WorkerRow({ row, time }) {
   const [open, setOpen] = useState(false);
   const { name, host, worker, state } = row;
-  const text = state === "alive" || state === "failed" ? "" : `, ${state}`;
-  return html`<tr>
-        <th scope="row" data-state=${state}>${
-          worker
-            ? html`<button class="name"
-            aria-expanded=${open} onClick=${() => setOpen(!open)}>${name}</button>`
-            : name
-        }${" "}
-            <small>${host}${text}</small></th>
-        <td class="n">${
-          worker && `${formatCount(worker.running)} of ${formatCount(worker.slots)}`
-        }</td>
-        <td class="time"><${BusyChart} busy=${row.busy} marks=${row.marks} time=${time} /></td>
-        <td class="mid"><${RunningKinds} row=${row} /></td>
-        <td class="mid"><small>${worker && describeVersion(worker)}</small></td>
-        <td class="acts mid">${worker && html`<${DrainButton} worker=${worker} />`}</td></tr>
-        ${
-          open &&
-          worker &&
-          html`<tr class="more"><td class="fill" colspan="6">
-            <${WorkerDetails} worker=${worker} /></td></tr>`
-        }`;
+  const namesState = state !== "alive" && state !== "failed";
+  const toggle = html`
+    <button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>${name}</button>`;
+  const details = html`
+    <tr class="more">
+      <td class="fill" colspan="6"><${WorkerDetails} worker=${worker} /></td>
+    </tr>`;
+  return html`
+    <tr>
+      <th scope="row" data-state=${state}>
+        ${worker ? toggle : name} <small>${host}${namesState && `, ${state}`}</small>
+      </th>
+      <td class="n">${worker && formatBusySlots([worker])}</td>
+      <td class="time"><${BusyChart} busy=${row.busy} marks=${row.marks} time=${time} /></td>
+      <td class="mid"><${RunningKinds} row=${row} /></td>
+      <td class="mid"><small>${worker && describeVersion(worker)}</small></td>
+      <td class="acts mid">${worker && html`<${DrainButton} worker=${worker} />`}</td>
+    </tr>
+    ${open && worker && details}`;
 }
 
 // ---- many workers ----
 
+/** @param {Row[]} rows @param {Axis} time */
+const workerRows = (rows, time) =>
+  rows.map(
+    (row) => html`<${WorkerRow} key=${row.worker?.session ?? row.name} row=${row} time=${time} />`,
+  );
+
+/** "image.resize 12, data.sync 3". @param {Piece[]} runs */
+const describeBusiestKinds = (runs) =>
+  [...groupBy(runs, (run) => run.kind)]
+    .sort(([, a], [, b]) => b.length - a.length)
+    .slice(0, 3)
+    .map(([kind, some]) => `${kind} ${formatCount(some.length)}`)
+    .join(", ");
+
 /** @param {{host: string, rows: Row[], time: Axis}} $ */
 function HostRow({ host, rows, time }) {
   const [open, setOpen] = useState(false);
-  const sum = (/** @type {(one: Worker) => number} */ of) =>
-    rows.reduce((total, { worker }) => total + (worker ? of(worker) : 0), 0);
-  const kinds = new Map(rows.flatMap((row) => row.runs).map((run) => [run.kind, 0]));
-  for (const { runs } of rows)
-    for (const { kind } of runs) kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
-  const busiest = [...kinds].sort(([, a], [, b]) => b - a).slice(0, 3);
-  return html`<tr>
-        <th scope="row" data-state="alive"><button class="name" aria-expanded=${open}
-            onClick=${() => setOpen(!open)}>${host}</button>${" "}
-            <small>${pluralize(rows.length, "worker")}</small></th>
-        <td class="n">${formatCount(
-          sum((one) => one.running),
-        )} of ${formatCount(sum((one) => one.slots))}</td>
-        <td class="time"><${BusyChart} busy=${sumWorkerActivity(rows.map((row) => row.busy))}
-            time=${time} /></td>
-        <td class="mid">${busiest
-          .map(([kind, number]) => `${kind} ${formatCount(number)}`)
-          .join(", ")}</td>
-        <td class="mid" colspan="2"></td></tr>
-        ${
-          open &&
-          rows.map(
-            (row) => html`<${WorkerRow} key=${row.worker?.session ?? row.name}
-            row=${row} time=${time} />`,
-          )
-        }`;
+  const workers = rows.flatMap((row) => row.worker ?? []);
+  const busy = sumWorkerActivity(rows.map((row) => row.busy));
+  return html`
+    <tr>
+      <th scope="row" data-state="alive">
+        <button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>${host}</button>
+        ${" "}<small>${pluralize(rows.length, "worker")}</small>
+      </th>
+      <td class="n">${formatBusySlots(workers)}</td>
+      <td class="time"><${BusyChart} busy=${busy} time=${time} /></td>
+      <td class="mid">${describeBusiestKinds(rows.flatMap((row) => row.runs))}</td>
+      <td class="mid" colspan="2"></td>
+    </tr>
+    ${open && workerRows(rows, time)}`;
 }
 
-/** @param {Row} row @param {string} words */
-const matchesFilter = ({ name, host, state, worker }, words) =>
-  hasAllWords(
-    [
-      name,
-      host,
-      state,
-      worker?.session,
-      worker?.version,
-      worker?.commit,
-      ...(worker?.queues ?? []),
-      ...(worker?.kinds ?? []),
-    ].join(" "),
-    words,
-  );
-
-/** @param {{rows: Row[], time: Axis, title?: any, children: any}} $ */
-const WorkersTable = ({ time, title, children }) => html`<table class="stack"><thead><tr>
-        <th>${title ?? "Worker"}</th><th class="n">Busy</th>
+/** @param {{time: Axis, title?: string, children: any}} $ */
+const WorkersTable = ({ time, title = "Worker", children }) => html`
+  <table class="stack">
+    <thead>
+      <tr>
+        <th>${title}</th>
+        <th class="n">Busy</th>
         <th class="time"><ol>${time.labels.map((label) => html`<li>${label}</li>`)}</ol></th>
-        <th class="mid">Running</th><th class="mid">Version</th><td class="mid"></td></tr></thead>
-    <tbody>${children}</tbody></table>`;
+        <th class="mid">Running</th>
+        <th class="mid">Version</th>
+        <td class="mid"></td>
+      </tr>
+    </thead>
+    <tbody>${children}</tbody>
+  </table>`;
 
 const WORST = ["lost", "failed", "suspect", "draining"];
 
 /** @param {{rows: Row[], time: Axis}} $ */
+function WorkersWithProblems({ rows, time }) {
+  const more = `${formatCount(rows.length - MANY)} more: filter by state to see them.`;
+  return html`
+    <${WorkersTable} time=${time} title="Needs attention">
+      ${workerRows(rows.slice(0, MANY), time)}
+    <//>
+    ${rows.length > MANY && html`<p><small>${more}</small></p>`}`;
+}
+
+/** @param {{rows: Row[], time: Axis}} $ */
 function WorkersByHost({ rows, time }) {
   const bad = WORST.flatMap((state) => rows.filter((row) => row.state === state));
-  const good = rows.filter((row) => !bad.includes(row));
-  /** @type {Map<string, Row[]>} */
-  const hosts = new Map();
-  for (const row of good) hosts.set(row.host, [...(hosts.get(row.host) ?? []), row]);
-  const shown = bad.slice(0, MANY);
-  return html`${
-    bad.length > 0 &&
-    html`<${WorkersTable} time=${time} title="Needs attention">
-            ${shown.map(
-              (row) => html`<${WorkerRow} key=${row.worker?.session ?? row.name}
-                row=${row} time=${time} />`,
-            )}<//>
-        ${
-          bad.length > shown.length &&
-          html`<p><small>${formatCount(bad.length - shown.length)} more:
-            filter by state to see them.</small></p>`
-        }
-        <div class="head"><h2>Other workers, by host</h2></div>`
-  }
-        <${WorkersTable} time=${time} title="Host">${[...hosts].map(
-          ([host, some]) => html`<${HostRow} key=${host} host=${host} rows=${some} time=${time} />`,
-        )}<//>`;
+  const good = rows.filter((row) => !WORST.includes(row.state));
+  const hosts = [...groupBy(good, (row) => row.host)].map(
+    ([host, some]) => html`<${HostRow} key=${host} host=${host} rows=${some} time=${time} />`,
+  );
+  return html`
+    ${bad.length > 0 && html`<${WorkersWithProblems} rows=${bad} time=${time} />`}
+    ${bad.length > 0 && html`<div class="head"><h2>Other workers, by host</h2></div>`}
+    <${WorkersTable} time=${time} title="Host">${hosts}<//>`;
 }
+
+// ---- the page ----
+
+/** @param {Row} row @param {string} words */
+function matchesFilter({ name, host, state, worker }, words) {
+  const { session, version, commit, queues = [], kinds = [] } = worker ?? {};
+  const fields = [name, host, state, session, version, commit, ...queues, ...kinds];
+  return hasAllWords(fields.join(" "), words);
+}
+
+/** @param {{rows: Row[], time: Axis}} $ */
+function WorkerList({ rows, time }) {
+  if (rows.length > MANY) return html`<${WorkersByHost} rows=${rows} time=${time} />`;
+  return html`<${WorkersTable} time=${time}>${workerRows(rows, time)}<//>`;
+}
+
+const NoWorkersHint = () => html`
+  <p>Jobs wait until you start one, with a command for each kind of job:</p>
+  <${CopyableCommand} text="muster-worker --exec 'word.count=wc -w'" />`;
 
 /** @param {number} here @param {number} lost */
 function workersTitle(here, lost) {
@@ -419,52 +465,27 @@ export function WorkersPage() {
   const { data: workers, error } = useGet("workers");
   const { data: past } = useGet("workers/history", {}, 10000);
   const { data: known } = useCachedRead("runs", readRunsAndFailStreaks, 5000);
-  const typed = currentRoute().params.get("q") ?? "",
-    words = typed.trim();
   if (!workers) return html`<${LoadingOrError} title="Workers" error=${error} />`;
-  const time = makeTimeAxis(SHOWN_MS),
-    order = new Intl.Collator("en", { numeric: true });
-  const all = buildWorkerRows(workers, past, known).sort((a, b) => order.compare(a.name, b.name));
+
+  const typed = currentRoute().params.get("q") ?? "";
+  const words = typed.trim();
+  const all = buildWorkerRows(workers, past ?? NO_HISTORY, known);
   const lost = all.filter((row) => !row.worker);
   const rows = all.filter((row) => matchesFilter(row, words) && lost.indexOf(row) < GONE);
-  const sum = (/** @type {(one: Worker) => number} */ what) =>
-    workers.reduce(
-      (/** @type {number} */ total, /** @type {Worker} */ one) => total + what(one),
-      0,
-    );
+  const hasFilter = all.length > FILTER_ABOVE || words;
+  const noMatch = all.length > 0 && !rows.length;
+
+  const time = makeTimeAxis(SHOWN_MS);
   const since = Date.parse(past?.from ?? "") || 0;
-  const busy = formatCount(sum((one) => one.running)),
-    slots = pluralize(
-      sum((one) => one.slots),
-      "slot",
-    );
-  return html`<${PageHeading} title=${workersTitle(workers.length, lost.length)}>
-            <small>${workers.length > 0 && `${busy} of ${slots} busy`}</small><//>
-        ${
-          !workers.length &&
-          html`<p>Jobs wait until you start one, with a command for each
-            kind of job:</p><${CopyableCommand} text="muster-worker --exec 'word.count=wc -w'" />`
-        }
-        ${
-          (all.length > 20 || words) &&
-          html`<${FilterField} view="workers" value=${typed}
-            by="name, host, state, kind, queue or version" />`
-        }
-        ${rows.length > MANY && html`<${WorkersByHost} rows=${rows} time=${time} />`}
-        ${
-          rows.length > 0 &&
-          rows.length <= MANY &&
-          html`<${WorkersTable} time=${time}>
-            ${rows.map(
-              (row) => html`<${WorkerRow} key=${row.worker?.session ?? row.name} row=${row}
-                time=${time} />`,
-            )}<//>`
-        }
-        ${
-          all.length > 0 &&
-          !rows.length &&
-          html`<p>None of ${pluralize(all.length, "worker")} matches
-            ${" "}<q>${words}</q>.</p>`
-        }
-        ${rows.length > 0 && html`<${Legend} since=${since > time.begin ? since : null} />`}`;
+  const busy = formatCount(sumOf(workers, "running"));
+  const slots = pluralize(sumOf(workers, "slots"), "slot");
+  return html`
+    <${PageHeading} title=${workersTitle(workers.length, lost.length)}>
+      <small>${workers.length > 0 && `${busy} of ${slots} busy`}</small>
+    <//>
+    ${!workers.length && html`<${NoWorkersHint} />`}
+    ${hasFilter && html`<${FilterField} view="workers" value=${typed} by=${FILTER_BY} />`}
+    ${noMatch && html`<p>No workers match <q>${words}</q>.</p>`}
+    ${rows.length > 0 && html`<${WorkerList} rows=${rows} time=${time} />`}
+    ${rows.length > 0 && html`<${Legend} since=${since > time.begin ? since : null} />`}`;
 }
