@@ -1,6 +1,6 @@
 # One image for everything (docs/containers.md): docker build -f compose/Dockerfile -t muster .
 
-# The packages of the libraries, without programs. The image does not depend on these two stages:
+# Builds the library packages without binaries. The image does not depend on these two stages:
 # docker build -f compose/Dockerfile --target libraries --output build/packages .
 FROM debian:bookworm-slim AS pack
 RUN apt-get update && apt-get install -y --no-install-recommends \
@@ -22,7 +22,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
         libzmq3-dev libmsgpack-dev liblmdb-dev libjansson-dev libyaml-dev libsodium-dev \
         libmicrohttpd-dev libczmq-dev libpq-dev zlib1g-dev libcurl4-openssl-dev
 WORKDIR /src
-# Only the source, so that changes of tests and pages do not cause a new build.
+# Copy only the source, so that changes to tests and docs do not trigger a rebuild.
 COPY CMakeLists.txt LICENSE ./
 COPY proto proto
 COPY broker broker
@@ -31,11 +31,11 @@ COPY worker worker
 COPY docs/completion docs/completion
 COPY docs/man docs/man
 COPY tests/bench tests/bench
-# None compiles three times as fast, without optimization.
+# The build type None skips optimization and compiles three times as fast.
 ARG MUSTER_BUILD_TYPE=Release
-# For --version: git's files are not copied.
+# The commit for --version is passed in because the Git metadata is not copied.
 ARG MUSTER_COMMIT=
-# Hardened as Debian's own programs are.
+# Use the same hardening flags as Debian's own packages.
 ENV DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_MAINT_STRIP="-g -O2"
 RUN CFLAGS="$(dpkg-buildflags --get CPPFLAGS) $(dpkg-buildflags --get CFLAGS)" \
     LDFLAGS="$(dpkg-buildflags --get LDFLAGS)" \
@@ -56,12 +56,12 @@ RUN groupadd --system --gid 990 muster \
 # For other images: COPY --from=muster /opt/muster /usr/local
 COPY --from=build /opt/muster /opt/muster
 RUN ln -s /opt/muster/bin/* /usr/local/bin/
-# For the compose cluster. Owned by their user, so they are readable whatever the clone's umask was.
+# Files for the Compose cluster. Setting the owner keeps them readable regardless of the clone's umask.
 COPY --chown=muster docs/examples/package-audit/*.sh compose/keys.sh compose/schedules.yaml \
      compose/alerts.yaml /usr/share/muster/
 # `muster up` reads muster.yaml from here.
 WORKDIR /etc/muster
-# By number, so that Kubernetes can tell that it is not root.
+# Use a numeric ID so that Kubernetes can verify that the user is not root.
 USER 990:990
 VOLUME /var/lib/muster
 EXPOSE 7680

@@ -1,4 +1,4 @@
-# Rules of the service `alerts`; see docs/alerts.md.
+# Rules for the `alerts` service; see docs/alerts.md.
 alerts:
   failed:
     on: job.parked

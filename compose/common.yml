@@ -1,4 +1,4 @@
-# What the services of docker-compose.yml and postgres.yml extend.
+# Base definitions for the services in docker-compose.yml and postgres.yml.
 
 services:
   service:
@@ -12,7 +12,7 @@ services:
     logging:
       driver: json-file
       options: {max-size: 10m, max-file: "3"}
-    # Services with data mount their own volume here. The others would each leave an anonymous one.
+    # Avoids leftover anonymous volumes. Services that store data mount their own volume here.
     volumes: [{type: tmpfs, target: /var/lib/muster}]
 
   musterd:

@@ -1,4 +1,4 @@
-# A muster cluster on this machine. README.md explains it. Works with docker-compose 1.29 and v2.
+# A local muster cluster; see README.md. Works with docker-compose 1.29 and v2.
 
 # Each service has its own volume at /keys, with only the keys that it needs.
 x-connection: &connection
@@ -72,7 +72,7 @@ services:
     command: [muster, monitor]
     volumes: ["monitor-keys:/keys:ro"]
 
-  web: # the page and HTTP, for clients with a token
+  web: # the web page and HTTP API, for clients with a token
     <<: *client
     command: [muster-web, --data=/var/lib/muster, "--listen=0.0.0.0:7680", --tokens=/keys/tokens]
     ports: ["127.0.0.1:${MUSTER_WEB_PORT:-7680}:7680"]
@@ -88,7 +88,7 @@ services:
       timeout: 10s
       start_period: 30s
 
-  alerts: # only if asked for: MUSTER_WEBHOOK=URL docker-compose up -d alerts
+  alerts: # starts only on request: MUSTER_WEBHOOK=URL docker-compose up -d alerts
     <<: *client
     profiles: [alerts]
     command: [muster-alerts, --data=/var/lib/muster, /usr/share/muster/alerts.yaml]

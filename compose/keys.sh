@@ -1,11 +1,11 @@
 #!/bin/sh
-# Creates missing keys. Each service has a directory, a volume of its own, with the keys it needs;
-# muster.key is for the muster command there.
+# Creates missing keys. Each service has its own volume containing the keys it needs.
+# The muster command in that service uses muster.key.
 set -eu
 cd /all-keys
 
 # generate_key FILE NAME OPTION...: creates FILE.new and prints the public key. The caller renames
-# the file when that is saved. If this is interrupted, the next start tries again.
+# the file after saving the public key. If interrupted, the script tries again on the next start.
 generate_key() {
     new=$1.new
     shift

@@ -1,4 +1,4 @@
-# What the cluster's scheduler runs; docs/scheduler.md has all fields.
+# The cluster's schedules. See docs/scheduler.md for all fields.
 schedules:
   audit:
     description: checks whether files of the image's Debian packages were changed

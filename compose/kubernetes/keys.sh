@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fills the current directory, which must be empty, with the files of the Secret muster-keys.
+# Creates the files for the muster-keys Secret in the current directory, which must be empty.
 set -euC
 umask 077
 muster keygen broker --role broker >broker.pub

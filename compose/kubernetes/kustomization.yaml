@@ -1,4 +1,4 @@
-# muster on Kubernetes. README.md explains it.
+# muster on Kubernetes; see README.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: muster

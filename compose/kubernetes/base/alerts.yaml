@@ -3,7 +3,7 @@ kind: Deployment
 metadata: {name: muster-alerts}
 spec:
   replicas: 1
-  strategy: {type: Recreate} # only one at a time can use the volume
+  strategy: {type: Recreate} # only one pod can use the volume at a time
   selector:
     matchLabels: {app: muster-alerts}
   template:

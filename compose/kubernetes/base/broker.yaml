@@ -2,7 +2,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: muster-broker}
 spec:
-  replicas: 1 # more only with PostgreSQL: otherwise each would have jobs of its own
+  replicas: 1 # more replicas require PostgreSQL, or each would have a separate set of jobs
   serviceName: muster-broker
   podManagementPolicy: Parallel # in a pair, neither waits for the other to start
   selector:
@@ -35,7 +35,7 @@ spec:
           livenessProbe:
             exec: {command: [musterd, --probe]}
             timeoutSeconds: 5
-          readinessProbe: # a standby is ready, or a rolling update would wait for it forever
+          readinessProbe: # a standby must count as ready, or a rolling update would wait forever
             exec: {command: [sh, -c, "musterd --probe | grep -x -e serving -e standby"]}
             timeoutSeconds: 5
             periodSeconds: 5
@@ -52,7 +52,7 @@ spec:
         resources:
           requests: {storage: 10Gi}
 ---
-# Each broker has a Service of its own, whose address stays when the pod is replaced.
+# Each broker has its own Service, which keeps its address when the pod is replaced.
 apiVersion: v1
 kind: Service
 metadata: {name: muster-broker-0}

@@ -1,4 +1,4 @@
-# Merged into every workload: the Pod Security Standard "restricted", and keys.
+# Merged into every workload to apply the "restricted" Pod Security Standard and provide the keys.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: any}
@@ -26,4 +26,4 @@ spec:
         - name: keys # each workload lists the items that it needs
           secret:
             secretName: muster-keys
-            defaultMode: 288 # 0440: muster refuses keys that everybody may read
+            defaultMode: 288 # 0440, because muster rejects world-readable keys

@@ -5,6 +5,6 @@ patches: [path: pair.yaml]
 configMapGenerator:
   - name: muster-client
     behavior: merge
-    literals: # clients use the one whose ports are open
+    literals: # clients use whichever broker has its ports open
       - MUSTER_BROKER=tcp://muster-broker-0:7670,muster-broker-1:7670
       - MUSTER_BACKEND=tcp://muster-broker-0:7671,muster-broker-1:7671

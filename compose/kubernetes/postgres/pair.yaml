@@ -13,7 +13,7 @@ spec:
               labelSelector:
                 matchLabels: {app: muster-broker}
       initContainers:
-        - name: migrate # both pods may run it at once; it leaves a current schema as it is
+        - name: migrate # safe to run in both pods concurrently; does nothing if the schema is current
           image: muster
           command: [musterd, --migrate]
           envFrom: [secretRef: {name: muster-postgres}]

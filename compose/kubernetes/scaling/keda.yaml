@@ -3,7 +3,7 @@ kind: ScaledObject
 metadata: {name: muster-worker}
 spec:
   scaleTargetRef: {name: muster-worker}
-  minReplicaCount: 1 # not 0: the figure does not count jobs that run
+  minReplicaCount: 1 # not 0, because the metric ignores running jobs
   maxReplicaCount: 20
   advanced:
     horizontalPodAutoscalerConfig:
@@ -20,7 +20,7 @@ spec:
       metadata:
         url: http://muster-web.muster:7680/v1/queues # KEDA runs in another namespace
         authMode: bearer
-        # GJSON: the figure of the queue `default`, or 0 while that queue does not exist
+        # GJSON query: the metric for the `default` queue, or 0 if that queue does not exist
         valueLocation: '[#(queue=="default").oldest_waiting_s,!0].0'
         targetValue: "30"
 ---

@@ -1,4 +1,4 @@
-# Settings of musterd, the broker; see muster.yaml(5). Lines that are commented out show the defaults,
+# Settings for musterd, the broker; see muster.yaml(5). Commented-out lines show default values
 # or examples. After a change, run musterd --check-config /etc/muster/musterd.yaml and
 # systemctl restart musterd. Running jobs continue during the restart.
 
@@ -7,53 +7,56 @@
 #backend: tcp://127.0.0.1:7671
 #feed: tcp://127.0.0.1:7672
 
-# To serve other machines, create keys with muster keygen (docs/security.md in /usr/share/doc/muster):
-# the broker's secret key (chown muster), and the file of accepted keys, which systemctl reload rereads.
+# To serve other machines, create keys with muster keygen (docs/security.md in /usr/share/doc/muster).
+# Then set the broker's secret key (chown muster) and the file of accepted keys.
+# systemctl reload rereads the accepted keys.
 #key: /etc/muster/broker.key
 #keys: /etc/muster/keys
-# Maximum number of messages per second for each key; 0: no limit.
+# Maximum number of messages per second for each key, or 0 for no limit.
 #key-rate: 100000
 # Serve other machines without keys. Anyone who can connect has full access.
 #insecure: false
 
 # The data directory, on a local disk.
 #data: /var/lib/muster
-# Or a PostgreSQL database, so that another broker can take over. Prepare it with musterd --migrate.
+# Alternatively, store jobs in PostgreSQL so that another broker can take over.
+# Prepare the database with musterd --migrate.
 #store: postgresql://muster@db.example.org/muster
-# How many of the newest jobs the views muster.jobs and muster.runs in that database show.
+# Number of recent jobs shown in that database's muster.jobs and muster.runs views.
 #sql-views: 0
-# If there is a standby only during deploys: no warnings of its absence or of a takeover.
+# Disable warnings about a missing standby or a takeover. Use this if a standby runs only during deploys.
 #alone: false
 # Disk space reserved for completing jobs; new jobs cannot use it.
 #disk-reserve: 64MiB
-# A commit that takes longer makes the broker unhealthy (muster health).
+# If a commit takes longer than this, muster health reports the broker as unhealthy.
 #commit-limit: 1s
-# Memory use at which the broker exits to be restarted. Default: three quarters of the machine's memory.
+# The broker exits at this memory usage so that it can be restarted.
+# Default: three quarters of the machine's memory.
 #max-memory: 2GiB
 
-# Interval of heartbeats, and the silence after which a worker's jobs run elsewhere.
+# The heartbeat interval, and how long a worker can be silent before its jobs are reassigned.
 #heartbeat: 1s
 #lease: 10s
 # After a restart, how long running jobs wait for their workers to reconnect.
 #restart-grace: 30s
 
-# Largest args or result of a job.
+# Maximum size of a job's args or result.
 #max-payload: 256KiB
 
-# How long and how many finished jobs are kept. The oldest are deleted when any limit is reached.
+# Retention limits for finished jobs. The oldest jobs are deleted when any limit is reached.
 #retain-age: 7d
 #retain-jobs: 100000
 #retain-bytes: 256MiB
-# Keep the args of finished jobs up to this size; 0: none. Unless this is set, they are left out
-# while jobs finish so fast that they are kept for less than a minute.
+# Keep the args of finished jobs up to this size (0 keeps none). Unless you set this, args are dropped
+# whenever throughput is so high that finished jobs are kept for less than a minute.
 #retain-args: 4KiB
-# The same limits for parked jobs. Default of parked-bytes: a quarter of the filesystem.
+# Retention limits for parked jobs. parked-bytes defaults to a quarter of the filesystem.
 #parked-age: 180d
 #parked-bytes: 4GiB
 
-# Brokers that share the load need different numbers, 0 to 255. Never change it once there are jobs.
+# Brokers that share the load each need a unique number from 0 to 255. Never change it once there are jobs.
 #shard: 0
 
-# text or json; error, warn, info or debug.
+# The format is text or json. The level is error, warn, info or debug.
 #log-format: text
 #log-level: info

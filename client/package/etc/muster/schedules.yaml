@@ -1,7 +1,7 @@
 # Recurring jobs for muster-scheduler.service. Enable it with systemctl enable --now muster-scheduler
-# It notices when this file changes. Check a new version first: muster schedule check FILE
+# Changes to this file are picked up automatically. Check them first with muster schedule check FILE
 #
-# To add a schedule, replace the last line by entries such as these:
+# To add a schedule, replace the last line with entries like this:
 #
 # schedules:
 #   nightly:

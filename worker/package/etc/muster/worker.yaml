@@ -1,21 +1,21 @@
-# Settings of muster-worker; see muster.yaml(5). Lines that are commented out show the defaults, or
-# examples. A worker needs a command for at least one kind of job. Then start it with
+# Settings for muster-worker; see muster.yaml(5). Commented-out lines show default values or
+# examples. Configure a command for at least one kind of job, then start the worker with
 # systemctl enable --now muster-worker
 
-# The broker's backend, or a list of several.
+# The broker's backend, or a list of backends for several brokers.
 #broker: tcp://127.0.0.1:7671
-# If the broker requires keys: this worker's secret key (chown muster-worker), and the broker's public key.
+# If the broker requires keys, set this worker's secret key (chown muster-worker) and the broker's public key.
 #key: /etc/muster/worker.key
 #server-key: /etc/muster/broker.pub
 
-# The queues to serve. Several can have weights: [mail:3, default].
+# The queues to serve, with optional weights: [mail:3, default].
 #queue: default
 # Serve the queues in the given order instead of by weight.
 #strict: false
 
-# Number of jobs to run at once. Default: the number of cores, or the CPU quota.
+# Number of jobs to run concurrently. Default: the number of cores, or the CPU quota.
 #slots: 4
-# Queues with slots of their own, in addition to those above, which the other queues share.
+# Additional slots dedicated to specific queues. The other queues share the slots above.
 #queue-slots: {video: 1, mail: 5}
 # Name of the worker. Default: host name and process ID.
 #name: worker-1
@@ -27,23 +27,23 @@
 #exec:
 #  word.count: wc -w
 #  email.send: exec /opt/mail/send
-# The same for commands that keep running and handle one job after the other, as lines of JSON.
+# Persistent commands, which keep running and handle one job at a time, as lines of JSON.
 #serve:
 #  report.draw: exec /opt/reports/server.py
 
-# Instead of these: an application that runs many jobs at once, with a library.
+# Alternatively, an application that uses a muster library to run many jobs concurrently.
 #app: exec node /opt/shop/jobs.js
-# Number of its processes; slots are then for each of them.
+# Number of application processes. The slots setting applies to each process.
 #processes: 1
-# Serve the queue default in addition to those that it names.
+# Serve the default queue in addition to the application's own queues.
 #with-default-queue: false
-# A process that uses more memory is replaced after its jobs have ended. Default: no limit.
+# A process that exceeds this memory limit is replaced after its jobs end. Default: no limit.
 #max-memory: 512MiB
-# Time that a process has for its stop hooks after its last job.
+# How long a process has to run its stop hooks after its last job.
 #stop-timeout: 5s
-# For development, instead of app: where an application connects with $MUSTER_CHANNEL_TOKEN.
+# An alternative to app for development. The application connects here using $MUSTER_CHANNEL_TOKEN.
 #app-listen: 127.0.0.1:7673
-# For libraries that start the worker as their child: the socket to them.
+# The socket to the parent, for libraries that start the worker as a child process.
 #app-fd: 3
 
 # Check the settings and exit; meant for the command line.

@@ -1,4 +1,4 @@
-# Rules of muster-alerts; see /usr/share/doc/muster/docs/alerts.md. Write one, then run
+# Rules for muster-alerts; see /usr/share/doc/muster/docs/alerts.md. Add a rule, then run
 #   muster alerts test /etc/muster/alerts.yaml failed
 #   systemctl enable --now muster-alerts
 # Create a file for a secret with install -o muster-alerts -m 600 /dev/null /etc/muster/slack.url
