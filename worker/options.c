@@ -13,7 +13,7 @@
 #include "worker/lib/cpu_count.h"
 
 static const char about[] =
-    "Runs jobs from a muster broker with commands on this machine.\v"
+    "Runs jobs from a muster broker using local commands.\v"
     "For each job, the worker runs COMMAND with /bin/sh. The command reads the job's args as JSON "
     "from standard input, and its output is the result. MUSTER_JOB_ID, MUSTER_KIND, MUSTER_QUEUE, "
     "MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, as are MUSTER_META, "

@@ -43,7 +43,7 @@ static const struct option_row set_rows[] = {
         limit.settings[LIMIT_CONCURRENCY]),
     ROW("rate", TEXT, "N/DURATION", "how often jobs may start, such as 5/s or 600/1m",
         limit.settings[LIMIT_RATE]),
-    ROW("burst", TEXT, "N", "how many jobs the rate limit lets start in a burst",
+    ROW("burst", TEXT, "N", "how many jobs may start in a burst under the rate limit",
         limit.settings[LIMIT_BURST]),
     ROW("max-waiting", TEXT, "N", "with --queue: refuse new jobs while this many are waiting",
         limit.settings[LIMIT_MAX_WAITING]),
@@ -325,7 +325,7 @@ const struct cli_command cmd_limit_set = {
     .rows = set_rows,
     .values_size = sizeof(struct limit_values),
     .run = run_set,
-    .details = "A limit applies across all workers, and includes jobs that are already waiting. A\n"
+    .details = "A limit applies across all workers, even to jobs that are already waiting. A\n"
                "rate limit counts job starts, including retries, and spaces them evenly. Settings\n"
                "that you omit are left unchanged. To remove a setting, set it to none. Example\n"
                "file:\n\n"

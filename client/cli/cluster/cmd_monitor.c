@@ -39,8 +39,9 @@ const struct cli_command cmd_monitor = {
     .run = run_monitor,
     .details =
         "Shows the current state, then every event about jobs, workers, queues and schedules,\n"
-        "or only the given topics. A topic matches as a prefix, unless it includes a queue name:\n"
-        "  job.{submitted,started,completed,failed,released,lost,parked,cancelled,expired}.QUEUE\n"
+        "or only the given topics. Topics match by prefix, but a queue name must match exactly:\n"
+        "  job.{submitted,started,completed,failed,released,snoozed}.QUEUE\n"
+        "  job.{lost,parked,cancelled,expired}.QUEUE\n"
         "  worker.{joined,suspect,lost,left,failing,recovered}  queue.{paused,resumed}.QUEUE\n"
         "  schedule.{fired,skipped,missed,changed,error}  broker.stats  broker.beat\n"
         "  progress.QUEUE: progress of running jobs\n"

@@ -21,7 +21,7 @@ static const struct option_row rows[] = {
     {"queue", OPTION_TEXT, "PATTERNS",
      "comma-separated queues that the token may use, such as mail,report.* (all)",
      offsetof(struct token_values, queues), 0, 0},
-    {"schedule", OPTION_TEXT, "PATTERNS", "restrict the token to these schedules",
+    {"schedule", OPTION_TEXT, "PATTERNS", "allow access to these schedules and nothing else",
      offsetof(struct token_values, schedules), 0, 0},
     {"manage-schedules", OPTION_FLAG, NULL,
      "with --role submit: allow creating, changing and deleting schedules",

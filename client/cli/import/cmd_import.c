@@ -31,7 +31,7 @@ static const struct option_row rows[] = {
     ROW("max-rejected", OPTION_COUNT, "N", "set aside up to N invalid rows instead of stopping (0)",
         max_rejected, 0, UINT64_MAX),
     ROW("rejected", OPTION_TEXT, "FILE",
-        "file for rejected rows (the input's name with .rejected.csv)", rejected, 0, 0),
+        "file for rejected rows (the input's name plus .rejected.csv)", rejected, 0, 0),
     ROW("delimiter", OPTION_TEXT, "CHARACTER", "column separator: a character, tab or none",
         delimiter, 0, 0),
     ROW("quoting", OPTION_TEXT, "on|off", "whether quotes enclose fields or are plain text",

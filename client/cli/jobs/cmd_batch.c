@@ -178,7 +178,7 @@ const struct cli_command cmd_batch_list = {
     .max_args = 1,
     .run = run_list,
     .details = "A batch is open until a job waits for it, and is kept for 24 hours after its last\n"
-               "job ends. To list its members, use muster list --batch BATCH.",
+               "job finishes. To list its members, use muster list --batch BATCH.",
 };
 const struct cli_command cmd_batch_results = {
     .min_args = 1,

@@ -150,7 +150,7 @@ const struct cli_command cmd_job_hold = {
     .max_args = 2,
     .run = run_hold_related_jobs,
     .details =
-        "Call this before exiting with status 75. No job in SCOPE (group, kind or queue) starts\n"
+        "Call this before exiting with status 75. Jobs in SCOPE (group, kind or queue) are held\n"
         "for this long. The default scope is the job's group, or its kind if it has no "
         "group.\n" COMMON_HELP " Example:\n"
         "  muster job hold 30s kind; exit 75",

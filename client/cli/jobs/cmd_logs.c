@@ -375,8 +375,8 @@ const struct cli_command cmd_logs = {
     .min_args = 1,
     .max_args = 1,
     .run = run_logs,
-    .details = "Shows the last 64 KiB of the latest attempt's log. With --follow, it continues\n"
-               "through all attempts until the job ends, and exits with 1 if the job did not\n"
-               "complete. If the job logs faster than the output is read, the command reports how\n"
-               "much was skipped.",
+    .details = "Shows the last 64 KiB of the latest attempt's log, even while it is running.\n"
+               "With --follow, the command continues through all attempts until the job ends, and\n"
+               "exits with 1 if the job did not complete. If the job logs faster than the output\n"
+               "is read, the command reports how much was skipped.",
 };

@@ -309,8 +309,8 @@ const struct cli_command cmd_run_now = {
     .run = run_run_now,
     .details =
         "Skips the rest of each job's delay, backoff or debounce. The job still waits for limits,\n"
-        "for earlier jobs in its group and for its batches. A job that is not delayed is left\n"
-        "unchanged, and the exit status is 5.",
+        "for earlier jobs in its group and for any batches it depends on. A job that is not\n"
+        "delayed is left unchanged, and the exit status is 5.",
 };
 const struct cli_command cmd_parked_retry = {
     .rows = retry_rows,

@@ -222,7 +222,7 @@ const struct cli_command cmd_schedule_check = {
     .max_args = 1,
     .run = run,
     .details =
-        "Checks a file for muster scheduler without contacting a broker. docs/scheduler.md\n"
+        "Validates a muster scheduler file without contacting a broker. docs/scheduler.md\n"
         "describes the format. If there are errors, each is reported with its line and column,\n"
         "and the exit status is 1.",
 };

@@ -150,5 +150,5 @@ const struct cli_command cmd_schedule_show = {
         "run times in local time and UTC. Unset fields show the built-in defaults, but the\n"
         "defaults for the kind or queue still apply to the jobs (muster defaults list). \"judged\n"
         "up to\" is the time up to which all runs have been processed. \"owed since\" is the\n"
-        "first due time that passed without a scheduler.",
+        "time of the earliest overdue run that no scheduler has processed.",
 };
