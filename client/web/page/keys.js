@@ -37,10 +37,10 @@ const areShortcutsOff = () => {
 };
 
 /** @param {string} selector */
-const visibleElements = (selector) =>
-  [.../** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(selector))].filter(
-    (one) => one.offsetParent !== null,
-  );
+function visibleElements(selector) {
+  const all = /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(selector));
+  return [...all].filter((one) => one.offsetParent !== null);
+}
 
 /** Focuses the next (1) or previous (-1) row. @param {number} step */
 function focusAdjacentRow(step) {

@@ -42,7 +42,7 @@ export function NewJobForm({ queue: initialQueue = "default", group: initialGrou
     navigate(viewUrl("job", { id }));
   };
   const rows = Math.min(args.split("\n").length + 2, 16);
-  const runLabel = `Run ${kind.trim()}`.trimEnd();
+  const runLabel = kind.trim() ? `Run ${kind.trim()}` : "Run";
   // Enter in a field presses the first button.
   return html`
     <section class="ask" aria-label="New job" onKeyDown=${closeOnEscape(close)}>

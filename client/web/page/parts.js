@@ -2,7 +2,7 @@
 
 import { navigate, viewUrl } from "./router.js";
 import { databaseOutageText, hasRole, refreshAll, useStore } from "./store.js";
-import { durationParts, formatCount } from "./text.js";
+import { capitalize, durationParts, formatCount } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import htm from "./vendor/htm.js";
 import { h } from "./vendor/preact.js";
@@ -46,8 +46,7 @@ export function LoadingOrError({ title, error }) {
     const timer = setTimeout(setLate, 1000, true);
     return () => clearTimeout(timer);
   }, []);
-  const text = error && !error.isUnreachable ? error.message : "";
-  const message = text.charAt(0).toUpperCase() + text.slice(1);
+  const message = error && !error.isUnreachable ? capitalize(error.message) : "";
   const showsDelay = late && !message && !away;
   return html`
     <div aria-busy=${!error}>

@@ -1,8 +1,7 @@
 // Reads the history of queues from muster web, and draws it as sparklines.
 
-import { get } from "./api.js";
 import { html } from "./parts.js";
-import { store, useCachedRead } from "./store.js";
+import { store, useGet } from "./store.js";
 import {
   DAY,
   brokerNow,
@@ -72,12 +71,7 @@ export function historyTimes(past) {
 export function useQueueHistory(figure, span) {
   const { key, now: present } = FIGURES[figure];
   const params = { figure: key, points: POINTS, span: SPANS[span].span };
-  const { data } = useCachedRead(
-    `history ${JSON.stringify(params)}`,
-    () => get("history", params),
-    20000,
-  );
-  const past = /** @type {History | null} */ (data);
+  const past = /** @type {History | null} */ (useGet("history", params, 20000).data);
   const lines = new Map(past?.queues.map((one) => [one.queue, plainOrP50Series(one[key])]));
   const times = historyTimes(past);
   /** @param {Queue} queue */

@@ -1,7 +1,7 @@
 // The page of one queue: when it will be empty, which jobs wait and why, its history, and its
 // newest jobs.
 
-import { apiPath, callApi, get, getOldestReadyJobs, post } from "./api.js";
+import { apiPath, callApi, getOldestReadyJobs, post } from "./api.js";
 import {
   countQueued,
   drainForecast,
@@ -26,6 +26,7 @@ import {
 import { currentRoute, navigate, viewUrl } from "./router.js";
 import { hasRole, useCachedRead, useGet } from "./store.js";
 import {
+  capitalize,
   durationParts,
   formatCount,
   formatDuration,
@@ -42,9 +43,6 @@ const BRIEF_S = 1; // shorter waits are not listed, or the page would keep movin
 const FIXABLE = ["no_worker", "cannot_start", "drained"]; // reasons to wait that have a remedy
 
 await loadStyleSheet("charts.css");
-
-/** @param {string} text */
-const capitalize = (text) => text.replace(/^./, (first) => first.toUpperCase());
 
 // ---- what waits ----
 
@@ -207,12 +205,7 @@ function chartsOf(queue, past) {
 function HistoryCharts({ queue }) {
   const [length, setLength] = useState("1 hour");
   const params = { queue: queue.queue, span: SPANS[length].span };
-  const { data } = useCachedRead(
-    `history ${JSON.stringify(params)}`,
-    () => get("history", params),
-    10000,
-  );
-  const past = /** @type {History | null} */ (data);
+  const past = /** @type {History | null} */ (useGet("history", params, 10000).data);
   const axis = SPANS[length].axis();
   const times = [...historyTimes(past), shownDataTime()];
   const charts = chartsOf(queue, past).map(
@@ -324,9 +317,7 @@ export function QueuePage() {
     () => readReadyByKindAndReason(name),
     3000,
   );
-  const jobs = /** @type {Job[]} */ (
-    useGet("jobs", { queue: name, limit: NEWEST }).data?.jobs ?? []
-  );
+  const { data: newest } = useGet("jobs", { queue: name, limit: NEWEST });
   if (!queues) return html`<${LoadingOrError} title=${name} error=${error} />`;
   const queue = /** @type {Queue[]} */ (queues).find((one) => one.queue === name);
   if (!queue)
@@ -336,6 +327,7 @@ export function QueuePage() {
         A queue is created when its first job is submitted. <a href=${viewUrl("")}>All queues</a>
       </p>`;
 
+  const jobs = /** @type {Job[]} */ (newest?.jobs ?? []);
   const groups = waiting && queue.oldest_ready_s >= BRIEF_S ? waiting.groups : [];
   const kinds = [...jobs, ...groups.map((group) => group.jobs[0])].map((job) => job.kind);
   const asks = toDelete === name;

@@ -301,10 +301,11 @@ async function pollStats() {
 /** Asks for everything anew. */
 export function abortAndRefresh() {
   abortReads();
+  // Let the aborted reads finish first.
   setTimeout(() => {
     void pollStats();
     refreshAll();
-  }); // after what was given up has ended
+  });
 }
 
 function requireSignIn() {

@@ -18,6 +18,9 @@ export const formatRate = (number) =>
 export const pluralize = (number, one, many = `${one}s`) =>
   `${formatCount(number)} ${number === 1 ? one : many}`;
 
+/** @param {string} text */
+export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** Splits a duration into number and unit: ["4.3", "min"]. @param {number} ms */
 export function durationParts(ms) {
   const units = /** @type {[number, number, string][]} */ ([

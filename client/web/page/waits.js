@@ -4,7 +4,7 @@ import { apiPath, post } from "./api.js";
 import { ActionButton, CopyableCommand, escapeControls, html, shellQuote } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { hasRole, useGet } from "./store.js";
-import { DAY, brokerNow, formatTime, ofMaxAttempts, pluralize } from "./text.js";
+import { DAY, brokerNow, capitalize, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 
 /** The reasons for waiting that lists show as a job's state. With any other reason, a job shows
  * as "ready". */
@@ -116,7 +116,6 @@ const CONDITIONS = /** @type {[string, string[]][]} */ ([
   ["Its turn", ["behind"]],
 ]);
 
-const WORKER_CONDITION = 2; // its index in CONDITIONS
 const WORKERS_SHOWN = 5;
 
 /** @param {Job} job @param {Worker[]} workers */
@@ -162,16 +161,20 @@ function describeBusySlots(job, workers) {
   return `${running} of ${slots} are busy`;
 }
 
-/** Returns a text for each of the CONDITIONS. @param {Job} job @param {Worker[]} workers */
-function startConditionTexts(job, workers) {
+/** Returns a text for each of the CONDITIONS.
+ * @param {Job} job
+ * @param {Worker[] | null} workers null until they have been read
+ * @param {Error | null} error why they could not be read */
+function startConditionTexts(job, workers, error) {
   const reason = waitReason(job);
+  const why = describeWaitReason(job);
   const due = formatTime(job.run_at ?? job.created_at);
   return [
     reason === "scheduled" || reason === "retry" ? `at ${due}` : `since ${due}`,
     reason === "paused" ? `${job.queue} is paused` : job.queue,
-    describeWorkers(job, workers),
-    reason === "no_credit" ? describeBusySlots(job, workers) : describeWaitReason(job),
-    describeWaitReason(job),
+    error ? why : workers && describeWorkers(job, workers),
+    reason === "no_credit" ? describeBusySlots(job, workers ?? []) : why,
+    why,
   ];
 }
 
@@ -293,7 +296,7 @@ function HeldBackNotice({ job }) {
   const text = job.waits?.text ?? "";
   return html`
     <${Advice} title="Why it is waiting">
-      <p>${escapeControls(text.charAt(0).toUpperCase() + text.slice(1))}.</p>
+      <p>${escapeControls(capitalize(text))}.</p>
       <p><${HeldBackLinks} job=${job} /></p>
     <//>`;
 }
@@ -324,15 +327,11 @@ const conditionRow = (state, name, text) => html`
 
 /** @param {{job: Job}} $ */
 export function StartConditions({ job }) {
-  const { data, error } = useGet("workers", {}, 5000);
+  const { data: workers, error } = useGet("workers", {}, 5000);
   const reason = waitReason(job);
   if (reason in HELD) return html`<${HeldBackNotice} job=${job} />`;
 
-  const workers = data ?? [];
-  const texts = startConditionTexts(job, workers);
-  if (error) texts[WORKER_CONDITION] = describeWaitReason(job);
-  else if (!data) texts[WORKER_CONDITION] = ""; // still loading
-
+  const texts = startConditionTexts(job, workers, error);
   const unmet = CONDITIONS.findIndex(([, reasons]) => reasons.includes(reason));
   const rows = CONDITIONS.map(([name], i) => {
     if (i < unmet) return conditionRow("completed", name, html`<small>${texts[i]}</small>`);
@@ -342,5 +341,5 @@ export function StartConditions({ job }) {
   return html`
     <div class="head"><h2>What it needs to start</h2></div>
     <table><tbody>${rows}</tbody></table>
-    ${ADVICE[reason]?.(job, workers)}`;
+    ${ADVICE[reason]?.(job, workers ?? [])}`;
 }

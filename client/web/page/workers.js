@@ -17,6 +17,7 @@ import { currentRoute, viewUrl } from "./router.js";
 import { useCachedRead, useGet } from "./store.js";
 import {
   brokerNow,
+  capitalize,
   describeVersion,
   formatCount,
   formatDuration,
@@ -262,12 +263,11 @@ function RunningKinds({ row: { runs, state, worker } }) {
 
 /** @param {{worker: Worker, class?: string}} $ */
 function DrainButton({ worker: { session, drained, running }, class: look = "quiet" }) {
-  const label = drained ? "Resume" : "Drain";
-  const act = label.toLowerCase();
+  const act = drained ? "resume" : "drain";
   const status = running ? `${pluralize(running, "job")} left` : "idle";
   return html`
     ${drained && html`<small>${status}</small> `}
-    <${ActionButton} class=${look} key=${act} label=${label}
+    <${ActionButton} class=${look} key=${act} label=${capitalize(act)}
       run=${() => post(apiPath("workers", session, act))} />`;
 }
 
@@ -339,7 +339,7 @@ const formatBusySlots = (workers) =>
 function WorkerRow({ row, time }) {
   const [open, setOpen] = useState(false);
   const { name, host, worker, state } = row;
-  const namesState = state !== "alive" && state !== "failed";
+  const showsState = state !== "alive" && state !== "failed";
   const toggle = html`
     <button class="name" aria-expanded=${open} onClick=${() => setOpen(!open)}>${name}</button>`;
   const details = html`
@@ -349,7 +349,7 @@ function WorkerRow({ row, time }) {
   return html`
     <tr>
       <th scope="row" data-state=${state}>
-        ${worker ? toggle : name} <small>${host}${namesState && `, ${state}`}</small>
+        ${worker ? toggle : name} <small>${host}${showsState && `, ${state}`}</small>
       </th>
       <td class="n">${worker && formatBusySlots([worker])}</td>
       <td class="time"><${BusyChart} busy=${row.busy} marks=${row.marks} time=${time} /></td>
@@ -414,25 +414,21 @@ const WorkersTable = ({ time, title = "Worker", children }) => html`
 const WORST = ["lost", "failed", "suspect", "draining"];
 
 /** @param {{rows: Row[], time: Axis}} $ */
-function WorkersWithProblems({ rows, time }) {
-  const more = `${formatCount(rows.length - MANY)} more: filter by state to see them.`;
-  return html`
-    <${WorkersTable} time=${time} title="Needs attention">
-      ${workerRows(rows.slice(0, MANY), time)}
-    <//>
-    ${rows.length > MANY && html`<p><small>${more}</small></p>`}`;
-}
-
-/** @param {{rows: Row[], time: Axis}} $ */
 function WorkersByHost({ rows, time }) {
   const bad = WORST.flatMap((state) => rows.filter((row) => row.state === state));
   const good = rows.filter((row) => !WORST.includes(row.state));
   const hosts = [...groupBy(good, (row) => row.host)].map(
     ([host, some]) => html`<${HostRow} key=${host} host=${host} rows=${some} time=${time} />`,
   );
+  const more = `${formatCount(bad.length - MANY)} more: filter by state to see them.`;
+  const problems = html`
+    <${WorkersTable} time=${time} title="Needs attention">
+      ${workerRows(bad.slice(0, MANY), time)}
+    <//>
+    ${bad.length > MANY && html`<p><small>${more}</small></p>`}
+    <div class="head"><h2>Other workers, by host</h2></div>`;
   return html`
-    ${bad.length > 0 && html`<${WorkersWithProblems} rows=${bad} time=${time} />`}
-    ${bad.length > 0 && html`<div class="head"><h2>Other workers, by host</h2></div>`}
+    ${bad.length > 0 && problems}
     <${WorkersTable} time=${time} title="Host">${hosts}<//>`;
 }
 
