@@ -26,8 +26,7 @@ export class Problem extends Error {
 /** A JSON reviver that keeps the digits of integers that JavaScript would round.
  * @param {string} _ @param {any} value @param {{source?: string}} [context] */
 function reviveBigInteger(_, value, context) {
-  const rounded =
-    typeof value === "number" && Number.isInteger(value) && !Number.isSafeInteger(value);
+  const rounded = Number.isInteger(value) && !Number.isSafeInteger(value);
   const raw = /** @type {any} */ (JSON).rawJSON;
   return rounded && raw && context?.source ? raw(context.source) : value;
 }
@@ -61,6 +60,9 @@ const READ_MS = 65000;
 
 /** The GET requests in progress. @type {Set<AbortController>} */
 const reads = new Set();
+
+/** The answers that get() is waiting for. @type {Map<string, Promise<any>>} */
+const inFlight = new Map();
 
 /** Called with Muster-Missing-Shards of each list of queues, which every view reads. */
 export const hooks = { missing: (/** @type {string} */ _) => {} };
@@ -136,9 +138,6 @@ export async function callApi(method, where, params = {}, body, headers = {}) {
   const merge = MERGES.get(where);
   return isRead && merge ? merge(value) : value;
 }
-
-/** @type {Map<string, Promise<any>>} */
-const inFlight = new Map();
 
 /** Identical requests in progress share one answer.
  * @param {string} where @param {Record<string, any>} [params] @returns {Promise<any>} */

@@ -68,15 +68,14 @@ function countRepeatedErrors(all, at) {
 
 /** @param {{job: Job, run: Attempt, times: number}} $ */
 function ErrorRow({ job, run, times }) {
-  const why = explainError(job, run);
-  const lostWithoutCode = why && !run.code;
+  const lostWithoutCode = run.outcome === "lost" && !run.code;
   if (times === 0 && !lostWithoutCode) return null;
   return html`
     <tr class="more">
       <td colspan="2"></td>
       <td class="fill" colspan="3" dir="auto">
         <small>${run.code}</small> ${escapeControls(run.message ?? "")}${" "}
-        <small>${why}${times > 1 && ` (${formatCount(times)} times)`}</small>
+        <small>${explainError(job, run)}${times > 1 && ` (${formatCount(times)} times)`}</small>
       </td>
     </tr>`;
 }

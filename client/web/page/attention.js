@@ -474,10 +474,7 @@ async function getErrorGroups() {
  * @param {Promise<any[]>} answer @returns {Promise<any[]>} */
 const emptyIfDeniedOrSlow = (answer) =>
   new Promise((resolve, reject) => {
-    answer.then(resolve, (error) => {
-      if (error.status === 403) resolve([]);
-      else reject(error);
-    });
+    answer.then(resolve, (error) => (error.status === 403 ? resolve([]) : reject(error)));
     setTimeout(() => {
       if (store.missing) resolve([]);
     }, PATIENCE_MS);

@@ -38,14 +38,11 @@ function describeActor({ who, user }) {
 /** Returns the latest orders for one job as texts, such as "retried 14:03:11 by ana". Tokens that
  * are limited to some queues or schedules get none. @param {string} name @returns {string[]} */
 export function useJobOrderTexts(name) {
-  const { data } = useCachedRead(
-    `orders ${name}`,
-    async () => {
-      await sessionLoaded;
-      return hasUnscopedToken() ? get("orders", { name, limit: 5 }) : [];
-    },
-    5000,
-  );
+  const read = async () => {
+    await sessionLoaded;
+    return hasUnscopedToken() ? get("orders", { name, limit: 5 }) : [];
+  };
+  const { data } = useCachedRead(`orders ${name}`, read, 5000);
   return (data ?? []).map(
     (/** @type {Order} */ order) =>
       `${describeAction(order)} ${formatTime(order.time)} by ${describeActor(order)}`,

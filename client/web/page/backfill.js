@@ -15,17 +15,15 @@ const postBackfill = (name, from, until, dry) =>
  * runs submitted. @param {string} name @param {string} from @param {string} until */
 async function submitBackfillRuns(name, from, until) {
   let fired = 0;
-  let at = /** @type {string | null} */ (from);
-  let before = "";
-  while (at && at !== before) {
-    before = at;
+  let at = from;
+  while (true) {
     const done = /** @type {BackfillDone} */ (await postBackfill(name, at, until, false));
     fired += done.fired + done.waiting;
+    if (!done.next) return fired;
+    if (done.next === at)
+      throw new Error(`${formatCount(fired)} submitted; the broker has no room for the rest yet`);
     at = done.next;
   }
-  if (at)
-    throw new Error(`${formatCount(fired)} submitted; the broker has no room for the rest yet`);
-  return fired;
 }
 
 const CLOCKS = {
@@ -33,9 +31,8 @@ const CLOCKS = {
   overlap: "this time occurs twice there, but it runs only once",
 };
 
-const browserTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
-
-export const displayedTimeZone = () => (usesUtc() ? "UTC" : browserTimeZone());
+export const displayedTimeZone = () =>
+  usesUtc() ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** "New York" for "America/New_York". @param {string} zone */
 export const timeZoneCity = (zone) => zone.replace(/.*\//, "").replaceAll("_", " ");
@@ -62,11 +59,12 @@ const RepeatWarning = ({ since }) => html`
 function PreviewSummary({ preview, from }) {
   const { would_fire: number, judged, next, known_since: since } = preview;
   const runs = number ? pluralize(number, "run") : "Nothing";
-  const others = pluralize(judged, "other already ran or was", "others already ran or were");
+  const was = judged === 1 ? "was" : "were";
+  const others = `${pluralize(judged, "other")} already ran or ${was} skipped`;
   const mayRepeat = since && Date.parse(from) < Date.parse(since);
   return html`
     <p>
-      ${runs} to backfill${judged > 0 && `; ${others} skipped`}.
+      ${runs} to backfill${judged > 0 && `; ${others}`}.
       ${next && ` More runs follow, starting ${formatTime(next)}.`}
       ${mayRepeat && html` <${RepeatWarning} since=${since} />`}
     </p>`;

@@ -154,29 +154,25 @@ function watchColorChanges(draw) {
 /** Draws the lines into the element that is given `ref`. `index` is the point under the cursor.
  * @param {number[]} times @param {ChartLine[]} lines @param {Axis} axis @param {Unit} unit */
 function usePlot(times, lines, axis, unit) {
-  const { current: kept } = useRef(
-    /** @type {{at: HTMLElement | null, plot: any, now: any}} */ ({
-      at: null,
-      plot: null,
-      now: {},
-    }),
-  );
+  const ref = useRef(/** @type {HTMLElement | null} */ (null));
+  const plot = useRef(/** @type {any} */ (null));
   const [index, setIndex] = useState(/** @type {number | null} */ (null));
   const [failure, setFailure] = useState("");
   const data = [times.map((time) => time / 1000), ...lines.map((line) => line.values)];
-  Object.assign(kept.now, { axis, data });
+  const now = useRef({ axis, data }).current; // for callbacks that outlive this render
+  Object.assign(now, { axis, data });
   useEffect(() => {
-    const at = /** @type {HTMLElement} */ (kept.at);
+    const at = /** @type {HTMLElement} */ (ref.current);
     const size = new ResizeObserver(() =>
-      kept.plot?.setSize({ width: at.clientWidth, height: at.clientHeight }),
+      plot.current?.setSize({ width: at.clientWidth, height: at.clientHeight }),
     );
-    const stopWatching = watchColorChanges(() => kept.plot?.redraw(false));
+    const stopWatching = watchColorChanges(() => plot.current?.redraw(false));
     let shown = true;
     loadUplot().then(
       (Plot) => {
         if (!shown) return;
-        const options = plotOptions(at, lines, unit, kept.now, setIndex);
-        kept.plot = new Plot(options, kept.now.data, at);
+        const options = plotOptions(at, lines, unit, now, setIndex);
+        plot.current = new Plot(options, now.data, at);
         size.observe(at);
       },
       () => setFailure("Can't load this chart: muster web did not answer."),
@@ -185,13 +181,10 @@ function usePlot(times, lines, axis, unit) {
       shown = false;
       stopWatching();
       size.disconnect();
-      kept.plot?.destroy();
+      plot.current?.destroy();
     };
   }, []);
-  useEffect(() => kept.plot?.setData(data));
-  const ref = (/** @type {HTMLElement | null} */ at) => {
-    if (at) kept.at = at;
-  };
+  useEffect(() => plot.current?.setData(data));
   return { ref, index, failure };
 }
 

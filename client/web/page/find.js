@@ -69,8 +69,7 @@ export function parseFilter(text) {
   for (const word of text.match(WORDS) ?? []) {
     const key = KEYS.find((one) => word.startsWith(`${one}:`) && word.length > one.length + 1);
     if (key) filter[key] = unquote(word.slice(key.length + 1));
-    else if (STATES.includes(word)) filter.state = word;
-    else if (word === "failed") filter.state = "failed";
+    else if (STATES.includes(word) || word === "failed") filter.state = word;
     else filter.words.push(word.replace(QUOTED, "$1").toLowerCase());
   }
   return filter;

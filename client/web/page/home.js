@@ -30,40 +30,37 @@ const LABEL_ROOM = 35; // the width that a label needs, in percent of the time a
 // ---- what needs attention ----
 
 /** @typedef {import("./attention.js").Item} Item */
+/** @typedef {import("./groups.js").Group} Group */
 /** @typedef {NonNullable<ReturnType<typeof useAttention>["data"]>} Found */
 
 /** @param {{item: Item, open: boolean, setOpen: (open: boolean) => void}} $ */
 function ProblemActions({ item, open, setOpen }) {
   const { group, resume, trigger } = item;
   const canRetryOne = group && !group.failing && !open;
-  const retryOne =
-    canRetryOne &&
-    html`
-      <${ActionButton} key=${group.last} label=${group.count > 1 ? "Retry one" : "Retry"}
-        done="1 retried" run=${() => post(apiPath("jobs", group.ids[0], "retry"))} />`;
   const hasPanel = group && (group.count > 1 || group.failing);
-  const togglePanel =
-    hasPanel &&
-    html`
-      <button aria-expanded=${open} onClick=${() => setOpen(!open)}>
-        ${open ? "Close" : retryLabel(group)}
-      </button>`;
-  const runNow =
-    trigger &&
-    html`
-      <${ActionButton} need="submit" label="Run now" done="Started"
-        run=${() => post(apiPath("schedules", trigger, "trigger"))} />`;
-  const resumeQueue =
-    resume &&
-    html`
-      <${ActionButton} label="Resume ${resume}" done="Resumed"
-        run=${() => post(apiPath("queues", resume, "resume"))} />`;
+  /** @param {Group} failed */
+  const retryButton = ({ last, count, ids }) => html`
+    <${ActionButton} key=${last} label=${count > 1 ? "Retry one" : "Retry"} done="1 retried"
+      run=${() => post(apiPath("jobs", ids[0], "retry"))} />`;
+  /** @param {Group} failed */
+  const panelButton = (failed) => html`
+    <button aria-expanded=${open} onClick=${() => setOpen(!open)}>
+      ${open ? "Close" : retryLabel(failed)}
+    </button>`;
+  /** @param {string} schedule */
+  const runButton = (schedule) => html`
+    <${ActionButton} need="submit" label="Run now" done="Started"
+      run=${() => post(apiPath("schedules", schedule, "trigger"))} />`;
+  /** @param {string} queue */
+  const resumeButton = (queue) => html`
+    <${ActionButton} label="Resume ${queue}" done="Resumed"
+      run=${() => post(apiPath("queues", queue, "resume"))} />`;
   return html`
     <td class="acts">
-      ${retryOne}${" "}
-      ${hasRole("operate") && togglePanel}
-      ${runNow}
-      ${resumeQueue}
+      ${canRetryOne && retryButton(group)}${" "}
+      ${hasPanel && hasRole("operate") && panelButton(group)}
+      ${trigger && runButton(trigger)}
+      ${resume && resumeButton(resume)}
       ${item.see && html`<a class="button" href=${item.to}>${item.see}</a>`}
     </td>`;
 }
@@ -274,12 +271,11 @@ function useBusiestQueues(queues, items, all) {
   const { current: shown } = useRef(/** @type {Set<string>} */ (new Set()));
   if (all || queues.length <= MANY) return queues;
   const wanted = new Set(items.flatMap((item) => item.queues ?? []));
-  const weight = (/** @type {Queue} */ one) =>
-    (wanted.has(one.queue) ? 1e12 : 0) +
-    countQueued(one) * 1000 +
-    one.running +
-    one.submitted_per_s +
-    one.completed_per_s;
+  /** @param {Queue} one */
+  const weight = (one) => {
+    const urgency = (wanted.has(one.queue) ? 1e12 : 0) + countQueued(one) * 1000;
+    return urgency + one.running + one.submitted_per_s + one.completed_per_s;
+  };
   const busy = queues.filter((one) => weight(one) > 0).sort((a, b) => weight(b) - weight(a));
   for (const one of busy) if (shown.size < MANY) shown.add(one.queue);
   return queues.filter((one) => shown.has(one.queue));

@@ -414,9 +414,9 @@ function SearchSuggestions({ filter, page }) {
 const batchUrl = (name) =>
   name.endsWith("*") ? viewUrl("batches", { q: name }) : viewUrl("batch", { name });
 
-/** @param {{title: string, filter: Filter, newer: number, showNewer: () => void,
- *          creating: boolean, setCreating: (open: boolean) => void}} $ */
-function ListHeading({ title, filter, newer, showNewer, creating, setCreating }) {
+/** @param {{title: string, filter: Filter, newer: number, showNewer: () => void}} $ */
+function ListHeading({ title, filter, newer, showNewer }) {
+  const [creating, setCreating] = useState(false);
   const { queue, group, batch } = filter;
   const close = () => setCreating(false);
   const newJobButton = html`
@@ -437,7 +437,6 @@ function JobList({ q }) {
   const { data: queues } = useGet("queues");
   const [selected, setSelected] = useState(/** @type {Set<string>} */ (new Set()));
   const [allMatching, setAllMatching] = useState(false);
-  const [creating, setCreating] = useState(false);
   if (!shown) return html`<${LoadingOrError} title="Jobs" error=${error} />`;
 
   const total = countInState(filter, filter.state, queues);
@@ -460,7 +459,7 @@ function JobList({ q }) {
   };
   return html`
     <${ListHeading} title=${listTitle(filter, shown, total)} filter=${filter} newer=${newer.length}
-      showNewer=${showNewer} creating=${creating} setCreating=${setCreating} />
+      showNewer=${showNewer} />
     <${StateTabs} filter=${filter} queues=${queues} />
     <${JobTable} jobs=${shown.jobs} words=${filter.words} selected=${selected}
       setSelected=${setSelected} />

@@ -131,8 +131,7 @@ function describeNextRun(schedule) {
 
 /** @param {{schedule: Schedule}} $ */
 function ScheduleActions({ schedule: { name, paused } }) {
-  const label = paused ? "Resume" : "Pause";
-  const act = label.toLowerCase();
+  const [act, label] = paused ? ["resume", "Resume"] : ["pause", "Pause"];
   return html`
     <${ActionButton} class="quiet" need="submit" label="Run now" done="Started"
       run=${() => post(apiPath("schedules", name, "trigger"))} />
@@ -372,12 +371,9 @@ function schedulesHeading(past, failed) {
 }
 
 export function SchedulesPage() {
-  const { data: past, error } = useCachedRead(
-    `calendar ${usesUtc()}`,
-    readSchedulesWithHistory,
-    5000,
-  );
-  const { data: failed } = useCachedRead(`failed runs ${usesUtc()}`, readFailedRuns, 30000);
+  const utc = usesUtc();
+  const { data: past, error } = useCachedRead(`calendar ${utc}`, readSchedulesWithHistory, 5000);
+  const { data: failed } = useCachedRead(`failed runs ${utc}`, readFailedRuns, 30000);
   const [most, setMost] = useState(SHOWN);
   if (!past) return html`<${LoadingOrError} title="Schedules" error=${error} />`;
   if (!past.length)
