@@ -12,6 +12,7 @@ from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
 from lib.released import FOURTH, SECOND, THIRD, build_release
+from lib.wire import SOURCE
 
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
@@ -244,6 +245,32 @@ class Migrate(Empty):
                  "CREATE VIEW muster_views.jobs AS SELECT id, kind FROM muster.jobs")
         self.migrate()
         self.assertEqual(self.sql("SELECT count(waits) FROM muster_views.jobs"), "0")
+
+
+class SchemaFile(Empty):
+    maxDiff = None
+
+    def dump_statements(self):
+        """Returns pg_dump's view of the schema, without comments and layout. Strings stay as they
+        are."""
+        dump = subprocess.run([f"{BINARIES}/pg_dump", "--schema-only", self.address], check=True,
+                              capture_output=True, text=True).stdout
+        tokens = re.findall(r"--.*|^\\.*|('[^']*'|\w+|\S)", dump, re.M)
+        return " ".join(filter(None, tokens)).split(";")
+
+    def test_it_matches_a_new_and_an_upgraded_database(self):
+        text = (SOURCE / "docs/schema.sql").read_text(encoding="utf-8")
+        self.sql(f"SET ROLE broker; {text}")
+        documented = self.dump_statements()
+        self.assertIn("CREATE FUNCTION muster . submit (", "".join(documented))
+        for release in (None, SECOND, THIRD, FOURTH):
+            with self.subTest(upgraded_from=release):
+                self.drop_muster_schemas()
+                if release:
+                    self.migrate(build_release(release) / "build/bin")
+                version = re.search(r"version \d+,", self.migrate())[0]
+                self.assertIn(version, text.splitlines()[0])
+                self.assertEqual(documented, self.dump_statements())
 
 
 if __name__ == "__main__":
