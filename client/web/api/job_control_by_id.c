@@ -319,26 +319,30 @@ void web_delete_finished(struct request *r)
 
 /* ---- export ---- */
 
+/* Whether a copy of the job inherits this option. It keeps the job's group and unique key, and
+ * every value that the submit chose instead of a default. */
+static bool is_inherited(struct slice job, enum job_option option)
+{
+    const struct job_option_row *row = &job_option_rows[option];
+    if (option >= JOB_OPTION_FLOW && option < JOB_OPTION_BATCHES)
+        return field_text(job, row->key).len || field_bool(job, row->key, false);
+    if (!row->defaults.bit || !field_value(job, row->key).len)
+        return false;
+    struct slice set_by = field_value(job, "set_by");
+    return !set_by.len || slice_is(field_text(set_by, row->key), "submit");
+}
+
 /* Writes the job as a line for `muster submit --file`, without defaults. */
 static void write_export_line(struct slice job, struct buf *map, struct buf *out)
 {
-    static const char *const keys[] = {
-        "priority", "max_attempts", "backoff",        "run_timeout",      "total_timeout", "stall",
-        "meta",     "on_failure",   "discard_failed", "handle_cancelled", "retain_for"};
-    struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
     struct map_writer line = wire_map_begin(map);
     wire_raw(put_key(&line, "kind"), field_value(job, "kind"));
     wire_raw(put_key(&line, "queue"), field_value(job, "queue"));
     wire_raw(put_key(&line, "args"), field_value(job, "args"));
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        struct slice value = field_value(job, keys[i]);
-        if (value.len && (!set_by.len || slice_is(field_text(set_by, keys[i]), "submit")))
-            wire_raw(put_key(&line, keys[i]), value);
-    }
-    for (enum job_option i = JOB_OPTION_FLOW; i < JOB_OPTION_BATCHES; i++) {
+    for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
         const char *key = job_option_rows[i].key;
-        if (field_text(job, key).len || field_bool(job, key, false))
+        if (is_inherited(job, i))
             wire_raw(put_key(&line, key), field_value(job, key));
     }
     wire_map_end(&line);

@@ -72,6 +72,12 @@ class ApplicationTest < Minitest::Test
                    "two" => { kind: "mail.send", args: {}, cron: "@daily" } }, @jobs.schedules)
   end
 
+  def test_a_schedule_takes_the_options_of_the_brokers_table
+    table = File.read(File.expand_path("../../../../proto/model/job_options.def", __dir__))
+    names = table.scan(/^JOB_OPTION\((\w+), .*, (?:BOTH|KEPT), /).flatten.map(&:to_sym)
+    assert_equal names.sort, Muster::ScheduleEntry::JOB_OPTIONS.sort
+  end
+
   def test_a_wrong_schedule_is_named_and_nothing_changes
     { { job: Base, corn: "@daily" } => "cannot have corn", { job: Without } => "have group_key",
       { job: "Base" } => "class of a job", {} => "either job", nil => "a hash",

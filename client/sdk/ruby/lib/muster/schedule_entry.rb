@@ -5,10 +5,8 @@ module Muster
   module ScheduleEntry
     FIELDS = %i[cron every timezone overlap catch_up catch_up_window jitter start end paused
                 description].freeze
-    JOB_OPTIONS = %i[queue priority delay expires_in max_attempts backoff run_timeout stall
-                     total_timeout meta on_failure discard_failed handle_cancelled
-                     retain_for].freeze
     LIBRARY_OPTIONS = %i[sql after_commit spool].freeze
+    JOB_OPTIONS = (Options::TYPES.keys - Options::SUBMIT_ONLY - LIBRARY_OPTIONS).freeze
 
     class << self
       def build(name, schedule)
