@@ -17,45 +17,79 @@ ExceptionClasses: TypeAlias = Union[type[BaseException], Sequence[type[BaseExcep
 
 
 class JobOptions(TypedDict, total=False):
-    """What a definition can set for all its jobs. None leaves an option to the broker."""
+    """Options that a definition can set for all its jobs. None selects the broker's default.
+
+    A duration is a timedelta, or text such as "1h30m"."""
 
     queue: str | None
+    """The queue to submit the job to. Default: "default"."""
     priority: int | None
+    """From 0 (runs first) to 9 (runs last). Default: 5."""
     delay: Duration
+    """How long to wait before starting the job."""
     expires_in: Duration
+    """Expire the job if it is still waiting this long after it was submitted."""
     max_attempts: int | None
+    """Park the job after this many failed attempts. Default: 25."""
     backoff: str | None
+    """Delay between attempts: "linear:5s:10m", "fixed:30s". Default: "exponential:15s:6h"."""
     run_timeout: Duration
+    """Time limit for one attempt. Default: "30m"."""
     stall: Duration
+    """Fail an attempt that reports no progress, checkpoint or log output for this long."""
     total_timeout: Duration
+    """Time limit for the whole job, counted from its first start and including retries."""
     meta: str | None
+    """Up to 1 KiB of text that is passed to the handler."""
     group_key: Key | KeyOfArguments
+    """The job's group within the queue, such as a tenant. Groups share the workers equally."""
     ordered: bool | None
+    """Run the ordered jobs of a group one at a time and in order, even across retries."""
     skip_parked: bool | None
+    """With `ordered`: let the group continue if this job is parked."""
     unique_key: Key | KeyOfArguments
+    """Merge the submit into a waiting job with the same key, queue and kind."""
     unique_until: Literal["started", "ended"] | None
+    """With `unique_key`: merge until the earlier job has "started" (the default) or "ended"."""
     debounce: Duration
+    """With `unique_key`: start this long after the last submit, and use its args."""
     debounce_max: Duration
+    """With `debounce`: the longest wait after the first submit. Default: 10 times `debounce`."""
     on_failure: str | None
+    """The kind of job to submit when this job fails permanently."""
     discard_failed: bool | None
+    """Cancel the job instead of parking it when it fails permanently."""
     handle_cancelled: bool | None
+    """Also submit the `on_failure` job when this job is cancelled or expires."""
     retain_for: Duration
+    """How long to keep the finished job and its args, within the broker's limits."""
     spool: SpoolMode | None
+    """When to use the spool: during an outage (True, the default), "always", or never (False)."""
     sql: bool | None
+    """False submits over HTTP, even if Django is set up to submit through its database."""
 
 
 class Options(JobOptions, total=False):
-    """What a submit can set."""
+    """Options that a single submit can set."""
 
     at: datetime | str | None
+    """When to start the job: an aware datetime, or text such as "2030-01-31T09:00:00Z"."""
     idempotency_key: Key
+    """For 24 hours, submitting with this key again returns the existing job."""
     idempotency_until: Literal["ended", "deleted"] | None
+    """Hold `idempotency_key` until the job has "ended" or is "deleted", not for 24 hours."""
     traceparent: str | None
+    """A W3C trace context that is passed to the handler."""
     batch: str | None | KeyOfArguments
+    """Add the job to this batch. The first member creates the batch."""
     after: str | Sequence[str] | None | KeyOfArguments
+    """Wait for up to 32 batches. This seals them, so submit their members first."""
     run_if: Literal["completed", "ended", "failed"] | None
+    """With `after`: run when all members "completed" (default) or "ended", or one "failed"."""
     expect: int | None
+    """With `after`: refuse the job unless each batch has had this many members. Default: 1."""
     keep_result: bool | None
+    """With `batch`: keep the job's result for as long as the batch is kept."""
 
 
 LOCAL_OPTIONS = "spool", "sql"  # they choose the way to muster, and are never sent

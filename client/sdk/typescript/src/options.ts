@@ -31,9 +31,9 @@ export interface JobOptions<Input = unknown> {
   totalTimeout?: Duration | undefined;
   /** The job's group within the queue, such as a tenant. Groups share the workers equally. */
   groupKey?: Key<Input> | undefined;
-  /** Run alone, after the earlier ordered jobs of its group, also across retries. */
+  /** Run alone, after the earlier ordered jobs of its group, even across retries. */
   ordered?: boolean | undefined;
-  /** With `ordered`: the group goes on if the job is parked. */
+  /** With `ordered`: the group continues if the job is parked. */
   skipParked?: boolean | undefined;
   /** Merge the submit into a waiting job with this key, queue and kind. */
   uniqueKey?: Key<Input> | undefined;
@@ -45,7 +45,7 @@ export interface JobOptions<Input = unknown> {
    * With `debounce`: start at most this long after the first submit. Default: 10 times `debounce`.
    */
   debounceMax?: Duration | undefined;
-  /** The kind of the job that muster submits when this one has failed for good. */
+  /** The kind of the job that muster submits when this one fails permanently. */
   onFailure?: string | undefined;
   /** End as cancelled instead of parked. */
   discardFailed?: boolean | undefined;
@@ -76,7 +76,7 @@ export interface SubmitOptions<Input = unknown> extends JobOptions<Input> {
   after?: string | readonly string[] | undefined;
   /** With `after`: when all members have "completed" (the default) or "ended", or one "failed". */
   runIf?: "completed" | "ended" | "failed" | undefined;
-  /** With `after`: refuse the job unless each batch has had so many members. Default: 1. */
+  /** With `after`: refuse the job unless each batch has had this many members. Default: 1. */
   expect?: number | undefined;
   /** With `batch`: keep the result for as long as the batch, for `batchResults()`. */
   keepResult?: boolean | undefined;
