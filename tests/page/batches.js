@@ -25,7 +25,7 @@ await runInBrowser(`${process.argv[2]}/batches`, async page => {
     await page.getByRole("button", { name: "Retry 1" }).click();
     assert.equal((await (await retried).json()).retried, 1);
 
-    await follow("bad", page.getByRole("table", { name: "Who holds it up" }));
+    await follow("bad", page.getByRole("table", { name: "Remaining jobs" }));
     await heading("bad failed");
     await follow("order/pack");
     await follow(/^ship/, graph);
@@ -34,7 +34,7 @@ await runInBrowser(`${process.argv[2]}/batches`, async page => {
     await page.getByRole("link", { name: "View order/pack" }).waitFor();
     await follow("order/ship");
     await page.getByRole("button", { name: "Cancel…" }).click();
-    await page.getByText(/^This cancels 1 unfinished job for good(?!.*too)/).waitFor();
+    await page.getByText(/^This permanently cancels 1 unfinished job(?!.*too)/).waitFor();
     await page.getByRole("button", { name: "Cancel order/ship" }).click();
     await heading("order/ship was cancelled");
     await follow("1 job");

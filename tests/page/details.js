@@ -67,7 +67,7 @@ export async function checkConfirmations(page) {
         ["2", "1"], "attempts have numbers");
     await still(page.locator("main > .head button"), async () => {
         await findButton(page, "Delete…").click();
-        await page.getByText("This deletes 1 job for good").waitFor();
+        await page.getByText("This permanently deletes 1 job").waitFor();
         await findButton(page, "Copy as command").click();
         await findButton(page, "Copied").waitFor();
     });
@@ -82,7 +82,7 @@ export async function checkConfirmations(page) {
         await findButton(page, "Copy IDs").click();
         await findButton(page, "Copied").waitFor();
         await findButton(page, "Delete 2…").dblclick();
-        await page.getByText("This deletes 2 jobs for good").waitFor();
+        await page.getByText("This permanently deletes 2 jobs").waitFor();
         assert.deepEqual(await findAxeViolations(page), []);
         assert.equal(orders.length, 1);
         await findButton(page, "Delete 2").click();

@@ -21,4 +21,14 @@ export default [
                     .map(property => ({ property }))],
         },
     },
+    {
+        files: ["client/web/page/*.js"],
+        rules: {
+            "no-restricted-syntax": ["error", {
+                selector: "ConditionalExpression ConditionalExpression",
+                message: "Do not nest conditional expressions: name the inner value, or use if",
+            }],
+            "one-var": ["error", "never"],
+        },
+    },
 ];

@@ -88,7 +88,7 @@ await runInBrowser(address, async page => {
     await page.getByRole("checkbox", { name: "Select all" }).check();
     await page.getByRole("button", { name: "Select all that match" }).click();
     await page.getByRole("button", { name: "Cancel all…" }).click();
-    await page.getByText("This cancels 149 scheduled none jobs").waitFor();
+    await page.getByText("This permanently cancels 149 scheduled none jobs").waitFor();
     await page.getByRole("button", { name: "Keep" }).click();
     await find("state:scheduled queue:default");
     await heading("The newest 100 of 150 scheduled jobs in default");

@@ -39,7 +39,7 @@ await runInBrowser(address, async page => {
     await press("Previous");
 
     await press("New limit…");
-    await fill("Jobs at once", "3");
+    await fill("Concurrency", "3");
     await fill("Rate", "5");
     await press("Set limit");
     await page.getByRole("alert").filter({ hasText: "rate: " }).waitFor();
@@ -49,10 +49,10 @@ await runInBrowser(address, async page => {
     await page.setViewportSize({ width: 1440, height: 900 });
     await fill("Rate", "600/1m");
     await press("Set limit");
-    await press("Change…", row("3 at once, 600/1m"));
-    await fill("Jobs at once", "");
+    await press("Change…", row("3 at a time, 600/1m"));
+    await fill("Concurrency", "");
     await press("Set limit");
-    await row("3 at once").waitFor({ state: "detached" });
+    await row("3 at a time").waitFor({ state: "detached" });
     await press("Remove limit", row("600/1m"));
     await row("600/1m").waitFor({ state: "detached" });
     await press("New limit…");
@@ -71,7 +71,7 @@ await runInBrowser(address, async page => {
     await press("New limit…");
     await press("A kind");
     await fill("Kind", "later");
-    await fill("Jobs at once", "7");
+    await fill("Concurrency", "7");
     await press("Set limit");
     await row("kind later").waitFor();
     await press("Show 1 for other kinds");

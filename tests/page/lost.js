@@ -28,7 +28,7 @@ router.listen(0, "127.0.0.1");
 await once(router, "listening");
 
 await runInBrowser(`http://127.0.0.1:${router.address().port}/jobs`, async (page, more) => {
-    const alert = page.getByRole("alert").filter({ hasText: "muster web does not answer" });
+    const alert = page.getByRole("alert").filter({ hasText: "muster web is not responding" });
     const lives = async newer => {
         await runPythonStep("submit a job");
         await page.getByRole("button", { name: `Show ${newer} newer` }).waitFor();

@@ -17,7 +17,7 @@ await runInBrowser(address, async (page, more) => {
     await row(/^worker .* 3 of 6 /).getByRole("button", { name: "worker" }).click();
     await page.getByText("3 free slots").waitFor();
     await visit("queue?name=default");
-    await row(/^queue default 2 at once ?, at each of 3 shards 3 running/).waitFor();
+    await row(/^queue default 2 at a time ?, on each of 3 shards 3 running/).waitFor();
     await page.locator(".facts div", { hasText: /^Workers\s*1$/ }).waitFor();
     await visit("");
     await heading("Nothing needs attention");
@@ -26,7 +26,7 @@ await runInBrowser(address, async (page, more) => {
     await runPythonStep("pause at shard 1");
     await row(/^mail .*partly paused/).waitFor();
     await visit("queue?name=mail");
-    await heading("mail is paused at some shards only");
+    await heading("mail is paused on some shards");
     await page.getByRole("button", { name: "Resume mail" }).click();
     await heading("6 jobs are scheduled in mail");
     await visit("");

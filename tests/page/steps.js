@@ -33,7 +33,7 @@ await runInBrowser(`${address}/jobs`, async page => {
     // Of the job's attempts, only the failed one is listed at first.
     await page.getByRole("cell", { name: "failed" }).waitFor();
     assert.equal(await page.getByRole("cell", { name: "snoozed" }).count(), 0);
-    await button("Show 1 that ended to wait").click();
+    await button("Show 1 snoozed").click();
     await page.getByRole("cell", { name: "snoozed" }).waitFor();
 
     await openAs(operate);
@@ -80,7 +80,8 @@ await runInBrowser(`${address}/jobs`, async page => {
     await button("mail").click();
     await page.getByRole("definition").filter({ hasText: "E: no such address" }).waitFor();
     await button("Retry from the start…").click();
-    await page.getByText("This drops the job's steps, signals and checkpoint").waitFor();
+    await page.getByText("This permanently drops the job's steps, signals and checkpoint")
+        .waitFor();
     await button("Drop 8 steps and retry").click();
     await page.getByRole("heading", { name: "Steps" }).waitFor({ state: "detached" });
 }, { extraHTTPHeaders: bearerHeader(read), expected: /status of 422/ }).finally(closeStdin);
