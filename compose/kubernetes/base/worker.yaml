@@ -1,8 +1,8 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: muster-worker}
-spec: # without `replicas`, so that an apply does not undo scaling
-  minReadySeconds: 10 # an update stops if the updated workers exit at once
+spec: # `replicas` is omitted so that reapplying this file does not undo scaling
+  minReadySeconds: 10 # stops the rollout if the new workers exit immediately
   selector:
     matchLabels: {app: muster-worker}
   template:
@@ -13,13 +13,13 @@ spec: # without `replicas`, so that an apply does not undo scaling
       containers:
         - name: muster
           image: muster # replace with your application's image
-          # Replace with your library's, such as [bundle, exec, muster, work]: see the README.
+          # Replace with your library's command, such as [bundle, exec, muster, work]. See the README.
           command: [muster-worker, "--exec=nap=sleep 5; echo rested"]
           args: [--drain-timeout=60s, --slots=4]
           envFrom: [configMapRef: {name: muster-client}]
           env: # for handlers that submit jobs
             - {name: MUSTER_URL, value: "http://muster-web:7680"}
-            - name: MUSTER_TOKEN
+            - name: MUSTER_API_TOKEN
               valueFrom:
                 secretKeyRef: {name: muster-keys, key: app.token}
           resources:

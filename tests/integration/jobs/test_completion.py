@@ -110,7 +110,7 @@ class WithoutBroker(Completion):
             "muster submit --file=jobs.": "jobs.ndjson",
             "muster submit x @jobs.": "@jobs.ndjson",
             "muster submit --wait --b": "--backoff --batch --broker",
-            "muster monitor job.s": "job.submitted job.started",
+            "muster monitor job.s": "job.submitted job.started job.snoozed",
             "muster monitor worker.joined queue.p": "queue.paused",
             "muster monitor schedule.": " ".join(
                 f"schedule.{what}" for what in "fired skipped missed changed error".split()),

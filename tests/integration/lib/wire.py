@@ -15,7 +15,6 @@ SOURCE = pathlib.Path(__file__).resolve().parents[3]
 VERSION = 1
 ROLE_WORKER, ROLE_CLIENT = 1, 2
 COMPLETED, FAILED, PARKED, DISCARDED, SNOOZED, RELEASED, CANCELLED, TIMEOUT = range(8)
-NOT_STARTED = 2**32 - 1
 ALPHABET = "0123456789abcdefghjkmnpqrstvwxyz"
 
 

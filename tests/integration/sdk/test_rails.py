@@ -32,6 +32,7 @@ end"""),
     "app/mailers/admin_mailer.rb": """class AdminMailer < ActionMailer::Base
   def notice(body) = mail(from: "shop@example.org", to: "admin@example.org", body:)
 end""",
+    "test/test_helper.rb": 'require_relative "../config/environment"; require "minitest/autorun"',
     "reader.rb": """require_relative "config/environment"
 User.connection.add_column(:users, :email, :string)
 File.write("users.csv", "name,email\\nAda,ada@example.org\\nEve,eve\\n")
@@ -207,6 +208,11 @@ Ada,ada@example.org
                  mails.read_text)
         self.assertIn("1 job failed\nSyncJob: refused http://page/job", mails.read_text())
         dev.stop()
+        tests = self.cluster.start(
+            "tests", ["ruby", "-Itest", "-rsync_job_test", "test/sync_job_on_muster_test.rb"],
+            environment | {"RAILS_ENV": "test"}, cwd=app)
+        self.assertEqual(tests.wait(), 0, tests.out() + tests.log())
+        self.assertRegex(tests.out(), "2 runs, .* 0 failures, 0 errors, 0 skips")
 
 
 if __name__ == "__main__":
