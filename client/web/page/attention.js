@@ -136,7 +136,7 @@ async function findMissingWorker(queue, workers) {
 function backedUpItem(queue) {
   const name = queue.queue;
   const growth = formatRate(growthPerSecond(queue));
-  const trend = isGrowing(queue) ? `growing by ${growth} a second` : "backed up";
+  const trend = isGrowing(queue) ? `growing by ${growth} per second` : "backed up";
   const { ms } = drainForecast(queue, []);
   let text = describeBacklog(queue);
   if (ms) text += ` Empty in ${formatDuration(ms)} at this rate.`;

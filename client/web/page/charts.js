@@ -175,7 +175,7 @@ function usePlot(times, lines, axis, unit) {
         plot.current = new Plot(options, now.data, at);
         size.observe(at);
       },
-      () => setFailure("Can't load this chart: muster web did not answer."),
+      () => setFailure("Can't load this chart: muster web did not respond."),
     );
     return () => {
       shown = false;

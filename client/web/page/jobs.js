@@ -178,7 +178,7 @@ function JobTable({ jobs, words, selected, setSelected }) {
             ${" "}<small class="narrow">Select all</small>
           </th>
           <th>State</th>
-          <th class="n mid">Time in state <small></small></th>
+          <th class="n mid">Duration <small></small></th>
           <th>Kind</th>
           <th>Details</th>
           <th class="mid">Queue</th>

@@ -34,7 +34,7 @@ const LoadFailed = () => html`
   <${PageHeading} title="This page could not be loaded" tab="muster">
     <button class="go" onClick=${() => location.reload()}>Reload</button>
   <//>
-  <p>muster web did not answer, or it was updated.</p>`;
+  <p>muster web did not respond, or it was updated.</p>`;
 
 const TRIES = 4;
 

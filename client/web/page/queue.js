@@ -109,7 +109,7 @@ function queueTitle(queue, groups) {
   if (queue.partly_paused) return `${name} is paused on some shards`;
   if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
   if (isGrowing(queue))
-    return `${name} is growing by ${formatRate(growthPerSecond(queue))} a second`;
+    return `${name} is growing by ${formatRate(growthPerSecond(queue))} per second`;
   if (!queued && queue.failing) return `${jobsAre(queue.failing)} failing in ${name}`;
   if (!queued && !queue.running && queue.scheduled)
     return `${jobsAre(queue.scheduled)} scheduled in ${name}`;
