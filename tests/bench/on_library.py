@@ -251,7 +251,7 @@ def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
                       f"--broker={frontend}")
     stage.environment["MUSTER_URL"] = web.wait_ready(r"ready url=(\S+)")[1]
     work = language.command("work", stage)
-    if language.peer == "bullmq" and stage.settings["unchanged"]:  # it starts muster-worker itself
+    if language.peer == "bullmq" and stage.settings.get("unchanged"):  # it starts its own worker
         stage.environment |= {"MUSTER_BIN": str(programs), "MUSTER_BACKEND": backend}
         stage.start_worker(*work)
         stage.pids |= {"worker": stage.pids["handler"], "handler": stage.pids["worker"]}

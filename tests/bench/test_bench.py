@@ -144,8 +144,8 @@ class Smoke(unittest.TestCase):
 
     def test_steps(self):
         done = subprocess.run(
-            bench("--steps", "--only", "python,delayed,sleeping", "--jobs", "2", "--rounds", "1",
-                  data=self.data),
+            bench("--steps", "--only", "node,ruby,python,delayed,sleeping", "--jobs", "2",
+                  "--rounds", "1", data=self.data),
             capture_output=True, text=True, timeout=DEADLINE_S)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"python-step .* µs .* x python-submit")
