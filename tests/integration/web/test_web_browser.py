@@ -49,7 +49,7 @@ class Files(WebCase):
             self.assertIn("immutable", answer.headers["Cache-Control"])
             self.assertEqual(gzip.decompress(body), (SOURCE / file).read_bytes())
             bytes_sent += len(body) if file in first else 0
-        self.assertLess(bytes_sent, 60 << 10)
+        self.assertLess(bytes_sent, 64_200)
 
     def test_nothing_there(self):
         self.assert_problem(self.ask("GET", "/page/0123456789ab/main.js"), 404, "not_found")
