@@ -17,7 +17,7 @@ frameworks=$top/build/frameworks
 RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid
     ruby-concurrent ruby-i18n ruby-sidekiq ruby-redis-client ruby-connection-pool ruby-railties
     ruby-actionpack ruby-actionview ruby-actionmailer ruby-useragent ruby-rails-html-sanitizer'
-PYTHON='django=6 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django gunicorn'
+PYTHON='django=6.0 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django gunicorn'
 
 # from_conda_forge FOLDER PACKAGE...
 from_conda_forge() {
