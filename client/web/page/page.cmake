@@ -13,6 +13,6 @@ add_custom_command(
           -P ${page}/embed.cmake
   DEPENDS ${page_sources} ${page}/index.html ${page}/embed.cmake ${page}/page.cmake
   VERBATIM)
-target_sources(muster_web PRIVATE page.c ${page_made}/version)
+target_sources(muster_web_embedded PRIVATE page.c ${page_made}/version)
 set_source_files_properties(page.c PROPERTIES OBJECT_DEPENDS "${page_made}/version;${page}/files.def"
                                               COMPILE_OPTIONS "-Wa,-I${page_made}")
