@@ -44,4 +44,4 @@ class Copies(PageCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(browser=True)
