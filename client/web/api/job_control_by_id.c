@@ -321,20 +321,20 @@ void web_delete_finished(struct request *r)
 
 /* Whether a copy of the job inherits this option. It keeps the job's group and unique key, and
  * every value that the submit chose instead of a default. */
-static bool is_inherited(struct slice job, enum job_option option)
+static bool is_inherited(struct slice job, struct slice set_by, enum job_option option)
 {
     const struct job_option_row *row = &job_option_rows[option];
     if (option >= JOB_OPTION_FLOW && option < JOB_OPTION_BATCHES)
         return field_text(job, row->key).len || field_bool(job, row->key, false);
     if (!row->defaults.bit || !field_value(job, row->key).len)
         return false;
-    struct slice set_by = field_value(job, "set_by");
     return !set_by.len || slice_is(field_text(set_by, row->key), "submit");
 }
 
 /* Writes the job as a line for `muster submit --file`, without defaults. */
 static void write_export_line(struct slice job, struct buf *map, struct buf *out)
 {
+    struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
     struct map_writer line = wire_map_begin(map);
     wire_raw(put_key(&line, "kind"), field_value(job, "kind"));
@@ -342,7 +342,7 @@ static void write_export_line(struct slice job, struct buf *map, struct buf *out
     wire_raw(put_key(&line, "args"), field_value(job, "args"));
     for (enum job_option i = 0; i < JOB_OPTIONS; i++) {
         const char *key = job_option_rows[i].key;
-        if (is_inherited(job, i))
+        if (is_inherited(job, set_by, i))
             wire_raw(put_key(&line, key), field_value(job, key));
     }
     wire_map_end(&line);
