@@ -489,7 +489,7 @@ async function findProblems() {
     getErrorGroups(),
     seesWorkers ? getRecentWorkerEvents() : [],
   ]);
-  const groups = errors.jobs;
+  const { groups } = errors;
   const workers = /** @type {Worker[]} */ (known ?? []);
   for (const kind of workers.flatMap((one) => one.kinds)) kinds.add(kind);
   for (const { kind } of groups) kinds.add(kind);

@@ -202,7 +202,7 @@ function useStableRows(found, key) {
   if (kept.current.key !== key) kept.current = { key, found, rows: new Map() };
   const { rows } = kept.current;
   if (found) {
-    const fresh = new Map(found.jobs.map((group) => [group.key, group]));
+    const fresh = new Map(found.groups.map((group) => [group.key, group]));
     for (const [name, group] of rows)
       if (!fresh.has(name)) rows.set(name, { ...group, count: 0, times: [] });
     for (const [name, group] of fresh) rows.set(name, group);
@@ -213,12 +213,12 @@ function useStableRows(found, key) {
 
 /** @param {Found} found @param {string} noun @param {number | null} all */
 function summarizeErrors(found, noun, all) {
-  let count = found.jobs.reduce((sum, group) => sum + group.count, found.others);
+  let count = found.groups.reduce((sum, group) => sum + group.count, found.others);
   if (found.next && all) count = Math.max(all, count);
   if (!count) return `No ${noun}s`;
   const jobs = pluralize(count, noun);
   if (found.next) return jobs; // older ones may have other errors
-  const errors = new Set(found.jobs.map((one) => one.group)).size;
+  const errors = new Set(found.groups.map((one) => one.group)).size;
   if (errors > 1) return `${jobs}, ${formatCount(errors)} different errors`;
   if (count > 1) return `${jobs} with the same error`;
   return jobs;

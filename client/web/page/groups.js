@@ -33,7 +33,7 @@ export const FURTHER = 100000; // on request
 
 /**
  * @typedef {object} Errors
- * @property {Group[]} jobs the groups, the largest first
+ * @property {Group[]} groups the largest first
  * @property {number} others jobs of further groups
  * @property {number} looked at so many jobs
  * @property {string | null} looked_to
@@ -64,14 +64,15 @@ async function fetchErrors(filter) {
   const requests = [get("errors", filter)];
   if (queues.some((one) => one.failing)) requests.push(get("errors", { ...filter, failing: true }));
   const answers = await Promise.all(requests);
-  return {
-    ...(answers.find((one) => one.next) ?? answers[0]),
-    others: answers.reduce((all, one) => all + one.others, 0),
-    looked: Math.max(...answers.map((one) => one.looked)),
-    jobs: answers.flatMap((all, i) =>
-      all.groups.map((/** @type {any} */ group) => toErrorGroup(group, all, i > 0)),
-    ),
-  };
+  const [parked, failing] = answers;
+
+  const groups = [];
+  for (const group of parked.groups) groups.push(toErrorGroup(group, parked, false));
+  for (const group of failing?.groups ?? []) groups.push(toErrorGroup(group, failing, true));
+  const incomplete = answers.find((one) => one.next) ?? parked;
+  const others = answers.reduce((sum, one) => sum + one.others, 0);
+  const looked = Math.max(...answers.map((one) => one.looked));
+  return { ...incomplete, groups, others, looked };
 }
 
 /** The last answer for each filter, with its counts and its expiry.
