@@ -14,7 +14,7 @@ set(long conformance conformance_steps crash_loop data_sync django nextjs packag
          web_events web_history web_lost web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
-foreach(release FIRST SECOND THIRD FOURTH)
+foreach(release FIRST SECOND THIRD FOURTH FIFTH)
   add_test(NAME build_release.${release}
            COMMAND ${MUSTER_PYTHON} -B -m lib.released ${release}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -45,7 +45,7 @@ function(muster_integration)
       set_tests_properties(integration.${name} PROPERTIES COST 50)
     endif()
     file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
-    string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH" releases "${imported}")
+    string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH" releases "${imported}")
     list(TRANSFORM releases PREPEND release_)
     set_tests_properties(integration.${name} PROPERTIES FIXTURES_REQUIRED "${releases}")
     muster_test_threads(integration.${name})

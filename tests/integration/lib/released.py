@@ -22,6 +22,7 @@ FIRST = "5a34b7d"
 SECOND = "baa2499"  # the first with PostgreSQL and muster web
 THIRD = "a71977c"  # the first with data.wal, muster alerts and the three libraries
 FOURTH = "3d2612d"  # 0.2.0, the first with steps and signals
+FIFTH = "322c9a1"  # 0.3.0, the first with the spool, and with Sidekiq, Celery and BullMQ jobs
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 # What a release's tests of the libraries need of its source, apart from the libraries.
