@@ -8,7 +8,7 @@ import signal
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import bin_folder, quiet_time, wait_for
-from lib.relay import Valve
+from lib.relay import Link
 
 LINES = 20000
 LARGE = 1400  # lines, too much for a client: 16 MB may be under way, and the rest is left
@@ -127,13 +127,16 @@ class Bulk(Case):
             with self.subTest(number):
                 queue = f"q{number}"
                 frontend = self.cluster.endpoints["frontend"]
-                valve = Valve(frontend, 4 << 20)  # or it could be done before the signal
+                link = Link()
+                self.addCleanup(link.close)
+                endpoint = link.to(frontend)
+                link.up.stall(after_bytes=4 << 20)  # or it could be done before the signal
                 run = self.cluster.start(queue, [
-                    bin_folder() / "muster", f"--broker={valve.endpoint}", "submit", "--file", path,
+                    bin_folder() / "muster", f"--broker={endpoint}", "submit", "--file", path,
                     "--queue", queue, *words])
                 wait_for(lambda: self.jobs(queue=queue), "some jobs")
                 run.signal(number)
-                valve.opened.set()
+                link.resume()
                 self.assertEqual(run.wait(), -number)
                 sent = int(run.out().split()[0])
                 left, command = re.search(
@@ -142,7 +145,7 @@ class Bulk(Case):
                 self.assertEqual(sent + int(left), LARGE)
                 self.assertEqual(len(self.jobs(queue=queue)), sent)
                 if not words:
-                    self.paste(command.replace(valve.endpoint, frontend))
+                    self.paste(command.replace(endpoint, frontend))
                     self.assertEqual(sorted(job["args"][0] for job in self.jobs(queue=queue)),
                                      list(range(LARGE)))
 

@@ -1,9 +1,21 @@
 """Proxies that imitate what may lie between two programs: a firewall, a proxy that terminates TLS,
 or a slow network."""
 import contextlib
+import math
+import queue
 import select
 import socket
 import threading
+import time
+from collections.abc import Callable
+
+from lib.programs import let_time_pass
+
+PACKET_BYTES = 1400
+BUFFER_BYTES = 65536  # of a link's sockets, so that a backlog stays with its sender
+CHUNK_SECONDS = 0.01  # how long one connection may occupy a link
+CHUNKS_IN_FLIGHT = 256  # per connection and direction
+CATCH_UP_SECONDS = 0.05  # A link makes up for this much time if its threads wake up late.
 
 
 class Relay:
@@ -67,28 +79,150 @@ class Relay:
             server.close()
 
 
-class Valve:
-    """Forwards one client's connection to a TCP endpoint. After `budget` bytes from the client, the
-    valve holds the rest back until the event `opened` is set."""
+class Direction:
+    """One direction of a link. All connections share its rate, `mbit` Mbit/s, which may be changed
+    at any time. `bytes` counts what has entered it."""
 
-    def __init__(self, endpoint, budget):
-        self.target = endpoint.removeprefix("tcp://").rsplit(":", 1)
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.endpoint = f"tcp://127.0.0.1:{self.listener.getsockname()[1]}"
-        self.opened = threading.Event()
-        threading.Thread(target=self.relay_one_client, args=(budget,), daemon=True).start()
+    def __init__(self, mbit: float) -> None:
+        self.mbit = mbit
+        self.bytes = 0
+        self._stall_at_bytes = math.inf
+        self._busy_until = 0.0
+        self._changed = threading.Condition()
 
-    def relay_one_client(self, budget):
-        with self.listener, self.listener.accept()[0] as client, \
-                socket.create_connection(self.target) as server:
-            threading.Thread(target=self.forward_pausing_after_budget, args=(server, client),
-                             daemon=True).start()
-            self.forward_pausing_after_budget(client, server, budget)
+    def stall(self, after_bytes: int = 0) -> None:
+        """Holds everything back until resume(), once about this many more bytes have passed."""
+        with self._changed:
+            self._stall_at_bytes = self.bytes + after_bytes
 
-    def forward_pausing_after_budget(self, source, sink, budget=float("inf")):
+    def resume(self) -> None:
+        with self._changed:
+            self._stall_at_bytes = math.inf
+            self._changed.notify_all()
+
+    def is_stalled(self) -> bool:
+        return self.bytes >= self._stall_at_bytes
+
+    def wait_while_stalled(self) -> None:
+        with self._changed:
+            self._changed.wait_for(lambda: not self.is_stalled())
+
+    def transmit(self, source: socket.socket) -> bytes:
+        """Reads a chunk, and returns it after the time that it needs at the current rate."""
+        size = min(max(self._bytes_per_second() * CHUNK_SECONDS, PACKET_BYTES), BUFFER_BYTES)
+        chunk = source.recv(int(size))
+        with self._changed:
+            self.wait_while_stalled()
+            start = max(self._busy_until, time.monotonic() - CATCH_UP_SECONDS)
+            end = self._busy_until = start + len(chunk) / self._bytes_per_second()
+            self.bytes += len(chunk)
+        let_time_pass(end - time.monotonic(), "the link's rate")
+        return chunk
+
+    def _bytes_per_second(self) -> float:
+        return self.mbit * 1e6 / 8
+
+
+class Link:
+    """A slow, distant or stalling TCP link that loses nothing.
+
+        link = Link(mbit=2, round_trip=0.15)
+        self.addCleanup(link.close)
+        endpoint = link.to(cluster.endpoints["backend"])
+
+    `up` is the direction from the side that connects, and `down` is the way back. `round_trip` is
+    in seconds. `connections` counts those that have reached their target."""
+
+    def __init__(self, mbit: float = math.inf, round_trip: float = 0) -> None:
+        self.up = Direction(mbit)
+        self.down = Direction(mbit)
+        self.round_trip = round_trip
+        self.connections = 0
+        self._sockets: list[socket.socket] = []
+        self._closed = False
+        self._lock = threading.Lock()
+
+    def to(self, endpoint: str) -> str:
+        """Returns a new endpoint, on the same address, that leads to this one over the link."""
+        host, port = endpoint.removeprefix("tcp://").rsplit(":", 1)
+        listener = self._adopt(socket.create_server((host, 0)))
+        start_thread(self._accept, listener, (host, int(port)))
+        return f"tcp://{host}:{listener.getsockname()[1]}"
+
+    def set_rate(self, mbit: float) -> None:
+        self.up.mbit = self.down.mbit = mbit
+
+    def stall(self) -> None:
+        """Holds back bytes, closes and new connections until resume(). A connect() still succeeds,
+        but the target does not see it."""
+        self.up.stall()
+        self.down.stall()
+
+    def resume(self) -> None:
+        self.up.resume()
+        self.down.resume()
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed = True
+            shut_down(*self._sockets)
+        self.resume()
+
+    def _adopt(self, end: socket.socket) -> socket.socket:
+        """Configures a socket, and lets close() wake the threads that use it."""
+        end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER_BYTES)
+        end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with self._lock:
+            self._sockets.append(end)
+            if self._closed:
+                shut_down(end)
+        return end
+
+    def _accept(self, listener: socket.socket, target: tuple[str, int]) -> None:
+        with listener, contextlib.suppress(OSError):
+            while True:
+                start_thread(self._connect, self._adopt(listener.accept()[0]), target)
+
+    def _connect(self, near: socket.socket, target: tuple[str, int]) -> None:
+        self.up.wait_while_stalled()
+        with near, self._adopt(socket.socket()) as far:
+            if self._closed or far.connect_ex(target):
+                return
+            with self._lock:
+                self.connections += 1
+            way_back = start_thread(self._carry, self.down, far, near)
+            self._carry(self.up, near, far)
+            way_back.join()
+
+    def _carry(self, direction: Direction, source: socket.socket, sink: socket.socket) -> None:
+        """Forwards what the source sends. When the source closes, so does the whole connection."""
+        chunks: queue.Queue = queue.Queue(CHUNKS_IN_FLIGHT)
+        delivery = start_thread(self._deliver, direction, chunks, sink)
         with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                budget -= len(data)
-                if budget < 0:
-                    self.opened.wait()
-                sink.sendall(data)
+            while chunk := direction.transmit(source):
+                chunks.put((time.monotonic() + self.round_trip / 2, chunk))
+        chunks.put((time.monotonic() + self.round_trip / 2, b""))
+        delivery.join()
+        shut_down(source, sink)
+
+    def _deliver(self, direction: Direction, chunks: queue.Queue, sink: socket.socket) -> None:
+        while True:
+            arrival, chunk = chunks.get()
+            let_time_pass(arrival - time.monotonic(), "the link's delay")
+            direction.wait_while_stalled()
+            if not chunk:
+                return
+            with contextlib.suppress(OSError):  # The other direction passes on the sink's close.
+                sink.sendall(chunk)
+
+
+def start_thread(function: Callable[..., None], *args: object) -> threading.Thread:
+    thread = threading.Thread(target=function, args=args, daemon=True)
+    thread.start()
+    return thread
+
+
+def shut_down(*sockets: socket.socket) -> None:
+    for end in sockets:
+        with contextlib.suppress(OSError):
+            end.shutdown(socket.SHUT_RDWR)
