@@ -58,7 +58,10 @@
 #define LANE_NUMBER_MAX        0xffffff /* a larger number in the store means damage */
 #define DEFAULTS_MAX           1000     /* kinds and queues with defaults of their own */
 #define TOPIC_MAX_BYTES        200
-#define SPREAD_MAX_MS          60000 /* random delay of reconnects, whatever a broker says */
-#define STRS_ENTRY_MAX_BYTES   255   /* one string in an array of strings */
+#define SPREAD_MAX_MS          60000   /* random delay of reconnects, whatever a broker says */
+#define STRS_ENTRY_MAX_BYTES   255     /* one string in an array of strings */
+#define TRANSFER_MAX_MS        600000  /* how long the bytes of one message are a sign of life */
+#define MAX_SILENCE_MAX_MS     3600000 /* the longest silence that a worker may ask for */
+#define PROBE_REQUEST_BASE     (1ull << 52) /* a LOG with a request number from here is a probe */
 
 #endif

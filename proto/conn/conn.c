@@ -32,7 +32,6 @@ static const struct transport_option options[] = {
     {ZMQ_RECONNECT_IVL, -1},
     {ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS},
     {ZMQ_HEARTBEAT_IVL, ZMTP_HEARTBEAT_MS},
-    {ZMQ_HEARTBEAT_TIMEOUT, ZMTP_TIMEOUT_MS},
 };
 
 void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
@@ -40,6 +39,7 @@ void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
 {
     *c = (struct conn){
         .zmq = zmq, .type = type, .endpoint = endpoint, .curve = curve, .due_ms = UINT64_MAX};
+    inflow_init(&c->inflow, -1);
 }
 
 static void close_socket(struct conn *c, int linger_ms)
@@ -50,6 +50,7 @@ static void close_socket(struct conn *c, int linger_ms)
         (void)zmq_close(c->socket);
     }
     c->socket = NULL;
+    inflow_init(&c->inflow, -1);
     c->up = c->reached = false;
     c->due_ms = UINT64_MAX;
 }
@@ -105,11 +106,14 @@ static uint64_t attempt_timeout_ms(const struct conn *c, uint64_t first, uint64_
 static int open_socket(struct conn *c, const char *address)
 {
     int64_t frame_max = FRAME_MAX;
+    /* A session needs no timeout from ZMTP, whose PONG may wait behind a large message. */
+    int timeout_ms = c->type == ZMQ_DEALER ? 0 : ZMTP_TIMEOUT_MS;
     c->socket = zmq_socket(c->zmq, c->type);
     if (!c->socket ||
         transport_set_options(c->socket, options, sizeof options / sizeof options[0]) ||
         transport_set_ip_family(c->socket, address) ||
         zmq_setsockopt(c->socket, ZMQ_MAXMSGSIZE, &frame_max, sizeof frame_max) ||
+        zmq_setsockopt(c->socket, ZMQ_HEARTBEAT_TIMEOUT, &timeout_ms, sizeof timeout_ms) ||
         (c->curve && curve_connect(c->socket, c->curve, c->key)) ||
         handshake_open(&c->watch, c->zmq, c->socket))
         return MUSTER_EIO;
@@ -247,6 +251,7 @@ static enum conn_event on_connected(struct conn *c)
 {
     dns_lookup_end(&c->lookup); /* its answer would be outdated by the next connect */
     c->up = true;
+    inflow_init(&c->inflow, c->watch.fd);
     c->due_ms = UINT64_MAX;
     c->failures = 0;
     c->trouble = CONN_NO_ERROR;

@@ -15,6 +15,7 @@
 #include "proto/conn/curve.h"
 #include "proto/conn/dns_lookup.h"
 #include "proto/conn/handshake.h"
+#include "proto/conn/inflow.h"
 
 #define CONN_ITEMS 2 /* maximum number of items to poll */
 
@@ -41,7 +42,8 @@ struct conn {
     int type;                         /* ZMQ_DEALER, ZMQ_SUB */
     void *socket;                     /* NULL while closed, or while looking up a name */
     enum conn_trouble trouble;
-    char why[512]; /* the error, for people */
+    char why[512];        /* the error, for people */
+    struct inflow inflow; /* of the current connection; the user reports messages and checks it */
 
     struct handshake_watch watch;
     bool opening, resolving;    /* conn_open() was just called; waiting for a lookup */

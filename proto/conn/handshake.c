@@ -67,6 +67,8 @@ enum handshake handshake_next(struct handshake_watch *w)
            zmq_recv(w->monitor, head, sizeof head, ZMQ_DONTWAIT) == sizeof head) {
         (void)zmq_recv(w->monitor, address, sizeof address, ZMQ_DONTWAIT);
         memcpy(&event, head, sizeof event);
+        if (event == ZMQ_EVENT_CONNECTED)
+            memcpy(&w->fd, head + sizeof event, sizeof w->fd);
         what = sum_up(w, event);
     }
     return what;

@@ -17,6 +17,7 @@ enum handshake {
 
 struct handshake_watch {
     void *monitor;  /* a ZeroMQ socket, to be polled; NULL: closed */
+    int fd;         /* of the connection, once there is one; belongs to libzmq */
     bool connected; /* by TCP; the handshake is still going on */
     bool told;      /* the failure was already reported, so the end of the connection is not news */
 };

@@ -18,11 +18,6 @@ static unsigned long long ull(uint64_t value)
     return value;
 }
 
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void scope_init(struct known_scope *s, const char *type, const char *name, const char *group)
 {
     snprintf(s->name, sizeof s->name, "%s %s%s%s", type, name, group ? "/" : "",

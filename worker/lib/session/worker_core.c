@@ -93,6 +93,7 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
         h->queue_slots = slice_of(who->queue_slots, who->queue_count * 4u);
     h->strict = who->strict;
     h->awaits_acks = who->awaits_acks;
+    h->max_silence_ms = who->max_silence_ms;
     h->kinds = (struct strs){.items = who->kinds, .count = who->kind_count};
     h->draining = c->draining;
     h->capabilities = WORKER_CAN_LOG | WORKER_CAN_STALL;

@@ -29,8 +29,9 @@ struct worker_identity {
     const uint32_t *weights;     /* one per queue, or NULL: all 1 */
     const uint32_t *queue_slots; /* one per queue, as in HELLO, or NULL: all 0 */
     bool strict;
-    bool no_prefetch; /* its credit never exceeds its slots */
-    bool awaits_acks; /* as in HELLO */
+    bool no_prefetch;        /* its credit never exceeds its slots */
+    bool awaits_acks;        /* as in HELLO */
+    uint32_t max_silence_ms; /* as in HELLO */
     const struct slice *kinds;
     uint32_t kind_count;
 };
