@@ -21,7 +21,8 @@ struct config {
     size_t exec_count;
     struct queue_list queues, queue_slots; /* these lists own their names */
     uint64_t strict, only_check, with_default_queue;
-    uint64_t slots; /* 0: the number of usable cores */
+    uint64_t slots;          /* 0: the number of usable cores */
+    uint64_t max_silence_ms; /* 0: the application or the broker decides */
     uint64_t drain_ms, stop_ms;
     bool drain_ms_given;    /* it is not the default */
     uint64_t app_fd;        /* 0: none */

@@ -357,6 +357,8 @@ static int run(const struct config *config, const struct supervisor *supervisor)
         prctl(PR_SET_DUMPABLE, 0); /* the secret key must not get into core dumps */
     err = muster_worker_new(&options, &worker, why, sizeof why);
     if (!err)
+        err = muster_worker_set_max_silence(worker, config->max_silence_ms);
+    if (!err)
         err = start_runners(&runners, config, worker, why, sizeof why);
     if (!err)
         err = work(config, worker);

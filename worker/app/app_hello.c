@@ -23,6 +23,7 @@ static const char weights_rule[] =
 static const char strict_rule[] = "\"strict\" is true or false";
 static const char drain_rule[] =
     "\"drain_timeout\" is a duration from 1ms to 3650d, such as \"2h\"";
+static const char silence_rule[] = "\"max_silence\" is a duration from 1ms to 1h, such as \"5m\"";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)
@@ -149,16 +150,18 @@ static const char *parse_queue_slots(struct app_hello *h, const struct app_optio
     return queue_list_merge(&h->queues, o->queue_slots) ? NULL : TOO_MANY_QUEUES;
 }
 
-static const char *parse_drain_timeout(struct app_hello *h)
+/* Returns false if the key is present, but is not a duration from 1 ms to `max_ms`. */
+static bool parse_duration(const struct app_hello *h, const char *key, uint64_t max_ms,
+                           uint64_t *ret_ms)
 {
-    const json_t *value = get_hello_field(h, "drain_timeout");
+    const json_t *value = get_hello_field(h, key);
     const char *text = json_string_value(value);
 
     if (!value)
-        return NULL;
-    if (!text || duration_parse(text, &h->drain_ms))
-        return drain_rule;
-    return h->drain_ms && h->drain_ms <= DELAY_MAX_MS ? NULL : drain_rule;
+        return true;
+    if (!text || duration_parse(text, ret_ms))
+        return false;
+    return *ret_ms && *ret_ms <= max_ms;
 }
 
 static const char *parse_fields(struct app_hello *h, const struct app_options *o)
@@ -174,10 +177,12 @@ static const char *parse_fields(struct app_hello *h, const struct app_options *o
         rule = parse_queues(h, o);
     if (!rule)
         rule = parse_queue_slots(h, o);
-    if (!rule)
-        rule = parse_drain_timeout(h);
     if (rule)
         return rule;
+    if (!parse_duration(h, "drain_timeout", DELAY_MAX_MS, &h->drain_ms))
+        return drain_rule;
+    if (!parse_duration(h, "max_silence", MAX_SILENCE_MAX_MS, &h->max_silence_ms))
+        return silence_rule;
     h->wants_stored = json_is_true(get_hello_field(h, "stored"));
     h->slots = queue_list_total_slots(&h->queues, o->slots ? o->slots : shared);
     if (queue_list_total_slots(&h->queues, 0) && h->slots > SLOTS_MAX / o->processes)
@@ -191,7 +196,8 @@ static const char *parse_fields(struct app_hello *h, const struct app_options *o
  * code. The order of queues counts only if the hello itself says that it is strict. */
 static uint64_t hash_hello(const struct app_hello *h)
 {
-    uint64_t hash = h->slots + h->drain_ms * SLOTS_MAX;
+    const uint64_t numbers[] = {h->slots, h->drain_ms, h->max_silence_ms};
+    uint64_t hash = hash_bytes(slice_of(numbers, sizeof numbers));
 
     for (uint32_t i = 0; i < h->kind_count; i++)
         hash += hash_bytes(h->kinds[i]);

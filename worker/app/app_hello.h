@@ -16,6 +16,7 @@ struct app_hello {
     bool strict;              /* it asks for its queues to be served in their order */
     bool wants_stored;        /* it wants to know when an answer is on disk */
     uint64_t drain_ms;        /* its default for --drain-timeout; 0: none */
+    uint64_t max_silence_ms;  /* its default for --max-silence; 0: none */
     uint64_t hash;            /* equal for hellos with the same content */
 };
 

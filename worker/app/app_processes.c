@@ -85,6 +85,7 @@ static void adopt_hello_as_offer(struct app *a, struct app_hello *hello)
         .no_prefetch = a->parent,
         .awaits_acks = a->parent && hello->wants_stored,
         .drain_ms = a->options.drain_ms_given ? 0 : hello->drain_ms,
+        .max_silence_ms = (uint32_t)hello->max_silence_ms,
     };
 }
 

@@ -240,6 +240,23 @@ int worker_extend(muster_worker_t *worker, const struct worker_extras *extras)
     return 0;
 }
 
+int muster_worker_set_max_silence(muster_worker_t *worker, uint64_t ms)
+{
+    struct worker *w;
+    int err = enter(worker, &w);
+
+    if (err)
+        return err;
+    if (w->has_run)
+        err = MUSTER_ESTATE;
+    else if (ms > MAX_SILENCE_MAX_MS)
+        err = MUSTER_EINVAL;
+    else
+        w->who.max_silence_ms = (uint32_t)ms;
+    leave(w);
+    return err;
+}
+
 int muster_worker_slots(muster_worker_t *worker)
 {
     struct worker *w;

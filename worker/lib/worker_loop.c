@@ -175,6 +175,8 @@ static void tell_offer(struct link *l, const struct pool_offer *offer, uint64_t 
     l->who.strict = l->worker->who.strict || offer->strict;
     l->who.no_prefetch = offer->no_prefetch;
     l->who.awaits_acks = offer->awaits_acks;
+    if (!l->worker->who.max_silence_ms)
+        l->who.max_silence_ms = offer->max_silence_ms;
     l->who.kinds = offer->kinds;
     l->who.kind_count = offer->kind_count;
     l->core.share = share_of(l->worker);

@@ -75,6 +75,12 @@ typedef void muster_handler_fn(muster_run_t *run, void *user);
 MUSTER_API int muster_worker_handle(muster_worker_t *worker, const char *kind,
                                     muster_handler_fn *fn, void *user);
 
+/* Asks the brokers to let this worker keep its jobs while they do not hear from it for up to `ms`,
+ * for networks that stall. The limit is never shorter than a broker's lease; 0 leaves it to the
+ * broker. Any thread; does not block. Returns MUSTER_EINVAL above one hour; MUSTER_ESTATE after
+ * muster_worker_run() was called. */
+MUSTER_API int muster_worker_set_max_silence(muster_worker_t *worker, uint64_t ms);
+
 /* Returns how many handlers may run at once, at least 1, or a negative error number. Any thread;
  * does not block. */
 MUSTER_API int muster_worker_slots(muster_worker_t *worker);

@@ -278,6 +278,7 @@ static void it_runs_once_and_in_one_thread(void **state)
     pthread_join(thread, NULL);
     assert_int_equal(run_result, 0);
     assert_int_equal(muster_worker_run(worker), MUSTER_ESTATE);
+    assert_int_equal(muster_worker_set_max_silence(worker, 1), MUSTER_ESTATE);
     assert_int_equal(pthread_create(&thread, NULL, work, NULL), 0); /* for teardown */
 }
 
@@ -288,6 +289,7 @@ static void check_all(muster_worker_t *w, int wanted)
     assert_int_equal(muster_worker_run(w), wanted);
     assert_int_equal(muster_worker_handle(w, "k", forks, NULL), wanted);
     assert_int_equal(muster_worker_slots(w), wanted);
+    assert_int_equal(muster_worker_set_max_silence(w, 1), wanted);
     assert_int_equal(muster_worker_drain(w), wanted);
     assert_int_equal(muster_worker_stop(w), wanted);
 }
@@ -304,6 +306,8 @@ static void a_handle_that_is_none(void **state)
     assert_int_equal(muster_worker_new(NULL, &w, NULL, 100), 0);
     assert_int_equal(muster_worker_handle(w, NULL, forks, NULL), MUSTER_EINVAL);
     assert_int_equal(muster_worker_handle(w, "k", NULL, NULL), MUSTER_EINVAL);
+    assert_int_equal(muster_worker_set_max_silence(w, 3600000), 0);
+    assert_int_equal(muster_worker_set_max_silence(w, 3600001), MUSTER_EINVAL);
     old = w;
     assert_int_equal(muster_worker_destroy(&w), 0);
     check_all(old, MUSTER_ECLOSED);

@@ -22,6 +22,8 @@
 
 # How long running jobs may continue when the service is stopped or restarted.
 #drain-timeout: 25s
+# How long the worker keeps its jobs while the network stalls, up to 1h. Default: the broker decides.
+#max-silence: 5m
 
 # A command for each kind of job, run by /bin/sh in /var/lib/muster-worker; see muster-exec(7).
 #exec:
