@@ -87,8 +87,9 @@ struct route {
     /* only for the thread */
     struct client_core core;
     struct conn conn;
-    char put_off[256]; /* why the broker accepts no clients now, or "" */
-    int linger_ms;     /* at the end: time for sending GOODBYE */
+    uint64_t checked_ms; /* the last check for arriving bytes */
+    char put_off[256];   /* why the broker accepts no clients now, or "" */
+    int linger_ms;       /* at the end: time for sending GOODBYE */
     struct ends ends;
     uint64_t notify_open; /* unacknowledged submits that requested DONE */
 };
@@ -308,6 +309,8 @@ void route_fini(struct route *r);
 void route_carry_out(struct route *r, uint64_t now_ms);
 /* Takes what has arrived, up to a bound. */
 void route_receive(struct route *r);
+/* When the route needs route_receive() and a turn, even if nothing arrives; UINT64_MAX: never. */
+uint64_t route_deadline(const struct route *r);
 
 /* What a broker says of a batch; columns and text borrow from its message. */
 struct verdict {

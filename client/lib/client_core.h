@@ -7,6 +7,7 @@
 #ifndef CLIENT_LIB_CLIENT_CORE_H
 #define CLIENT_LIB_CLIENT_CORE_H
 
+#include "client/lib/pending/pending.h"
 #include "proto/base/list.h"
 #include "proto/base/rng.h"
 #include "proto/wire/msg.h"
@@ -15,7 +16,7 @@
 #define CLIENT_SILENCE_MS   5000
 #define CLIENT_GREET_MS     2000  /* first time limit for WELCOME, which doubles up to the next */
 #define CLIENT_GREET_MAX_MS 16000 /* a slow disk may delay WELCOME, so do not keep pushing */
-/* An answer that is missing for this long is lost: send HELLO and everything again. */
+/* After this long without progress, an answer is lost: send HELLO and everything again. */
 #define CLIENT_PATIENCE_MS  30000
 #define CLIENT_RECONNECT_MS 1000 /* spread of reconnects until WELCOME says another one */
 /* Delays between attempts to connect: the first, and the longest. */
@@ -51,8 +52,8 @@ struct client_submit {
     size_t bytes;         /* set by the caller: how much of the window it uses */
     uint32_t count;       /* set by the caller: number of jobs */
     uint8_t state;        /* enum client_submit_state */
-    uint64_t sent_ms;     /* SENT: since when */
     uint64_t retry_at_ms; /* DEFERRED: when to send it again */
+    struct pending_message pending;
 };
 
 /* A request that is answered with REPLY; embedded in the same way. */
@@ -68,8 +69,7 @@ struct client_request {
     /* set by the caller: the size of its value. Above the broker's max-payload, the request is
      * DROPPED with MUSTER_ETOOBIG, because the broker disconnects at a frame that is too large. */
     uint64_t payload_bytes;
-    uint64_t sent_ms;
-    bool sent;
+    struct pending_message pending; /* `awaited`: it was sent on this route */
 };
 
 enum client_action_kind {
@@ -126,8 +126,9 @@ struct client_core {
     struct list *queued;      /* in `submits`: none is queued before it; NULL: unknown */
     struct list requests;     /* struct client_request, unanswered */
     uint32_t unsent_requests; /* how many of them were not sent on this route */
+    struct pending pending;   /* the submits and requests that were sent on this route */
     uint64_t done_seen;       /* number of the last end that was received */
-    bool owed;                /* the broker owes a sign of life for a request that was given up */
+    bool owed;                /* the broker owes a sign of life, though no answer is awaited */
     bool ends_awaited;        /* set by the caller: it expects DONE */
     bool done_ack_held;       /* set by the caller: it can accept no more ends now */
 
@@ -154,6 +155,10 @@ void client_core_cancel(struct client_core *c, struct client_request *r);
 void client_core_connected(struct client_core *c, uint64_t now_ms);
 void client_core_lost(struct client_core *c, uint64_t now_ms);
 void client_core_receive(struct client_core *c, const struct msg *received, uint64_t now_ms);
+/* Part of a message has arrived, which is a sign of life. */
+void client_core_receiving(struct client_core *c, uint64_t now_ms);
+/* Asks for a sign of life even if nothing is outstanding. */
+void client_core_probe(struct client_core *c, uint64_t now_ms);
 /* Time has passed. Read received messages first, since one of them may be the sign of life. */
 void client_core_tick(struct client_core *c, uint64_t now_ms);
 /* Sends GOODBYE if a broker is there. Everything without an answer is DROPPED or REFUSED with

@@ -4,6 +4,7 @@
 #include <zmq.h>
 
 #include "client/lib/client.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
 #include "proto/conn/transport.h"
@@ -241,12 +242,8 @@ static void take_work(struct client *c, uint64_t now_ms)
 uint64_t client_io_deadline(const struct client *c)
 {
     uint64_t first = UINT64_MAX;
-    for (size_t i = 0; i < c->route_count; i++) {
-        uint64_t session = client_core_deadline(&c->routes[i].core);
-        uint64_t connection = conn_deadline(&c->routes[i].conn);
-        first = session < first ? session : first;
-        first = connection < first ? connection : first;
-    }
+    for (size_t i = 0; i < c->route_count; i++)
+        first = min_u64(first, route_deadline(&c->routes[i]));
     return first;
 }
 

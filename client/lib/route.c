@@ -6,12 +6,17 @@
 #include <zmq.h>
 
 #include "client/lib/question.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
 #include "proto/wire/wire.h"
 
 #define FRAMES_PER_TURN   512 /* then the clock and the callers are looked at again */
 #define GOODBYE_LINGER_MS 1000
+#define INFLOW_CHECK_MS   250 /* part of a message wakes nobody, so a waiting client looks for it */
+/* An idle client asks for a sign of life this often. TCP does not notice a frozen broker, which
+ * would be given jobs that another broker could take. */
+#define IDLE_PROBE_MS 60000
 
 static struct outbox_batch *batch_of(struct client_submit *s)
 {
@@ -324,6 +329,7 @@ static void receive_frame(struct route *r, zmq_msg_t *frame)
     char why[128];
     uint64_t now_ms = clock_ms();
     struct slice bytes = slice_of(zmq_msg_data(frame), zmq_msg_size(frame));
+    inflow_on_message(&r->conn.inflow, now_ms);
     if (zmq_msg_more(frame) || wire_decode(bytes, &message, why, sizeof why))
         return; /* not ours: what was expected instead will be missed and asked for again */
     client_core_receive(&r->core, &message, now_ms);
@@ -355,6 +361,16 @@ static bool receive_one(struct route *r)
     return got;
 }
 
+static void check_liveness(struct route *r)
+{
+    uint64_t now_ms = clock_ms();
+    r->checked_ms = now_ms;
+    if (inflow_is_arriving(&r->conn.inflow, now_ms))
+        client_core_receiving(&r->core, now_ms);
+    if (r->core.phase == CLIENT_SERVING && now_ms >= r->core.heard_ms + IDLE_PROBE_MS)
+        client_core_probe(&r->core, now_ms);
+}
+
 /* What came before the connection broke is read before that is looked at. */
 void route_receive(struct route *r)
 {
@@ -362,6 +378,18 @@ void route_receive(struct route *r)
         if (receive_one(r))
             continue;
         take_news(r);
+        check_liveness(r);
         return;
     }
+}
+
+uint64_t route_deadline(const struct route *r)
+{
+    uint64_t due_ms = client_core_deadline(&r->core);
+    bool serving = r->core.phase == CLIENT_SERVING;
+    if (serving && due_ms == UINT64_MAX)
+        due_ms = r->core.heard_ms + IDLE_PROBE_MS;
+    else if (serving || r->core.phase == CLIENT_GREETING)
+        due_ms = min_u64(due_ms, r->checked_ms + INFLOW_CHECK_MS);
+    return min_u64(due_ms, conn_deadline(&r->conn));
 }

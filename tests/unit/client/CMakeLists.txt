@@ -1,4 +1,4 @@
-muster_unit(muster_client lib/client_core SOURCES lib/client_rig.c)
+muster_unit(muster_client lib/client_core lib/slow_links SOURCES lib/client_rig.c)
 muster_unit(muster_client lib/error lib/outbox)
 muster_unit(
   "muster_client;muster_worker;fake_broker"
