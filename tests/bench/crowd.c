@@ -62,6 +62,19 @@ static void on_send(void *ctx, const struct msg *m)
         (void)zmtp_put(&s->link, buf_slice(frame));
 }
 
+/* The clock stands still, so jobs never wait for a lease. */
+static uint64_t on_lease_clock_us(void *ctx)
+{
+    (void)ctx;
+    return 0;
+}
+
+static void on_keep_frame(void *ctx, struct job_bundle *bundle)
+{
+    (void)ctx;
+    (void)bundle; /* nothing reads the args */
+}
+
 static void on_start(void *ctx, struct job_bundle *bundle)
 {
     struct crowd_seat *s = ctx;
@@ -91,6 +104,8 @@ static const struct worker_core_ops ops = {
     .open = on_open,
     .close = on_close,
     .send = on_send,
+    .lease_clock_us = on_lease_clock_us,
+    .keep_frame = on_keep_frame,
     .start = on_start,
     .stop = on_stop,
     .ready = on_ready,

@@ -34,16 +34,16 @@ static void on_close(void *ctx, bool linger)
 static void on_send(void *ctx, const struct msg *m)
 {
     struct link *l = ctx;
-    struct msg stamped;
 
-    if (m->type == MSG_HELLO || m->type == MSG_HEARTBEAT) {
-        stamped = *m;
-        stamped.request = clock_boot_us();
-        m = &stamped;
-    }
     buf_reset(&l->out);
     if (!wire_encode(&l->out, m))
         (void)conn_send(&l->conn, buf_slice(&l->out)); /* if lost, it is sent again after a HELLO */
+}
+
+static uint64_t on_lease_clock_us(void *ctx)
+{
+    (void)ctx;
+    return clock_boot_us();
 }
 
 static void frame_free(void *frame)
@@ -52,15 +52,21 @@ static void frame_free(void *frame)
     free(frame);
 }
 
+static void on_keep_frame(void *ctx, struct job_bundle *bundle)
+{
+    struct link *l = ctx;
+
+    bundle->frame = l->frame;
+    bundle->release = frame_free;
+    l->frame = NULL;
+}
+
 static void on_start(void *ctx, struct job_bundle *bundle)
 {
     struct link *l = ctx;
 
     bundle->owner = l;
     bundle->result_max = l->core.max_payload;
-    bundle->frame = l->frame;
-    bundle->release = frame_free;
-    l->frame = NULL;
     for (uint32_t i = 0; i < bundle->lane_count; i++)
         bundle->lanes[i].handler = worker_handler(l->worker, bundle->lanes[i].kind);
     l->worker->pool->ops->submit(l->worker->pool, bundle);
@@ -130,6 +136,8 @@ static const struct worker_core_ops ops = {
     .open = on_open,
     .close = on_close,
     .send = on_send,
+    .lease_clock_us = on_lease_clock_us,
+    .keep_frame = on_keep_frame,
     .start = on_start,
     .stop = on_stop,
     .read_log = on_read_log,
@@ -230,8 +238,11 @@ bool link_read(struct link *l, uint64_t now)
             /* After reading, because what arrived before the connection broke still counts. */
             while ((news = conn_step(&l->conn, now)) != CONN_NOTHING)
                 take_news(l, news, now);
+            if (inflow_is_arriving(&l->conn.inflow, now))
+                worker_core_receiving(&l->core, now);
             return false;
         }
+        inflow_on_message(&l->conn.inflow, now);
         take_frame(l, now);
     }
     return true;

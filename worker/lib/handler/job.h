@@ -90,7 +90,8 @@ struct job {
 /* The jobs of a JOBS message. */
 struct job_bundle {
     struct list link;
-    uint64_t arrived_ms;
+    uint64_t arrived_ms;            /* at the pool */
+    bool deferred;                  /* it waits for a lease, and is not at the pool yet */
     uint64_t hello;                 /* the HELLO number that it came with */
     _Atomic uint64_t lease_ends_us; /* by clock_boot_us() */
     uint32_t count;

@@ -6,18 +6,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/err.h"
 #include "proto/base/map.h"
 #include "proto/base/text/text.h"
 #include "worker/lib/session/log_requests.h"
 
 #define PREFETCH_NS       20000000u /* prefetch covers this much of the measured run time */
+#define ROUND_TRIP_MAX_US 150000u   /* and the round trip; together less than RELEASE_AFTER_MS */
 #define JOB_OVERHEAD_NS   2000u     /* overhead of a job, whatever its handler does */
 #define PREFETCH_MAX      (PREFETCH_NS / JOB_OVERHEAD_NS)
 #define BACKLOG_BYTES_MAX (8u << 20) /* results beyond the window that stop new jobs */
 #define BACKLOG_JOBS_MAX  65536u
 #define EAGER_RUN_NS      1000000u
-#define ABANDONED_TOLD    10u /* jobs of an ABANDON that have a line in the log */
+#define DEFER_MAX_MS      10000u /* well within the grace that the broker adds to time limits */
+#define ABANDONED_TOLD    10u    /* jobs of an ABANDON that have a line in the log */
 
 static void add_result(struct worker_core *c, const struct result_entry *e)
 {
@@ -43,6 +46,28 @@ static void release_all(struct worker_core *c, const struct msg_jobs *m)
                                              .outcome = OUTCOME_RELEASED});
 }
 
+/* Whether the lease lasts long enough for the pool to start a job. */
+static bool has_lease(const struct worker_core *c)
+{
+    uint64_t margin_us = min_u64(RELEASE_AFTER_MS, c->heartbeat_ms) * 1000;
+
+    return c->ops->lease_clock_us(c->ctx) + margin_us < c->lease_ends_us;
+}
+
+/* If jobs have travelled for longer than a lease, the answers that renew it are behind them.
+ * Returned jobs would only travel as long again. */
+static void start_or_defer(struct worker_core *c, struct job_bundle *b, uint64_t now)
+{
+    if (!c->deferred_until_ms && !has_lease(c)) {
+        c->deferred_until_ms = now + min_u64(c->lease_ms, DEFER_MAX_MS);
+        c->beat_ms = 0;
+    }
+    if (c->deferred_until_ms)
+        b->deferred = true;
+    else
+        c->ops->start(c->ctx, b);
+}
+
 bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
 {
     struct job_bundle *b;
@@ -61,7 +86,8 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
     atomic_init(&b->lease_ends_us, c->lease_ends_us);
     c->held_jobs += b->count;
     list_push_back(&c->fresh, &b->link);
-    c->ops->start(c->ctx, b);
+    c->ops->keep_frame(c->ctx, b);
+    start_or_defer(c, b, now);
     return true;
 }
 
@@ -86,6 +112,15 @@ void held_renew(struct worker_core *c, uint64_t sent_us)
     renew_in(c, &c->old);
 }
 
+void held_on_heartbeat_answer(struct worker_core *c, uint64_t sent_us)
+{
+    uint64_t round_trip_us = c->ops->lease_clock_us(c->ctx) - sent_us;
+
+    if (!c->round_trip_us || round_trip_us < c->round_trip_us)
+        c->round_trip_us = round_trip_us;
+    held_renew(c, sent_us);
+}
+
 /* Takes back jobs that have not started, and returns their number. */
 static uint32_t bundle_release(struct worker_core *c, struct job_bundle *b)
 {
@@ -101,12 +136,41 @@ static uint32_t bundle_release(struct worker_core *c, struct job_bundle *b)
     return released;
 }
 
+/* If there is still no lease, the pool returns the jobs: see job_may_begin(). */
+static void start_deferred(struct worker_core *c, uint64_t now)
+{
+    c->deferred_until_ms = 0;
+    LIST_FOREACH (it, &c->fresh) {
+        struct job_bundle *b = bundle_of(it);
+        if (!b->deferred)
+            continue;
+        b->deferred = false;
+        b->arrived_ms = now;
+        c->ops->start(c->ctx, b);
+    }
+}
+
+static bool awaits_lease(const struct worker_core *c, uint64_t now)
+{
+    return now < c->deferred_until_ms && c->state == LINK_SERVING && !has_lease(c);
+}
+
+uint64_t held_deadline(const struct worker_core *c)
+{
+    const struct job_bundle *oldest;
+
+    if (list_empty(&c->fresh))
+        return UINT64_MAX;
+    oldest = bundle_of(c->fresh.next);
+    return oldest->deferred ? c->deferred_until_ms : oldest->arrived_ms + RELEASE_AFTER_MS;
+}
+
 void held_review(struct worker_core *c, uint64_t now)
 {
-    while (!list_empty(&c->fresh)) {
+    if (c->deferred_until_ms && !awaits_lease(c, now))
+        start_deferred(c, now);
+    while (held_deadline(c) <= now) {
         struct job_bundle *b = bundle_of(c->fresh.next);
-        if (b->arrived_ms + RELEASE_AFTER_MS > now)
-            return;
         if (bundle_release(c, b))
             c->gave_back = true;
         list_remove(&b->link);
@@ -245,11 +309,17 @@ void held_abandon(struct worker_core *c, const struct msg_abandon *m)
 
 /* ---- finished jobs ---- */
 
-static void measure(struct worker_core *c, uint32_t run_us)
+static uint64_t moving_average(const struct worker_core *c, uint64_t mean, uint64_t sample)
 {
-    int64_t now = (int64_t)run_us * 1000, mean = (int64_t)c->run_ns;
+    int64_t difference = (int64_t)sample - (int64_t)mean;
 
-    c->run_ns = c->measured ? (uint64_t)(mean + (now - mean) / 16) : (uint64_t)now;
+    return c->measured ? (uint64_t)((int64_t)mean + difference / 16) : sample;
+}
+
+static void measure(struct worker_core *c, const struct job *job)
+{
+    c->run_ns = moving_average(c, c->run_ns, (uint64_t)job->run_us * 1000);
+    c->result_bytes = moving_average(c, c->result_bytes, job->result_len);
     c->measured = true;
     c->gave_back = false;
 }
@@ -314,7 +384,7 @@ static void finished_run(struct worker_core *c, struct job *job)
     c->held_jobs--;
     learn_room(c, job);
     if (!job->no_room && (job->run_us || job->outcome != OUTCOME_RELEASED)) /* it has run */
-        measure(c, job->run_us);
+        measure(c, job);
 }
 
 /* The counts are checked for each bundle, because checking them for each job would cost too much.
@@ -344,12 +414,15 @@ void worker_core_finished(struct worker_core *c, struct job *job)
 /* No prefetch with slots per queue: a job that waits here would start in another queue's slot. */
 static uint64_t prefetch(const struct worker_core *c)
 {
+    uint64_t covered_ns = PREFETCH_NS + min_u64(c->round_trip_us, ROUND_TRIP_MAX_US) * 1000;
     uint64_t jobs;
 
     if (!c->measured || c->gave_back || c->who->queue_slots || c->who->no_prefetch)
         return 0;
-    jobs = (uint64_t)c->who->slots * PREFETCH_NS / (c->run_ns ? c->run_ns : 1);
-    return jobs < PREFETCH_MAX ? jobs : PREFETCH_MAX;
+    jobs = c->who->slots * covered_ns / max_u64(c->run_ns, 1);
+    /* Quick jobs with large results would pile up hours of work for a slow link. */
+    jobs = min_u64(jobs, BACKLOG_BYTES_MAX / max_u64(c->result_bytes, 1));
+    return min_u64(jobs, PREFETCH_MAX);
 }
 
 uint32_t held_credit(const struct worker_core *c)

@@ -11,8 +11,13 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now);
 /* The broker has answered the HELLO or HEARTBEAT that was sent at this time. The lease counts from
  * then, because the answer may have waited for any time. */
 void held_renew(struct worker_core *c, uint64_t sent_us);
-/* Returns jobs that have not started within RELEASE_AFTER_MS. */
+/* Like held_renew(), and measures the round trip. WELCOME cannot, since it waits for a commit. */
+void held_on_heartbeat_answer(struct worker_core *c, uint64_t sent_us);
+/* Passes on jobs that have waited for a lease, and returns those that have not started within
+ * RELEASE_AFTER_MS. */
 void held_review(struct worker_core *c, uint64_t now);
+/* When held_review() has something to do; UINT64_MAX: never. */
+uint64_t held_deadline(const struct worker_core *c);
 /* Returns all jobs that have not started. */
 void held_release_waiting(struct worker_core *c);
 /* Stops jobs that can continue elsewhere. */

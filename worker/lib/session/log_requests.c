@@ -42,7 +42,8 @@ static void remove_request(struct worker_core *c, struct log_request *r)
 
 void log_requests_add(struct worker_core *c, const struct msg *m, uint64_t now)
 {
-    const struct job *job = held_find(c, m->log.id, (uint32_t)m->log.run);
+    bool is_probe = m->request >= PROBE_REQUEST_BASE; /* spares the search through all jobs */
+    const struct job *job = is_probe ? NULL : held_find(c, m->log.id, (uint32_t)m->log.run);
     struct log_request *r = NULL;
 
     if (job && c->log_request_count < REQUESTS_MAX)

@@ -7,13 +7,14 @@
 #include <stdlib.h>
 
 #include "proto/base/commit.h"
+#include "proto/base/compare.h"
 #include "proto/base/map.h"
 #include "proto/base/text/text.h"
 #include "proto/model/backoff.h"
 #include "worker/lib/session/held.h"
 #include "worker/lib/session/log_requests.h"
 
-#define GREET_MS         3000u /* time until WELCOME, longer after each failure */
+#define GREET_MS         3000u /* silence before WELCOME, longer after each failure */
 #define GREET_MAX_MS     10000u
 #define RETRY_BASE_MS    200u
 #define RETRY_MAX_MS     8000u
@@ -106,7 +107,7 @@ static void send_parts(struct worker_core *c, const struct held_list *l)
 
     parts = parts ? parts : 1;
     for (uint32_t i = 0; i < parts; i++) {
-        struct msg m = {.type = MSG_HELLO};
+        struct msg m = {.type = MSG_HELLO, .request = c->ops->lease_clock_us(c->ctx)};
         size_t from = (size_t)i * c->part_jobs;
         size_t n = l->count - from < c->part_jobs ? l->count - from : c->part_jobs;
 
@@ -241,6 +242,7 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
     c->lease_ms = w->lease_ms > 2 * c->heartbeat_ms ? (uint32_t)w->lease_ms : 2 * c->heartbeat_ms;
     c->beat_ms = c->greeted_ms + c->heartbeat_ms;
     c->greeted_ms = now;
+    c->round_trip_us = 0;
     held_renew(c, m->request);
     c->spread_ms =
         w->reconnect_spread_ms < SPREAD_MAX_MS ? (uint32_t)w->reconnect_spread_ms : SPREAD_MAX_MS;
@@ -259,6 +261,10 @@ static void on_welcome(struct worker_core *c, const struct msg *m, uint64_t now)
         c->ops->note(c->ctx, true,
                      "this broker is too old for slots per queue, so all queues share all slots; "
                      "upgrade it");
+    if (c->who->max_silence_ms && !(w->capabilities & CAN_MAX_SILENCE))
+        c->ops->note(
+            c->ctx, true,
+            "this broker is too old for max-silence, so only its lease counts; upgrade it");
     c->ops->ready(c->ctx);
 }
 
@@ -307,7 +313,7 @@ static void on_heartbeat(struct worker_core *c, const struct msg *m, uint64_t no
     if ((m->heartbeat.has & MSG_BIT(heartbeat, epoch)) && m->heartbeat.epoch != c->epoch)
         greet(c, now);
     else if (m->request)
-        held_renew(c, m->request);
+        held_on_heartbeat_answer(c, m->request);
 }
 
 /* Messages sent before a new HELLO may each cause an UNKNOWN; only the first one requires a
@@ -369,6 +375,11 @@ void worker_core_message(struct worker_core *c, const struct msg *m, uint64_t no
     c->heard_ms = now;
     if ((unsigned)m->type < MSG_TYPE_MAX && handlers[m->type])
         handlers[m->type](c, m, now);
+}
+
+void worker_core_receiving(struct worker_core *c, uint64_t now)
+{
+    c->heard_ms = now;
 }
 
 /* ---- time ---- */
@@ -474,6 +485,7 @@ static void tick_serving(struct worker_core *c, uint64_t now)
     log_requests_answer(c, now);
     tell_credit(c);
     if (now >= c->beat_ms) { /* whatever else was sent, since only its answer confirms the lease */
+        m.request = c->ops->lease_clock_us(c->ctx);
         c->ops->send(c->ctx, &m);
         c->beat_ms = now + c->heartbeat_ms;
     }
@@ -485,7 +497,7 @@ static void tick_link(struct worker_core *c, uint64_t now)
         c->state = LINK_OPENING;
         c->opened_ms = now;
         c->ops->open(c->ctx);
-    } else if (c->state == LINK_GREETING && now - c->greeted_ms >= greet_limit(c)) {
+    } else if (c->state == LINK_GREETING && now - c->heard_ms >= greet_limit(c)) {
         worker_core_lost(c, "no answer to HELLO", now);
     } else if (c->state == LINK_SERVING) {
         tick_serving(c, now);
@@ -512,7 +524,7 @@ static uint64_t link_deadline(const struct worker_core *c)
     case LINK_CLOSED:
         return c->open_ms;
     case LINK_GREETING:
-        return c->greeted_ms + greet_limit(c);
+        return c->heard_ms + greet_limit(c);
     case LINK_SERVING:
         beat = c->takes_reports && report_sender_next_due_ms(&c->reports) < beat
                    ? report_sender_next_due_ms(&c->reports)
@@ -528,14 +540,7 @@ static uint64_t link_deadline(const struct worker_core *c)
 
 uint64_t worker_core_deadline(const struct worker_core *c)
 {
-    uint64_t at = link_deadline(c);
-
-    if (!list_empty(&c->fresh)) {
-        const struct job_bundle *b = CONTAINER_OF(c->fresh.next, struct job_bundle, link);
-        uint64_t review = b->arrived_ms + RELEASE_AFTER_MS;
-        at = review < at ? review : at;
-    }
-    return at;
+    return min_u64(link_deadline(c), held_deadline(c));
 }
 
 void worker_core_elsewhere(struct worker_core *c, uint32_t slots)

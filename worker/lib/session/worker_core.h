@@ -39,10 +39,12 @@ struct worker_identity {
 struct worker_core_ops {
     void (*open)(void *ctx); /* create a socket and connect; then call _connected or _lost */
     void (*close)(void *ctx, bool linger); /* close it; linger: send pending messages first */
-    /* The request number of HELLO and HEARTBEAT must become the time by clock_boot_us(). */
     void (*send)(void *ctx, const struct msg *m);
+    uint64_t (*lease_clock_us)(void *ctx); /* clock_boot_us(), which runs on during a suspend */
+    /* The bundle points into the current frame, and owns it from now on. */
+    void (*keep_frame)(void *ctx, struct job_bundle *bundle);
     /* Run all jobs in the bundle; each is returned once through worker_core_finished, even if
-     * revoked. The current frame then belongs to the bundle. */
+     * revoked. */
     void (*start)(void *ctx, struct job_bundle *bundle);
     void (*stop)(void *ctx, struct job *job); /* job->stop has been set */
     /* Read what the job has logged, if it is running; see live_log_read(). */
@@ -74,7 +76,8 @@ struct worker_core {
     uint64_t unknown_ms; /* when the last UNKNOWN was answered with HELLO; 0: never */
     uint64_t heard_ms;
     uint64_t beat_ms;             /* when to send the next HEARTBEAT */
-    uint64_t lease_ends_us;       /* by the clock of `send` */
+    uint64_t lease_ends_us;       /* by lease_clock_us() */
+    uint64_t round_trip_us;       /* of the quickest heartbeat since WELCOME; 0: unknown */
     bool lease_over;              /* jobs have come back for that, since the last confirmation */
     uint64_t ticked_ms;           /* a long gap means that this process was suspended */
     uint32_t failures;            /* consecutive attempts without a lasting session */
@@ -87,11 +90,12 @@ struct worker_core {
     uint32_t heartbeat_ms, lease_ms, spread_ms;
     uint32_t max_payload;
 
-    struct list fresh;      /* latest bundles, until RELEASE_AFTER_MS have passed */
-    struct list old;        /* older ones, whose unstarted jobs were returned */
-    uint32_t held_jobs;     /* number of jobs to be reported */
-    uint32_t abandoned;     /* number of running jobs that will not be reported */
-    uint32_t abandoned_now; /* of these, those stopped by the latest ABANDON */
+    struct list fresh;          /* latest bundles, until RELEASE_AFTER_MS have passed */
+    struct list old;            /* older ones, whose unstarted jobs were returned */
+    uint64_t deferred_until_ms; /* fresh bundles wait for a lease until then; 0: none does */
+    uint32_t held_jobs;         /* number of jobs to be reported */
+    uint32_t abandoned;         /* number of running jobs that will not be reported */
+    uint32_t abandoned_now;     /* of these, those stopped by the latest ABANDON */
     struct results results;
     struct report_sender reports;
     bool takes_reports;       /* the broker accepts reports */
@@ -99,13 +103,14 @@ struct worker_core {
     uint32_t log_request_count;
     struct buf log_part;
 
-    uint64_t run_ns;    /* moving average of the time that a job takes */
-    bool measured;      /* run_ns has a value */
-    bool gave_back;     /* jobs were returned for lack of time; no prefetch until a result */
-    uint32_t room;      /* the most jobs at once, at first CREDIT_MAX; see learn_room() */
-    uint32_t elsewhere; /* slots used by jobs of other brokers */
-    uint32_t share;     /* slots reserved for this broker */
-    uint32_t usable;    /* replaces who->slots in the credit; UINT32_MAX: it does not */
+    uint64_t run_ns;       /* moving average of the time that a job takes */
+    uint64_t result_bytes; /* the same for the size of its result */
+    bool measured;         /* run_ns has a value */
+    bool gave_back;        /* jobs were returned for lack of time; no prefetch until a result */
+    uint32_t room;         /* the most jobs at once, at first CREDIT_MAX; see learn_room() */
+    uint32_t elsewhere;    /* slots used by jobs of other brokers */
+    uint32_t share;        /* slots reserved for this broker */
+    uint32_t usable;       /* replaces who->slots in the credit; UINT32_MAX: it does not */
     bool credit_told;
     uint32_t credit; /* the last one sent */
     bool draining;
@@ -131,6 +136,8 @@ void worker_core_lost(struct worker_core *c, const char *why, uint64_t now);
  * which does not burden any broker. */
 void worker_core_hurry(struct worker_core *c, uint64_t now);
 void worker_core_message(struct worker_core *c, const struct msg *m, uint64_t now);
+/* Part of a message is arriving. That is a sign of life, but it does not renew the lease. */
+void worker_core_receiving(struct worker_core *c, uint64_t now);
 /* A job was returned, finished or revoked. It is freed. */
 void worker_core_finished(struct worker_core *c, struct job *job);
 /* A job has reported for the first time. */

@@ -120,6 +120,19 @@ static void on_close(void *ctx, bool linger)
     say(ctx, linger ? "close, linger\n" : "close\n");
 }
 
+static uint64_t on_lease_clock_us(void *ctx)
+{
+    const struct rig *r = ctx;
+
+    return r->now * 1000;
+}
+
+static void on_keep_frame(void *ctx, struct job_bundle *bundle)
+{
+    (void)ctx;
+    (void)bundle; /* nothing reads the args */
+}
+
 static void on_start(void *ctx, struct job_bundle *b)
 {
     struct rig *r = ctx;
@@ -160,8 +173,9 @@ static void on_note(void *ctx, bool trouble, const char *text)
     say(ctx, "%s: %s\n", trouble ? "trouble" : "fine", text);
 }
 
-static const struct worker_core_ops ops = {on_open, on_close,    on_send,  on_start,
-                                           on_stop, on_read_log, on_ready, on_note};
+static const struct worker_core_ops ops = {on_open,       on_close, on_send, on_lease_clock_us,
+                                           on_keep_frame, on_start, on_stop, on_read_log,
+                                           on_ready,      on_note};
 
 struct rig rig;
 
