@@ -87,6 +87,7 @@ struct action {
     route_t route;
     uint64_t request;
     union {
+        bool receiving; /* as in HEARTBEAT */
         struct {
             uint64_t hello, results_next;
         } welcome;

@@ -18,8 +18,9 @@ struct core;
 #define WATCHED_END_DELAY_MS 5
 
 struct core_options {
-    uint64_t heartbeat_ms; /* interval of heartbeats in both directions */
-    uint64_t lease_ms;     /* silence after which a session's jobs run elsewhere */
+    uint64_t heartbeat_ms;   /* interval of heartbeats in both directions */
+    uint64_t lease_ms;       /* silence after which a session's jobs run elsewhere */
+    uint64_t max_silence_ms; /* for workers whose HELLO has none */
     uint64_t restart_grace_ms;
     uint64_t window_bytes;    /* memory for waiting jobs: 64 MiB */
     uint32_t out_max;         /* maximum number of jobs at workers: 1 million */

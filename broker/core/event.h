@@ -49,7 +49,7 @@ struct event {
             uint64_t number, results_next;
             uint32_t part, parts;
             struct slice name, host, version, commit;
-            uint32_t pid, slots;
+            uint32_t pid, slots, max_silence_ms;
             bool strict, draining, awaits_acks;
             bool shows_logs; /* it accepts LOG */
             bool watches_stall;

@@ -9,6 +9,7 @@
 
 #include "broker/net/socket.h"
 #include "proto/base/limits.h"
+#include "proto/conn/socket_info.h"
 
 /* libzmq's own routing IDs: a zero byte and a 32-bit number. Anything else was chosen by the
  * peer. */
@@ -46,6 +47,7 @@ struct router {
     size_t max_unsent;
     struct unsent *unsent;
     zmq_msg_t id, frame; /* reused for each message */
+    int source_fd;       /* of the latest message */
     uint64_t counters[ROUTER_COUNT_MAX];
     struct socket_place place;
 };
@@ -226,6 +228,7 @@ bool router_receive(struct router *r, uint64_t *ret_route, struct principal **re
             continue;
         }
         *ret_sender = sender_of(r, &r->frame);
+        r->source_fd = zmq_msg_get(&r->frame, ZMQ_SRCFD);
         *ret_frame = frame_blob(&r->frame);
         *ret_route = route | (uint64_t)(*ret_sender ? (*ret_sender)->number : 0) << ROUTE_KEY_SHIFT;
         if (*ret_frame)
@@ -233,6 +236,19 @@ bool router_receive(struct router *r, uint64_t *ret_route, struct principal **re
         r->counters[ROUTER_NO_MEMORY]++;
     }
     return false;
+}
+
+int router_source_fd(const struct router *r)
+{
+    return r->source_fd;
+}
+
+bool router_owns_fd(const struct router *r, int fd)
+{
+    const char *endpoint = r->place.told;
+    bool is_tcp = strncmp(endpoint, "tcp://", strlen("tcp://")) == 0;
+    unsigned long port = is_tcp ? strtoul(strrchr(endpoint, ':') + 1, NULL, 10) : 0;
+    return socket_local_port(fd) == port;
 }
 
 /* ---- sending ---- */

@@ -46,6 +46,11 @@ void *router_socket(struct router *r);
  * Routes are never 0. The sender is NULL if its key is not in the file. */
 bool router_receive(struct router *r, uint64_t *ret_route, struct principal **ret_sender,
                     struct blob **ret_frame);
+/* Returns the descriptor on which the latest message arrived, or -1 if libzmq does not say. Its
+ * connection may have closed since. */
+int router_source_fd(const struct router *r);
+/* Whether the descriptor is on this router's port, and was not reused for something else. */
+bool router_owns_fd(const struct router *r, int fd);
 /* Sends a copy of a frame. Returns false, without sending anything, if the peer is gone or its
  * queue is full. */
 bool router_send(struct router *r, uint64_t route, struct slice frame);

@@ -7,6 +7,7 @@
 #include "broker/net/feed.h"
 #include "broker/net/router.h"
 #include "broker/run/config/config.h"
+#include "broker/run/connections.h"
 #include "broker/run/in/translate.h"
 #include "broker/run/out/jobs_frame.h"
 #include "broker/run/pg/outage.h"
@@ -25,6 +26,7 @@ struct broker {
     const struct config *config;
     struct core *core;
     struct router *sides[SIDE_COUNT]; /* backend and frontend */
+    struct connections connections;
     struct feed *feed;
     struct store_thread *store;
     struct backup_task *backup;

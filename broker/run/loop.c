@@ -115,6 +115,7 @@ static void read_side(struct broker *b, enum side side)
         }
         if (!router_receive(b->sides[side], &b->from.route, &b->from.key, &frame))
             return;
+        connections_on_message(b);
         take_frame(b, frame);
     }
 }
@@ -264,6 +265,9 @@ static long poll_timeout(const struct broker *b)
     deadline = sooner(deadline, admission_deadline(b));
     deadline = sooner(deadline, sql_views_deadline(b->sql_views));
     deadline = sooner(deadline, b->stopping ? b->stop_ms : b->handover_ms);
+    for (enum side side = 0; side < SIDE_COUNT; side++)
+        if (may_read(b, side))
+            deadline = sooner(deadline, connections_deadline(b, side));
     if (b->serving.until_ms != SERVING_ALWAYS)
         deadline = sooner(deadline, b->now_ms + SECOND_MS);
     if (core_wants_turn(b->core))
@@ -306,6 +310,9 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         read_side(b, SIDE_WORKER);
     if (items[POLL_FRONTEND].revents)
         read_side(b, SIDE_CLIENT);
+    for (enum side side = 0; side < SIDE_COUNT; side++)
+        if (may_read(b, side))
+            connections_check(b, side);
     /* after the messages, since what peers sent in time counts before they are judged */
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain(b, EV_TICK);

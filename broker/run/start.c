@@ -275,12 +275,14 @@ static int open_core(struct parts *p, const struct config *c)
     options.heartbeat_ms = c->heartbeat;
     options.lease_ms = c->lease;
     options.restart_grace_ms = c->restart_grace;
+    options.max_silence_ms = c->max_silence;
     options.commit_limit_ms = c->commit_limit;
     options.ignored = log_wants(LEVEL_DEBUG) ? apply_ignored : NULL;
     if (getrandom(&options.seed, sizeof options.seed, 0) != (ssize_t)sizeof options.seed)
         options.seed = clock_us() ^ (uint64_t)getpid();
     b->core = core_new(&options);
     b->drops = drops_new();
+    connections_init(b);
     if (!b->core || !b->drops)
         return fail(EXIT_STORE, "cannot start", "out of memory");
     int error = backup_task_new(&b->backup, store_engine(p->store), c->data);
@@ -384,6 +386,7 @@ static int close_all(struct parts *p, int status)
         store_close(&p->store);
     sql_views_stop(&b->sql_views); /* may wait for a lock: another broker can serve by now */
     drops_free(b->drops);
+    connections_fini(b);
     fence_free(b->fence);
     jobs_frame_fini(&b->jobs);
     buf_fini(&b->frame);

@@ -132,6 +132,16 @@ void client_touch(struct core *core, struct client *c)
     }
 }
 
+/* The client's own heartbeats wait behind that message. */
+void core_on_client_receiving(struct core *core, const struct event *e)
+{
+    struct client *c = client_on(core, e->route);
+    if (!c)
+        return;
+    client_touch(core, c);
+    core_emit(core, ACT_CLIENT_HEARTBEAT, e->route, 0)->receiving = true;
+}
+
 /* If a confirmed SUBMIT is still being stored, its entry is removed when that is done. */
 void client_confirm(struct core *core, struct client *c, uint64_t number)
 {

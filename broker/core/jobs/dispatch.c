@@ -13,6 +13,7 @@ void take_slot(struct core *core, struct job *job, struct session *s)
     job->place = PLACE_OUT;
     job->session = s;
     job->listed = 0; /* another session's HELLO had that number */
+    job->flight_offset = 0;
     job->prefetched = s->out >= s->slots;
     job->granted_ms = core_serving_ms(core);
     job->started_wall_ms = core->wall_ms;
@@ -72,8 +73,10 @@ void ungrant(struct core *core, struct job *job)
     if (job->place == PLACE_OUT)
         lane->queue->out--;
     lane_update_limiter_usage(core, lane, LIMITED_FREES_SLOT);
-    if (job->unsent)
+    if (job->unsent) {
         start_failures_end_trial_pause(core, job->session, job);
+        job->session->flight.reserved -= job->flight_reserved;
+    }
     job->session = NULL;
     job->place = PLACE_NONE;
     if (job->unsent)
@@ -186,11 +189,12 @@ static void flush(struct core *core, struct session *s)
     s->grants = NULL;
     s->grant_count = 0;
     s->grant_bytes = 0;
+    flight_probe(core, s);
 }
 
 static void gather(struct core *core, struct session *s, struct job *job)
 {
-    size_t bytes = job->args.len + job->checkpoint.len + job->spec->after.len;
+    size_t bytes = flight_job_bytes(job);
     if (s->grant_count > 0 && s->grant_bytes + bytes > BATCH_BYTES_TARGET)
         flush(core, s);
     if (!s->grants)
@@ -199,6 +203,8 @@ static void gather(struct core *core, struct session *s, struct job *job)
         return;
     s->grants[s->grant_count++] = job;
     s->grant_bytes += bytes;
+    s->flight.sent += bytes;
+    job->flight_offset = s->flight.sent;
     if (s->grant_count == BATCH_JOBS_MAX)
         flush(core, s);
 }
@@ -220,6 +226,8 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
             s->start_batch = job->batch;
         grant(core, job, s);
         job->unsent = true;
+        job->flight_reserved = flight_job_bytes(job);
+        s->flight.reserved += job->flight_reserved;
         lane_at(core, job->head.lane)->queue->uncommitted_ends--;
     } else {
         if (job->head.seq > band->mark_stored) /* after a crash, its run would be granted again */
@@ -304,7 +312,6 @@ static void begin_now(struct core *core, struct job *job)
     job->started_wall_ms = core->wall_ms;
     if (job->head.flags & JOB_STARTS_TOTAL)
         job->head.begun_ms = core_smooth_ms(core);
-    list_remove(&job->clock);
     run_clock_add(core, job);
 }
 
@@ -317,6 +324,9 @@ void send_regrants(struct core *core, struct batch *batch)
             continue;
         struct session *s = job->session;
         end_unsent(core, job, LIMITED_STARTS_AFTER_COMMIT);
+        if (flight_is_full(&s->flight))
+            core->dispatch_wanted = true; /* a debounce may have left it with smaller args */
+        s->flight.reserved -= job->flight_reserved;
         if (session_can_receive_jobs(s) &&
             session_queue_room(s, lane_at(core, job->head.lane)->queue) >= 0) {
             begin_now(core, job);

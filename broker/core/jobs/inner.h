@@ -202,6 +202,9 @@ uint64_t overdue_deadline(const struct core *core);
 
 /* ---- runclock.c: ends runs that exceed their limits ---- */
 void run_clock_add(struct core *core, struct job *job);
+/* Moves the run to the slot of overdue_ms(), or to the next slot if that time has passed. */
+void run_clock_schedule(struct core *core, struct job *job);
+void run_clock_extend(struct core *core, struct job *job, uint64_t ms);
 /* Returns how long a run of the job may take if it starts now. */
 uint32_t run_limit_ms(const struct core *core, const struct job *job);
 /* Returns when the broker ends the job's run itself, by the serving clock. */

@@ -39,14 +39,16 @@ struct job {
     uint64_t batch;            /* the last batch that changed it */
     uint64_t granted_ms;       /* serving clock */
     uint32_t limit_ms;         /* time limit of its run, from then on */
-    bool suspect;              /* included in its session's `suspects` */
+    uint32_t flight_reserved;  /* while `unsent`: its part of the session's reserved bytes */
     uint64_t started_wall_ms;
-    uint64_t listed;  /* number of the last HELLO that listed it */
-    uint32_t changes; /* number of operations on it that are being stored */
-    uint8_t place;    /* enum place */
-    bool prefetched;  /* granted in addition to the free slots; its loss does not count */
-    bool unsent;      /* granted, but JOBS waits for the commit of its run number */
-    bool marked;      /* included in its band's `marked` */
+    uint64_t listed;        /* number of the last HELLO that listed it */
+    uint64_t flight_offset; /* where it ends among the bytes sent to its session; 0: not sent */
+    uint32_t changes;       /* number of operations on it that are being stored */
+    uint8_t place;          /* enum place */
+    bool prefetched;        /* granted in addition to the free slots; its loss does not count */
+    bool unsent;            /* granted, but JOBS waits for the commit of its run number */
+    bool marked;            /* included in its band's `marked` */
+    bool suspect;           /* included in its session's `suspects` */
 };
 
 /* Events in the life of a job. job_states.def has a row for every possible combination of state and

@@ -58,11 +58,12 @@ static inline bool session_can_take_job_now(const struct session *s)
            !session_is_reserved_for_suspect(s);
 }
 
-/* Whether the queue's limit, and the slots that the queue has at this session, allow another job.
- * This is checked at each pick. */
+/* Whether the session's bytes in flight, the queue's limit, and the slots that the queue has at
+ * this session allow another job. This is checked at each pick. */
 static inline bool queue_may_start_at_session(const struct session *s, const struct queue *q)
 {
-    return !limiter_is_closed(q->limiter) && (!s->queue_slots || session_queue_room(s, q) > 0);
+    return !flight_is_full(&s->flight) && !limiter_is_closed(q->limiter) &&
+           (!s->queue_slots || session_queue_room(s, q) > 0);
 }
 
 /* Whether the session may get the band's next job, considering the job's kind, the session's start

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/core/jobs/inner.h"
+#include "proto/base/compare.h"
 #include "proto/base/text/text.h"
 
 #define LAPSED_KEPT_MS  86400000u
@@ -87,6 +88,7 @@ void session_unroute(struct core *core, struct session *s)
     if (s->route)
         idmap_remove(&core->sessions_by_route, s->route);
     s->route = 0;
+    s->silence_ends_ms = s->resumed_ms = 0;
     s->welcomed = s->welcome_owed = s->missed = false;
 }
 
@@ -122,11 +124,34 @@ void core_worker_missed(struct core *core, const struct action *action)
         s->missed = true;
 }
 
+static uint64_t session_suspect_ms(const struct core *core)
+{
+    uint64_t three = core->options.heartbeat_ms * 3, half = core->options.lease_ms / 2;
+    return three < half ? three : half;
+}
+
+bool session_is_silent(const struct core *core, const struct session *s)
+{
+    return s->state == SESSION_SUSPECT ||
+           core_serving_ms(core) - s->heard >= session_suspect_ms(core);
+}
+
+void session_expect_results(const struct core *core, struct session *s)
+{
+    s->results_due_ms =
+        core_serving_ms(core) + min_u64(core->options.lease_ms, RUN_TIMEOUT_GRACE_MS);
+}
+
 void session_touch(struct core *core, struct session *s)
 {
     if (s->state == SESSION_LAPSED)
         return;
+    if (session_is_silent(core, s)) {
+        s->resumed_ms = core_serving_ms(core);
+        session_expect_results(core, s);
+    }
     s->heard = core_serving_ms(core);
+    s->silence_ends_ms = s->heard + s->max_silence_ms;
     list_remove(&s->link);
     list_push_back(&core->sessions, &s->link);
     if (s->missed && !s->hello_pending)
@@ -312,10 +337,9 @@ static void session_lapse(struct core *core, struct session *s)
     publish_worker(core, TOPIC_WORKER_LOST, s->batch, s->name)->event.idle = idle;
 }
 
-static uint64_t session_suspect_ms(const struct core *core)
+static uint64_t lapses_at_ms(const struct core *core, const struct session *s)
 {
-    uint64_t three = core->options.heartbeat_ms * 3, half = core->options.lease_ms / 2;
-    return three < half ? three : half;
+    return max_u64(s->heard + core->options.lease_ms, s->silence_ends_ms);
 }
 
 static void forget_lapsed(struct core *core)
@@ -338,7 +362,7 @@ void sessions_tick(struct core *core)
         uint64_t silent = now - s->heard;
         if (silent < session_suspect_ms(core))
             break;
-        if (silent >= core->options.lease_ms) {
+        if (now >= lapses_at_ms(core, s)) {
             session_lapse(core, s);
         } else if (s->state == SESSION_ALIVE) {
             s->state = SESSION_SUSPECT;
@@ -357,7 +381,7 @@ uint64_t sessions_deadline(const struct core *core)
     LIST_FOREACH (it, &core->sessions) {
         const struct session *s = CONTAINER_OF(it, const struct session, link);
         bool alive = s->state == SESSION_ALIVE;
-        uint64_t due = s->heard + (alive ? session_suspect_ms(core) : core->options.lease_ms);
+        uint64_t due = alive ? s->heard + session_suspect_ms(core) : lapses_at_ms(core, s);
         if (due < next)
             next = due;
         if (alive)

@@ -3,6 +3,7 @@
 #ifndef BROKER_CORE_JOBS_SESSIONS_H
 #define BROKER_CORE_JOBS_SESSIONS_H
 
+#include "broker/core/jobs/flight.h"
 #include "broker/core/jobs/lanes.h"
 
 struct session_queue {
@@ -90,6 +91,14 @@ struct session {
     uint64_t hello_pending; /* number of the HELLO whose parts are arriving; 0: none */
     uint64_t hello_ignored; /* number of a HELLO for which there was no room; 0: none */
     uint32_t parts_seen;
+
+    struct flight flight;
+    uint64_t max_silence_ms; /* from HELLO, or else the broker's */
+    /* by the serving clock */
+    uint64_t silence_ends_ms; /* it does not lapse before; 0: only the lease counts */
+    uint64_t resumed_ms;      /* when this route was heard again after a silence; 0: never */
+    uint64_t results_due_ms;  /* see session_expect_results() */
+    uint64_t reported_ms;     /* the latest grant of a job whose result has arrived */
 };
 
 struct session *session_find(const struct core *core, const uint8_t id[SESSION_ID_BYTES]);
@@ -120,6 +129,10 @@ void session_drop_held(struct core *core, struct session *s);
 void session_unroute(struct core *core, struct session *s);
 /* It has sent something, which renews the lease. */
 void session_touch(struct core *core, struct session *s);
+/* Whether it has missed enough heartbeats to be suspect, even if it is draining. */
+bool session_is_silent(const struct core *core, const struct session *s);
+/* Its link is busy or has just come back, so results may be queued there for a while longer. */
+void session_expect_results(const struct core *core, struct session *s);
 /* Updates its lanes and core->hungry according to what it can take now, and hurries a commit that
  * it has to wait for. */
 void session_refresh(struct core *core, struct session *s);

@@ -106,8 +106,13 @@ void core_on_log(struct core *core, const struct event *e)
 
 void core_on_log_part(struct core *core, const struct event *e)
 {
-    if (!require_worker_session(core, e))
+    struct session *s = require_worker_session(core, e);
+    if (!s)
         return;
+    if (e->request >= PROBE_REQUEST_BASE) {
+        flight_confirm(core, s, e->request - PROBE_REQUEST_BASE);
+        return;
+    }
     LIST_FOREACH (it, &core->log_questions) {
         struct log_question *q = question_of_link(it);
         if (q->number != e->request || q->worker != e->route)

@@ -1,5 +1,6 @@
 /* on_results.c: handles the outcomes of runs. Only the last run of a job can change it. */
 #include "broker/core/workers/inner.h"
+#include "proto/base/compare.h"
 
 #define DELAYED_BYTES_MAX 65536 /* more results than this may fill the worker's window */
 
@@ -11,9 +12,10 @@ struct results { /* a RESULTS that is being processed */
     struct slice worker;
     uint32_t *missing; /* indexes of jobs that are not in memory */
     uint32_t missing_count;
-    size_t result_at; /* offset of this job's result */
-    bool kept;        /* the open batch holds the frame */
-    bool awaited;     /* somebody waits for one of the rows */
+    size_t result_at;       /* offset of this job's result */
+    uint64_t flight_offset; /* the highest of its jobs */
+    bool kept;              /* the open batch holds the frame */
+    bool awaited;           /* somebody waits for one of the rows */
 };
 
 struct run_end run_end_of(const struct event *e, uint32_t at, struct slice result)
@@ -219,6 +221,10 @@ static void one(struct core *core, struct results *r, uint32_t at)
         return;
     }
     session_after(r->s, job);
+    if (job->session == r->s && job->head.run == run) {
+        r->flight_offset = max_u64(r->flight_offset, job->flight_offset);
+        r->s->reported_ms = max_u64(r->s->reported_ms, job->granted_ms);
+    }
     enum ignore_reason refused = result_refused(core, job, run, r->s, r->s->access);
     if (job->place == PLACE_STOPPING && job->session == r->s && job->head.run == run) {
         report_ignored(core, WHY_STOPPED, id, run);
@@ -262,6 +268,8 @@ static void finish(struct core *core, struct results *r)
         not_resident_look_up_results(core, s, r->e, r->missing, r->missing_count);
     session_after_open(core, s);
     s->results_next++;
+    session_expect_results(core, s);
+    flight_confirm(core, s, r->flight_offset);
 }
 
 void results_acknowledge(struct core *core, struct session *s)

@@ -1,4 +1,5 @@
-/* on_worker.c: what workers say about themselves: HELLO, CREDIT, HEARTBEAT, GOODBYE. */
+/* on_worker.c: what workers say about themselves: HELLO, CREDIT, HEARTBEAT, GOODBYE; and what
+ * their connections show. */
 #include <stdlib.h>
 
 #include "broker/core/workers/inner.h"
@@ -89,6 +90,9 @@ static bool label(struct core *core, struct session *s, const struct event *e)
     s->version = core_own(core, e->worker_hello.version);
     s->commit = core_own(core, e->worker_hello.commit);
     s->pid = e->worker_hello.pid;
+    s->max_silence_ms = e->worker_hello.max_silence_ms;
+    if (!s->max_silence_ms)
+        s->max_silence_ms = core->options.max_silence_ms;
     s->slots = e->worker_hello.slots;
     s->strict = e->worker_hello.strict;
     s->awaits_acks = e->worker_hello.awaits_acks;
@@ -150,7 +154,6 @@ static void adopt(struct core *core, struct session *s, struct job *job, uint32_
     if (ms != UINT32_MAX) {
         job->granted_ms = core_serving_ms(core) > ms ? core_serving_ms(core) - ms : 0;
         job->started_wall_ms = core->wall_ms - ms;
-        list_remove(&job->clock);
         run_clock_add(core, job);
     }
 }
@@ -172,6 +175,8 @@ bool held_keep(struct core *core, struct session *s, const struct access *access
     if (!job->session)
         adopt(core, s, job, ms);
     job->listed = s->hello;
+    if (ms <= job->limit_ms) /* it may have finished in time */
+        session_expect_results(core, s);
     return true;
 }
 
@@ -283,6 +288,7 @@ static void hello_done(struct core *core, struct session *s, const struct event 
     s->hello = e->worker_hello.number;
     s->hello_pending = 0;
     s->full = false;
+    flight_reset(s);
     s->credit = 0;
     s->state = e->worker_hello.draining ? SESSION_DRAINING : SESSION_ALIVE;
     session_touch(core, s);
@@ -390,6 +396,32 @@ void core_on_worker_heartbeat(struct core *core, const struct event *e)
     }
     session_touch(core, s);
     core_emit(core, ACT_WORKER_HEARTBEAT, e->route, e->request);
+    flight_repeat_probe(core, s);
+}
+
+/* The worker's own heartbeats wait behind that message. The answer has no request number, so the
+ * worker takes it as a sign of life, but not as a new right to start jobs. */
+void core_on_worker_receiving(struct core *core, const struct event *e)
+{
+    struct session *s = session_on(core, e->route);
+    if (!s)
+        return;
+    session_touch(core, s);
+    session_expect_results(core, s);
+    core_emit(core, ACT_WORKER_HEARTBEAT, e->route, 0)->receiving = true;
+}
+
+/* A worker whose connection closes out of the blue has probably died, so it only gets the lease. A
+ * later close proves nothing: a live worker also closes a stalled connection, and when the stall
+ * ends, the close arrives together with its last heartbeats. */
+void core_on_worker_closed(struct core *core, const struct event *e)
+{
+    struct session *s = session_on(core, e->route);
+    if (!s || session_is_silent(core, s))
+        return;
+    bool ends_stall = s->resumed_ms && s->heard - s->resumed_ms < core->options.heartbeat_ms / 2;
+    if (!ends_stall)
+        s->silence_ends_ms = 0;
 }
 
 /* The job keeps its run, which no worker has seen. The store may be blocking this very start. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/run/config/endpoint.h"
+#include "proto/base/limits.h"
 #include "proto/base/text/text.h"
 #include "proto/conn/endpoint_parse.h"
 

@@ -281,6 +281,12 @@ static const struct row rows[SIDE_COUNT][MSG_TYPE_MAX] = {
 static const char *const side_names[SIDE_COUNT] = {"the backend, where workers connect",
                                                    "the frontend, where clients connect"};
 
+/* The broker decides how many probes there are, so their answers do not count against a key. */
+static bool answers_probe(const struct msg *msg)
+{
+    return msg->type == MSG_LOG_PART && msg->request >= PROBE_REQUEST_BASE;
+}
+
 /* Whether the sender's key allows the message at all. Queues are checked where they are read. */
 static int check_sender(struct translation *r, const struct row *row)
 {
@@ -290,7 +296,8 @@ static int check_sender(struct translation *r, const struct row *row)
      * twice. DONE_ACK answers the broker, and is not repeated. */
     bool always =
         r->msg->type == MSG_HELLO || r->msg->type == MSG_HEARTBEAT || r->msg->type == MSG_DONE_ACK;
-    if (key && !quota_take(&key->messages, t->key_rate, t->now_ms) && !always)
+    if (key && !answers_probe(r->msg) && !quota_take(&key->messages, t->key_rate, t->now_ms) &&
+        !always)
         return record_refusal(r, MUSTER_EBUSY,
                               "more than %" PRIu64 " messages per second (key-rate)", t->key_rate);
     if (!key || !key->roles)

@@ -108,6 +108,7 @@ void apply_client_unknown(struct broker *b, const struct action *a)
 static void heartbeat(struct broker *b, enum side side, const struct action *a)
 {
     struct msg msg = {.type = MSG_HEARTBEAT, .heartbeat = {.epoch = b->epoch}};
+    msg.heartbeat.receiving = a->receiving;
     (void)send(b, side, a, &msg);
 }
 

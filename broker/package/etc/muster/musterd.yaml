@@ -37,6 +37,8 @@
 # The heartbeat interval, and how long a worker can be silent before its jobs are reassigned.
 #heartbeat: 1s
 #lease: 10s
+# A longer limit for workers that fall silent while their connection is open, as in a network stall.
+#max-silence: 0s
 # After a restart, how long running jobs wait for their workers to reconnect.
 #restart-grace: 30s
 
