@@ -138,6 +138,7 @@ struct action {
             const struct queue_view *queues; /* REPLY_QUEUES, STATS, SNAPSHOT */
             uint32_t count;
             bool more;
+            bool whole; /* REPLY_STATS: the reader may see all queues, and so the workers */
             uint64_t after;
         } reply;
         struct {

@@ -152,9 +152,13 @@ struct app_process *channel_accept(struct app *a)
 struct app_process *channel_adopt(struct app *a, int fd)
 {
     struct app_process *p = process_new(a);
+    struct ucred peer;
+    socklen_t size = sizeof peer;
 
     if (!p)
         return NULL;
+    if (!getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size))
+        p->pid = peer.pid;
     p->channel = fd;
     p->due_us = NEVER;
     return channel_add_to_epoll(a, fd, &p->channel_events) ? p : NULL;
@@ -372,7 +376,7 @@ void channel_flush(struct app_process *p)
 
     if (p->channel < 0 || !left)
         return;
-    n = send(p->channel, p->out.data + p->written, left, MSG_DONTWAIT | MSG_NOSIGNAL);
+    n = read_watch_send(&p->read_watch, p->channel, p->out.data + p->written, left);
     if (n < 0 && errno != EAGAIN && errno != EINTR) {
         p->unread = true;
         n = (ssize_t)left;

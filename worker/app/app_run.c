@@ -191,6 +191,7 @@ void run_start(struct app_run *r, struct app_process *p)
     p->run_count++;
     p->group_size = r->group_size;
     p->had_job = true;
+    read_watch_on_job(&p->read_watch, p->out.len - p->written);
 }
 
 /* ---- stopping ---- */

@@ -210,6 +210,7 @@ static void follow_offer(struct worker *w, uint64_t now)
     follow_offer_stage(w, offer->stage, now);
     for (size_t i = 0; i < w->link_count; i++) {
         w->links[i].core.usable = offer->usable;
+        worker_core_set_stalled(&w->links[i].core, offer->stalled);
         if (changed)
             tell_offer(&w->links[i], offer, now);
     }

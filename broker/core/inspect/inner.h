@@ -15,6 +15,14 @@ void health_note_commit(struct core *core, const struct batch *batch, bool wrote
 uint64_t store_stalls_at(const struct core *core);
 bool store_stalled(const struct core *core);
 
+/* ---- worker_health.c: records the symptoms of workers ---- */
+/* Call this before the session takes over the HELLO's number and route. */
+void worker_health_on_hello(const struct core *core, struct session *s, route_t route);
+void worker_health_on_credit(struct session *s, const struct event *e);
+void worker_health_on_results(const struct core *core, struct session *s, const struct event *e);
+/* A job that was sent to the worker has come back without having started. */
+void worker_health_on_unstarted(const struct core *core, struct session *s);
+
 /* ---- view.c: combines stored views with what is in memory ---- */
 void view_overlay(struct core *core, struct job_view *view);
 /* Loads the job of a view into memory; NULL if it has ended. Call job_seen() afterwards. */

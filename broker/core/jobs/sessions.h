@@ -5,6 +5,7 @@
 
 #include "broker/core/jobs/flight.h"
 #include "broker/core/jobs/lanes.h"
+#include "proto/model/stalled_processes.h"
 
 struct session_queue {
     struct queue *queue;
@@ -32,6 +33,19 @@ struct start_failure {
     uint64_t trial;                   /* ID of the last job given to it as a trial */
     uint64_t failed_ms, retry_ms;     /* serving clock: the last failure, and the next trial */
     uint64_t since_ms;                /* Unix ms: the first one */
+};
+
+/* Something that keeps happening, without a long pause. */
+struct streak {
+    uint64_t count;             /* 0: there is none */
+    uint64_t first_ms, last_ms; /* serving clock */
+};
+
+/* What inspect/worker_health.c records about a session. */
+struct symptoms {
+    struct streak returns; /* of unstarted jobs, since a run last ended */
+    struct streak reconnects;
+    struct stalled_processes stalled;
 };
 
 /* With more jobs than this in a RESULTS or at its worker, a commit is worth its cost. */
@@ -87,6 +101,7 @@ struct session {
     struct job **grants;   /* collected for the next JOBS, in memory of this step */
     uint32_t grant_count;
     size_t grant_bytes;
+    struct symptoms symptoms;
     struct held held;       /* while the parts of a HELLO arrive */
     uint64_t hello_pending; /* number of the HELLO whose parts are arriving; 0: none */
     uint64_t hello_ignored; /* number of a HELLO for which there was no room; 0: none */

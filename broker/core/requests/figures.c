@@ -172,7 +172,8 @@ void core_on_stats(struct core *core, const struct event *e)
 {
     if (store_stalled(core)) {
         if (request_require_session(core, e))
-            core_emit(core, ACT_REPLY_STATS, e->route, e->request);
+            core_emit(core, ACT_REPLY_STATS, e->route, e->request)->reply.whole =
+                access_is_whole(e->access);
         return;
     }
     struct request *r = ask_queues(core, e);
@@ -185,7 +186,7 @@ void figures_tick(struct core *core)
     while (!list_empty(&core->stats_asked) && store_stalled(core)) {
         struct request *r = CONTAINER_OF(core->stats_asked.next, struct request, asked);
         list_remove(&r->asked);
-        core_emit(core, ACT_REPLY_STATS, r->route, r->request);
+        core_emit(core, ACT_REPLY_STATS, r->route, r->request)->reply.whole = r->whole;
     }
 }
 
@@ -272,5 +273,6 @@ void on_stored_queues(struct core *core, struct op *op)
         struct action *a = core_emit(core, answers[r->type], r->route, r->request);
         a->reply.queues = views;
         a->reply.count = told;
+        a->reply.whole = r->whole;
     }
 }

@@ -314,6 +314,7 @@ void core_on_results(struct core *core, const struct event *e)
             return;
         }
         core->stats.results += e->results.jobs.count;
+        worker_health_on_results(core, s, e);
         for (uint32_t i = 0; i < e->results.jobs.count; i++)
             one(core, &r, i);
         finish(core, &r);

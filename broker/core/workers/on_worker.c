@@ -211,6 +211,7 @@ static void release_unlisted(struct core *core, struct session *s)
         struct job *job = CONTAINER_OF(it, struct job, link);
         if (job->listed == s->hello || job->unsent)
             continue;
+        worker_health_on_unstarted(core, s);
         if (job->place == PLACE_OUT)
             change_release(core, job, NULL);
         else
@@ -274,6 +275,7 @@ static void hello_done(struct core *core, struct session *s, const struct event 
 {
     bool joined = s->state == SESSION_LAPSED;
     struct session *other = session_on(core, e->route);
+    worker_health_on_hello(core, s, e->route);
     session_unroute(core, s);
     if (other && other != s) { /* the connection now belongs to the newer session */
         session_unroute(core, other);
@@ -377,6 +379,7 @@ void core_on_credit(struct core *core, const struct event *e)
     }
     session_touch(core, s);
     s->credit = e->credit.credit;
+    worker_health_on_credit(s, e);
     /* A worker drains by having no credit at all. */
     bool drains = s->credit == 0 && !e->credit.busy;
     if (s->state == SESSION_ALIVE && drains)

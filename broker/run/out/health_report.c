@@ -1,11 +1,12 @@
 /* health_report.c: writes the broker's health: the core's findings, plus those about the database,
- * the standbys and full queues. */
+ * the standbys, full queues and workers. */
 #include "broker/run/out/health_report.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/core/inspect/worker_health.h"
 #include "broker/run/log.h"
 #include "broker/run/out/pairs.h"
 #include "broker/run/pg/outage.h"
@@ -14,7 +15,7 @@
 #define STOPPED_MS   3000   /* the intake needs less time than this to reconnect */
 #define WAITING_MS   60000  /* a job from SQL should have left the inbox after this time */
 #define TOOK_OVER_MS 600000 /* how long a takeover is reported */
-#define FINDINGS_MAX (HEALTH_REASONS + 2)
+#define FINDINGS_MAX (HEALTH_REASONS + 2 + SYMPTOM_COUNT)
 
 struct findings {
     uint32_t count;
@@ -113,6 +114,14 @@ static void add_full_queue_warnings(struct findings *f, const struct queue_view 
         "it has reached its max_waiting; add workers, cancel jobs, or raise that limit");
 }
 
+static void add_worker_warnings(struct findings *f, const struct core *core)
+{
+    struct worker_warning warning;
+    for (enum worker_symptom symptom = 0; symptom < SYMPTOM_COUNT; symptom++)
+        if (core_workers_warning(core, symptom, &warning))
+            add_finding(f, warning.code, "%s", warning.text);
+}
+
 static void put_findings(struct map_writer *map, const char *key, const struct findings *f)
 {
     struct buf *out = put_key(map, key);
@@ -140,17 +149,29 @@ void warn_if_inbox_late(struct broker *b)
 }
 
 void health_report_encode(struct buf *out, const struct broker *b,
-                          const struct intake_status *intake, const struct queue_view *queues,
-                          uint32_t count)
+                          const struct intake_status *intake, const struct action *a)
 {
     struct findings reasons = {0}, warnings = {0};
     add_unhealthy_reasons(&reasons, b, intake);
     add_standby_and_inbox_warnings(&warnings, b, intake);
-    add_full_queue_warnings(&warnings, queues, count);
+    add_full_queue_warnings(&warnings, a->reply.queues, a->reply.count);
+    if (a->reply.whole)
+        add_worker_warnings(&warnings, b->core);
     struct map_writer map = wire_map_begin(out);
     put_bool(&map, "healthy", reasons.count == 0);
     put_findings(&map, "reasons", &reasons);
     if (warnings.count)
         put_findings(&map, "warnings", &warnings);
     wire_map_end(&map);
+}
+
+void health_report_put_worker(struct map_writer *map, const struct core *core, const void *cursor)
+{
+    struct findings warnings = {0};
+    struct worker_warning warning;
+    for (enum worker_symptom symptom = 0; symptom < SYMPTOM_COUNT; symptom++)
+        if (core_worker_warning(core, cursor, symptom, &warning))
+            add_finding(&warnings, warning.code, "%s", warning.text);
+    if (warnings.count)
+        put_findings(map, "warnings", &warnings);
 }

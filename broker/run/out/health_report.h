@@ -4,12 +4,14 @@
 
 #include "broker/core/action.h"
 #include "broker/run/pg/intake.h"
+#include "proto/wire/map_writer.h"
 
 /* Logs when jobs from SQL begin to wait too long. Call once per turn. */
 void warn_if_inbox_late(struct broker *b);
-/* Appends the broker's health as a msgpack map. `queues` are those that the reader may see. */
+/* Appends the broker's health as a msgpack map. `a` is the ACT_REPLY_STATS that it answers. */
 void health_report_encode(struct buf *out, const struct broker *b,
-                          const struct intake_status *intake, const struct queue_view *queues,
-                          uint32_t count);
+                          const struct intake_status *intake, const struct action *a);
+/* Adds "warnings" for the worker at a cursor of core_worker_next(), if it has any. */
+void health_report_put_worker(struct map_writer *map, const struct core *core, const void *cursor);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/core/jobs/start_failures.h"
+#include "broker/run/out/health_report.h"
 #include "broker/run/out/pairs.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/option_fields.h"
@@ -550,6 +551,7 @@ static void put_worker(struct buf *out, const struct core *core, const void *cur
         put_id(out, jobs[i]);
     put_worker_progress(&map, core, jobs, count);
     put_failing(&map, core, cursor);
+    health_report_put_worker(&map, core, cursor);
     wire_map_end(&map);
 }
 

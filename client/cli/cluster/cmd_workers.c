@@ -146,6 +146,26 @@ static void print_job_progress_table(const struct cli *cli, const json_t *worker
     json_decref(rows);
 }
 
+/* Prints each warning of a worker once, although several brokers may report it. */
+static void print_warnings(const struct cli *cli, const json_t *workers)
+{
+    size_t w, i;
+    json_t *worker, *warning;
+    (void)fflush(stdout);
+    json_array_foreach(workers, w, worker)
+    {
+        json_t *listed = json_object();
+        json_array_foreach(json_object_get(worker, "warnings"), i, warning)
+        {
+            const char *code = json_text(warning, "code");
+            if (!json_object_get(listed, code))
+                cli_remark(cli, "warning: %s: %s", code, json_text(warning, "text"));
+            (void)json_object_set(listed, code, warning);
+        }
+        json_decref(listed);
+    }
+}
+
 static int run_list_workers(struct cli *cli, const void *values, char **args, int count)
 {
     (void)values;
@@ -172,6 +192,7 @@ static int run_list_workers(struct cli *cli, const void *values, char **args, in
         print_workers(cli, workers);
         print_job_progress_table(cli, workers);
         print_unstartable_kinds(cli, workers);
+        print_warnings(cli, workers);
     }
     json_decref(workers);
     muster_reply_destroy(&reply);

@@ -53,6 +53,9 @@ const TITLES = /** @type {Record<string, string>} */ ({
   standby_lags: "The standby is lagging behind",
   standby_disk_low: "The standby's disk is nearly full",
   took_over: "A standby has taken over",
+  worker_returns_jobs: "A worker keeps returning jobs",
+  worker_reconnects: "A worker keeps reconnecting",
+  app_stalled: "A process is not reading its jobs",
 });
 
 /** "a, b and 7 more" @param {string[]} names */

@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: workers of {{ $labels.broker }} died or hung; their jobs run again
 
+      - alert: MusterWorkerWarning
+        expr: muster_warning{warning=~"worker_returns_jobs|worker_reconnects|app_stalled"} == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: a worker of {{ $labels.broker }} is not working properly; muster health says why
+
       - alert: MusterParkedTrimmed
         expr: increase(muster_jobs_trimmed_total[10m]) > 0
         labels: {severity: ticket}

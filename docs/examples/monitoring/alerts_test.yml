@@ -201,6 +201,7 @@ tests:
       - {series: 'muster_standby_lag_seconds{broker="good"}', values: "0.05x20"}
       - {series: 'muster_warning{broker="bad",warning="standby_disk_low"}', values: "1x20"}
       - {series: 'muster_warning{broker="alone",warning="took_over"}', values: "1x20"}
+      - {series: 'muster_warning{broker="bad",warning="app_stalled"}', values: "1x20"}
       - {series: 'muster_unhealthy_reason{broker="bad",reason="sql_jobs_stopped"}', values: "1x20"}
       - {series: 'muster_sql_jobs_oldest_seconds{broker="bad"}', values: "90x20"}
       - {series: 'muster_sql_jobs_oldest_seconds{broker="good"}', values: "1x20"}
@@ -233,6 +234,12 @@ tests:
           - exp_labels: {severity: ticket, broker: bad, warning: standby_disk_low}
             exp_annotations:
               summary: the standby of bad has almost no space left on its own disk
+      - alertname: MusterWorkerWarning
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: bad, warning: app_stalled}
+            exp_annotations:
+              summary: a worker of bad is not working properly; muster health says why
       - alertname: MusterTookOver
         eval_time: 2m
         exp_alerts:

@@ -441,6 +441,8 @@ static void tell_credit(struct worker_core *c)
     m.credit.hello = c->hello;
     m.credit.credit = wanted;
     m.credit.busy = wanted == 0 && !c->draining;
+    m.credit.stalled = c->stalled.count;
+    m.credit.stalled_pid = c->stalled.pid;
     c->ops->send(c->ctx, &m);
     c->credit = wanted;
     c->credit_told = true;

@@ -9,6 +9,7 @@
 #define WORKER_LIB_SESSION_WORKER_CORE_H
 
 #include "proto/base/rng.h"
+#include "proto/model/stalled_processes.h"
 #include "worker/lib/session/report_sender.h"
 #include "worker/lib/session/results.h"
 
@@ -112,6 +113,7 @@ struct worker_core {
     uint32_t share;        /* slots reserved for this broker */
     uint32_t usable;       /* replaces who->slots in the credit; UINT32_MAX: it does not */
     bool credit_told;
+    struct stalled_processes stalled;
     uint32_t credit; /* the last one sent */
     bool draining;
     bool running_lost;    /* see worker_core_lose_running() */
@@ -154,6 +156,14 @@ void worker_core_drain(struct worker_core *c);
 /* During a drain: the running jobs will never finish. They stay held, so that no broker takes them
  * for unstarted, and the session ends without GOODBYE, so that they are lost with its lease. */
 void worker_core_lose_running(struct worker_core *c);
+
+/* A change is sent in a CREDIT, even if the credit stays the same. */
+static inline void worker_core_set_stalled(struct worker_core *c, struct stalled_processes stalled)
+{
+    if (stalled.count != c->stalled.count || stalled.pid != c->stalled.pid)
+        c->credit_told = false;
+    c->stalled = stalled;
+}
 
 static inline bool worker_core_ended(const struct worker_core *c)
 {

@@ -65,7 +65,8 @@ static void connect_worker(void)
                                                  .kind_count = 1});
     harness_step(&h, &e);
     harness_settle(&h);
-    struct event credit = {.type = EV_CREDIT, .route = WORKER, .credit = {1, JOBS}};
+    struct event credit = {
+        .type = EV_CREDIT, .route = WORKER, .credit = {.hello = 1, .credit = JOBS}};
     harness_step(&h, &credit);
     harness_settle(&h);
 }

@@ -1,0 +1,188 @@
+/* worker_health.c: records the symptoms of each worker, and words the warnings. The age of a job is
+ * never a symptom, because jobs may run for hours. */
+#include "broker/core/inspect/worker_health.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/core/inspect/inner.h"
+#include "proto/base/text/text.h"
+
+/* A streak is reported once it has lasted this long, and a pause this long ends it. So a warning
+ * takes at least three occasions, and comes within a minute of the first. */
+#define STREAK_MS 30000u
+
+/* ---- streaks ---- */
+
+static bool is_ongoing(const struct core *core, const struct streak *streak)
+{
+    return streak->count && core_serving_ms(core) - streak->last_ms < STREAK_MS;
+}
+
+static bool is_persistent(const struct core *core, const struct streak *streak)
+{
+    return is_ongoing(core, streak) && streak->last_ms - streak->first_ms >= STREAK_MS;
+}
+
+static void extend(const struct core *core, struct streak *streak)
+{
+    if (!is_ongoing(core, streak))
+        *streak = (struct streak){.first_ms = core_serving_ms(core)};
+    streak->last_ms = core_serving_ms(core);
+    streak->count++;
+}
+
+/* ---- what workers do ---- */
+
+/* A HELLO on the same connection only announces a change, as after a reload. While the store hangs,
+ * workers reconnect because their WELCOME waits for it. */
+void worker_health_on_hello(const struct core *core, struct session *s, route_t route)
+{
+    if (s->hello && s->route != route && !store_stalled(core))
+        extend(core, &s->symptoms.reconnects);
+}
+
+void worker_health_on_unstarted(const struct core *core, struct session *s)
+{
+    extend(core, &s->symptoms.returns);
+}
+
+/* Stops at the first job that has run, which is nearly always the first in the message. */
+void worker_health_on_results(const struct core *core, struct session *s, const struct event *e)
+{
+    for (uint32_t i = 0; i < e->results.jobs.count; i++) {
+        uint8_t outcome = e->results.outcomes.len ? e->results.outcomes.data[i] : OUTCOME_COMPLETED;
+        bool has_run_time = e->results.run_us.len && slice_u32_at(e->results.run_us, i);
+        if (has_run_time || (outcome != OUTCOME_RELEASED && outcome != OUTCOME_CANCELLED)) {
+            s->symptoms.returns.count = 0;
+            return;
+        }
+        if (outcome == OUTCOME_RELEASED)
+            worker_health_on_unstarted(core, s);
+    }
+}
+
+/* A worker that asks for fewer jobs than it has slots had a reason to return some: it is shutting
+ * down or paused, or the jobs of another broker fill its slots. */
+void worker_health_on_credit(struct session *s, const struct event *e)
+{
+    s->symptoms.stalled = e->credit.stalled;
+    if (e->credit.credit < s->slots)
+        s->symptoms.returns.count = 0;
+}
+
+/* ---- warnings ---- */
+
+static bool has_symptom(const struct core *core, const struct session *s,
+                        enum worker_symptom symptom)
+{
+    if (symptom == SYMPTOM_RETURNS)
+        return is_persistent(core, &s->symptoms.returns);
+    if (symptom == SYMPTOM_RECONNECTS)
+        return is_persistent(core, &s->symptoms.reconnects);
+    return s->symptoms.stalled.count && s->state != SESSION_LAPSED;
+}
+
+static const char *format_age(const struct core *core, const struct streak *streak,
+                              char text[DURATION_TEXT_BYTES])
+{
+    duration_format((core_serving_ms(core) - streak->first_ms) / 1000 * 1000, text);
+    return text;
+}
+
+static void describe_returns(const struct core *core, const struct streak *returns, const char *who,
+                             struct worker_warning *ret)
+{
+    char age[DURATION_TEXT_BYTES];
+    ret->code = "worker_returns_jobs";
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "%s has returned %" PRIu64 " jobs unstarted in %s and finished none; check its "
+                   "log and its network",
+                   who, returns->count, format_age(core, returns, age));
+}
+
+static void describe_reconnects(const struct core *core, const struct streak *reconnects,
+                                const char *who, struct worker_warning *ret)
+{
+    char age[DURATION_TEXT_BYTES];
+    ret->code = "worker_reconnects";
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "%s has reconnected %" PRIu64 " times in %s; check its log and its network", who,
+                   reconnects->count, format_age(core, reconnects, age));
+}
+
+static void describe_stall(struct stalled_processes stalled, const char *who,
+                           struct worker_warning *ret)
+{
+    bool several = stalled.count > 1;
+    char pid[sizeof " (including pid 4294967295)"] = "";
+    if (stalled.pid)
+        (void)snprintf(pid, sizeof pid, " (%spid %" PRIu32 ")", several ? "including " : "",
+                       stalled.pid);
+    ret->code = "app_stalled";
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "%s has %" PRIu32 " application process%s%s that stopped reading jobs; check "
+                   "whether %s frozen or blocked by a job",
+                   who, stalled.count, several ? "es" : "", pid, several ? "they are" : "it is");
+}
+
+/* The workers that have one symptom. */
+struct affected {
+    const struct session *example;
+    uint32_t count;
+};
+
+static bool describe(const struct core *core, struct affected workers, enum worker_symptom symptom,
+                     struct worker_warning *ret)
+{
+    const struct session *s = workers.example;
+    char others[sizeof " (and 4294967295 more)"] = "";
+    char who[sizeof "worker " + NAME_MAX_BYTES + sizeof others];
+    if (!s)
+        return false;
+    if (workers.count > 1)
+        (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", workers.count - 1);
+    (void)snprintf(who, sizeof who, "worker %.*s%s", SLICE_FMT(s->name), others);
+    if (symptom == SYMPTOM_RETURNS)
+        describe_returns(core, &s->symptoms.returns, who, ret);
+    else if (symptom == SYMPTOM_RECONNECTS)
+        describe_reconnects(core, &s->symptoms.reconnects, who, ret);
+    else
+        describe_stall(s->symptoms.stalled, who, ret);
+    return true;
+}
+
+/* The example is chosen by its ID, since the order of sessions changes with every message. */
+static void add_if_affected(const struct core *core, const struct session *s,
+                            enum worker_symptom symptom, struct affected *workers)
+{
+    if (!has_symptom(core, s, symptom))
+        return;
+    if (!workers->example || memcmp(s->id, workers->example->id, sizeof s->id) < 0)
+        workers->example = s;
+    workers->count++;
+}
+
+bool core_worker_warning(const struct core *core, const void *cursor, enum worker_symptom symptom,
+                         struct worker_warning *ret)
+{
+    struct affected workers = {0};
+    add_if_affected(core, cursor, symptom, &workers);
+    return describe(core, workers, symptom, ret);
+}
+
+bool core_workers_warning(const struct core *core, enum worker_symptom symptom,
+                          struct worker_warning *ret)
+{
+    struct affected workers = {0};
+    LIST_FOREACH (it, &core->sessions)
+        add_if_affected(core, CONTAINER_OF(it, const struct session, link), symptom, &workers);
+    /* A worker may lapse between two connections. The latest to lapse is last in the list. */
+    for (const struct list *it = core->lapsed.prev; it != &core->lapsed; it = it->prev) {
+        const struct session *s = CONTAINER_OF(it, const struct session, link);
+        if (core_serving_ms(core) - s->heard >= STREAK_MS)
+            break;
+        add_if_affected(core, s, symptom, &workers);
+    }
+    return describe(core, workers, symptom, ret);
+}

@@ -1,0 +1,231 @@
+/* When the broker warns of a worker, and when it does not: the core in virtual time. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "broker/core/inspect/worker_health.h"
+#include "tests/unit/broker/core/crowd.h"
+
+#define SLOTS 2
+#define ROUTE 2 /* of the crowd's worker */
+
+static struct crowd crowd;
+static route_t last_route;
+
+static int setup(void **unused)
+{
+    (void)unused;
+    struct core_options options = CORE_OPTIONS_DEFAULT;
+    crowd_start(&crowd, &options);
+    crowd_submit(&crowd, "a", 100, 10, 0);
+    crowd_hello(&crowd, SLOTS, SLOTS);
+    last_route = ROUTE;
+    return 0;
+}
+
+static int teardown(void **unused)
+{
+    (void)unused;
+    crowd_stop(&crowd);
+    return 0;
+}
+
+static void step(struct event *e)
+{
+    harness_step(&crowd.h, e);
+    harness_settle(&crowd.h);
+}
+
+/* Only the crowd's worker sends heartbeats. */
+static void pass_seconds(unsigned seconds)
+{
+    for (unsigned i = 0; i < seconds; i++) {
+        harness_advance(&crowd.h, 1000, true);
+        step(&(struct event){.type = EV_WORKER_HEARTBEAT, .route = ROUTE});
+    }
+}
+
+static void release_job(uint32_t run_us)
+{
+    assert_true(crowd.held_count > 0);
+    uint32_t last = --crowd.held_count;
+    struct result_text text = {
+        .id = crowd.held[last], .run = crowd.runs[last], .outcome = OUTCOME_RELEASED};
+    struct event e = event_results(ROUTE, crowd.hello, ++crowd.results, &text, 1);
+    e.results.run_us = slice_of(&run_us, sizeof run_us);
+    step(&e);
+    event_release(&e);
+}
+
+static void return_jobs(unsigned count, unsigned seconds_apart)
+{
+    for (unsigned i = 0; i < count; i++) {
+        pass_seconds(seconds_apart);
+        release_job(0);
+    }
+}
+
+/* Another worker says HELLO on a new connection. */
+static void connect_worker(const char *name, uint8_t process)
+{
+    const uint8_t session[SESSION_ID_BYTES] = {process};
+    last_route++;
+    struct hello_text text = {
+        .session = session, .number = last_route, .parts = 1, .slots = 1, .name = name};
+    struct event e = event_hello(last_route, &text);
+    step(&e);
+}
+
+static void report_stalled(uint32_t count, uint32_t pid)
+{
+    step(&(struct event){.type = EV_CREDIT,
+                         .route = ROUTE,
+                         .credit = {.hello = crowd.hello, .busy = true, .stalled = {count, pid}}});
+}
+
+/* The text of the only warning, without its advice; "" if there is none. */
+static const char *warning(void)
+{
+    static struct worker_warning found;
+    unsigned count = 0;
+    for (enum worker_symptom symptom = 0; symptom < SYMPTOM_COUNT; symptom++)
+        count += core_workers_warning(crowd.h.core, symptom, &found);
+    assert_in_range(count, 0, 1);
+    found.text[strcspn(found.text, ";")] = '\0';
+    return count ? found.text : "";
+}
+
+static void returns_are_reported_until_they_stop(void **unused)
+{
+    (void)unused;
+    return_jobs(30, 1);
+    assert_string_equal(warning(), "");
+    return_jobs(1, 1);
+    assert_string_equal(warning(),
+                        "worker w has returned 31 jobs unstarted in 30s and finished none");
+    pass_seconds(29);
+    assert_string_not_equal(warning(), "");
+    pass_seconds(1);
+    assert_string_equal(warning(), "");
+}
+
+static void any_run_that_ends_clears_the_returns(void **unused)
+{
+    (void)unused;
+    return_jobs(4, 10);
+    assert_string_not_equal(warning(), "");
+    crowd_complete(&crowd, 1);
+    assert_string_equal(warning(), "");
+    return_jobs(4, 10);
+    assert_string_not_equal(warning(), "");
+    release_job(5);
+    assert_string_equal(warning(), "");
+}
+
+static void jobs_that_never_arrive_count_as_returned(void **unused)
+{
+    (void)unused;
+    for (int i = 0; i < 4; i++) {
+        pass_seconds(10);
+        crowd_hello(&crowd, SLOTS, SLOTS);
+    }
+    assert_string_equal(warning(),
+                        "worker w has returned 8 jobs unstarted in 30s and finished none");
+}
+
+static void long_jobs_and_occasional_returns_are_fine(void **unused)
+{
+    (void)unused;
+    return_jobs(50, 0);
+    for (int i = 0; i < 120; i++) {
+        pass_seconds(1);
+        assert_string_equal(warning(), "");
+    }
+    return_jobs(5, 30);
+    assert_string_equal(warning(), "");
+}
+
+static void a_worker_that_another_broker_keeps_busy_is_fine(void **unused)
+{
+    (void)unused;
+    for (int i = 0; i < 10; i++) {
+        return_jobs(1, 10);
+        assert_string_equal(warning(), "");
+        crowd_credit(&crowd, SLOTS - 1);
+        crowd_credit(&crowd, SLOTS);
+    }
+}
+
+static void reconnects_are_reported_even_between_connections(void **unused)
+{
+    (void)unused;
+    for (int i = 0; i < 4; i++) {
+        assert_string_equal(warning(), "");
+        connect_worker("far", 1);
+        connect_worker("farther", 2);
+        pass_seconds(15); /* longer than the lease */
+    }
+    assert_string_equal(warning(), "worker far (and 1 more) has reconnected 3 times in 45s");
+    pass_seconds(15);
+    assert_string_equal(warning(), "");
+}
+
+static void reloads_and_deploys_are_fine(void **unused)
+{
+    (void)unused;
+    for (uint8_t process = 1; process < 20; process++) {
+        crowd_return(&crowd, SLOTS, SLOTS);
+        connect_worker("replaced", process);
+        pass_seconds(5);
+        assert_string_equal(warning(), "");
+    }
+}
+
+static void restarts_of_the_broker_are_fine(void **unused)
+{
+    (void)unused;
+    for (int i = 0; i < 10; i++) {
+        harness_crash(&crowd.h);
+        crowd_return(&crowd, SLOTS, SLOTS);
+        pass_seconds(10);
+        assert_string_equal(warning(), "");
+    }
+}
+
+static void a_stall_is_reported_until_it_ends_or_the_worker_is_lost(void **unused)
+{
+    (void)unused;
+    report_stalled(2, 4711);
+    pass_seconds(100);
+    assert_string_equal(
+        warning(),
+        "worker w has 2 application processes (including pid 4711) that stopped reading jobs");
+    report_stalled(0, 0);
+    assert_string_equal(warning(), "");
+    report_stalled(1, 0);
+    assert_string_equal(warning(), "worker w has 1 application process that stopped reading jobs");
+    harness_advance(&crowd.h, 11000, true);
+    assert_string_equal(warning(), "");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(returns_are_reported_until_they_stop),
+        TEST(any_run_that_ends_clears_the_returns),
+        TEST(jobs_that_never_arrive_count_as_returned),
+        TEST(long_jobs_and_occasional_returns_are_fine),
+        TEST(a_worker_that_another_broker_keeps_busy_is_fine),
+        TEST(reconnects_are_reported_even_between_connections),
+        TEST(reloads_and_deploys_are_fine),
+        TEST(restarts_of_the_broker_are_fine),
+        TEST(a_stall_is_reported_until_it_ends_or_the_worker_is_lost),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
