@@ -245,7 +245,14 @@ int cli_open_with(struct cli *cli, const struct muster_client_options *given)
 
 uint64_t cli_timeout_ms(const struct cli *cli)
 {
-    return cli->timeout.given ? cli->timeout.value : CLI_TIMEOUT_MS;
+    return cli->timeout.given ? cli->timeout.value : MUSTER_DEFAULT_TIMEOUT;
+}
+
+uint64_t cli_ack_deadline(const struct cli *cli, uint64_t since_ms)
+{
+    if (cli->timeout.given)
+        return since_ms + cli->timeout.value;
+    return max_u64(since_ms, client_submit_progress_ms(cli->client)) + CLIENT_TIMEOUT_MS;
 }
 
 uint64_t cli_wait_ms(const struct cli *cli)

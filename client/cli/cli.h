@@ -84,8 +84,12 @@ int cli_open(struct cli *cli);
 int cli_open_one(struct cli *cli, const char *command);
 /* The same with the command's own options, whose brokers are cli->broker. */
 int cli_open_with(struct cli *cli, const struct muster_client_options *given);
-/* Returns the time limit for an answer: --timeout, otherwise 5 s. */
+/* Returns the time limit for an answer: --timeout, otherwise MUSTER_DEFAULT_TIMEOUT. That is not a
+ * duration, so use client_until() to calculate with it. */
 uint64_t cli_timeout_ms(const struct cli *cli);
+/* Returns when to give up on submitted jobs, if none was acknowledged after `since_ms`. Without
+ * --timeout, that time moves while they are being transferred. */
+uint64_t cli_ack_deadline(const struct cli *cli, uint64_t since_ms);
 /* Returns --timeout, otherwise no limit: for commands that wait for jobs. */
 uint64_t cli_wait_ms(const struct cli *cli);
 /* Reports the error of a request, with the broker's own message if there is one. */

@@ -90,5 +90,7 @@ int feed_dispatch_pending_messages(struct conn *c, int max_messages, feed_messag
         if (!got)
             break;
     }
+    if (count)
+        inflow_on_message(&c->inflow, clock_ms());
     return count;
 }

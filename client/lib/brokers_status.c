@@ -63,7 +63,7 @@ int brokers_ask_one(muster_client_t *handle, size_t index, struct msg *request, 
     if (error)
         return error;
     return client_finish(
-        c, call_ask(c, request, TO_ROUTE, index, client_until(timeout_ms), ret_reply));
+        c, call_ask(c, request, TO_ROUTE, index, client_deadline(timeout_ms), ret_reply));
 }
 
 const char *brokers_next_absent(muster_client_t *handle, size_t *cursor, char *why, size_t why_size)

@@ -3,7 +3,10 @@
 #include <stdlib.h>
 
 #include "client/lib/client.h"
+#include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
+
+#define RECEIVING_MS 1000 /* a message counts as arriving for this long after its last bytes */
 
 void call_free(struct call *call)
 {
@@ -192,12 +195,14 @@ static int silence(const struct client *c, const struct call *call)
     return r->absent ? r->absent : MUSTER_ENOBROKER;
 }
 
-int call_collect(struct client *c, struct call *call, uint64_t until_ms, muster_reply_t **ret_reply)
+int call_collect(struct client *c, struct call *call, struct deadline deadline,
+                 muster_reply_t **ret_reply)
 {
     int error;
     *ret_reply = NULL;
     client_lock(c);
-    while (call->state == CALL_WAITING && client_wait_until(c, until_ms))
+    while (call->state == CALL_WAITING && (client_wait_until(c, deadline.until_ms) ||
+                                           deadline_extend(&deadline, call->progress_ms)))
         ;
     if (call->state == CALL_WAITING) {
         error = c->failed ? c->failed : silence(c, call);
@@ -213,11 +218,11 @@ int call_collect(struct client *c, struct call *call, uint64_t until_ms, muster_
 }
 
 int call_ask(struct client *c, struct msg *request, enum call_to to, size_t where,
-             uint64_t until_ms, muster_reply_t **ret_reply)
+             struct deadline deadline, muster_reply_t **ret_reply)
 {
     struct call *call;
     int error = call_post(c, request, to, where, 0, NULL, &call);
-    return error ? error : call_collect(c, call, until_ms, ret_reply);
+    return error ? error : call_collect(c, call, deadline, ret_reply);
 }
 
 /* ---- asking without waiting ---- */
@@ -250,6 +255,18 @@ bool client_first_connected(muster_client_t *handle)
     bool connected = c->routes[0].connected;
     client_unlock(c);
     return connected;
+}
+
+bool client_is_receiving(muster_client_t *handle)
+{
+    struct client *c;
+    uint64_t arriving_ms = 0;
+    if (client_enter(handle, &c))
+        return false;
+    for (size_t i = 0; i < c->route_count; i++)
+        arriving_ms = max_u64(arriving_ms, c->routes[i].arriving_ms);
+    client_unlock(c);
+    return arriving_ms && clock_ms() < arriving_ms + RECEIVING_MS;
 }
 
 /* Returns the first one that is not connected, otherwise the last one. */
@@ -312,5 +329,5 @@ int client_take(muster_client_t *handle, struct call *call, uint64_t timeout_ms,
     int error = client_begin(handle, &c);
     if (error)
         return error;
-    return client_finish(c, call_collect(c, call, client_until(timeout_ms), ret_reply));
+    return client_finish(c, call_collect(c, call, client_deadline(timeout_ms), ret_reply));
 }

@@ -99,7 +99,17 @@ int client_finish(struct client *c, int error)
 uint64_t client_until(uint64_t timeout_ms)
 {
     uint64_t now_ms = clock_ms();
+    if (timeout_ms == MUSTER_DEFAULT_TIMEOUT)
+        return now_ms + CLIENT_TIMEOUT_MS;
     return timeout_ms > UINT64_MAX / 4 ? UINT64_MAX : now_ms + timeout_ms;
+}
+
+struct deadline client_deadline(uint64_t timeout_ms)
+{
+    return (struct deadline){
+        .until_ms = client_until(timeout_ms),
+        .extend_until_ms = timeout_ms == MUSTER_DEFAULT_TIMEOUT ? UINT64_MAX : 0,
+    };
 }
 
 void client_wake(struct client *c)

@@ -17,6 +17,7 @@
 #include "client/lib/client_core.h"
 #include "client/lib/ends.h"
 #include "client/lib/outbox.h"
+#include "client/lib/pending/deadline.h"
 #include "muster/client.h"
 #include "proto/base/err.h"
 #include "proto/base/os/handle.h"
@@ -58,9 +59,10 @@ struct call {
     struct list link; /* in client.calls until a route takes it; afterwards maybe in `abandoned` */
     enum call_state state;
     enum call_to to;
-    size_t where;        /* the shard, or the index of the route */
-    struct route *taken; /* the route that has it */
-    _Atomic bool sent;   /* at least once, so the broker may carry it out */
+    size_t where;         /* the shard, or the index of the route */
+    struct route *taken;  /* the route that has it */
+    _Atomic bool sent;    /* at least once, so the broker may carry it out */
+    uint64_t progress_ms; /* when it last made progress; 0: never */
     int error;
     struct muster_reply *reply;
     struct buf frame;    /* the encoded request */
@@ -84,12 +86,15 @@ struct route {
     int absent;          /* why the handshake fails: MUSTER_EDENIED, MUSTER_EHANDSHAKE; or 0 */
     char why[512];       /* for people: why it is not connected or puts submits off, or "" */
     struct outbox keyed; /* with several brokers: jobs whose keys belong to this one */
+    uint64_t submit_progress_ms; /* when its oldest unanswered SUBMIT last made progress */
+    uint64_t arriving_ms;        /* when part of a message last arrived */
     /* only for the thread */
     struct client_core core;
     struct conn conn;
-    uint64_t checked_ms; /* the last check for arriving bytes */
-    char put_off[256];   /* why the broker accepts no clients now, or "" */
-    int linger_ms;       /* at the end: time for sending GOODBYE */
+    uint64_t shown_confirmed; /* client_core_confirmed() as of submit_progress_ms */
+    uint64_t checked_ms;      /* the last check for arriving bytes */
+    char put_off[256];        /* why the broker accepts no clients now, or "" */
+    int linger_ms;            /* at the end: time for sending GOODBYE */
     struct ends ends;
     uint64_t notify_open; /* unacknowledged submits that requested DONE */
 };
@@ -109,11 +114,12 @@ struct client {
     struct outbox grouped;        /* with several brokers: jobs with a group or unique key */
     struct list calls, abandoned; /* struct call */
     uint64_t next_request;
-    uint64_t added, settled; /* jobs */
-    uint32_t max_payload;    /* the smallest one of all brokers that have answered */
-    uint32_t inside;         /* callers that may be waiting; the handle stays until they leave */
-    uint32_t following;      /* those of them that wait for room, or for all answers */
-    bool changed;            /* client_unlock() has to wake them */
+    uint64_t added, settled;     /* jobs */
+    uint64_t submit_progress_ms; /* that of the slowest route that has SUBMITs */
+    uint32_t max_payload;        /* the smallest one of all brokers that have answered */
+    uint32_t inside;    /* callers that may be waiting; the handle stays until they leave */
+    uint32_t following; /* those of them that wait for room, or for all answers */
+    bool changed;       /* client_unlock() has to wake them */
     bool welcomed, stop, list_judged;
     bool asleep;                /* the thread has to be woken if there is something to do */
     int failed;                 /* every broker refuses this client */
@@ -191,8 +197,11 @@ bool client_wait_until(struct client *c, uint64_t until_ms);
 /* Waits until every broker has answered or refused, but at most until a second after the handle was
  * created. Call client_enter_to_wait() first, and hold the lock. */
 void client_await_all(struct client *c, uint64_t until_ms);
-/* Returns now + timeout, or UINT64_MAX for MUSTER_FOREVER. */
+/* Returns now + timeout, or UINT64_MAX for MUSTER_FOREVER. MUSTER_DEFAULT_TIMEOUT counts as
+ * CLIENT_TIMEOUT_MS. */
 uint64_t client_until(uint64_t timeout_ms);
+/* The same as a deadline, which progress extends only for MUSTER_DEFAULT_TIMEOUT. */
+struct deadline client_deadline(uint64_t timeout_ms);
 /* Whether any broker answers. Call with the lock held. */
 bool client_connected(const struct client *c);
 /* Returns why none does: MUSTER_ENOBROKER, MUSTER_EDENIED (it refuses this key) or
@@ -211,11 +220,11 @@ int call_post(struct client *c, struct msg *request, enum call_to to, size_t whe
 /* Waits for the REPLY and ends the call. Returns 0, MUSTER_ETIMEOUT, MUSTER_ENOBROKER,
  * MUSTER_ECLOSED, MUSTER_ENOMEM, or the REPLY's error. *ret_reply is NULL if there is none. Call
  * without the lock. */
-int call_collect(struct client *c, struct call *call, uint64_t until_ms,
+int call_collect(struct client *c, struct call *call, struct deadline deadline,
                  muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 /* call_post(), then call_collect(). */
 int call_ask(struct client *c, struct msg *request, enum call_to to, size_t where,
-             uint64_t until_ms, muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+             struct deadline deadline, muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 void call_free(struct call *call);
 
 /* Like muster_submit(), for muster's own programs. */
@@ -223,6 +232,8 @@ int client_submit(muster_client_t *handle, const struct new_job *job) MUSTER_MUS
 /* For a job that belongs to one of several brokers, which is not connected while others are:
  * MUSTER_ESHARD_AWAY, or MUSTER_EFULL while it is connecting for the first time. Otherwise 0. */
 int client_check_shard(muster_client_t *handle, const struct new_job *job) MUSTER_MUSTCHECK;
+/* Returns when the unacknowledged jobs last made progress; 0: never. */
+uint64_t client_submit_progress_ms(muster_client_t *handle);
 /* Withdraws the job with this callback and `user`, if no part of it was sent. Then it is never
  * stored, and the callback does not run. */
 bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void *user);
@@ -232,6 +243,10 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
  * MUSTER_ENOBROKER, it only has those of the brokers that answered, if there are any. */
 int client_drain(muster_client_t *handle, const char *worker, bool drained, uint64_t timeout_ms,
                  muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+
+/* For muster's own programs: muster_wait() with a deadline, which an arriving answer may extend. */
+int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t count,
+                         struct deadline deadline, muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
 /* Further filters for a list; all 0: none. MUSTER_EUNKNOWN_TYPE: the broker is too old for them. */
 struct client_search {
@@ -280,6 +295,8 @@ int client_ask(muster_client_t *handle, struct msg *request, uint64_t patience_m
 bool client_answered(muster_client_t *handle, const struct call *call);
 /* Whether that broker answers now. */
 bool client_first_connected(muster_client_t *handle);
+/* Whether a large message is arriving, behind which the answer to a poll would have to wait. */
+bool client_is_receiving(muster_client_t *handle);
 /* Returns the endpoint of a broker that cannot be reached and that jobs wait for, because their
  * idempotency keys belong to it or because it may have the lowest shard, which sets *ret_lowest if
  * that is not NULL. Returns NULL if there is none. Valid as long as the handle. */
@@ -309,6 +326,8 @@ void route_fini(struct route *r);
 void route_carry_out(struct route *r, uint64_t now_ms);
 /* Takes what has arrived, up to a bound. */
 void route_receive(struct route *r);
+/* Updates what callers see of the progress of submits and requests. Call with the lock held. */
+void route_show_progress(struct route *r, uint64_t now_ms);
 /* When the route needs route_receive() and a turn, even if nothing arrives; UINT64_MAX: never. */
 uint64_t route_deadline(const struct route *r);
 

@@ -15,6 +15,7 @@ struct question {
     struct call **calls;
     muster_reply_t **replies;
     size_t count;
+    uint64_t extend_until_ms; /* as in struct deadline */
     /* The handle's lock guards the members below. */
     size_t unanswered; /* calls that are not answered, and one more until all are posted */
     struct list link;  /* in client.told_questions */
@@ -240,13 +241,19 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
 
 /* ---- the answer ---- */
 
+void question_extend_until(struct question *q, uint64_t until_ms)
+{
+    q->extend_until_ms = until_ms;
+}
+
 /* Collects the replies of all calls, even after an error, and returns the first error. */
 static int collect_replies(struct question *q, uint64_t until_ms)
 {
+    const struct deadline deadline = {until_ms, q->extend_until_ms};
     int first = 0;
     size_t unknown = 0;
     for (size_t i = 0; i < q->count; i++) {
-        int error = call_collect(q->client, q->calls[i], until_ms, &q->replies[i]);
+        int error = call_collect(q->client, q->calls[i], deadline, &q->replies[i]);
         if (!q->how.any || error != MUSTER_ENOTFOUND)
             first = first ? first : error;
         /* If no broker knows it, the last reply is kept to say so. */

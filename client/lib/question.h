@@ -87,6 +87,9 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
 /* A question that was sent and not yet answered. */
 struct question;
 
+/* Lets progress extend the time limit of question_collect_and_free(), up to this time. */
+void question_extend_until(struct question *q, uint64_t until_ms);
+
 /* Sends the request without waiting; call client_begin() first. `on_answer` is as for
  * client_ask_async(), or NULL if the caller will use question_collect_and_free(). Returns 0,
  * MUSTER_EINVAL, MUSTER_ECLOSED or MUSTER_ENOMEM. */

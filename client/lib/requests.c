@@ -32,12 +32,11 @@ void client_await_all(struct client *c, uint64_t until_ms)
         ;
 }
 
-int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,
-                 muster_reply_t **ret_reply)
+static int ask_until(muster_client_t *client, const struct ask *a, struct deadline deadline,
+                     muster_reply_t **ret_reply)
 {
     struct client *c;
     struct question *q;
-    uint64_t until_ms = client_until(timeout_ms);
     if (!ret_reply)
         return MUSTER_EINVAL;
     *ret_reply = NULL;
@@ -45,13 +44,23 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
     if (error)
         return error;
     if (a->whom == ASK_CONNECTED && c->route_count > 1) {
+        uint64_t left_ms = deadline.until_ms - min_u64(clock_ms(), deadline.until_ms);
         client_lock(c);
         /* whoever has not answered by half of the time leaves the other half to the rest */
-        client_await_all(c, client_until(timeout_ms / 2));
+        client_await_all(c, deadline.until_ms - left_ms / 2);
         client_unlock(c);
     }
     error = question_send(c, a, NULL, NULL, &q);
-    return client_finish(c, error ? error : question_collect_and_free(q, until_ms, ret_reply));
+    if (error)
+        return client_finish(c, error);
+    question_extend_until(q, deadline.extend_until_ms);
+    return client_finish(c, question_collect_and_free(q, deadline.until_ms, ret_reply));
+}
+
+int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply)
+{
+    return ask_until(client, a, client_deadline(timeout_ms), ret_reply);
 }
 
 /* ---- by ids ---- */
@@ -135,18 +144,18 @@ struct ask ask_wait(const uint64_t *ids, size_t count, uint64_t hold_ms)
 /* Held replies expire at the broker: each WAIT asks for what is left, and the next one renews it.
  */
 static int wait_once(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t left_ms,
-                     muster_reply_t **ret_reply)
+                     uint64_t extend_until_ms, muster_reply_t **ret_reply)
 {
     uint64_t hold_ms = left_ms < REPLY_HOLD_MS ? left_ms : REPLY_HOLD_MS;
     struct ask a = ask_wait(ids, count, hold_ms + (hold_ms == 0)); /* 0 would be the longest */
-    return question_ask(client, &a, left_ms > UINT64_MAX / 4 ? MUSTER_FOREVER : left_ms + 1000,
-                        ret_reply);
+    uint64_t until_ms = left_ms > UINT64_MAX / 4 ? UINT64_MAX : client_until(left_ms + 1000);
+    return ask_until(client, &a, (struct deadline){until_ms, extend_until_ms}, ret_reply);
 }
 
-int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
-                muster_reply_t **ret_reply)
+int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t count,
+                         struct deadline deadline, muster_reply_t **ret_reply)
 {
-    uint64_t until_ms = client_until(timeout_ms);
+    uint64_t until_ms = deadline.until_ms;
     muster_reply_t *last = NULL, *reply;
     if (!ret_reply)
         return MUSTER_EINVAL;
@@ -156,7 +165,7 @@ int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint
         uint64_t left_ms = until_ms == UINT64_MAX ? UINT64_MAX
                            : until_ms > now_ms    ? until_ms - now_ms
                                                   : 0;
-        int error = wait_once(client, ids, count, left_ms, &reply);
+        int error = wait_once(client, ids, count, left_ms, deadline.extend_until_ms, &reply);
         if (!reply && error == MUSTER_ETIMEOUT && last) {
             *ret_reply = last;
             return error;
@@ -172,6 +181,12 @@ int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint
         }
         last = reply;
     }
+}
+
+int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                muster_reply_t **ret_reply)
+{
+    return client_wait_for_jobs(client, ids, count, client_deadline(timeout_ms), ret_reply);
 }
 
 /* ---- steps ---- */

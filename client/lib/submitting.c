@@ -136,21 +136,31 @@ static bool must_process(const struct client *c)
     return c->told_count >= CLIENT_UNPROCESSED_MAX;
 }
 
-/* Like client_wait_until(), but client_progressed() ends it, too. */
-static bool follow_until(struct client *c, uint64_t until_ms)
+/* Like client_wait_until(), but the progress of the job (NULL: of all) may extend the deadline. */
+static bool wait_with_progress(struct client *c, const struct new_job *job,
+                               struct deadline *deadline)
+{
+    if (client_wait_until(c, deadline->until_ms))
+        return true;
+    const struct route *r = job ? bound_route(c, job) : NULL;
+    return deadline_extend(deadline, r ? r->submit_progress_ms : c->submit_progress_ms);
+}
+
+/* The same, but client_progressed() ends it, too. */
+static bool follow_until(struct client *c, const struct new_job *job, struct deadline *deadline)
 {
     c->following++;
-    bool in_time = client_wait_until(c, until_ms);
+    bool in_time = wait_with_progress(c, job, deadline);
     c->following--;
     return in_time;
 }
 
 /* Waits for room. Call with the lock held. */
-static int add_later(struct client *c, const struct new_job *job, uint64_t until_ms)
+static int add_later(struct client *c, const struct new_job *job, struct deadline *deadline)
 {
     int error = MUSTER_EFULL;
     c->inside++;
-    while (error == MUSTER_EFULL && !must_process(c) && follow_until(c, until_ms))
+    while (error == MUSTER_EFULL && !must_process(c) && follow_until(c, job, deadline))
         error = c->stop ? MUSTER_ECLOSED : try_add(c, job);
     if (--c->inside == 0 && c->stop)
         client_changed(c);
@@ -168,7 +178,7 @@ int client_submit(muster_client_t *handle, const struct new_job *job)
     error = try_add(c, job);
     if (error == MUSTER_EFULL && !job->nonblocking && !c->own_loop &&
         !pthread_equal(pthread_self(), c->thread))
-        error = add_later(c, job, UINT64_MAX);
+        error = add_later(c, job, &(struct deadline){.until_ms = UINT64_MAX});
     client_unlock(c);
     return error;
 }
@@ -199,6 +209,16 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
     return removed;
 }
 
+uint64_t client_submit_progress_ms(muster_client_t *handle)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return 0;
+    uint64_t progress_ms = c->submit_progress_ms;
+    client_unlock(c);
+    return progress_ms;
+}
+
 int muster_submit(muster_client_t *client, const struct muster_job *job)
 {
     struct new_job own;
@@ -217,14 +237,15 @@ int muster_job_submit(muster_client_t *client, const muster_job_t *job, bool non
 
 int muster_client_flush(muster_client_t *client, uint64_t timeout_ms, uint64_t *ret_left)
 {
-    uint64_t until_ms = client_until(timeout_ms);
+    struct deadline deadline = client_deadline(timeout_ms);
     struct client *c;
     if (ret_left)
         *ret_left = 0;
     int error = client_enter_to_wait(client, &c);
     if (error)
         return error;
-    while (c->added != c->settled && !c->stop && !must_process(c) && follow_until(c, until_ms))
+    while (c->added != c->settled && !c->stop && !must_process(c) &&
+           follow_until(c, NULL, &deadline))
         ;
     if (c->stop) /* even if all are refused by now */
         error = MUSTER_ECLOSED;
@@ -238,13 +259,13 @@ int muster_client_flush(muster_client_t *client, uint64_t timeout_ms, uint64_t *
 
 int muster_client_await_room(muster_client_t *client, uint64_t timeout_ms)
 {
-    uint64_t until_ms = client_until(timeout_ms);
+    struct deadline deadline = client_deadline(timeout_ms);
     struct client *c;
     int error = client_enter_to_wait(client, &c);
     if (error)
         return error;
     while (!client_has_room(c) && !c->failed && !c->stop && !must_process(c) &&
-           follow_until(c, until_ms))
+           follow_until(c, NULL, &deadline))
         ;
     if (c->failed || c->stop)
         error = c->failed ? c->failed : MUSTER_ECLOSED;
@@ -300,7 +321,7 @@ static int late_error(const struct client *c, const struct new_job *job)
 
 /* Adds the job and waits for its acknowledgement. Call with the lock held. */
 static int submit_and_wait(struct client *c, struct waiting_submit *w, const struct new_job *job,
-                           uint64_t until_ms)
+                           struct deadline *deadline)
 {
     struct new_job own = *job;
     own.awaited = true;
@@ -309,13 +330,13 @@ static int submit_and_wait(struct client *c, struct waiting_submit *w, const str
     own.on_end = NULL;
     int error = try_add(c, &own);
     if (error == MUSTER_EFULL && !job->nonblocking)
-        error = add_later(c, &own, until_ms);
+        error = add_later(c, &own, deadline);
     if (error) {
         w->holders = 1;
         bool late = error == MUSTER_EFULL && !job->nonblocking && !must_process(c);
         return late ? late_error(c, job) : error;
     }
-    while (!w->done && client_wait_until(c, until_ms))
+    while (!w->done && wait_with_progress(c, job, deadline))
         ;
     return w->done ? w->ack.error : late_error(c, job);
 }
@@ -325,7 +346,7 @@ static int submit_wait(muster_client_t *client, const struct new_job *job, int e
                        uint64_t timeout_ms, struct muster_ack *ret_ack, char *text,
                        size_t text_bytes)
 {
-    uint64_t until_ms = client_until(timeout_ms);
+    struct deadline deadline = client_deadline(timeout_ms);
     struct waiting_submit *w = calloc(1, sizeof *w);
     struct client *c = NULL;
     error = error ? error : w ? check_own(job, w->text) : MUSTER_ENOMEM;
@@ -334,7 +355,7 @@ static int submit_wait(muster_client_t *client, const struct new_job *job, int e
     if (entered) {
         w->client = c;
         w->holders = 2;
-        error = submit_and_wait(c, w, job, until_ms);
+        error = submit_and_wait(c, w, job, &deadline);
     }
     if (text && text_bytes)
         (void)snprintf(text, text_bytes, "%s", w && w->text[0] ? w->text : err_text(error));

@@ -5,7 +5,7 @@ set(slow proto.base.map proto.settings.yaml.yaml broker.core.clients.waits broke
          broker.core.requests.questions broker.store.backup.backup broker.store.backup.failures
          broker.store.lmdb.damage broker.store.lmdb.diskfull broker.store.ops.list
          broker.store.random broker.store.room
-         client.cron.cron_random client.cron.plan client.cron.zone.zones)
+         client.cron.cron_random client.cron.plan client.cron.zone.zones client.lib.default_timeout)
 
 # muster_unit(LIBRARIES PATH... [SOURCES FILE...] [WRAP FUNCTION...]): for each PATH, such as
 # base/blob, a program from base/test_blob.c, and a ctest called unit.proto.base.blob.

@@ -131,7 +131,7 @@ static void load_snapshot(struct monitor *m)
 {
     muster_reply_t *reply;
     uint64_t epoch, turn;
-    int error = muster_snapshot(m->cli->client, CLI_TIMEOUT_MS, &reply);
+    int error = muster_snapshot(m->cli->client, MUSTER_DEFAULT_TIMEOUT, &reply);
     if (error) {
         monitor_core_snapshot_failed(&m->core);
         event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker gave no snapshot; asking again");
@@ -232,6 +232,8 @@ static int turn(struct monitor *m)
     if (status)
         return status;
     if (now - m->turn_ms > ABSENT_MS) /* that it has heard nothing is not the broker's fault */
+        m->core.heard_ms = now;
+    if (inflow_is_arriving(&m->conn.inflow, now))
         m->core.heard_ms = now;
     m->turn_ms = now;
     if (monitor_core_silent(&m->core, now))

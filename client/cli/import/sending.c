@@ -135,8 +135,8 @@ static int report_send_error(struct import *im, int error, const char *why)
                      im->batch);
 }
 
-/* Draws the progress bar. Fails if the broker has refused a job, or has acknowledged none within
- * --timeout. */
+/* Draws the progress bar. Fails if the broker has refused a job, or has acknowledged none in
+ * time. */
 static int show_progress_and_check_acks(struct sender *s)
 {
     struct import *im = s->im;
@@ -150,7 +150,7 @@ static int show_progress_and_check_acks(struct sender *s)
     double part = (double)(answered < im->progress.total ? answered : im->progress.total);
     double rows = im->jobs ? part / (double)im->jobs * (double)im->rows : 0;
     progress_show(&im->progress, answered, (uint64_t)rows, "rows submitted", now);
-    if (now - s->answered_ms < cli_timeout_ms(im->cli))
+    if (now < cli_ack_deadline(im->cli, s->answered_ms))
         return 0;
     (void)muster_client_status(im->cli->client, &status);
     if (!status.connected)

@@ -190,6 +190,11 @@ static void sleep_within_deadline(const struct log_reader *r, uint64_t ms)
     clock_sleep_ms(ms < left ? ms : left);
 }
 
+static bool uses_default_timeout(const struct log_reader *r)
+{
+    return !r->follow && !r->cli->timeout.given;
+}
+
 static bool is_no_answer_error(int error)
 {
     return error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT;
@@ -201,6 +206,8 @@ static int fetch_log_part(struct log_reader *r, muster_reply_t **ret_reply)
 {
     struct log_place place = {.id = r->id, .attempt = r->attempt, .offset = r->known};
     int error;
+    if (uses_default_timeout(r))
+        return client_log(r->cli->client, &place, MUSTER_DEFAULT_TIMEOUT, ret_reply);
     for (;;) {
         uint64_t left = ms_until_deadline(r), hold = left < HOLD_MS ? left : HOLD_MS;
         uint64_t most = r->follow && hold + SLACK_MS < left ? hold + SLACK_MS : left;
@@ -334,6 +341,8 @@ static int fetch_and_print_log(struct log_reader *r)
         else if (!error) {
             struct log_part p = log_part_parse(reply_body(reply));
             r->absent = false;
+            if (p.log.len && uses_default_timeout(r))
+                r->until_ms = client_until(MUSTER_DEFAULT_TIMEOUT);
             status = on_log_part(r, &p);
         }
         muster_reply_destroy(&reply);

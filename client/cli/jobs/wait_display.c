@@ -8,6 +8,7 @@
 #include "client/cli/jobs/jobs.h"
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
+#include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
@@ -274,9 +275,11 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
                             uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
     uint64_t begun_ms = clock_ms(), passed_ms = 0;
+    uint64_t until_ms = client_until(timeout_ms);
     while (wait_display_needs_polling(w) && timeout_ms - passed_ms > w->pause_ms) {
         uint64_t poll_ms = clock_ms() + w->pause_ms;
-        int error = muster_wait(w->cli->client, ids, count, w->pause_ms, ret_reply);
+        struct deadline deadline = {.until_ms = poll_ms, .extend_until_ms = until_ms};
+        int error = client_wait_for_jobs(w->cli->client, ids, count, deadline, ret_reply);
         /* The wait has succeeded, or has failed before its timeout. */
         if (!error || clock_ms() < poll_ms) {
             wait_display_end(w);

@@ -4,6 +4,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/schedule/ledger_page.h"
 #include "client/cli/schedule/schedules.h"
+#include "client/lib/client.h"
 #include "client/schedules/trigger.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
@@ -79,7 +80,7 @@ static int trigger_all(struct cli *cli, char **names, int count)
     uint64_t last_ms = 0;
     for (int i = 0; i < count; i++) {
         struct triggering t = {.cli = cli, .name = names[i], .trigger.after_ms = last_ms};
-        t.until_ms = clock_ms() + cli_timeout_ms(cli);
+        t.until_ms = client_until(cli_timeout_ms(cli));
         int status = trigger_one(&t);
         last_ms = t.trigger.nominal_ms > last_ms ? t.trigger.nominal_ms : last_ms;
         if (!status && cli->json)

@@ -8,6 +8,7 @@
 
 #include "client/cli/jobs/wait_display.h"
 #include "client/cli/submit/line_errors.h"
+#include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
@@ -299,6 +300,15 @@ static int report_timeout(const struct file_results *f)
                      f->jobs - f->ended, f->jobs);
 }
 
+/* Polls would pile up behind a large message. Releases the lock meanwhile. */
+static bool is_link_busy(struct file_results *f)
+{
+    (void)pthread_mutex_unlock(&f->lock);
+    bool busy = client_is_receiving(f->cli->client);
+    (void)pthread_mutex_lock(&f->lock);
+    return busy;
+}
+
 static int await_open_jobs(struct file_results *f, uint64_t begun_ms)
 {
     uint64_t checked_ms = begun_ms, limit_ms = cli_wait_ms(f->cli), passed_ms = 0;
@@ -308,7 +318,7 @@ static int await_open_jobs(struct file_results *f, uint64_t begun_ms)
         if (!more)
             (void)cond_wait_until(&f->all_ended, &f->lock, clock_ms() + DRAW_MS);
         draw_progress(f);
-        if (more || clock_ms() - checked_ms >= QUIET_MS) {
+        if (more || (clock_ms() - checked_ms >= QUIET_MS && !is_link_busy(f))) {
             if (!more)
                 fetch_and_show_wait_reason(f, limit_ms - passed_ms);
             more = poll_due_open_jobs(f, limit_ms - passed_ms);

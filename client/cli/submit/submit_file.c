@@ -97,15 +97,15 @@ static void on_ack(void *user, const struct muster_ack *ack)
     unlock(b);
 }
 
-/* Draws the bar, and returns how long there has been no acknowledgement. */
+/* Draws the bar, and returns since when there has been no acknowledgement. */
 static uint64_t show_progress(struct bulk *b)
 {
     lock(b);
     uint64_t now = clock_ms();
     progress_show(&b->progress, b->lines.offset, b->submitted + b->duplicates, "jobs", now);
-    uint64_t quiet_ms = now - b->answered_ms;
+    uint64_t answered_ms = b->answered_ms;
     unlock(b);
-    return quiet_ms;
+    return answered_ms;
 }
 
 /* Jobs may wait for a broker that cannot be reached, because their keys belong to it. Reports that
@@ -122,12 +122,12 @@ static const char *check_away(struct bulk *b)
     return away;
 }
 
-/* If nothing was acknowledged for --timeout, reports why. Returns 0 while there is time. */
+/* If nothing was acknowledged in time, reports why. Returns 0 while there is time. */
 static int check_patience(struct bulk *b)
 {
-    uint64_t quiet_ms = show_progress(b);
-    const char *away = quiet_ms >= QUIET_MS ? check_away(b) : NULL;
-    if (quiet_ms < cli_timeout_ms(b->cli))
+    uint64_t answered_ms = show_progress(b), now = clock_ms();
+    const char *away = now - answered_ms >= QUIET_MS ? check_away(b) : NULL;
+    if (now < cli_ack_deadline(b->cli, answered_ms))
         return 0;
     struct muster_client_status status;
     (void)muster_client_status(b->cli->client, &status);

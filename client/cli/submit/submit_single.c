@@ -85,15 +85,21 @@ static void single_init(struct single *s, struct cli *cli)
  * reached, reports that. */
 static bool await_ack(struct single *s)
 {
-    uint64_t left = cli_timeout_ms(s->cli), quiet = left < QUIET_MS ? left : QUIET_MS;
-    if (await_flag(s, &s->acked, quiet))
+    uint64_t begun_ms = clock_ms();
+    if (await_flag(s, &s->acked, min_u64(cli_ack_deadline(s->cli, begun_ms) - begun_ms, QUIET_MS)))
         return true;
     bool lowest;
     const char *away = client_awaited(s->cli->client, &lowest);
     if (away)
         cli_remark(s->cli, "the job is waiting for the broker at %s, which does not answer; %s",
                    away, lowest ? SUBMIT_FOR_LOWEST : "its idempotency key belongs to it");
-    return await_flag(s, &s->acked, left - quiet);
+    for (;;) {
+        uint64_t now_ms = clock_ms(), until_ms = cli_ack_deadline(s->cli, begun_ms);
+        if (now_ms >= until_ms)
+            return await_flag(s, &s->acked, 0);
+        if (await_flag(s, &s->acked, until_ms - now_ms))
+            return true;
+    }
 }
 
 /* Reports why there is no acknowledgement. */
@@ -294,6 +300,24 @@ static uint64_t poll_pause_ms(const struct single *s, uint64_t expires_in_ms, ui
     return left_ms < POLL_MS ? left_ms : POLL_MS;
 }
 
+/* Fetches the job and shows its state. While a large result arrives, that would only fetch another
+ * copy of it. Returns 0, MUSTER_EGONE, or MUSTER_EDENIED with the reply. */
+static int poll_job(struct single *s, muster_reply_t **ret_reply)
+{
+    if (client_is_receiving(s->cli->client))
+        return 0;
+    int error = muster_get(s->cli->client, &s->ack.id, 1, CLI_TIMEOUT_MS, ret_reply);
+    if (error == MUSTER_EDENIED)
+        return error;
+    if (!*ret_reply && client_is_receiving(s->cli->client))
+        return 0;
+    bool gone = *ret_reply && field_job_is_gone(field_first_entry(*ret_reply), *ret_reply);
+    if (!gone)
+        wait_display_show_polled_jobs(&s->waiting, *ret_reply);
+    muster_reply_destroy(ret_reply);
+    return gone ? MUSTER_EGONE : 0;
+}
+
 /* Waits for the broker to report the job's end. The job is polled all the same: jobs expire only
  * when somebody reads them, a client whose key was removed gets no reports, and a broker that was
  * restored from a backup may not have the job. Returns 0, MUSTER_ETIMEOUT, MUSTER_EGONE, or
@@ -308,17 +332,13 @@ static int await_end(struct single *s, const struct new_job *job, muster_reply_t
             break;
         if (await_flag(s, &s->ended, pause_ms))
             return 0;
-        int error = muster_get(s->cli->client, &s->ack.id, 1, CLI_TIMEOUT_MS, ret_reply);
+        int error = poll_job(s, ret_reply);
         if (error == MUSTER_EDENIED)
             return error;
-        bool gone = *ret_reply && field_job_is_gone(field_first_entry(*ret_reply), *ret_reply);
-        if (!gone)
-            wait_display_show_polled_jobs(&s->waiting, *ret_reply);
-        muster_reply_destroy(ret_reply);
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < wait_ms ? passed_ms : wait_ms;
         /* The job's end may still be on its way. */
-        if (gone && wait_ms - passed_ms > CLI_TIMEOUT_MS)
+        if (error == MUSTER_EGONE && wait_ms - passed_ms > CLI_TIMEOUT_MS)
             return await_flag(s, &s->ended, CLI_TIMEOUT_MS) ? 0 : MUSTER_EGONE;
     }
     return await_flag(s, &s->ended, wait_ms - passed_ms) ? 0 : MUSTER_ETIMEOUT;

@@ -34,6 +34,11 @@ typedef struct muster_new_job muster_job_t;
 
 #define MUSTER_DEFAULT_BROKER "tcp://127.0.0.1:7670"
 
+/* A timeout for the functions in this header: 5 s, counted from the last progress. A call makes
+ * progress while its jobs, its request or its answer are being transferred, or wait behind a
+ * transfer that advances. Any other timeout counts from the start of the call. */
+#define MUSTER_DEFAULT_TIMEOUT ((uint64_t)3 << 61)
+
 /* ---- the handle ---- */
 
 struct muster_client_options {

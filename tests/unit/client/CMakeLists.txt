@@ -3,6 +3,7 @@ muster_unit(muster_client lib/error lib/outbox)
 muster_unit(
   "muster_client;muster_worker;fake_broker"
   lib/client lib/loop lib/misuse lib/question lib/shards SOURCES lib/auto_broker.c)
+muster_unit("muster_client;fake_broker" lib/default_timeout)
 muster_unit("muster_client;fake_broker;sweep" lib/memory SOURCES lib/auto_broker.c)
 muster_unit("muster_client;sweep" lib/outbox_memory)
 muster_unit(muster_scheduler scheduler/agenda scheduler/arrears SOURCES scheduler/agenda_rig.c)
