@@ -17,7 +17,7 @@
 #include "client/lib/client_core.h"
 #include "client/lib/ends.h"
 #include "client/lib/outbox.h"
-#include "client/lib/pending/deadline.h"
+#include "client/lib/timeouts/deadline.h"
 #include "muster/client.h"
 #include "proto/base/err.h"
 #include "proto/base/os/handle.h"

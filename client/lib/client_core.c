@@ -32,7 +32,7 @@ void client_core_init(struct client_core *c, const struct client_identity *who, 
     };
     list_init(&c->submits);
     list_init(&c->requests);
-    pending_init(&c->pending);
+    unanswered_init(&c->unanswered);
 }
 
 uint64_t client_core_confirmed(const struct client_core *c)
@@ -84,7 +84,7 @@ void client_core_submit(struct client_core *c, struct client_submit *s, uint64_t
     begin_waiting(c, now_ms);
     s->number = c->next_number++;
     s->state = CLIENT_SUBMIT_QUEUED;
-    s->pending = (struct pending_message){0};
+    s->unanswered = (struct unanswered_message){0};
     list_push_back(&c->submits, &s->link);
     if (c->queued_count == 0)
         c->queued = &s->link;
@@ -96,7 +96,7 @@ void client_core_submit(struct client_core *c, struct client_submit *s, uint64_t
 void client_core_request(struct client_core *c, struct client_request *r, uint64_t now_ms)
 {
     begin_waiting(c, now_ms);
-    r->pending = (struct pending_message){0};
+    r->unanswered = (struct unanswered_message){0};
     if (r->patience_ms == 0)
         r->patience_ms = CLIENT_PATIENCE_MS;
     list_push_back(&c->requests, &r->link);
@@ -110,7 +110,7 @@ static void set_state(struct client_core *c, struct client_submit *s,
     c->queued_count -= s->state == CLIENT_SUBMIT_QUEUED;
     c->deferred_count -= s->state == CLIENT_SUBMIT_DEFERRED;
     s->state = (uint8_t)state;
-    pending_remove(&s->pending);
+    unanswered_remove(&s->unanswered);
     c->queued_count += state == CLIENT_SUBMIT_QUEUED;
     c->deferred_count += state == CLIENT_SUBMIT_DEFERRED;
     if (state == CLIENT_SUBMIT_QUEUED)
@@ -122,7 +122,7 @@ static void unlink_submit(struct client_core *c, struct client_submit *s)
     if (c->queued == &s->link)
         c->queued = s->link.next;
     list_remove(&s->link);
-    pending_remove(&s->pending);
+    unanswered_remove(&s->unanswered);
     c->unsettled_count--;
     c->unsettled_bytes -= s->bytes;
     c->queued_count -= s->state == CLIENT_SUBMIT_QUEUED;
@@ -132,13 +132,13 @@ static void unlink_submit(struct client_core *c, struct client_submit *s)
 static void unlink_request(struct client_core *c, struct client_request *r)
 {
     list_remove(&r->link);
-    c->unsent_requests -= !r->pending.awaited;
-    pending_remove(&r->pending);
+    c->unsent_requests -= !r->unanswered.awaited;
+    unanswered_remove(&r->unanswered);
 }
 
 void client_core_cancel(struct client_core *c, struct client_request *r)
 {
-    c->owed = c->owed || r->pending.awaited;
+    c->owed = c->owed || r->unanswered.awaited;
     unlink_request(c, r);
 }
 
@@ -148,8 +148,8 @@ static void requeue_requests(struct client_core *c)
 {
     LIST_FOREACH (it, &c->requests) {
         struct client_request *r = request_of(it);
-        c->unsent_requests += r->pending.awaited;
-        pending_remove(&r->pending);
+        c->unsent_requests += r->unanswered.awaited;
+        unanswered_remove(&r->unanswered);
     }
 }
 
@@ -171,7 +171,7 @@ static void say_hello(struct client_core *c, uint64_t now_ms)
     c->hello_due = true;
     c->greeted_ms = now_ms;
     requeue_all(c);
-    pending_reset(&c->pending);
+    unanswered_reset(&c->unanswered);
 }
 
 static void lose(struct client_core *c, uint64_t now_ms)
@@ -264,7 +264,7 @@ static void on_submit_ack(struct client_core *c, const struct msg *m, uint64_t n
     struct client_submit *s = find_submit(c, m->submit_ack.number);
     if (!s)
         return; /* a repeated SUBMIT was answered twice */
-    pending_on_answer(&c->pending, &s->pending, now_ms);
+    unanswered_on_answer(&c->unanswered, &s->unanswered, now_ms);
     if (m->submit_ack.count != s->count) {
         client_core_refuse(c, s, MUSTER_EPROTO,
                            slice_str("SUBMIT_ACK has another count than its SUBMIT"));
@@ -313,7 +313,7 @@ static void on_reply(struct client_core *c, const struct msg *m, uint64_t now_ms
         struct client_request *r = request_of(it);
         if (r->number != m->request)
             continue;
-        pending_on_answer(&c->pending, &r->pending, now_ms);
+        unanswered_on_answer(&c->unanswered, &r->unanswered, now_ms);
         unlink_request(c, r);
         inbound(c, CLIENT_DO_REPLIED, m)->request = r;
         return;
@@ -363,13 +363,13 @@ void client_core_receive(struct client_core *c, const struct msg *received, uint
     c->owed = false;
     if (received->type < MSG_TYPE_MAX && handlers[received->type])
         handlers[received->type](c, received, now_ms);
-    pending_on_message(&c->pending, received, now_ms);
+    unanswered_on_message(&c->unanswered, received, now_ms);
 }
 
 void client_core_receiving(struct client_core *c, uint64_t now_ms)
 {
     c->heard_ms = now_ms;
-    pending_on_bytes(&c->pending, now_ms);
+    unanswered_on_bytes(&c->unanswered, now_ms);
 }
 
 /* ---- time ---- */
@@ -378,9 +378,9 @@ void client_core_receiving(struct client_core *c, uint64_t now_ms)
 static uint64_t silence_end(const struct client_core *c)
 {
     if (c->phase == CLIENT_GREETING)
-        return max_u64(c->greeted_ms + c->greet_ms, pending_stall_time(&c->pending));
+        return max_u64(c->greeted_ms + c->greet_ms, unanswered_stall_time(&c->unanswered));
     if (c->phase == CLIENT_SERVING && outstanding(c))
-        return min_u64(c->heard_ms + CLIENT_SILENCE_MS, pending_deadline(&c->pending));
+        return min_u64(c->heard_ms + CLIENT_SILENCE_MS, unanswered_deadline(&c->unanswered));
     return UINT64_MAX;
 }
 
@@ -479,7 +479,7 @@ static bool next_submit(struct client_core *c, uint64_t now_ms, struct client_ac
         if (s->state != CLIENT_SUBMIT_QUEUED)
             continue;
         set_state(c, s, CLIENT_SUBMIT_SENT);
-        pending_add(&c->pending, &s->pending, CLIENT_PATIENCE_MS, now_ms);
+        unanswered_add(&c->unanswered, &s->unanswered, CLIENT_PATIENCE_MS, now_ms);
         c->queued = it->next;
         ret->kind = CLIENT_DO_SUBMIT;
         ret->submit = s;
@@ -503,13 +503,13 @@ static bool next_request(struct client_core *c, uint64_t now_ms, struct client_a
 {
     LIST_FOREACH (it, &c->requests) {
         struct client_request *r = request_of(it);
-        if (r->pending.awaited || (c->phase == CLIENT_GREETING && !r->early))
+        if (r->unanswered.awaited || (c->phase == CLIENT_GREETING && !r->early))
             continue;
         if (r->needs & ~c->capabilities)
             return drop_request(c, r, MUSTER_EUNKNOWN_TYPE, ret);
         if (r->payload_bytes > c->max_payload)
             return drop_request(c, r, MUSTER_ETOOBIG, ret);
-        pending_add(&c->pending, &r->pending, r->patience_ms, now_ms);
+        unanswered_add(&c->unanswered, &r->unanswered, r->patience_ms, now_ms);
         c->unsent_requests--;
         ret->kind = CLIENT_DO_REQUEST;
         ret->request = r;
@@ -554,7 +554,7 @@ static bool next_serving(struct client_core *c, uint64_t now_ms, struct client_a
         return true;
     if (outstanding(c) && now_ms >= c->beat_at_ms) {
         c->beat_at_ms = now_ms + c->heartbeat_ms;
-        c->pending.heartbeats_sent++;
+        c->unanswered.heartbeats_sent++;
         return next_message(ret, MSG_HEARTBEAT);
     }
     return false;

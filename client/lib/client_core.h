@@ -7,7 +7,7 @@
 #ifndef CLIENT_LIB_CLIENT_CORE_H
 #define CLIENT_LIB_CLIENT_CORE_H
 
-#include "client/lib/pending/pending.h"
+#include "client/lib/timeouts/unanswered.h"
 #include "proto/base/list.h"
 #include "proto/base/rng.h"
 #include "proto/wire/msg.h"
@@ -53,7 +53,7 @@ struct client_submit {
     uint32_t count;       /* set by the caller: number of jobs */
     uint8_t state;        /* enum client_submit_state */
     uint64_t retry_at_ms; /* DEFERRED: when to send it again */
-    struct pending_message pending;
+    struct unanswered_message unanswered;
 };
 
 /* A request that is answered with REPLY; embedded in the same way. */
@@ -69,7 +69,7 @@ struct client_request {
     /* set by the caller: the size of its value. Above the broker's max-payload, the request is
      * DROPPED with MUSTER_ETOOBIG, because the broker disconnects at a frame that is too large. */
     uint64_t payload_bytes;
-    struct pending_message pending; /* `awaited`: it was sent on this route */
+    struct unanswered_message unanswered; /* `awaited`: it was sent on this route */
 };
 
 enum client_action_kind {
@@ -117,20 +117,20 @@ struct client_core {
     uint32_t heartbeat_ms, spread_ms, window;
     uint64_t window_bytes, capabilities, max_payload;
 
-    struct list submits;      /* struct client_submit without a final answer, by number */
-    uint64_t next_number;     /* of the next SUBMIT */
-    size_t unsettled_bytes;   /* of `submits` */
-    uint32_t unsettled_count; /* of `submits` */
-    uint32_t queued_count;    /* of those, CLIENT_SUBMIT_QUEUED */
-    uint32_t deferred_count;  /* of those, CLIENT_SUBMIT_DEFERRED */
-    struct list *queued;      /* in `submits`: none is queued before it; NULL: unknown */
-    struct list requests;     /* struct client_request, unanswered */
-    uint32_t unsent_requests; /* how many of them were not sent on this route */
-    struct pending pending;   /* the submits and requests that were sent on this route */
-    uint64_t done_seen;       /* number of the last end that was received */
-    bool owed;                /* the broker owes a sign of life, though no answer is awaited */
-    bool ends_awaited;        /* set by the caller: it expects DONE */
-    bool done_ack_held;       /* set by the caller: it can accept no more ends now */
+    struct list submits;          /* struct client_submit without a final answer, by number */
+    uint64_t next_number;         /* of the next SUBMIT */
+    size_t unsettled_bytes;       /* of `submits` */
+    uint32_t unsettled_count;     /* of `submits` */
+    uint32_t queued_count;        /* of those, CLIENT_SUBMIT_QUEUED */
+    uint32_t deferred_count;      /* of those, CLIENT_SUBMIT_DEFERRED */
+    struct list *queued;          /* in `submits`: none is queued before it; NULL: unknown */
+    struct list requests;         /* struct client_request, unanswered */
+    uint32_t unsent_requests;     /* how many of them were not sent on this route */
+    struct unanswered unanswered; /* the submits and requests that were sent on this route */
+    uint64_t done_seen;           /* number of the last end that was received */
+    bool owed;                    /* the broker owes a sign of life, though no answer is awaited */
+    bool ends_awaited;            /* set by the caller: it expects DONE */
+    bool done_ack_held;           /* set by the caller: it can accept no more ends now */
 
     struct client_action inbound; /* caused by the last message */
     bool inbound_due;

@@ -383,10 +383,11 @@ void route_receive(struct route *r)
     }
 }
 
-static void show_progress(const struct route *r, const struct pending_message *m,
+static void show_progress(const struct route *r, const struct unanswered_message *m,
                           uint64_t *shown_ms)
 {
-    *shown_ms = max_u64(*shown_ms, pending_progress_ms(&r->core.pending, m, CLIENT_TIMEOUT_MS));
+    *shown_ms =
+        max_u64(*shown_ms, unanswered_progress_ms(&r->core.unanswered, m, CLIENT_TIMEOUT_MS));
 }
 
 /* Only the oldest SUBMIT counts, so that later ones cannot hide one that is stuck. */
@@ -399,13 +400,13 @@ void route_show_progress(struct route *r, uint64_t now_ms)
     r->shown_confirmed = confirmed;
     if (!list_empty(&core->submits)) {
         struct client_submit *oldest = CONTAINER_OF(core->submits.next, struct client_submit, link);
-        show_progress(r, &oldest->pending, &r->submit_progress_ms);
+        show_progress(r, &oldest->unanswered, &r->submit_progress_ms);
     }
     LIST_FOREACH (it, &core->requests) {
         struct client_request *request = CONTAINER_OF(it, struct client_request, link);
-        show_progress(r, &request->pending, &call_of(request)->progress_ms);
+        show_progress(r, &request->unanswered, &call_of(request)->progress_ms);
     }
-    r->arriving_ms = core->pending.arriving_ms;
+    r->arriving_ms = core->unanswered.arriving_ms;
 }
 
 uint64_t route_deadline(const struct route *r)

@@ -82,7 +82,7 @@ static struct world *with_one_submit(void **state)
 
 static uint64_t submit_progress_ms(const struct world *w)
 {
-    return pending_progress_ms(&w->core.pending, &w->submits[1].pending, 5000);
+    return unanswered_progress_ms(&w->core.unanswered, &w->submits[1].unanswered, 5000);
 }
 
 static void test_download_lasts_until_the_bytes_stop(void **state)
@@ -162,9 +162,9 @@ static void test_unrelated_traffic_does_not_hide_a_lost_answer(void **state)
 static void test_uploading_again_and_again_is_no_progress(void **state)
 {
     struct world *w = with_one_submit(state);
-    for (unsigned sends = 1; sends <= PENDING_SENDS_MAX + 1; sends++) {
+    for (unsigned sends = 1; sends <= UNANSWERED_SENDS_MAX + 1; sends++) {
         assert_int_equal(run(w, upload, LONG_S), NO_RECONNECT);
-        assert_int_equal(submit_progress_ms(w), sends <= PENDING_SENDS_MAX ? w->now_ms : 0);
+        assert_int_equal(submit_progress_ms(w), sends <= UNANSWERED_SENDS_MAX ? w->now_ms : 0);
         receive_busy(w, 1, 500, "disk_reserve");
     }
 }

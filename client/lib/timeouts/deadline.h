@@ -1,6 +1,6 @@
 /* deadline.h: how long a caller waits for an answer, if progress may give it more time. */
-#ifndef CLIENT_LIB_PENDING_DEADLINE_H
-#define CLIENT_LIB_PENDING_DEADLINE_H
+#ifndef CLIENT_LIB_TIMEOUTS_DEADLINE_H
+#define CLIENT_LIB_TIMEOUTS_DEADLINE_H
 
 #include <stdbool.h>
 #include <stdint.h>
