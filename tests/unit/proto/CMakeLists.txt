@@ -6,5 +6,5 @@ muster_unit(
   base/os/signals
   base/os/notify base/text/encoding_detect base/text/error_normalize base/text/nearest
   base/text/search base/text/text model/access model/backoff model/job_state model/rate)
-muster_unit(muster_conn conn/curve conn/transport)
+muster_unit(muster_conn conn/curve conn/inflow conn/transport)
 muster_unit(muster_settings settings/yaml/yaml)
