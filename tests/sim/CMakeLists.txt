@@ -1,5 +1,5 @@
 # A whole cluster in virtual time.
-file(GLOB sources CONFIGURE_DEPENDS *.c model/*.c oracle/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c model/*.c oracle/*.c slow/*.c)
 add_executable(simulate ${sources})
 target_link_libraries(
   simulate PRIVATE core_harness muster_run muster_worker muster_scheduler muster_flags)
@@ -11,6 +11,7 @@ set(replaced
     clock_gettime eventfd gethostname getpid getrandom poll read write
     pthread_cond_timedwait pthread_create pthread_join
     transport_context zmq_ctx_term zmq_msg_recv router_counter router_receive router_send
+    router_owns_fd router_source_fd socket_bytes_received socket_disconnect socket_identity
     feed_endpoint feed_flush feed_turn feed_watched core_sent log_line log_write
     probe_record_heartbeat resources_memory)
 list(TRANSFORM replaced PREPEND -Wl,--wrap=)

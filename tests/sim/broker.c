@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/run/boot_schedules.h"
+#include "broker/run/connections.h"
 #include "broker/run/drops.h"
 #include "broker/run/loop.h"
 #include "broker/run/out/apply.h"
@@ -162,12 +163,18 @@ static void handle_frame(struct broker *b, struct blob *frame)
     loop_step(b, &event);
 }
 
+static bool may_read(const struct broker *b, enum side side)
+{
+    return b->exit_code == EXIT_NOT_YET && (side != SIDE_CLIENT || core_frontend_open(b->core));
+}
+
 static void handle_frames_of_side(struct broker *b, enum side side)
 {
     struct blob *frame;
     b->from.side = side;
-    while (b->exit_code == EXIT_NOT_YET && (side != SIDE_CLIENT || core_frontend_open(b->core)) &&
+    while (may_read(b, side) &&
            router_receive(b->sides[side], &b->from.route, &b->from.key, &frame)) {
+        connections_on_message(b);
         handle_frame(b, frame);
         blob_unref(frame);
     }
@@ -188,6 +195,9 @@ static void handle_events(struct host *h)
     handle_stored_batches(b);
     handle_frames_of_side(b, SIDE_WORKER);
     handle_frames_of_side(b, SIDE_CLIENT);
+    for (enum side side = 0; side < SIDE_COUNT; side++)
+        if (may_read(b, side))
+            connections_check(b, side);
     if (b->now_ms >= core_next_deadline(b->core))
         step_plain_event(b, EV_TICK);
     if (world.plan.standby)
@@ -206,7 +216,11 @@ static uint64_t next_turn_ms(const struct host *h)
                    CONTAINER_OF(unread->next, struct frame, link)->arrival_ms <= world.now_ms;
     if (core_wants_turn(b->core) || (waiting && core_frontend_open(b->core)))
         return b->now_ms;
-    return min_u64(core_next_deadline(b->core), world.plan.standby ? b->now_ms + 1000 : NEVER);
+    uint64_t due_ms = core_next_deadline(b->core);
+    for (enum side side = 0; side < SIDE_COUNT; side++)
+        if (may_read(b, side))
+            due_ms = min_u64(due_ms, connections_deadline(b, side));
+    return min_u64(due_ms, world.plan.standby ? b->now_ms + 1000 : NEVER);
 }
 
 static uint64_t run_turn(struct process *p)
@@ -237,6 +251,7 @@ static struct core_options make_core_options(void)
     o.end_delay_ms = END_DELAY_MS;
     o.heartbeat_ms = p->pace_ms;
     o.lease_ms = p->lease_ms;
+    o.max_silence_ms = p->max_silence_ms;
     o.restart_grace_ms = p->restart_grace_ms;
     o.window_bytes = p->window_bytes ? p->window_bytes : o.window_bytes;
     o.uncommitted_max = p->uncommitted_max ? p->uncommitted_max : o.uncommitted_max;
@@ -281,7 +296,7 @@ static void start_broker(struct process *p)
                                 .lease = world.plan.lease_ms,
                                 .max_payload = MAX_PAYLOAD_DEFAULT};
     for (enum side side = 0; side < SIDE_COUNT; side++) {
-        h->sides[side] = (struct router){p, side};
+        h->sides[side] = (struct router){.broker = p, .side = side};
         b->sides[side] = &h->sides[side];
     }
     b->config = &h->config;
@@ -290,6 +305,7 @@ static void start_broker(struct process *p)
     b->translator.max_payload = MAX_PAYLOAD_DEFAULT;
     b->drops = drops_new();
     b->fence = fence_new();
+    connections_init(b);
     jobs_frame_init(&b->jobs, BATCH_JOBS_MAX * (size_t)MAX_PAYLOAD_DEFAULT);
     buf_init(&b->frame, REPLY_MAX + FRAME_OVERHEAD_BYTES);
     buf_init(&b->body, REPLY_MAX);
@@ -307,6 +323,7 @@ static void stop_broker(struct process *p)
     core_destroy(&b->core);
     drops_free(b->drops);
     fence_free(b->fence);
+    connections_fini(b);
     jobs_frame_fini(&b->jobs);
     buf_fini(&b->frame);
     buf_fini(&b->body);
@@ -338,6 +355,7 @@ void broker_pause(uint64_t ms)
     struct process *p = &stop_renewing_lease()->process;
     if (p->paused_until_ms < world.now_ms + ms)
         p->paused_until_ms = world_extend_fault_time(ms);
+    ORACLE(broker_stalls, broker_unavailable_until_ms());
 }
 
 void broker_cut_off_from_database(uint64_t ms)
@@ -345,6 +363,7 @@ void broker_cut_off_from_database(uint64_t ms)
     struct host *h = stop_renewing_lease();
     if (h->cut_until_ms < world.now_ms + ms)
         h->cut_until_ms = world_extend_fault_time(ms);
+    ORACLE(broker_stalls, broker_unavailable_until_ms());
 }
 
 uint64_t broker_unavailable_until_ms(void)

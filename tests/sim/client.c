@@ -10,6 +10,7 @@
 #include "tests/sim/http.h"
 #include "tests/sim/library.h"
 #include "tests/sim/model/model.h"
+#include "tests/sim/slow/progress.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/work.h"
 
@@ -86,20 +87,23 @@ static void report_job_end(void *user, const struct muster_end *end)
     world.tally.features[FEATURE_notify]++;
     ORACLE(on_end_reported, world.running->number, end->id, (uint8_t)state,
            slice_of(end->result, end->result_bytes));
+    progress_count_useful(TRAFFIC_ANSWERS, end->result_bytes);
+    progress_on_job_end(end->id, state);
     MODEL(on_done, &(struct done_row){.id = end->id, .state = (uint8_t)state});
 }
 
 /* Creates a submission whose args are one string: its label, followed by the seed's padding. */
 static struct submission *submission_new(struct host *h)
 {
-    static char text[NAME_BYTES + PADDING_BYTES];
+    static char text[NAME_BYTES + PADDING_BYTES + LARGE_BYTES_MOST];
+    uint32_t padding = world.plan.padding + random_padding(world.plan.large_args);
     struct submission *s = calloc_or_fail(sizeof *s);
     int length =
         snprintf(s->label, sizeof s->label, "j%" PRIu64 ".%u", h->process.number, ++h->submitted);
     memcpy(text, s->label, (size_t)length);
-    memset(text + length, ' ', world.plan.padding);
+    memset(text + length, ' ', padding);
     buf_init(&s->args, 2 * sizeof text);
-    wire_str(&s->args, slice_of(text, (size_t)length + world.plan.padding));
+    wire_str(&s->args, slice_of(text, (size_t)length + padding));
     list_push_back(&h->submissions, &s->link);
     return s;
 }
@@ -122,6 +126,7 @@ bool client_submit_job(struct process *p, struct new_job *job, uint32_t features
     if (error)
         return false;
     TRACE(p, "submits %s", s->label);
+    progress_count_useful(TRAFFIC_SUBMITS, job->args.len);
     ORACLE(on_submit, p->number, job->args);
     process_wake(p, world.now_ms);
     return true;
@@ -162,6 +167,8 @@ static void handle_finished_requests(struct host *h, bool gives_up)
             continue;
         }
         int error = client_take(h->library.handle, r.call, 0, &reply);
+        if (reply)
+            progress_count_useful(TRAFFIC_ANSWERS, reply->body.len);
         if (reply && r.http_number)
             http_on_answer(r.http_number, error, buf_slice(&reply->body));
         if (!error) {

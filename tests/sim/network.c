@@ -10,6 +10,9 @@
 #include "proto/base/map.h"
 #include "proto/conn/conn.h"
 #include "proto/wire/wire.h"
+#include "tests/sim/slow/bandwidth.h"
+#include "tests/sim/slow/progress.h"
+#include "tests/sim/slow/sockets.h"
 #include "tests/sim/system.h"
 #include "tests/sim/trace.h"
 
@@ -17,11 +20,6 @@
 #define KEEPALIVE_MS 45000 /* as in transport.h */
 
 static struct idmap connections; /* by route */
-
-static uint64_t later_of(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms > b_ms ? a_ms : b_ms;
-}
 
 /* ---- frames ---- */
 
@@ -52,20 +50,56 @@ static uint64_t choose_arrival_ms(const struct process *peer, uint64_t cut_until
     uint64_t ms = slow ? random_ms(world.plan.pace_ms) : random_below(world.plan.network_ms + 1);
     if (slow)
         (void)world_extend_fault_time(ms);
-    return later_of(world.now_ms, cut_until_ms) + ms;
+    return max_u64(world.now_ms, cut_until_ms) + ms;
 }
 
-static void enqueue_frame(struct connection *c, struct process *to, struct slice bytes,
+static void put_in_inbox(const struct stream *s, struct frame *f)
+{
+    const struct connection *c = f->connection;
+    struct process *to = s == &c->streams[UP] ? c->broker : c->peer;
+    struct list *inbox = &to->inboxes[to == c->broker ? c->side : 0], *before = inbox->prev;
+    while (before != inbox && frame_of(before)->arrival_ms > f->arrival_ms)
+        before = before->prev;
+    list_insert_before(before->next, &f->link);
+    process_wake(to, f->arrival_ms);
+}
+
+void network_carry(struct stream *s, struct frame *f, uint64_t bytes)
+{
+    f->carried += bytes;
+    s->received += bytes;
+    if (s->bottleneck)
+        progress_count_carried(f->type, bytes);
+    if (s == &f->connection->streams[UP] && f->carried < f->blob->bytes.len)
+        ORACLE(part_of_frame_in, f->connection->route);
+}
+
+void network_deliver(struct stream *s, struct frame *f)
+{
+    world.tally.features[FEATURE_slow_links] += world.now_ms - f->arrival_ms > world.plan.lease_ms;
+    list_remove(&f->link);
+    f->arrival_ms = world.now_ms;
+    put_in_inbox(s, f);
+}
+
+/* The bytes of a frame that has met no bottleneck are counted only now. */
+static void finish_reading(struct frame *f, enum direction direction)
+{
+    network_carry(&f->connection->streams[direction], f, f->blob->bytes.len - f->carried);
+    frame_free(f);
+}
+
+static void enqueue_frame(struct connection *c, enum direction direction, struct slice bytes,
                           uint64_t at_ms)
 {
-    struct list *inbox = &to->inboxes[to == c->broker ? c->side : 0], *before = inbox->prev;
+    struct stream *s = &c->streams[direction];
     struct frame *f = calloc_or_fail(sizeof *f);
     *f = (struct frame){.connection = c, .arrival_ms = at_ms, .blob = blob_copy(bytes)};
     f->type = bytes.data[1]; /* a frame is an array that begins with its type */
-    while (before != inbox && frame_of(before)->arrival_ms > at_ms)
-        before = before->prev;
-    list_insert_before(before->next, &f->link);
-    process_wake(to, at_ms);
+    if (s->bottleneck)
+        bandwidth_send(s, f);
+    else
+        put_in_inbox(s, f);
     world.digest = (world.digest + at_ms) * 31 + hash_bytes(bytes);
     world.tally.frames++;
 }
@@ -107,6 +141,24 @@ uint64_t network_peer_number(route_t route)
     return c ? c->peer_number : 0;
 }
 
+static void open_stream(struct connection *c, enum direction direction)
+{
+    struct stream *s = &c->streams[direction];
+    list_init(&s->link);
+    list_init(&s->frames);
+    s->bottleneck = c->peer->bottlenecks[direction];
+    s->cut_until_ms = direction == UP ? &c->peer->cut_up_until_ms : &c->peer->cut_down_until_ms;
+}
+
+/* What has not passed a bottleneck is lost as soon as either end closes. */
+static void close_streams(struct connection *c)
+{
+    for (struct stream *s = c->streams; s < c->streams + DIRECTIONS; s++) {
+        drop_frames(&s->frames, NULL, 0);
+        list_remove(&s->link);
+    }
+}
+
 /* The peer learns at `known_ms` that the connection is gone. The broker may still read frames that
  * were on their way, even after those of the peer's next connection. */
 static void close_broker_end(struct connection *c, uint64_t known_ms)
@@ -114,16 +166,23 @@ static void close_broker_end(struct connection *c, uint64_t known_ms)
     if (c->broker && chance(50))
         drop_frames(&c->broker->inboxes[c->side], c,
                     world.now_ms + random_below(world.plan.network_ms + 1));
+    close_streams(c);
     c->broker = NULL;
     c->broken_ms = min_u64(c->broken_ms, known_ms);
     if (c->peer)
         process_wake(c->peer, c->broken_ms);
 }
 
+static void tell_broker_of_close(struct connection *c, uint64_t at_ms)
+{
+    c->closed_ms = min_u64(c->closed_ms, at_ms);
+    ORACLE(connection_closes, c->route, c->closed_ms);
+}
+
 void network_reset(struct connection *c)
 {
     drop_frames(&c->peer->inboxes[0], c, world.now_ms + random_below(world.plan.network_ms + 1));
-    c->closed_ms = choose_arrival_ms(c->peer, 0);
+    tell_broker_of_close(c, choose_arrival_ms(c->peer, 0));
     close_broker_end(c, choose_arrival_ms(c->peer, c->peer->cut_down_until_ms));
 }
 
@@ -132,7 +191,8 @@ static void close_peer_end(struct process *peer, bool lingers)
     struct connection *c = peer->connection;
     if (!c)
         return;
-    c->closed_ms = later_of(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms));
+    tell_broker_of_close(c, max_u64(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms)));
+    close_streams(c);
     c->peer = NULL;
     peer->connection = NULL;
     drop_frames(&peer->inboxes[0], NULL, 0);
@@ -144,6 +204,8 @@ void network_disconnect(struct process *p)
 {
     bool silently = !world.calm && chance(30);
     if (p->connection) {
+        if (silently)
+            p->connection->up_ms = world.now_ms + KEEPALIVE_MS;
         close_peer_end(p, false);
         return;
     }
@@ -178,7 +240,7 @@ static struct process *choose_reachable_broker(const struct process *peer)
 {
     struct process *broker = world.brokers[random_index(BROKERS)];
     broker = process_is_awake(broker) ? broker : world.broker;
-    bool cut = world.now_ms < later_of(peer->cut_up_until_ms, peer->cut_down_until_ms);
+    bool cut = world.now_ms < max_u64(peer->cut_up_until_ms, peer->cut_down_until_ms);
     return process_is_awake(broker) && !cut ? broker : NULL;
 }
 
@@ -186,6 +248,7 @@ void conn_init(struct conn *c, void *zmq, int type, const char *endpoint,
                const struct curve_client *curve)
 {
     *c = (struct conn){.zmq = zmq, .type = type, .endpoint = endpoint, .curve = curve};
+    inflow_init(&c->inflow, -1);
 }
 
 void conn_open(struct conn *conn, uint64_t now)
@@ -200,10 +263,15 @@ void conn_open(struct conn *conn, uint64_t now)
                              .peer_number = peer->number,
                              .broker = choose_reachable_broker(peer),
                              .closed_ms = NEVER};
+    open_stream(c, UP);
+    open_stream(c, DOWN);
     c->made_ms = c->broker ? choose_arrival_ms(peer, 0) : NEVER;
     c->broken_ms = c->broker ? NEVER : world.now_ms + random_below(CONNECT_MS);
     if (idmap_put(&connections, c->route, c) != 0)
         fail_seed("simulator", "out of memory");
+    if (c->broker)
+        sockets_accept(c);
+    inflow_init(&conn->inflow, -1);
     conn->socket = peer;
     peer->connection = c;
 }
@@ -219,12 +287,14 @@ enum conn_event conn_step(struct conn *conn, uint64_t now)
         TRACE(peer, "is connected on route %llu", (unsigned long long)c->route);
         c->made_ms = NEVER;
         conn->trouble = CONN_NO_ERROR;
+        inflow_init(&conn->inflow, PEER_FD);
         return CONN_UP;
     }
     TRACE(peer, "has no connection");
     conn->trouble = CONN_BROKEN;
     snprintf(conn->why, sizeof conn->why, "no connection");
     close_peer_end(peer, false);
+    inflow_init(&conn->inflow, -1);
     return CONN_DOWN;
 }
 
@@ -243,7 +313,7 @@ int conn_fill_poll_items(const struct conn *c, zmq_pollitem_t *items)
 
 void conn_close(struct conn *c, int linger_ms)
 {
-    (void)c;
+    inflow_init(&c->inflow, -1);
     close_peer_end(world.running, linger_ms > 0);
 }
 
@@ -268,10 +338,10 @@ bool conn_send(struct conn *conn, struct slice frame)
     (void)conn;
     if (!c || !c->broker)
         return c != NULL;
-    c->up_ms = later_of(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms));
-    enqueue_frame(c, c->broker, frame, c->up_ms);
+    c->up_ms = max_u64(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms));
+    enqueue_frame(c, UP, frame, c->up_ms);
     if (world.now_ms < peer->repeats_until_ms && may_be_repeated(frame))
-        enqueue_frame(c, c->broker, frame, c->up_ms);
+        enqueue_frame(c, UP, frame, c->up_ms);
     return true;
 }
 
@@ -287,7 +357,7 @@ int INSTEAD_OF(zmq_msg_recv)(zmq_msg_t *ret, void *socket, int flags)
         fail_seed("simulator", "out of memory");
     memcpy(zmq_msg_data(ret), bytes.data, bytes.len);
     trace_frame(peer, "reads", f->connection, bytes);
-    frame_free(f);
+    finish_reading(f, DOWN);
     return 0;
 }
 
@@ -305,10 +375,11 @@ bool INSTEAD_OF(router_receive)(struct router *r, uint64_t *ret_route,
         decode_frame(f->blob->bytes, &m);
         oracle_frame_in(world.oracle, f->connection->route, &m);
     }
+    r->source_fd = f->connection->fd;
     *ret_route = f->connection->route;
     *ret_sender = &principal_anyone;
     *ret_frame = blob_ref(f->blob);
-    frame_free(f);
+    finish_reading(f, UP);
     return true;
 }
 
@@ -323,8 +394,8 @@ bool INSTEAD_OF(router_send)(struct router *r, uint64_t route, struct slice fram
         oracle_frame_out(world.oracle, route, &m);
     }
     if (taken && c->peer && c->broker) {
-        c->down_ms = later_of(c->down_ms, choose_arrival_ms(c->peer, c->peer->cut_down_until_ms));
-        enqueue_frame(c, c->peer, frame, c->down_ms);
+        c->down_ms = max_u64(c->down_ms, choose_arrival_ms(c->peer, c->peer->cut_down_until_ms));
+        enqueue_frame(c, DOWN, frame, c->down_ms);
     }
     return taken;
 }

@@ -1,5 +1,6 @@
 /* seed.c: runs one seed. It chooses a plan, runs the storm, a phase of random work and faults, and
- * then the calm, a phase without either in which the cluster must finish all jobs. */
+ * then the calm, a phase without either in which the cluster must finish all jobs. Slow links
+ * stay slow throughout, and first get a load without faults. */
 #include "tests/sim/seed.h"
 
 #include <inttypes.h>
@@ -16,6 +17,10 @@
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scheduler.h"
+#include "tests/sim/slow/bandwidth.h"
+#include "tests/sim/slow/kill.h"
+#include "tests/sim/slow/progress.h"
+#include "tests/sim/slow/sockets.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/work.h"
 #include "tests/sim/worker.h"
@@ -57,6 +62,7 @@ static void choose_timing(struct seed_plan *p)
     p->commit_ms = random_ms(50);
     p->lease_ms = p->pace_ms * (3 + random_below(8));
     p->restart_grace_ms = p->lease_ms * (1 + random_below(6)) / 2;
+    p->max_silence_ms = random_max_silence_ms();
 }
 
 static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
@@ -79,6 +85,22 @@ static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
         p->uncommitted_max = 500;
 }
 
+/* Few seeds have slow links, since large jobs take long to simulate. A long heartbeat would need
+ * still larger ones. If kernels hide arriving bytes, every frame must arrive within a heartbeat. */
+static void choose_bandwidth_and_sizes(struct seed_plan *p)
+{
+    static const uint32_t sizes[] = {2000, 10000, 10000, 30000, 100000, LARGE_BYTES_MOST};
+    p->hides_bytes = chance(10);
+    if (p->pace_ms > 1000 || chance(60))
+        p->features &= ~FEATURE_BIT(slow_links);
+    if (!(p->features & FEATURE_BIT(slow_links)))
+        return;
+    p->padding = 0;
+    p->bytes_per_pace = p->hides_bytes ? 4000000 : 16000u << random_index(chance(70) ? 2 : 6);
+    p->large_args = chance(75) ? sizes[random_index(COUNT_OF(sizes))] : 0;
+    p->large_results = !p->large_args || chance(40) ? sizes[random_index(COUNT_OF(sizes))] : 0;
+}
+
 static void choose_plan(struct seed_plan *p)
 {
     const uint32_t of_standby =
@@ -97,6 +119,7 @@ static void choose_plan(struct seed_plan *p)
     if (p->features & FEATURE_BIT(schedules)) /* the model knows no runs that a full queue misses */
         p->features &= ~FEATURE_BIT(max_waiting);
     choose_cluster_and_buffer_sizes(p);
+    choose_bandwidth_and_sizes(p);
 }
 
 /* ---- the storm ---- */
@@ -291,6 +314,7 @@ static void check_final_state(bool is_idle)
     run_then_await_commits(ALL_TIMES_MS);
     ORACLE(check_final_state, disk.store);
     check_broker_memory();
+    progress_check_waste();
     if (!is_idle)
         fail_seed("simulator", "the cluster does not come to rest");
     MODEL(check_nothing_left, store_engine(disk.store));
@@ -330,6 +354,7 @@ static void create_judges(void)
         world.oracle =
             oracle_new(&(struct oracle_options){.now_ms = &world.now_ms,
                                                 .restart_grace_ms = world.plan.restart_grace_ms,
+                                                .max_silence_ms = world.plan.max_silence_ms,
                                                 .wall_ms = &world.wall_ms,
                                                 .forgets = world.plan.forgets,
                                                 .on_violation = on_oracle_violation});
@@ -374,7 +399,15 @@ void seed_run(uint64_t seed, struct checks checks)
     submits_init();
     requests_init();
     schedules_work_init();
+    sockets_init();
+    bandwidth_init();
+    progress_init();
+    if (USES(slow_links))
+        progress_run_load();
+    if (USES(max_silence) && chance(30))
+        kill_worker_and_check_lapse();
     await_calm_and_advance_clock(run_fault_phase());
+    progress_begin_calm();
     check_final_state(unblock_and_run_until_idle());
     check_batches_expire();
     world.tally.seeds = 1;

@@ -60,6 +60,13 @@ void trace_plan(void)
            " ms, restart-grace %" PRIu64 " ms%s\n",
            world.seed, p->pace_ms, p->lease_ms, p->restart_grace_ms,
            p->standby ? ", with a standby" : "");
+    if (USES(slow_links))
+        printf("large jobs: %" PRIu32 " bytes of args, %" PRIu32 " bytes of results\n",
+               p->large_args, p->large_results);
+    if (p->max_silence_ms)
+        printf("max-silence %" PRIu64 " ms\n", p->max_silence_ms);
+    if (p->hides_bytes)
+        puts("kernels do not report received bytes");
     print_names_of_bits("faults", p->faults, faults, FAULT_KINDS);
     print_names_of_bits("features", p->features, features, FEATURES);
 }

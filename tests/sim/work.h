@@ -7,7 +7,8 @@
 #include "tests/sim/replay.h"
 #include "tests/sim/world.h"
 
-#define PADDING_BYTES 4000
+#define PADDING_BYTES    4000
+#define LARGE_BYTES_MOST 250000
 
 /* work_submits.c */
 void submits_init(void);

@@ -10,7 +10,9 @@
 #include "proto/wire/wire.h"
 #include "tests/sim/network.h"
 #include "tests/sim/replay.h"
+#include "tests/sim/slow/progress.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/work.h"
 #include "worker/lib/handler/run.h"
 #include "worker/lib/worker.h"
 
@@ -65,11 +67,16 @@ static struct slice prepend_msgpack_string_header(uint8_t *room, int length)
 
 static void set_completed_with_result(struct job *job)
 {
-    enum { RESULT_BYTES = 32 };
-    job->result = calloc_or_fail(RESULT_BYTES);
-    int length = snprintf((char *)job->result + 1, RESULT_BYTES - 1, "%" PRIx64 ".%" PRIu32,
-                          job->id, job->run);
-    job->result_len = (uint32_t)prepend_msgpack_string_header(job->result, length).len;
+    enum { LABEL_BYTES = 32 };
+    static char text[LABEL_BYTES + LARGE_BYTES_MOST];
+    uint32_t padding = random_padding(world.plan.large_results);
+    int length = snprintf(text, LABEL_BYTES, "%" PRIx64 ".%" PRIu32, job->id, job->run);
+    struct buf result;
+    memset(text + length, ' ', padding);
+    buf_init(&result, 2 * sizeof text);
+    wire_str(&result, slice_of(text, (size_t)length + padding));
+    job->result = result.data;
+    job->result_len = (uint32_t)result.len;
     job->outcome = OUTCOME_COMPLETED;
 }
 
@@ -138,6 +145,7 @@ static void tally_run_and_features(const struct host *h, const struct job *job)
     world.tally.runs++;
     seen[FEATURE_retries] += job->attempt > 1;
     seen[FEATURE_queue_slots] += h->link.who.queue_slots != NULL;
+    seen[FEATURE_max_silence] += h->link.who.max_silence_ms > world.plan.lease_ms;
     seen[FEATURE_groups] += job_group(job).len > 0;
     seen[FEATURE_batches] += job_after(job).len > 0;
     seen[FEATURE_failures] += job->meta.len > 0 && job->meta.data[0] == '{';
@@ -159,6 +167,7 @@ static void begin_run(struct host *h, struct slot *slot, struct job *job, uint64
     job->place = &h->place;
     tally_run_and_features(h, job);
     TRACE(&h->process, "begins %s run %" PRIu32, trace_job_name(job->id), job->run);
+    progress_count_useful(TRAFFIC_JOBS, job->args.len);
     ORACLE(handler_began, run_for_oracle(h, job), job->args);
 }
 
@@ -175,6 +184,7 @@ static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
     world.tally.features[FEATURE_timeouts] += job->outcome == OUTCOME_TIMEOUT;
     TRACE(&h->process, "ends %s run %" PRIu32 ": %s", trace_job_name(job->id), job->run,
           trace_outcome_name(job->outcome));
+    progress_count_useful(TRAFFIC_RESULTS, job->result_len);
     ORACLE(handler_ended, run_for_oracle(h, job), job->outcome,
            slice_of(job->result, job->result_len));
     worker_core_finished(&h->link.core, job);
@@ -184,7 +194,9 @@ static void end_run(struct host *h, struct slot *slot, uint64_t now_ms)
 
 static void queue_bundle(struct pool *pool, struct job_bundle *bundle)
 {
-    struct job **end = &CONTAINER_OF(pool, struct host, pool)->waiting;
+    struct host *h = CONTAINER_OF(pool, struct host, pool);
+    struct job **end = &h->waiting;
+    process_wake(&h->process, world.now_ms); /* jobs that awaited a lease come late in a turn */
     while (*end)
         end = &(*end)->next;
     for (uint32_t i = 0; i < bundle->count; end = &bundle->jobs[i++].next)
@@ -317,6 +329,7 @@ static void choose_queues_kinds_and_slots(struct host *h, struct worker_identity
     unsigned own_queue = random_index(world.plan.names), own_kind = random_index(world.plan.names);
     *who = (struct worker_identity){
         .name = slice_str(h->process.name), .strict = chance(20), .kinds = h->kinds};
+    who->max_silence_ms = random_max_silence_ms();
     known->runs = true;
     for (size_t i = 0; i < sizeof who->session; i++)
         known->session[i] = who->session[i] = (uint8_t)random_below(256);
@@ -428,12 +441,10 @@ static void visit_held_runs_in_bundles(const struct list *bundles, model_visit_f
     }
 }
 
-void worker_each_run(unsigned worker, model_visit_fn *visit, void *ctx)
+static void visit_runs_in_frames(const struct host *h, const struct list *frames,
+                                 model_visit_fn *visit, void *ctx)
 {
-    const struct host *h = &hosts[worker];
-    visit_held_runs_in_bundles(&h->link.core.old, visit, ctx);
-    visit_held_runs_in_bundles(&h->link.core.fresh, visit, ctx);
-    LIST_FOREACH (it, &h->process.inboxes[0]) {
+    LIST_FOREACH (it, frames) {
         const struct frame *f = CONTAINER_OF(it, const struct frame, link);
         char why[128];
         struct msg m;
@@ -443,4 +454,14 @@ void worker_each_run(unsigned worker, model_visit_fn *visit, void *ctx)
             visit(job_ref_id(m.jobs.ids, m.jobs.first_id, i),
                   m.jobs.runs.len ? slice_u32_at(m.jobs.runs, i) : 1, ctx);
     }
+}
+
+void worker_each_run(unsigned worker, model_visit_fn *visit, void *ctx)
+{
+    const struct host *h = &hosts[worker];
+    visit_held_runs_in_bundles(&h->link.core.old, visit, ctx);
+    visit_held_runs_in_bundles(&h->link.core.fresh, visit, ctx);
+    visit_runs_in_frames(h, &h->process.inboxes[0], visit, ctx);
+    if (h->process.connection)
+        visit_runs_in_frames(h, &h->process.connection->streams[DOWN].frames, visit, ctx);
 }

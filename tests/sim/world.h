@@ -23,6 +23,8 @@
 
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 
+enum direction { UP, DOWN, DIRECTIONS }; /* to the broker, and from it */
+
 enum fault_kind {
 #define FAULT(name, victim, inject, text) FAULT_##name,
 #include "tests/sim/faults.def"
@@ -73,8 +75,12 @@ struct seed_plan {
     bool watched;     /* the feed has a subscriber */
     bool forgets;     /* the history keeps only a few jobs */
     uint64_t lease_ms, restart_grace_ms;
+    uint64_t max_silence_ms;                /* the broker's setting; 0: the lease */
     uint64_t window_bytes, uncommitted_max; /* as in core_options; 0: the default */
     uint32_t out_max, due_resident;         /* as in core_options; 0: the default */
+    uint64_t bytes_per_pace;                /* the bandwidth of the slowest link */
+    uint32_t large_args, large_results;     /* extra bytes in some jobs, if links are slow */
+    bool hides_bytes; /* kernels do not report the bytes that a socket has received */
 };
 
 /* A machine's clocks, as offsets from the world's time. */
@@ -107,6 +113,7 @@ struct process {
     struct connection *connection; /* a peer's connection to the broker */
     struct list inboxes[2];        /* frames by arrival; a broker has one for each side */
     uint64_t slow_until_ms, cut_up_until_ms, cut_down_until_ms, repeats_until_ms;
+    struct bottleneck *bottlenecks[DIRECTIONS]; /* NULL: the bandwidth has no limit */
     /* worker.c */
     uint64_t fragile_until_ms; /* until then, the worker crashes on a job that had a lost run */
 };
@@ -120,10 +127,11 @@ struct world {
     uint64_t wall_ms;         /* the broker's clock, for the oracle */
     uint64_t faults_until_ms; /* when the last injected fault ceases to have an effect */
     bool calm;                /* no more faults, and no new work */
+    bool under_load;          /* progress.c runs its backlog of large jobs */
     uint64_t digest;          /* a hash of all frames and their times, to compare two runs */
     struct tally tally;
 
-    struct process *processes[BROKERS + PEERS + 3]; /* 3: the store, HTTP and the driver */
+    struct process *processes[BROKERS + PEERS + 4]; /* 4: the store, HTTP, links and the driver */
     unsigned process_count;
     uint64_t started;        /* processes so far */
     struct process *running; /* the process whose clocks the product's code reads */
@@ -171,6 +179,19 @@ static inline uint64_t random_ms(uint64_t most_ms)
 static inline uint64_t random_round_trip_ms(void)
 {
     return 1 + random_ms(2 * (world.plan.network_ms + world.plan.commit_ms) + 5);
+}
+
+/* Returns `large_bytes` for the args or result of some jobs, and 0 for the others. */
+static inline uint32_t random_padding(uint32_t large_bytes)
+{
+    return large_bytes && (world.under_load || chance(15)) ? large_bytes : 0;
+}
+
+/* Returns a max silence for the broker or a worker, which may be below the lease, or 0 for none. */
+static inline uint32_t random_max_silence_ms(void)
+{
+    uint64_t most_ms = min_u64(4 * world.plan.lease_ms, MAX_SILENCE_MAX_MS);
+    return USES(max_silence) && chance(50) ? (uint32_t)random_below(most_ms) : 0;
 }
 
 /* ---- world.c ---- */

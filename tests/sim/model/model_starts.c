@@ -1,5 +1,6 @@
 /* model_starts.c: checks each start against the jobs that the workers really have, and checks that
- * no job waits that could start. Only leases and free slots are read from the core. */
+ * no job waits that could start. Only leases, free slots and bytes in flight are read from the
+ * core. */
 #include "broker/core/state.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
@@ -159,7 +160,7 @@ static void mark_lanes_with_free_slots(const struct model *m, struct openings *o
         const struct known_worker *k = &m->workers[i];
         const struct session *s = session_find(m->core, k->session);
         if (!k->runs || !s || !session_can_take_job_now(s) || s->out >= s->slots ||
-            s->faults.count > 0)
+            s->faults.count > 0 || flight_is_full(&s->flight))
             continue;
         o->any = true;
         for (int lane = 0; lane < NAMES * NAMES; lane++) {

@@ -25,6 +25,8 @@ struct seen_session {
     uint64_t connection, hello; /* the current ones */
     uint64_t hello_begun;       /* the highest HELLO number seen, even if parts are missing */
     uint64_t lease_ends_ms;
+    uint64_t max_silence_ms;  /* 0 after a restart of the broker, until the next HELLO */
+    uint64_t active_ms;       /* the latest time at which the broker may have seen a sign of life */
     uint64_t heard_ms;        /* when the broker last renewed the lease */
     uint32_t lapses;          /* how often it had been silent for a whole lease by then */
     uint64_t poll;            /* request number of its last SCHEDULES; 0 unless it is a scheduler */
@@ -110,6 +112,7 @@ struct oracle {
     struct batch *arena;
     struct strmap sessions;   /* session -> struct seen_session */
     struct idmap connections; /* -> struct seen_session */
+    struct idmap closes;      /* connection -> when it closes, as a uint64_t */
     struct strmap calls;      /* args -> struct call */
     struct idmap ended;       /* the processes that have ended */
     struct list origins;
@@ -124,6 +127,7 @@ struct oracle {
     struct idmap step_requests; /* steps.c */
     uint64_t step_frames;       /* steps.c: requests and answers so far */
     uint64_t lease_ms, fired;   /* fired: the number of nominal times in all FIREs */
+    uint64_t heartbeat_ms, stalled_until_ms;
     bool at_rest;
     bool clock_set, defaults_set; /* whether that has ever happened in this seed */
     bool retains;                 /* a submit has had retain_for */
@@ -183,6 +187,7 @@ void check_and_bind_origin(struct oracle *o, const struct start *start);
 void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m);
 void on_abandon(struct oracle *o, const struct msg_abandon *m);
 void renew_session_lease(struct oracle *o, struct seen_session *s);
+void note_sign_of_life(struct oracle *o, uint64_t connection, uint64_t at_ms);
 void end_session_leases(struct oracle *o, const struct seen_session *s);
 bool lease_holds(const struct oracle *o, const struct seen_run *r);
 void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,

@@ -4,9 +4,55 @@
 
 #define NOT_LISTED UINT32_MAX
 
+/* ---- silent or dead ---- */
+
+void note_sign_of_life(struct oracle *o, uint64_t connection, uint64_t at_ms)
+{
+    struct seen_session *s = idmap_get(&o->connections, connection);
+    if (s && s->active_ms < at_ms)
+        s->active_ms = at_ms;
+}
+
+/* The broker notices the bytes within a heartbeat. They never count for `heard_ms`, which gives the
+ * right to begin a handler. */
+void oracle_part_of_frame_in(struct oracle *o, uint64_t connection)
+{
+    note_sign_of_life(o, connection, now_ms(o) + o->heartbeat_ms);
+}
+
+void oracle_connection_closes(struct oracle *o, uint64_t connection, uint64_t at_ms)
+{
+    uint64_t *closed_ms = alloc_in_arena(o, sizeof *closed_ms);
+    *closed_ms = at_ms;
+    assert_allocated(o, idmap_put(&o->closes, connection, closed_ms) == 0);
+}
+
+void oracle_broker_stalls(struct oracle *o, uint64_t until_ms)
+{
+    o->stalled_until_ms = until_ms;
+}
+
+/* Whether the connection may have closed before the worker fell silent, as at a kill. */
+static bool may_seem_dead(const struct oracle *o, const struct seen_session *s)
+{
+    const uint64_t *closed_ms = idmap_get(&o->closes, s->connection);
+    uint64_t suspect_ms = min_u64(3 * o->heartbeat_ms, o->lease_ms / 2);
+    if (!closed_ms || *closed_ms > now_ms(o))
+        return false;
+    return *closed_ms < s->active_ms + suspect_ms || *closed_ms < o->stalled_until_ms + suspect_ms;
+}
+
+static bool keeps_its_jobs(const struct oracle *o, const struct seen_session *s)
+{
+    return now_ms(o) < s->lease_ends_ms ||
+           (now_ms(o) < s->heard_ms + s->max_silence_ms && !may_seem_dead(o, s));
+}
+
+/* ---- leases ---- */
+
 bool lease_holds(const struct oracle *o, const struct seen_run *r)
 {
-    return !r->lease_lost && now_ms(o) < r->holder->lease_ends_ms && now_ms(o) < r->timeout_ms &&
+    return !r->lease_lost && keeps_its_jobs(o, r->holder) && now_ms(o) < r->timeout_ms &&
            !(r->has_total && o->clock_set);
 }
 
@@ -32,7 +78,7 @@ void end_session_leases(struct oracle *o, const struct seen_session *s)
 
 static void set_session_lease_end(struct oracle *o, struct seen_session *s, uint64_t ms)
 {
-    if (now_ms(o) >= s->lease_ends_ms)
+    if (!keeps_its_jobs(o, s))
         end_session_leases(o, s);
     s->lease_ends_ms = now_ms(o) + ms;
 }
@@ -40,8 +86,8 @@ static void set_session_lease_end(struct oracle *o, struct seen_session *s, uint
 void renew_session_lease(struct oracle *o, struct seen_session *s)
 {
     s->lapses += now_ms(o) - s->heard_ms >= o->lease_ms;
-    s->heard_ms = now_ms(o);
     set_session_lease_end(o, s, o->lease_ms);
+    s->heard_ms = now_ms(o);
 }
 
 /* A new lease does not cover a run that the broker has given up since the old one ended. */
@@ -60,8 +106,8 @@ void oracle_broker_restarted(struct oracle *o)
 {
     size_t at = 0;
     for (struct seen_session *s; (s = strmap_next(&o->sessions, &at));) {
-        s->connection = s->hello = s->hello_begun = 0;
         set_session_lease_end(o, s, o->options.restart_grace_ms);
+        s->connection = s->hello = s->hello_begun = s->max_silence_ms = 0;
     }
     /* A stored total_timeout counts from before the commit that the JOBS frame waited for. That
      * commit may have been slow, so the run's deadline is unknown from now on. */
@@ -119,11 +165,13 @@ void on_hello(struct oracle *o, uint64_t connection, const struct msg_hello *m)
     }
     if (m->part + 1 < m->parts)
         return;
+    renew_session_lease(o, s);
+    s->max_silence_ms = m->max_silence_ms ? m->max_silence_ms : o->options.max_silence_ms;
     s->hello = m->number;
     s->connection = connection;
     record_slots(o, s, m);
     assert_allocated(o, idmap_put(&o->connections, connection, s) == 0);
-    renew_session_lease(o, s);
+    note_sign_of_life(o, connection, now_ms(o));
     end_leases_of_unlisted_runs(o, s);
 }
 

@@ -99,6 +99,7 @@ void oracle_free(struct oracle *o)
     strmap_fini(&o->scopes);
     strmap_fini(&o->nominals);
     idmap_fini(&o->connections);
+    idmap_fini(&o->closes);
     idmap_fini(&o->ended);
     idmap_fini(&o->jobs);
     idmap_fini(&o->requests);
@@ -131,6 +132,7 @@ static void on_request(struct oracle *o, uint64_t connection, const struct msg *
 void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *m)
 {
     struct seen_session *s = idmap_get(&o->connections, connection);
+    note_sign_of_life(o, connection, now_ms(o));
     if (m->type == MSG_HELLO)
         on_hello(o, connection, &m->hello);
     if (!s || s->connection != connection)
@@ -177,6 +179,7 @@ void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *m
     switch (m->type) {
     case MSG_WELCOME:
         o->lease_ms = m->welcome.lease_ms;
+        o->heartbeat_ms = m->welcome.heartbeat_ms;
         if (m->welcome.results_next)
             on_results_ack(o, s, m->welcome.results_next - 1);
         break;

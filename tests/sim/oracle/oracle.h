@@ -16,6 +16,7 @@ struct oracle_options {
     const uint64_t *now_ms;    /* the simulation's own time, which never jumps */
     const uint64_t *wall_ms;   /* the broker's wall clock, in Unix ms */
     uint64_t restart_grace_ms; /* the broker's setting */
+    uint64_t max_silence_ms;   /* the broker's setting */
     bool forgets;              /* the store's history keeps only some jobs */
     /* Gets the promise, the job and the time as one line. Must not return. */
     void (*on_violation)(const char *text);
@@ -30,6 +31,10 @@ void oracle_free(struct oracle *o);
 void oracle_frame_in(struct oracle *o, uint64_t connection, const struct msg *msg);
 /* The broker's socket has taken this frame, whether or not it will arrive. */
 void oracle_frame_out(struct oracle *o, uint64_t connection, const struct msg *msg);
+/* Some bytes of a frame have reached the broker's kernel, and more are to come. */
+void oracle_part_of_frame_in(struct oracle *o, uint64_t connection);
+/* The broker's kernel will learn at `at_ms` that the connection is closed. */
+void oracle_connection_closes(struct oracle *o, uint64_t connection, uint64_t at_ms);
 
 /* ---- programs that use the client library. No two processes have the same number. ---- */
 
@@ -60,6 +65,8 @@ void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outco
 void oracle_record_process_end(struct oracle *o, uint64_t process);
 /* The broker has started again, or a standby has taken over. */
 void oracle_broker_restarted(struct oracle *o);
+/* The broker cannot serve until then. That time does not count as a worker's silence. */
+void oracle_broker_stalls(struct oracle *o, uint64_t until_ms);
 /* The broker's wall clock has jumped. */
 void oracle_on_wall_clock_jump(struct oracle *o);
 
