@@ -109,6 +109,8 @@ class Direction:
 
     def transmit(self, source: socket.socket) -> bytes:
         """Reads a chunk, and returns it after the time that it needs at the current rate."""
+        source.recv(1, socket.MSG_PEEK)  # The rate may change while the source is idle.
+        self.wait_while_stalled()
         size = min(max(self._bytes_per_second() * CHUNK_SECONDS, PACKET_BYTES), BUFFER_BYTES)
         chunk = source.recv(int(size))
         with self._changed:
