@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): those of the C library
 int clock_gettime(clockid_t clock, struct timespec *ret)
 {
     struct stat st;

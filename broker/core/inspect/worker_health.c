@@ -11,6 +11,8 @@
 /* A streak is reported once it has lasted this long, and a pause this long ends it. So a warning
  * takes at least three occasions, and comes within a minute of the first. */
 #define STREAK_MS 30000u
+/* A delay of the link is worth mentioning from this length on. */
+#define SLOW_LINK_MS 1000u
 
 /* ---- streaks ---- */
 
@@ -126,6 +128,15 @@ static void describe_stall(struct stalled_processes stalled, const char *who,
                    who, stalled.count, several ? "es" : "", pid, several ? "they are" : "it is");
 }
 
+static void append_link_delay(uint64_t delay_ms, struct worker_warning *warning)
+{
+    char delay[DURATION_TEXT_BYTES];
+    size_t used = strlen(warning->text);
+    duration_format(delay_ms / 1000 * 1000, delay);
+    (void)snprintf(warning->text + used, sizeof warning->text - used,
+                   ", where the last measured round trip took %s", delay);
+}
+
 /* The workers that have one symptom. */
 struct affected {
     const struct session *example;
@@ -149,6 +160,8 @@ static bool describe(const struct core *core, struct affected workers, enum work
         describe_reconnects(core, &s->symptoms.reconnects, who, ret);
     else
         describe_stall(s->symptoms.stalled, who, ret);
+    if (symptom != SYMPTOM_APP_STALLED && s->flight.delay_ms >= SLOW_LINK_MS)
+        append_link_delay(s->flight.delay_ms, ret);
     return true;
 }
 

@@ -13,7 +13,7 @@ enum worker_symptom { SYMPTOM_RETURNS, SYMPTOM_RECONNECTS, SYMPTOM_APP_STALLED, 
 
 struct worker_warning {
     const char *code;
-    char text[NAME_MAX_BYTES + 200];
+    char text[NAME_MAX_BYTES + 256];
 };
 
 /* Fills in one warning for all workers with the symptom. Returns false if there are none. */

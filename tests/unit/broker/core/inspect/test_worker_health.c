@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/core/inspect/worker_health.h"
+#include "broker/core/state.h"
 #include "tests/unit/broker/core/crowd.h"
 
 #define SLOTS 2
@@ -111,6 +112,18 @@ static void returns_are_reported_until_they_stop(void **unused)
     assert_string_not_equal(warning(), "");
     pass_seconds(1);
     assert_string_equal(warning(), "");
+}
+
+static void a_slow_link_is_mentioned(void **unused)
+{
+    (void)unused;
+    struct worker_warning found;
+    return_jobs(4, 10);
+    assert_true(core_workers_warning(crowd.h.core, SYMPTOM_RETURNS, &found));
+    assert_null(strstr(found.text, "round trip"));
+    session_on(crowd.h.core, ROUTE)->flight.delay_ms = 12345;
+    assert_true(core_workers_warning(crowd.h.core, SYMPTOM_RETURNS, &found));
+    assert_non_null(strstr(found.text, "network, where the last measured round trip took 12s"));
 }
 
 static void any_run_that_ends_clears_the_returns(void **unused)
@@ -218,6 +231,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(returns_are_reported_until_they_stop),
+        TEST(a_slow_link_is_mentioned),
         TEST(any_run_that_ends_clears_the_returns),
         TEST(jobs_that_never_arrive_count_as_returned),
         TEST(long_jobs_and_occasional_returns_are_fine),
