@@ -191,6 +191,8 @@ static void close_peer_end(struct process *peer, bool lingers)
     struct connection *c = peer->connection;
     if (!c)
         return;
+    if (c->broker)
+        progress_on_disconnect(peer);
     tell_broker_of_close(c, max_u64(c->up_ms, choose_arrival_ms(peer, peer->cut_up_until_ms)));
     close_streams(c);
     c->peer = NULL;
@@ -357,6 +359,11 @@ int INSTEAD_OF(zmq_msg_recv)(zmq_msg_t *ret, void *socket, int flags)
         fail_seed("simulator", "out of memory");
     memcpy(zmq_msg_data(ret), bytes.data, bytes.len);
     trace_frame(peer, "reads", f->connection, bytes);
+    if (world.oracle && is_worker(peer)) {
+        struct msg m;
+        decode_frame(bytes, &m);
+        oracle_frame_at_worker(world.oracle, f->connection->route, &m);
+    }
     finish_reading(f, DOWN);
     return 0;
 }

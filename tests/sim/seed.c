@@ -89,14 +89,14 @@ static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
  * still larger ones. If kernels hide arriving bytes, every frame must arrive within a heartbeat. */
 static void choose_bandwidth_and_sizes(struct seed_plan *p)
 {
-    static const uint32_t sizes[] = {2000, 10000, 10000, 30000, 100000, LARGE_BYTES_MOST};
+    static const uint32_t sizes[] = {2000, 10000, 30000, 100000, LARGE_BYTES_MOST};
     p->hides_bytes = chance(10);
     if (p->pace_ms > 1000 || chance(60))
         p->features &= ~FEATURE_BIT(slow_links);
     if (!(p->features & FEATURE_BIT(slow_links)))
         return;
     p->padding = 0;
-    p->bytes_per_pace = p->hides_bytes ? 4000000 : 16000u << random_index(chance(70) ? 2 : 6);
+    p->bytes_per_pace = p->hides_bytes ? 4000000 : 8000u << (chance(50) ? 0 : random_index(7));
     p->large_args = chance(75) ? sizes[random_index(COUNT_OF(sizes))] : 0;
     p->large_results = !p->large_args || chance(40) ? sizes[random_index(COUNT_OF(sizes))] : 0;
 }

@@ -52,7 +52,7 @@ static struct host *host_of(const struct process *p)
 
 static struct oracle_run run_for_oracle(const struct host *h, const struct job *job)
 {
-    return (struct oracle_run){h->process.number, job->id, job->run};
+    return (struct oracle_run){h->process.number, job->id, job->run, clock_boot_us()};
 }
 
 /* ---- handlers ---- */

@@ -190,8 +190,8 @@ static inline uint32_t random_padding(uint32_t large_bytes)
 /* Returns a max silence for the broker or a worker, which may be below the lease, or 0 for none. */
 static inline uint32_t random_max_silence_ms(void)
 {
-    uint64_t most_ms = min_u64(4 * world.plan.lease_ms, MAX_SILENCE_MAX_MS);
-    return USES(max_silence) && chance(50) ? (uint32_t)random_below(most_ms) : 0;
+    uint64_t most_ms = min_u64(6 * world.plan.lease_ms, MAX_SILENCE_MAX_MS);
+    return USES(max_silence) && chance(60) ? (uint32_t)random_below(most_ms) : 0;
 }
 
 /* ---- world.c ---- */

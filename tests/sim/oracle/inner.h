@@ -27,6 +27,7 @@ struct seen_session {
     uint64_t lease_ends_ms;
     uint64_t max_silence_ms;  /* 0 after a restart of the broker, until the next HELLO */
     uint64_t active_ms;       /* the latest time at which the broker may have seen a sign of life */
+    uint64_t confirmed_us;    /* the latest HELLO or HEARTBEAT whose answer the worker has read */
     uint64_t heard_ms;        /* when the broker last renewed the lease */
     uint32_t lapses;          /* how often it had been silent for a whole lease by then */
     uint64_t poll;            /* request number of its last SCHEDULES; 0 unless it is a scheduler */
@@ -191,7 +192,7 @@ void note_sign_of_life(struct oracle *o, uint64_t connection, uint64_t at_ms);
 void end_session_leases(struct oracle *o, const struct seen_session *s);
 bool lease_holds(const struct oracle *o, const struct seen_run *r);
 void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
-                             const struct seen_run *r);
+                             const struct seen_run *r, uint64_t clock_us);
 /* Whether the job's newest run has not reported yet and certainly still has its lease. */
 bool is_running(const struct oracle *o, const struct seen_job *j);
 

@@ -9,8 +9,8 @@
 void note_sign_of_life(struct oracle *o, uint64_t connection, uint64_t at_ms)
 {
     struct seen_session *s = idmap_get(&o->connections, connection);
-    if (s && s->active_ms < at_ms)
-        s->active_ms = at_ms;
+    if (s)
+        s->active_ms = max_u64(s->active_ms, at_ms);
 }
 
 /* The broker notices the bytes within a heartbeat. They never count for `heard_ms`, which gives the
@@ -39,7 +39,7 @@ static bool may_seem_dead(const struct oracle *o, const struct seen_session *s)
     uint64_t suspect_ms = min_u64(3 * o->heartbeat_ms, o->lease_ms / 2);
     if (!closed_ms || *closed_ms > now_ms(o))
         return false;
-    return *closed_ms < s->active_ms + suspect_ms || *closed_ms < o->stalled_until_ms + suspect_ms;
+    return *closed_ms < max_u64(s->active_ms, o->stalled_until_ms) + suspect_ms;
 }
 
 static bool keeps_its_jobs(const struct oracle *o, const struct seen_session *s)
@@ -90,14 +90,25 @@ void renew_session_lease(struct oracle *o, struct seen_session *s)
     s->heard_ms = now_ms(o);
 }
 
+/* Only an answer renews the right to begin. An unasked heartbeat has the request number 0. */
+void oracle_frame_at_worker(struct oracle *o, uint64_t connection, const struct msg *m)
+{
+    struct seen_session *s = idmap_get(&o->connections, connection);
+    if (s && (m->type == MSG_WELCOME || m->type == MSG_HEARTBEAT))
+        s->confirmed_us = max_u64(s->confirmed_us, m->request);
+}
+
 /* A new lease does not cover a run that the broker has given up since the old one ended. */
 void check_handler_may_begin(const struct oracle *o, const struct seen_job *j,
-                             const struct seen_run *r)
+                             const struct seen_run *r, uint64_t clock_us)
 {
     uint64_t silent_ms = now_ms(o) - r->holder->heard_ms;
     if (silent_ms >= o->lease_ms)
         fail_promise(o, PROMISE_BEGINS, j->id, "begins run %u after %" PRIu64 " ms of silence",
                      r->number, silent_ms);
+    if (clock_us >= r->holder->confirmed_us + o->lease_ms * 1000)
+        fail_promise(o, PROMISE_BEGINS, j->id, "begins run %u without a confirmed lease",
+                     r->number);
     if (r->lapses != r->holder->lapses && (r != j->run || r->abandoned))
         fail_promise(o, PROMISE_BEGINS, j->id, "begins run %u of an earlier lease", r->number);
 }

@@ -52,8 +52,11 @@ void oracle_on_end_reported(struct oracle *o, uint64_t process, uint64_t id, uin
 struct oracle_run {
     uint64_t process, id;
     uint32_t run;
+    uint64_t clock_us; /* the worker's clock, by which it numbers its heartbeats */
 };
 
+/* A worker reads this frame. */
+void oracle_frame_at_worker(struct oracle *o, uint64_t connection, const struct msg *msg);
 void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice args);
 /* `outcome` is as in RESULTS. Not called if the process crashes first. */
 void oracle_handler_ended(struct oracle *o, struct oracle_run run, uint8_t outcome,

@@ -122,7 +122,7 @@ void oracle_handler_began(struct oracle *o, struct oracle_run run, struct slice 
                      r->began ? "begun before" : "been given back");
     if (!slice_eq(args, r->args))
         fail_promise(o, PROMISE_ORIGIN, run.id, "reaches its handler with other args");
-    check_handler_may_begin(o, find_or_add_job(o, run.id), r);
+    check_handler_may_begin(o, find_or_add_job(o, run.id), r, run.clock_us);
     r->began = true;
 }
 

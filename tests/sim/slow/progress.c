@@ -73,6 +73,13 @@ void progress_check_waste(void)
 
 /* ---- the load ---- */
 
+void progress_on_disconnect(const struct process *peer)
+{
+    if (world.under_load)
+        fail_seed("simulator", PROMISE "at %" PRIu64 " ms, %s disconnects without a fault",
+                  world.now_ms, peer->name);
+}
+
 void progress_on_job_end(uint64_t id, enum job_state state)
 {
     if (!world.under_load)
