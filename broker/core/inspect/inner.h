@@ -23,6 +23,14 @@ void worker_health_on_results(const struct core *core, struct session *s, const 
 /* A job that was sent to the worker has come back without having started. */
 void worker_health_on_unstarted(const struct core *core, struct session *s);
 
+/* ---- rights.c: the queues that a peer's key includes ---- */
+/* Binds a session to the key of its first HELLO. Returns false for a HELLO with another key. */
+bool owner_takes(uint64_t *owner, const struct access **access, const struct event *hello);
+bool access_reaches(const struct core *core, const struct access *access, const struct job *job);
+/* Copies the rights into the open batch, because the keys file may be reloaded while the store
+ * works. Returns NULL if they include all queues. */
+const struct access *access_for_store(struct core *core, const struct access *access);
+
 /* ---- view.c: combines stored views with what is in memory ---- */
 void view_overlay(struct core *core, struct job_view *view);
 /* Loads the job of a view into memory; NULL if it has ended. Call job_seen() afterwards. */

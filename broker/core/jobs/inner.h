@@ -223,14 +223,6 @@ void grant_stopping(struct core *core, struct job *job);
 /* Sends the jobs whose start waited for the commit of this batch. */
 void send_regrants(struct core *core, struct batch *batch);
 
-/* ---- rights.c: the queues that a peer's key includes ---- */
-/* Binds a session to the key of its first HELLO. Returns false for a HELLO with another key. */
-bool owner_takes(uint64_t *owner, const struct access **access, const struct event *hello);
-bool access_reaches(const struct core *core, const struct access *access, const struct job *job);
-/* Copies the rights into the open batch, because the keys file may be reloaded while the store
- * works. Returns NULL if they include all queues. */
-const struct access *access_for_store(struct core *core, const struct access *access);
-
 /* ---- idle.c ---- */
 void idle_tick(struct core *core);
 

@@ -1,6 +1,6 @@
 /* rights.c: the queues that a peer's key includes. To the peer, jobs in other queues do not exist:
  * they are reported as gone, left out of lists, and not changed. */
-#include "broker/core/jobs/inner.h"
+#include "broker/core/inspect/inner.h"
 
 bool owner_takes(uint64_t *owner, const struct access **access, const struct event *e)
 {
