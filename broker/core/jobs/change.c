@@ -543,6 +543,7 @@ void change_delete(struct core *core, struct job *job)
     fill_row(core, job, row);
     row->state = JOB_STATE_COUNT;
     row->by_hand = true;
+    job->head.flags &= ~(uint32_t)JOB_SPENT; /* its lost run may no longer come back */
     (void)job_leave(core, job);
 }
 
