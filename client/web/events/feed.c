@@ -353,9 +353,12 @@ static void advance_connection(struct broker_feed *l, uint64_t now_ms)
 static bool resync_watches(struct broker_feed *l, uint64_t now_ms)
 {
     bool responsive = true;
+    bool arriving = inflow_is_arriving(&l->conn.inflow, now_ms);
     LIST_FOREACH (it, &l->feed->watches) {
         struct feed_watch *w = CONTAINER_OF(it, struct feed_watch, link);
         struct monitor_core *core = &w->parts[l->index].core;
+        if (arriving)
+            core->heard_ms = now_ms;
         responsive = responsive && !monitor_core_silent(core, now_ms);
         if (monitor_core_round_due(core, now_ms))
             begin_sync_round(l, w, now_ms);
