@@ -8,13 +8,13 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import FIRST, FOURTH, SECOND, THIRD, build_release
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, THIRD, build_release
 from promises import Broken, Promise
 from session import Session
 from workload import TOP_LEVEL, Workload
 
 BACKUP = "backups/first"
-RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND, 5: THIRD, 6: THIRD, 9: FOURTH}
+RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND, 5: THIRD, 6: THIRD, 9: FOURTH, 10: FIFTH}
 
 
 def run_broker_with_workload(session: Session, steps: int) -> None:
@@ -82,13 +82,15 @@ def build_released_broker(level: int) -> pathlib.Path:
 
 def drive_upgrade(level: int, session: Session) -> None:
     """Today's broker takes over the files of a release, and then needs its own format. A
-    release leaves format 6 if it is killed. The fourth is killed too, with a signal stored."""
+    release leaves format 6 if it is killed. Later ones are killed too, with a signal stored."""
     with contextlib.suppress(Killed), session.serving(program=build_released_broker(level)):
         workload = Workload(session, min(level, TOP_LEVEL))
         workload.do_random_actions(14)
         workload.force_format_upgrade()
-        if level == 9:
+        if level >= 9:
             workload.submit_and_signal()
+        if level >= 10:
+            workload.submit([20], queue="idle", handle_cancelled=1)
         if level >= 6:
             workload.submit_job_only_in_wal()
             session.kill()

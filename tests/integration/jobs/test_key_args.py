@@ -8,7 +8,7 @@ import msgpack
 
 from lib.cluster import Case
 from lib.main import main
-from lib.released import FIRST, FOURTH, SECOND, THIRD, Mixed
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, THIRD, Mixed
 from lib.web import WebCase
 
 NEW, DUPLICATE, CONFLICT = range(3)
@@ -159,7 +159,7 @@ class Releases(Case):
 
     def test_keys_match_after_an_upgrade_and_a_downgrade(self):
         args, other = {"to": "Ada", "order": 7.0}, {"to": "Ada", "order": 8}
-        for commit in (FIRST, SECOND, THIRD, FOURTH):
+        for commit in (FIRST, SECOND, THIRD, FOURTH, FIFTH):
             for writer, reader in ((commit, None), (None, commit)):
                 with self.subTest(writer=writer, reader=reader):
                     key = f"{writer} to {reader}"

@@ -1,4 +1,4 @@
-"""The current broker opens a database that a release has filled, with schema 5 or 6."""
+"""The current broker opens a database that a release has filled, with schema 5, 6 or 8."""
 import subprocess
 
 from release.test_released_data import NEW, OLD, Stored
@@ -8,7 +8,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import wait_for
-from lib.released import FOURTH, THIRD
+from lib.released import FIFTH, FOURTH, THIRD
 
 
 class Upgrade(Stored, FromSql):
@@ -81,6 +81,21 @@ class UpgradeFromThird(Upgrade):
         self.sql("SELECT muster.submit('k', on_failure => 'broken')")
         refused = wait_for(lambda: self.sql("SELECT refused FROM muster.inbox"), "a refusal")
         self.assertIn("on_failure", refused)
+
+
+class UpgradeFromFifth(Upgrade):
+    commit, data_format, schema = FIFTH, 10, "6"  # muster.version does not record 7 and 8.
+
+    def test_a_row_with_the_options_of_schema_8(self) -> None:
+        self.cluster.broker.kill()
+        self.sql("SELECT muster.submit('row', delay => '1 h', on_failure => 'undo',"
+                 " handle_cancelled => true, retain_for => '9 h', idempotency_key => 'row',"
+                 " idempotency_until => 'ended')")
+        self.run_musterd_of_version(NEW, "--migrate")
+        self.cluster.start_broker()
+        self.wait_inbox_empty()
+        job = self.job_by_key("row")
+        self.assertEqual((job["handle_cancelled"], job["retain_for"]), (True, "9h"))
 
 
 if __name__ == "__main__":

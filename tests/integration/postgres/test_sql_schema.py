@@ -11,7 +11,7 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
-from lib.released import FOURTH, SECOND, THIRD, build_release
+from lib.released import FIFTH, FOURTH, SECOND, THIRD, build_release
 from lib.wire import SOURCE
 
 SUBMIT = "SELECT muster.submit('k')"
@@ -147,7 +147,8 @@ class Migrate(Empty):
 
     def test_tables_without_rows(self):
         for programs in (build_release(SECOND) / "build/bin", build_release(THIRD) / "build/bin",
-                         build_release(FOURTH) / "build/bin", bin_folder()):
+                         build_release(FOURTH) / "build/bin", build_release(FIFTH) / "build/bin",
+                         bin_folder()):
             for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
                 self.drop_muster_schemas()
                 versions = int(self.migrate(programs).split("version ")[1].split(",")[0])
@@ -263,12 +264,12 @@ class SchemaFile(Empty):
         self.sql(f"SET ROLE broker; {text}")
         documented = self.dump_statements()
         self.assertIn("CREATE FUNCTION muster . submit (", "".join(documented))
-        for release in (None, SECOND, THIRD, FOURTH):
+        for release in (None, SECOND, THIRD, FOURTH, FIFTH):
             with self.subTest(upgraded_from=release):
                 self.drop_muster_schemas()
                 if release:
                     self.migrate(build_release(release) / "build/bin")
-                version = re.search(r"version \d+,", self.migrate())[0]
+                version = re.search(r"(version \d+)[,)]", self.migrate())[1] + ","
                 self.assertIn(version, text.splitlines()[0])
                 self.assertEqual(documented, self.dump_statements())
 

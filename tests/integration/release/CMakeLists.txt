@@ -1,1 +1,2 @@
-muster_integration(archive package publish released released_data released_flow released_steps)
+muster_integration(archive package publish released released_data released_flow released_names
+                   released_steps)

@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIRST, FOURTH, SECOND, SOURCE, THIRD, Mixed, build_release
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SOURCE, THIRD, Mixed, build_release
 from lib.web_access import TokenCase
 from jobs.test_job_options import sample_flag_args
 
@@ -142,6 +142,10 @@ class PartsOfFourth(MixedParts):
     test_new_musterd = make_test_with_old_parts(*(set(PARTS) - {"musterd"}))
 
 
+class PartsOfFifth(PartsOfFourth):
+    commit = FIFTH
+
+
 class Web(TokenCase):
     """Tests muster web with a released broker. The first release has no muster web of its own."""
 
@@ -178,6 +182,10 @@ class Web(TokenCase):
 
 class WebOfFourth(Web):
     commit = FOURTH
+
+
+class WebOfFifth(Web):
+    commit = FIFTH
 
 
 class Newer(Case):
@@ -470,6 +478,10 @@ class LibraryOfThird(Library):
 
 class LibraryOfFourth(Library):
     commit = FOURTH
+
+
+class LibraryOfFifth(Library):
+    commit = FIFTH
 
 
 if __name__ == "__main__":

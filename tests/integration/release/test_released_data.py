@@ -1,5 +1,5 @@
-"""The current programs open everything that the third and the fourth release have stored, and the
-other way round: data in the formats 5 to 9, backups, and the state of muster alerts."""
+"""The current programs open everything that the third to the fifth release have stored, and the
+other way round: data in the formats 5 to 10, backups, and the state of muster alerts."""
 from typing import Any
 
 from lib import lmdb_file
@@ -7,7 +7,7 @@ from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FOURTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, THIRD, Mixed
 
 OLD, NEW = frozenset(["musterd", "muster", "worker", "alerts"]), frozenset[str]()
 KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
@@ -21,7 +21,10 @@ LAST = "the args of the last commit"
 COMMANDS_OF_FORMAT = {
     7: ["limit set --queue=small --max-waiting=1"],
     8: ["submit work --delay=1h --on-failure=broken", "defaults set --kind=d --discard-failed"],
-    9: ["signal {job} early [1]"]}
+    9: ["signal {job} early [1]"],
+    10: ["submit saga --delay=1h --on-failure=undo --handle-cancelled --retain-for=9h"
+         " --idempotency-key=saga --idempotency-until=ended",
+         "defaults set --kind=brief --retain-for=0s"]}
 
 
 def keep_known_keys(found: Any, model: Any) -> Any:
@@ -102,6 +105,16 @@ class Stored(Case):
         self.assertEqual(self.wait_state(self.resuming, "completed")["result"], 7)
         self.muster("wait", self.behind, self.waiter)
         worker.kill()
+        if self.data_format >= 10:
+            self.assert_cancel_runs_handler_and_frees_key()
+
+    def assert_cancel_runs_handler_and_frees_key(self) -> None:
+        submit = COMMANDS_OF_FORMAT[10][0].split()
+        stored = self.json(*submit)
+        self.assertTrue(stored["duplicate"])
+        self.muster("cancel", stored["id"])
+        self.assertEqual(len(self.json("list", "--kind=undo")), 1)
+        self.assertFalse(self.json(*submit)["duplicate"])
 
     def start_and_assert_data_intact(self, version: frozenset[str]) -> None:
         self.cluster.old = version
@@ -194,6 +207,14 @@ class UpgradeFromFourth(Upgrade):
 
 class DowngradeToFourth(Downgrade):
     commit, data_format = FOURTH, 9
+
+
+class UpgradeFromFifth(Upgrade):
+    commit, data_format = FIFTH, 10
+
+
+class DowngradeToFifth(Downgrade):
+    commit, data_format = FIFTH, 10
 
 
 class Format7(Stored):

@@ -3,7 +3,7 @@ it afterwards. The fourth shares its steps with the current broker."""
 from broker.test_stored_steps import WithSteps
 
 from lib.main import main
-from lib.released import FIRST, FOURTH, SECOND, THIRD, Mixed
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, THIRD, Mixed
 
 OLD = frozenset(["musterd"])
 
@@ -65,6 +65,11 @@ class Kept(WithSteps):
 
     def test_downgrade(self) -> None:
         self.check_switch(frozenset(), OLD)
+
+
+class KeptWithFifth(Kept):
+    def make_cluster(self) -> Mixed:
+        return Mixed(FIFTH)
 
 
 if __name__ == "__main__":

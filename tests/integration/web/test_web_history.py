@@ -5,7 +5,7 @@ from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FOURTH, SECOND, THIRD, build_release
+from lib.released import FIFTH, FOURTH, SECOND, THIRD, build_release
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -83,6 +83,9 @@ class History(WebCase):
 
     def test_files_of_the_fourth_release(self):
         self.check_upgrade_keeps_files(FOURTH)
+
+    def test_files_of_the_fifth_release(self):
+        self.check_upgrade_keeps_files(FIFTH)
 
     def check_upgrade_keeps_files(self, commit):
         self.submit("nobody", "--queue", "mail")
