@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FOURTH, THIRD, build_release, copy_library_tests
+from lib.released import FIFTH, FOURTH, THIRD, build_release, copy_library_tests
 
 JOBS = ("test_conformance.Real.test_each_language_submits_to_each",
         "test_conformance.Real.test_drain")
@@ -17,6 +17,10 @@ SUPERVISION = "test_conformance.Real.test_a_job_harms_no_neighbour"
 SCRIPTED = "test_conformance.Scripted"
 STEPS = "test_conformance_steps.Real.test_cases"
 FAKE_STEPS = "test_conformance_steps.Fake"
+SAGAS = "test_conformance_sagas.Real.test_cases"
+FAKE_SAGAS = "test_conformance_sagas.Fake"
+SPOOL = ("test_conformance_spool.Submits.test_an_outage_from_beginning_to_end",
+         "test_conformance_spool.Submits.test_always_and_never")
 # The fourth release parked a job after a step had returned a time or an object, and a retry
 # repeated the work. The current libraries store that step, so its case expects another outcome.
 STORED_STEP = """
@@ -46,12 +50,13 @@ class Conformance(unittest.TestCase):
 
 class OldLibraries(Conformance):
     def test_old_libraries_with_new_programs(self) -> None:
-        self.run_released_suites({THIRD: JOBS, FOURTH: [*JOBS, STEPS]}, todays_libraries=False)
+        self.run_released_suites({THIRD: JOBS, FOURTH: [*JOBS, STEPS],
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL]}, todays_libraries=False)
 
     def test_old_libraries_under_new_supervision(self) -> None:
         """These cases wait for the end of a job that ignores a stop while another job runs. The
         current worker allows that for the drain timeout, so the timeout is short here."""
-        self.run_released_suites({THIRD: [SUPERVISION], FOURTH: [SUPERVISION]},
+        self.run_released_suites(dict.fromkeys((THIRD, FOURTH, FIFTH), [SUPERVISION]),
                                  todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
 
 
@@ -62,12 +67,13 @@ class NewLibraries(Conformance):
         scripts.write_text(scripts.read_text(encoding="utf-8") + STORED_STEP, encoding="utf-8")
 
     def test_new_libraries_with_old_programs(self) -> None:
-        self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS]},
+        self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS],
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL]},
                                  todays_libraries=True)
 
     def test_new_libraries_with_old_scripted_peers(self) -> None:
-        self.run_released_suites({THIRD: [SCRIPTED], FOURTH: [SCRIPTED, FAKE_STEPS]},
-                                 todays_libraries=True)
+        self.run_released_suites({THIRD: [SCRIPTED], FOURTH: [SCRIPTED, FAKE_STEPS],
+                                  FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS]}, todays_libraries=True)
 
 
 if __name__ == "__main__":

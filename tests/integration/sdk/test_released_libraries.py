@@ -12,7 +12,7 @@ from lib import rails
 from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FOURTH, SOURCE, THIRD, copy_library_tests, prepare_subject
+from lib.released import FIFTH, FOURTH, SOURCE, THIRD, copy_library_tests, prepare_subject
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
@@ -198,6 +198,14 @@ class UpgradeFromFourth(Upgrade):
 
 class DowngradeToFourth(Downgrade):
     commit = FOURTH
+
+
+class UpgradeFromFifth(Upgrade):
+    commit = FIFTH
+
+
+class DowngradeToFifth(Downgrade):
+    commit = FIFTH
 
 
 if __name__ == "__main__":

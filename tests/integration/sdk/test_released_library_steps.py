@@ -1,5 +1,6 @@
 """The current libraries try to use steps with one program of the third release, which has no
-steps. They also work with the programs of the fourth, and finish jobs that it has begun."""
+steps. They also work with the programs of the fourth, and finish jobs that it or the fifth has
+begun."""
 import subprocess
 import unittest
 
@@ -7,11 +8,12 @@ from postgres.test_postgres import Shared
 
 from conformance import sagas
 from conformance.cases import Has
+from conformance.sagas import wait_any
 from conformance.scripts import (DECLINED, NOT_JSON, THROW, await_file, call, catch, completed, nap,
                                  run, wait)
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FOURTH, THIRD, Mixed, copy_library_tests, prepare_subject
+from lib.released import FIFTH, FOURTH, THIRD, Mixed, copy_library_tests, prepare_subject
 from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
@@ -78,14 +80,16 @@ class OldLibraries(RealCase):
             self.assertEqual(self.worker.stop(), 0)
 
 
-class WithFourth(RealCase):
+class WithRelease(RealCase):
+    commit = FOURTH
+
     def make_cluster(self) -> Mixed:
-        cluster = Mixed(FOURTH)
+        cluster = Mixed(self.commit)
         cluster.old = frozenset(["musterd", "muster", "worker", "web"])
         return cluster
 
 
-class OldPrograms(WithFourth):
+class OldPrograms(WithRelease):
     def test_unchanged_handlers_need_no_upgrade(self) -> None:
         for language, subject in SUBJECTS.items():
             with self.subTest(language):
@@ -94,10 +98,12 @@ class OldPrograms(WithFourth):
             self.assertEqual(self.worker.stop(), 0)
 
 
-class Asleep(WithFourth):
-    """The fourth release's programs and libraries begin four jobs in each language, in a queue of
+class Asleep(WithRelease):
+    """A release's programs and libraries begin four jobs in each language, in a queue of
     that name: one sleeps for a week, one waits for a signal, one sleeps for a moment, and one
     compensates for a failed step with a call."""
+
+    approval, approved = wait("approved"), "by Ada"  # a step, and what it returns
 
     def setUp(self) -> None:
         super().setUp()
@@ -105,12 +111,12 @@ class Asleep(WithFourth):
         self.wake_times = {week: self.fetch_job(week)["run_at"] for week, *_ in self.jobs.values()}
 
     def begin_jobs(self, language: str) -> list[str]:
-        subject = prepare_subject(copy_library_tests(FOURTH, False), language)
+        subject = prepare_subject(copy_library_tests(self.commit, False), language)
         worker = self.start_worker(subject, f"--queue={language}")
         client, gate = self.start_client(subject), self.cluster.folder / f"gate-{language}"
         week, waiting, moment = jobs = [
             self.submit_script(client, run("charge"), *middle, run("ship"), queue=language)
-            for middle in ([nap("week", "7d")], [wait("approved")],
+            for middle in ([nap("week", "7d")], [self.approval],
                            [await_file(gate), nap("moment", "2s")])]
         refund = call("refund", "echo", 1, queue=language, delay="1h")
         caller = self.submit_script(client, catch(run("charge", THROW, attempts=2)), refund,
@@ -150,7 +156,7 @@ class Asleep(WithFourth):
             self.assertFits(self.fetch_job(waiting), {"waits": {"reason": "signal"}})
             client.ask("signal", id=week, name="week")  # This skips the rest of the sleep.
             client.ask("signal", id=waiting, name="approved", value="by Ada")
-            for job, value in (week, None), (waiting, "by Ada"):
+            for job, value in (week, None), (waiting, self.approved):
                 self.assertFits(self.wait_ended(client, job),
                                 completed("charge", value, "ship", failures=0))
             for job in week, waiting, moment:
@@ -172,6 +178,14 @@ class AsleepInFiles(Asleep):
         self.cluster.data = self.cluster.folder / "restored"
         self.run_musterd(f"--restore={backup}")
         self.finish_jobs()
+
+
+class AsleepSinceFifth(AsleepInFiles):
+    """A wait that specifies its signals needs data format 10."""
+
+    commit = FIFTH
+    approval = wait_any("verdict", "rejected", "approved")
+    approved = {"signal": "approved", "value": "by Ada"}
 
 
 @unittest.skipIf(subprocess.call(["pkg-config", "--exists", "libpq"]), "needs libpq")
