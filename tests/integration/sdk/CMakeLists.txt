@@ -9,6 +9,7 @@ muster_integration(conformance_outage conformance_spool conformance_spool_bad_in
 muster_integration(conformance_random_sagas conformance_sagas)
 muster_integration(hung_jobs python_spool python_worker queue_counts saga_page web_servers)
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries)
+muster_integration(released_frameworks released_spool)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
