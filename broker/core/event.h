@@ -9,7 +9,7 @@
 #include "broker/model/batch.h"
 #include "broker/model/schedule_def.h"
 #include "proto/model/access.h"
-#include "proto/model/stalled_processes.h"
+#include "proto/model/unresponsive_processes.h"
 
 typedef uint64_t route_t; /* 0: none */
 
@@ -63,8 +63,8 @@ struct event {
         struct {
             uint64_t hello;
             uint32_t credit;
-            bool busy; /* it has no credit because of other brokers, but is not draining */
-            struct stalled_processes stalled;
+            bool busy; /* it has no credit because no slot is usable, but is not draining */
+            struct unresponsive_processes unresponsive;
         } credit;
         struct {
             uint64_t hello, number;

@@ -56,7 +56,7 @@ static struct job *app_step_and_collect_finished(struct pool *pool, bool readabl
         store_epoll_ready_flags(a);
     processes_handle_events(a);
     runs_enforce_deadlines(a);
-    stalls_check(a);
+    unresponsive_check(a);
     dispatch_jobs(a);
     processes_maintain(a);
     done = a->done;
@@ -95,7 +95,7 @@ static uint64_t app_next_poll_us(struct pool *pool)
 
     if (a->pending)
         return 0;
-    return min_u64(min_u64(processes_next_due_us(a), stalls_next_due_us(a)),
+    return min_u64(min_u64(processes_next_due_us(a), unresponsive_next_due_us(a)),
                    a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
 }
 
@@ -127,7 +127,7 @@ static const struct pool_offer *app_get_offer(struct pool *pool)
     struct app *a = app_of_pool(pool);
 
     a->offer.usable = dispatch_capacity(a);
-    a->offer.stalled = a->stalled;
+    a->offer.unresponsive = a->unresponsive;
     return &a->offer;
 }
 

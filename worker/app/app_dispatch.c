@@ -10,7 +10,8 @@
 /* Whether the process is available for ordinary jobs, which are not suspects. */
 static bool serves_ordinary_jobs(const struct app_process *p)
 {
-    return p->stage == APP_SERVING && !p->extra && !p->group_size && !p->stalled && !p->app->paused;
+    return p->stage == APP_SERVING && !p->extra && !p->group_size && !p->unresponsive &&
+           !p->app->paused;
 }
 
 /* Whether suspects are waiting for a shared process to become empty. They have to where no extra
@@ -33,7 +34,7 @@ static uint32_t count_slots_reserved_for_suspects(const struct app *a)
 
 static bool can_accept_job(const struct app_process *p)
 {
-    return p->stage == APP_SERVING && !p->stuck_count && !p->stalled &&
+    return p->stage == APP_SERVING && !p->stuck_count && !p->unresponsive &&
            p->run_count < p->app->slots && p->out.len - p->written < UNWRITTEN_MAX;
 }
 

@@ -1,6 +1,6 @@
 /* app_state.h: the types and functions that the files of this folder share. Each file calls only
- * those after it in this list: app.c, app_stalls.c, app_dispatch.c, app_processes.c, app_parent.c,
- * app_run.c, app_channel.c. Times are monotonic microseconds. */
+ * those after it in this list: app.c, app_unresponsive.c, app_dispatch.c, app_processes.c,
+ * app_parent.c, app_run.c, app_channel.c. Times are monotonic microseconds. */
 #ifndef WORKER_APP_APP_STATE_H
 #define WORKER_APP_APP_STATE_H
 
@@ -65,7 +65,7 @@ struct app_process {
     bool blocked;    /* the socket is full, so epoll watches for room */
     bool unread;     /* the process closed the channel without reading everything */
     struct read_watch read_watch;
-    bool stalled; /* it has stopped reading its jobs, and gets no more until it reads again */
+    bool unresponsive; /* it has stopped reading its jobs, and gets no more until it resumes */
 
     enum app_cause cause;
     char why[APP_WHY_BYTES]; /* what happened to the process: "ended by SIGKILL" */
@@ -118,8 +118,8 @@ struct app {
     uint32_t listener_events;
     uint64_t refusal_us; /* no refused connection is logged before this */
     char address[300];
-    struct stalled_processes stalled;
-    uint64_t stall_check_us; /* when to look for stalled processes again */
+    struct unresponsive_processes unresponsive;
+    uint64_t read_check_us; /* when to look for unresponsive processes again */
 
     struct job *queue, **queue_end; /* jobs that are not claimed yet */
     struct idmap runs;              /* the runs in processes, by job ID and run */
@@ -242,11 +242,11 @@ uint64_t processes_next_due_us(const struct app *a);
 /* Gives the process no more jobs, and ends it after its last one. */
 void process_retire(struct app_process *p);
 
-/* ---- app_stalls.c: processes that do not read their jobs ---- */
+/* ---- app_unresponsive.c: processes that do not read their jobs ---- */
 
-/* Updates `stalled` of the app and of each process, if that is due. */
-void stalls_check(struct app *a);
-uint64_t stalls_next_due_us(const struct app *a);
+/* Updates `unresponsive` of the app and of each process, if that is due. */
+void unresponsive_check(struct app *a);
+uint64_t unresponsive_next_due_us(const struct app *a);
 
 /* ---- app_dispatch.c: which job goes to which process ---- */
 

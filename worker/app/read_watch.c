@@ -9,9 +9,9 @@
 
 #include "proto/base/compare.h"
 
-#define STALL_US (READ_STALL_S * UINT64_C(1000000))
+#define UNRESPONSIVE_US (UNRESPONSIVE_S * UINT64_C(1000000))
 
-/* If the kernel does not report the queue, it counts as empty, and no process ever stalls. */
+/* If the kernel does not report the queue, it counts as empty, and no process is unresponsive. */
 static void measure(struct read_watch *w, int fd)
 {
     int queued = 0;
@@ -68,5 +68,5 @@ bool read_watch_check(struct read_watch *w, int fd, uint64_t now_us)
     }
     if (!w->since_us)
         w->since_us = now_us;
-    return now_us - w->since_us >= STALL_US;
+    return now_us - w->since_us >= UNRESPONSIVE_US;
 }

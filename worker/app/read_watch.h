@@ -1,6 +1,6 @@
-/* read_watch.h: notices that a process has stalled, which means that a job waits in its channel and
- * the process reads nothing. Other unread lines do not count, since a process that is busy with one
- * long job need not read them. Times are monotonic microseconds. */
+/* read_watch.h: notices that a process has become unresponsive, which means that a job waits in its
+ * channel and the process reads nothing. Other unread lines do not count, since a process that is
+ * busy with one long job need not read them. Times are monotonic microseconds. */
 #ifndef WORKER_APP_READ_WATCH_H
 #define WORKER_APP_READ_WATCH_H
 
@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define READ_STALL_S 30u
+#define UNRESPONSIVE_S 30u
 
 /* A zeroed watch is ready for use. */
 struct read_watch {
@@ -28,8 +28,8 @@ static inline void read_watch_on_job(struct read_watch *w, size_t unsent)
 
 /* Like send(), without blocking. Everything on the socket must be sent through this function. */
 ssize_t read_watch_send(struct read_watch *w, int fd, const void *data, size_t len);
-/* Returns whether the process has stalled. Call this regularly: READ_STALL_S count from the first
- * call that finds a job unread. */
+/* Returns whether the process has become unresponsive. Call this regularly: UNRESPONSIVE_S count
+ * from the first call that finds a job unread. */
 bool read_watch_check(struct read_watch *w, int fd, uint64_t now_us);
 
 #endif

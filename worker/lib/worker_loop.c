@@ -210,7 +210,7 @@ static void follow_offer(struct worker *w, uint64_t now)
     follow_offer_stage(w, offer->stage, now);
     for (size_t i = 0; i < w->link_count; i++) {
         w->links[i].core.usable = offer->usable;
-        worker_core_set_stalled(&w->links[i].core, offer->stalled);
+        worker_core_set_unresponsive(&w->links[i].core, offer->unresponsive);
         if (changed)
             tell_offer(&w->links[i], offer, now);
     }

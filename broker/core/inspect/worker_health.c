@@ -68,7 +68,7 @@ void worker_health_on_results(const struct core *core, struct session *s, const 
  * down or paused, or the jobs of another broker fill its slots. */
 void worker_health_on_credit(struct session *s, const struct event *e)
 {
-    s->symptoms.stalled = e->credit.stalled;
+    s->symptoms.unresponsive = e->credit.unresponsive;
     if (e->credit.credit < s->slots)
         s->symptoms.returns.count = 0;
 }
@@ -82,7 +82,7 @@ static bool has_symptom(const struct core *core, const struct session *s,
         return is_persistent(core, &s->symptoms.returns);
     if (symptom == SYMPTOM_RECONNECTS)
         return is_persistent(core, &s->symptoms.reconnects);
-    return s->symptoms.stalled.count && s->state != SESSION_LAPSED;
+    return s->symptoms.unresponsive.count && s->state != SESSION_LAPSED;
 }
 
 static const char *format_age(const struct core *core, const struct streak *streak,
@@ -113,19 +113,20 @@ static void describe_reconnects(const struct core *core, const struct streak *re
                    reconnects->count, format_age(core, reconnects, age));
 }
 
-static void describe_stall(struct stalled_processes stalled, const char *who,
-                           struct worker_warning *ret)
+static void describe_unresponsive(struct unresponsive_processes unresponsive, const char *who,
+                                  struct worker_warning *ret)
 {
-    bool several = stalled.count > 1;
+    bool several = unresponsive.count > 1;
     char pid[sizeof " (including pid 4294967295)"] = "";
-    if (stalled.pid)
+    if (unresponsive.pid)
         (void)snprintf(pid, sizeof pid, " (%spid %" PRIu32 ")", several ? "including " : "",
-                       stalled.pid);
-    ret->code = "app_stalled";
+                       unresponsive.pid);
+    ret->code = "app_unresponsive";
     (void)snprintf(ret->text, sizeof ret->text,
                    "%s has %" PRIu32 " application process%s%s that stopped reading jobs; check "
                    "whether %s frozen or blocked by a job",
-                   who, stalled.count, several ? "es" : "", pid, several ? "they are" : "it is");
+                   who, unresponsive.count, several ? "es" : "", pid,
+                   several ? "they are" : "it is");
 }
 
 static void append_link_delay(uint64_t delay_ms, struct worker_warning *warning)
@@ -159,8 +160,8 @@ static bool describe(const struct core *core, struct affected workers, enum work
     else if (symptom == SYMPTOM_RECONNECTS)
         describe_reconnects(core, &s->symptoms.reconnects, who, ret);
     else
-        describe_stall(s->symptoms.stalled, who, ret);
-    if (symptom != SYMPTOM_APP_STALLED && s->flight.delay_ms >= SLOW_LINK_MS)
+        describe_unresponsive(s->symptoms.unresponsive, who, ret);
+    if (symptom != SYMPTOM_APP_UNRESPONSIVE && s->flight.delay_ms >= SLOW_LINK_MS)
         append_link_delay(s->flight.delay_ms, ret);
     return true;
 }

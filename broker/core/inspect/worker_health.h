@@ -9,7 +9,12 @@
 
 struct core;
 
-enum worker_symptom { SYMPTOM_RETURNS, SYMPTOM_RECONNECTS, SYMPTOM_APP_STALLED, SYMPTOM_COUNT };
+enum worker_symptom {
+    SYMPTOM_RETURNS,
+    SYMPTOM_RECONNECTS,
+    SYMPTOM_APP_UNRESPONSIVE,
+    SYMPTOM_COUNT
+};
 
 struct worker_warning {
     const char *code;

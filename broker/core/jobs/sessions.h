@@ -5,7 +5,7 @@
 
 #include "broker/core/jobs/flight.h"
 #include "broker/core/jobs/lanes.h"
-#include "proto/model/stalled_processes.h"
+#include "proto/model/unresponsive_processes.h"
 
 struct session_queue {
     struct queue *queue;
@@ -45,7 +45,7 @@ struct streak {
 struct symptoms {
     struct streak returns; /* of unstarted jobs, since a run last ended */
     struct streak reconnects;
-    struct stalled_processes stalled;
+    struct unresponsive_processes unresponsive;
 };
 
 /* With more jobs than this in a RESULTS or at its worker, a commit is worth its cost. */

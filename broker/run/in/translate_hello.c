@@ -158,7 +158,7 @@ int take_credit(struct translation *r)
     r->event->credit.hello = r->msg->credit.hello;
     r->event->credit.credit = (uint32_t)r->msg->credit.credit;
     r->event->credit.busy = r->msg->credit.busy != 0;
-    r->event->credit.stalled.count = (uint32_t)r->msg->credit.stalled;
-    r->event->credit.stalled.pid = (uint32_t)r->msg->credit.stalled_pid;
+    r->event->credit.unresponsive.count = (uint32_t)r->msg->credit.unresponsive;
+    r->event->credit.unresponsive.pid = (uint32_t)r->msg->credit.unresponsive_pid;
     return 0;
 }

@@ -55,7 +55,7 @@ const TITLES = /** @type {Record<string, string>} */ ({
   took_over: "A standby has taken over",
   worker_returns_jobs: "A worker keeps returning jobs",
   worker_reconnects: "A worker keeps reconnecting",
-  app_stalled: "A process is not reading its jobs",
+  app_unresponsive: "An app process is unresponsive",
 });
 
 /** "a, b and 7 more" @param {string[]} names */

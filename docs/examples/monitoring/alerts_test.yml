@@ -201,7 +201,7 @@ tests:
       - {series: 'muster_standby_lag_seconds{broker="good"}', values: "0.05x20"}
       - {series: 'muster_warning{broker="bad",warning="standby_disk_low"}', values: "1x20"}
       - {series: 'muster_warning{broker="alone",warning="took_over"}', values: "1x20"}
-      - {series: 'muster_warning{broker="bad",warning="app_stalled"}', values: "1x20"}
+      - {series: 'muster_warning{broker="bad",warning="app_unresponsive"}', values: "1x20"}
       - {series: 'muster_unhealthy_reason{broker="bad",reason="sql_jobs_stopped"}', values: "1x20"}
       - {series: 'muster_sql_jobs_oldest_seconds{broker="bad"}', values: "90x20"}
       - {series: 'muster_sql_jobs_oldest_seconds{broker="good"}', values: "1x20"}
@@ -237,7 +237,7 @@ tests:
       - alertname: MusterWorkerWarning
         eval_time: 2m
         exp_alerts:
-          - exp_labels: {severity: ticket, broker: bad, warning: app_stalled}
+          - exp_labels: {severity: ticket, broker: bad, warning: app_unresponsive}
             exp_annotations:
               summary: a worker of bad is not working properly; muster health says why
       - alertname: MusterTookOver

@@ -4,7 +4,7 @@
 #ifndef WORKER_LIB_HANDLER_POOL_H
 #define WORKER_LIB_HANDLER_POOL_H
 
-#include "proto/model/stalled_processes.h"
+#include "proto/model/unresponsive_processes.h"
 #include "worker/lib/handler/live_log.h"
 #include "worker/lib/handler/report.h"
 
@@ -39,7 +39,7 @@ struct pool_offer {
     uint32_t max_silence_ms; /* applies unless the worker has its own */
     uint32_t usable;         /* how many jobs it can hold now */
     enum offer_stage stage;
-    struct stalled_processes stalled;
+    struct unresponsive_processes unresponsive;
 };
 
 struct pool_ops {

@@ -441,8 +441,8 @@ static void tell_credit(struct worker_core *c)
     m.credit.hello = c->hello;
     m.credit.credit = wanted;
     m.credit.busy = wanted == 0 && !c->draining;
-    m.credit.stalled = c->stalled.count;
-    m.credit.stalled_pid = c->stalled.pid;
+    m.credit.unresponsive = c->unresponsive.count;
+    m.credit.unresponsive_pid = c->unresponsive.pid;
     c->ops->send(c->ctx, &m);
     c->credit = wanted;
     c->credit_told = true;

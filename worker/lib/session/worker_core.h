@@ -9,7 +9,7 @@
 #define WORKER_LIB_SESSION_WORKER_CORE_H
 
 #include "proto/base/rng.h"
-#include "proto/model/stalled_processes.h"
+#include "proto/model/unresponsive_processes.h"
 #include "worker/lib/session/report_sender.h"
 #include "worker/lib/session/results.h"
 
@@ -113,7 +113,7 @@ struct worker_core {
     uint32_t share;        /* slots reserved for this broker */
     uint32_t usable;       /* replaces who->slots in the credit; UINT32_MAX: it does not */
     bool credit_told;
-    struct stalled_processes stalled;
+    struct unresponsive_processes unresponsive;
     uint32_t credit; /* the last one sent */
     bool draining;
     bool running_lost;    /* see worker_core_lose_running() */
@@ -158,11 +158,12 @@ void worker_core_drain(struct worker_core *c);
 void worker_core_lose_running(struct worker_core *c);
 
 /* A change is sent in a CREDIT, even if the credit stays the same. */
-static inline void worker_core_set_stalled(struct worker_core *c, struct stalled_processes stalled)
+static inline void worker_core_set_unresponsive(struct worker_core *c,
+                                                struct unresponsive_processes unresponsive)
 {
-    if (stalled.count != c->stalled.count || stalled.pid != c->stalled.pid)
+    if (unresponsive.count != c->unresponsive.count || unresponsive.pid != c->unresponsive.pid)
         c->credit_told = false;
-    c->stalled = stalled;
+    c->unresponsive = unresponsive;
 }
 
 static inline bool worker_core_ended(const struct worker_core *c)

@@ -1,4 +1,4 @@
-/* When a process counts as stalled: a real socket, in virtual time. */
+/* When a process counts as unresponsive: a real socket, in virtual time. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -48,25 +48,25 @@ static void read_line(void)
     assert_int_equal(recv(ends[PROCESS], line, sizeof line, MSG_DONTWAIT), sizeof line);
 }
 
-static bool is_stalled_after(unsigned seconds)
+static bool is_unresponsive_after(unsigned seconds)
 {
-    bool stalled = false;
+    bool unresponsive = false;
     for (unsigned i = 0; i < seconds; i++) {
         now_us += 1000000;
-        stalled = read_watch_check(&watch, ends[WORKER], now_us);
+        unresponsive = read_watch_check(&watch, ends[WORKER], now_us);
     }
-    return stalled;
+    return unresponsive;
 }
 
-static void an_unread_job_stalls_until_it_is_read(void **unused)
+static void a_process_is_unresponsive_until_it_reads_its_job(void **unused)
 {
     (void)unused;
     for (int round = 0; round < 2; round++) {
         assert_true(send_job());
-        assert_false(is_stalled_after(30));
-        assert_true(is_stalled_after(1));
+        assert_false(is_unresponsive_after(30));
+        assert_true(is_unresponsive_after(1));
         read_line();
-        assert_false(is_stalled_after(1));
+        assert_false(is_unresponsive_after(1));
     }
 }
 
@@ -76,9 +76,9 @@ static void later_jobs_and_lines_do_not_delay_the_warning(void **unused)
     for (int i = 0; i < 6; i++) {
         assert_true(send_job());
         assert_true(send_line());
-        assert_false(is_stalled_after(5));
+        assert_false(is_unresponsive_after(5));
     }
-    assert_true(is_stalled_after(1));
+    assert_true(is_unresponsive_after(1));
 }
 
 static void lines_during_a_long_job_do_not_count(void **unused)
@@ -87,7 +87,7 @@ static void lines_during_a_long_job_do_not_count(void **unused)
     assert_true(send_job());
     read_line();
     assert_true(send_line());
-    assert_false(is_stalled_after(100));
+    assert_false(is_unresponsive_after(100));
 }
 
 static void lines_sent_before_a_long_job_began_do_not_count(void **unused)
@@ -97,7 +97,7 @@ static void lines_sent_before_a_long_job_began_do_not_count(void **unused)
     assert_true(send_line());
     assert_true(send_line());
     read_line();
-    assert_false(is_stalled_after(100));
+    assert_false(is_unresponsive_after(100));
 }
 
 static void a_process_that_is_always_one_job_behind_is_reading(void **unused)
@@ -105,10 +105,10 @@ static void a_process_that_is_always_one_job_behind_is_reading(void **unused)
     (void)unused;
     assert_true(send_job());
     for (int i = 0; i < 10; i++) {
-        assert_false(is_stalled_after(20));
+        assert_false(is_unresponsive_after(20));
         read_line();
         assert_true(send_job());
-        assert_false(is_stalled_after(20));
+        assert_false(is_unresponsive_after(20));
         assert_true(send_job());
         read_line();
     }
@@ -119,9 +119,9 @@ static void a_job_behind_a_full_socket_is_unread(void **unused)
     (void)unused;
     while (send_line())
         continue;
-    assert_false(is_stalled_after(100));
+    assert_false(is_unresponsive_after(100));
     assert_false(send_job());
-    assert_true(is_stalled_after(31));
+    assert_true(is_unresponsive_after(31));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -129,7 +129,7 @@ static void a_job_behind_a_full_socket_is_unread(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(an_unread_job_stalls_until_it_is_read),
+        TEST(a_process_is_unresponsive_until_it_reads_its_job),
         TEST(later_jobs_and_lines_do_not_delay_the_warning),
         TEST(lines_during_a_long_job_do_not_count),
         TEST(lines_sent_before_a_long_job_began_do_not_count),

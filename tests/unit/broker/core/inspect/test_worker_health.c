@@ -81,11 +81,12 @@ static void connect_worker(const char *name, uint8_t process)
     step(&e);
 }
 
-static void report_stalled(uint32_t count, uint32_t pid)
+static void report_unresponsive(uint32_t count, uint32_t pid)
 {
-    step(&(struct event){.type = EV_CREDIT,
-                         .route = ROUTE,
-                         .credit = {.hello = crowd.hello, .busy = true, .stalled = {count, pid}}});
+    step(&(struct event){
+        .type = EV_CREDIT,
+        .route = ROUTE,
+        .credit = {.hello = crowd.hello, .busy = true, .unresponsive = {count, pid}}});
 }
 
 /* The text of the only warning, without its advice; "" if there is none. */
@@ -209,17 +210,17 @@ static void restarts_of_the_broker_are_fine(void **unused)
     }
 }
 
-static void a_stall_is_reported_until_it_ends_or_the_worker_is_lost(void **unused)
+static void an_unresponsive_app_is_reported_until_it_reads_or_is_lost(void **unused)
 {
     (void)unused;
-    report_stalled(2, 4711);
+    report_unresponsive(2, 4711);
     pass_seconds(100);
     assert_string_equal(
         warning(),
         "worker w has 2 application processes (including pid 4711) that stopped reading jobs");
-    report_stalled(0, 0);
+    report_unresponsive(0, 0);
     assert_string_equal(warning(), "");
-    report_stalled(1, 0);
+    report_unresponsive(1, 0);
     assert_string_equal(warning(), "worker w has 1 application process that stopped reading jobs");
     harness_advance(&crowd.h, 11000, true);
     assert_string_equal(warning(), "");
@@ -239,7 +240,7 @@ int main(void)
         TEST(reconnects_are_reported_even_between_connections),
         TEST(reloads_and_deploys_are_fine),
         TEST(restarts_of_the_broker_are_fine),
-        TEST(a_stall_is_reported_until_it_ends_or_the_worker_is_lost),
+        TEST(an_unresponsive_app_is_reported_until_it_reads_or_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

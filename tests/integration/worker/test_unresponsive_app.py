@@ -15,7 +15,7 @@ APP = '--app=exec env -u LD_PRELOAD /usr/bin/python3 -IS "$HANDLERS/app.py"'
 HELLO = json.dumps({"hello": 1, "kinds": ["a"]})
 
 
-class StalledApp(Case):
+class UnresponsiveApp(Case):
     settings = {"lease": "60s"}
 
     def start_worker(self, command: list[Any], **more: Any) -> None:
@@ -47,13 +47,13 @@ class StalledApp(Case):
         os.truncate(self.skipped, self.skipped.stat().st_size + 31)
         let_time_pass(0.3, "the worker reads its clock at each heartbeat")
 
-    def skip_until_stalled(self, pid: int) -> None:
+    def skip_until_unresponsive(self, pid: int) -> None:
         def is_logged() -> bool:
             self.skip_31_seconds()
             return f"process {pid} has left a job unread for 30 s" in self.worker.log()
         wait_for(is_logged, self.worker.log)
         [warning] = wait_for(self.warnings, "a warning")
-        self.assertEqual(warning["code"], "app_stalled")
+        self.assertEqual(warning["code"], "app_unresponsive")
         self.assertIn(f"worker w has 1 application process (pid {pid})", warning["text"])
 
     def freeze_with_a_job(self) -> tuple[int, str]:
@@ -61,14 +61,14 @@ class StalledApp(Case):
         os.kill(pid, signal.SIGSTOP)
         job = self.submit("a")
         self.wait_state(job, "running")
-        self.skip_until_stalled(pid)
+        self.skip_until_unresponsive(pid)
         return pid, job
 
     def test_a_frozen_process_keeps_its_jobs_and_gets_no_more(self) -> None:
         self.start_app()
         pid, held = self.freeze_with_a_job()
         self.assertEqual(self.muster("health").out, "healthy\n")
-        self.assertIn("warning: app_stalled: worker w ", self.muster("workers").err)
+        self.assertIn("warning: app_unresponsive: worker w ", self.muster("workers").err)
         later = self.submit("a")
         self.cluster.restart_broker()
         wait_for(self.warnings, "the new broker warns too")
@@ -99,7 +99,7 @@ class StalledApp(Case):
             self.skip_31_seconds()
         self.assertEqual(self.warnings(), [])
         self.submit("a")
-        self.skip_until_stalled(os.getpid())
+        self.skip_until_unresponsive(os.getpid())
         channel.recv(4096)
         wait_for(lambda: not self.warnings(), "the warning ends")
 
@@ -110,7 +110,7 @@ class WithKeys(KeyCase):
 
     def test_a_key_that_may_not_list_workers_is_not_told(self) -> None:
         worker = self.cluster.raw_worker(key=self.runner)
-        worker.send("CREDIT", hello=worker.number, credit=1, stalled=1)
+        worker.send("CREDIT", hello=worker.number, credit=1, unresponsive=1)
         wait_for(lambda: "warnings" in self.admin.stats()["health"], "a warning")
         self.assertNotIn("warnings", self.cluster.client(key=self.shop).stats()["health"])
 
