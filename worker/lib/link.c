@@ -240,6 +240,11 @@ bool link_read(struct link *l, uint64_t now)
                 take_news(l, news, now);
             if (inflow_is_arriving(&l->conn.inflow, now))
                 worker_core_receiving(&l->core, now);
+            if (inflow_is_overdue(&l->conn.inflow, now))
+                worker_core_lost(&l->core,
+                                 "one message takes too long to arrive; this worker needs a faster "
+                                 "link, or jobs with smaller args",
+                                 now);
             return false;
         }
         inflow_on_message(&l->conn.inflow, now);

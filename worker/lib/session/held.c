@@ -54,18 +54,29 @@ static bool has_lease(const struct worker_core *c)
     return c->ops->lease_clock_us(c->ctx) + margin_us < c->lease_ends_us;
 }
 
-/* If jobs have travelled for longer than a lease, the answers that renew it are behind them.
- * Returned jobs would only travel as long again. */
+/* Jobs that arrive after the lease has ended wait for its renewal, since sending them again would
+ * take just as long. */
 static void start_or_defer(struct worker_core *c, struct job_bundle *b, uint64_t now)
 {
     if (!c->deferred_until_ms && !has_lease(c)) {
         c->deferred_until_ms = now + min_u64(c->lease_ms, DEFER_MAX_MS);
+        c->deferred_since_us = c->ops->lease_clock_us(c->ctx);
         c->beat_ms = 0;
     }
     if (c->deferred_until_ms)
         b->deferred = true;
     else
         c->ops->start(c->ctx, b);
+}
+
+/* Only what was sent before the jobs arrived counts. That also delays the answer to their probe, so
+ * the broker adds the wait to their time limits. */
+void held_on_upload_progress(struct worker_core *c, uint64_t now)
+{
+    uint64_t answered_us = c->lease_ends_us - (uint64_t)c->lease_ms * 1000u;
+
+    if (c->deferred_until_ms && answered_us < c->deferred_since_us)
+        c->deferred_until_ms = now + min_u64(c->lease_ms, DEFER_MAX_MS);
 }
 
 bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)

@@ -13,6 +13,9 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now);
 void held_renew(struct worker_core *c, uint64_t sent_us);
 /* Like held_renew(), and measures the round trip. WELCOME cannot, since it waits for a commit. */
 void held_on_heartbeat_answer(struct worker_core *c, uint64_t sent_us);
+/* The broker is receiving a message from this worker. Jobs keep waiting for their lease, since the
+ * heartbeats are queued behind that message, and returned jobs would be too. */
+void held_on_upload_progress(struct worker_core *c, uint64_t now);
 /* Passes on jobs that have waited for a lease, and returns those that have not started within
  * RELEASE_AFTER_MS. */
 void held_review(struct worker_core *c, uint64_t now);

@@ -314,6 +314,8 @@ static void on_heartbeat(struct worker_core *c, const struct msg *m, uint64_t no
         greet(c, now);
     else if (m->request)
         held_on_heartbeat_answer(c, m->request);
+    else if (m->heartbeat.receiving)
+        held_on_upload_progress(c, now);
 }
 
 /* Messages sent before a new HELLO may each cause an UNKNOWN; only the first one requires a

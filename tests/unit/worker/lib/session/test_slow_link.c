@@ -16,6 +16,15 @@ static void receive_bytes_for(uint32_t seconds)
     }
 }
 
+static void upload_for(uint32_t seconds)
+{
+    const struct msg receiving = {.type = MSG_HEARTBEAT, .heartbeat = {.receiving = 1}};
+    for (uint32_t i = 0; i < seconds; i++) {
+        rig_wait(&rig, 1000);
+        worker_core_message(&rig.core, &receiving, rig.now);
+    }
+}
+
 static void receive_a_job_after_the_lease(void)
 {
     rig_serve(&rig);
@@ -47,6 +56,18 @@ static void neither_bytes_nor_unasked_heartbeats_let_a_job_start(void **state)
         rig_send(&rig, MSG_HEARTBEAT);
         receive_bytes_for(1);
     }
+    assert_false(rig_lease_allows(&rig, 1, rig.now));
+}
+
+static void a_late_job_waits_for_earlier_uploads_only(void **state)
+{
+    (void)state;
+    receive_a_job_after_the_lease();
+    uint64_t arrived_ms = rig.now;
+    upload_for(60);
+    assert_int_equal(rig.job_count, 0);
+    rig_answer_beat(&rig, arrived_ms);
+    upload_for(10);
     assert_false(rig_lease_allows(&rig, 1, rig.now));
 }
 
@@ -115,6 +136,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_late_job_starts_when_a_recent_heartbeat_is_answered),
         TEST(neither_bytes_nor_unasked_heartbeats_let_a_job_start),
+        TEST(a_late_job_waits_for_earlier_uploads_only),
         TEST(a_late_job_does_not_start_under_a_new_hello),
         TEST(a_drain_returns_a_late_job_at_once),
         TEST(welcome_may_wait_behind_a_large_message),
