@@ -21,7 +21,7 @@ void inflow_init(struct inflow *in, int fd);
 void inflow_on_message(struct inflow *in, uint64_t now);
 /* Returns whether part of a message has arrived since the previous check. The first check after a
  * whole message only takes the count. Always false if the kernel does not report bytes, or if the
- * message is overdue. May be called at any rate. */
+ * message is overdue. Checks in quick succession make no system call. */
 bool inflow_is_arriving(struct inflow *in, uint64_t now);
 /* Whether one message has been arriving for longer than TRANSFER_MAX_MS. */
 bool inflow_is_overdue(const struct inflow *in, uint64_t now);

@@ -132,7 +132,7 @@ void client_touch(struct core *core, struct client *c)
     }
 }
 
-/* The client's own heartbeats wait behind that message. */
+/* The client's own heartbeats are queued behind the message that is arriving. */
 void core_on_client_receiving(struct core *core, const struct event *e)
 {
     struct client *c = client_on(core, e->route);

@@ -1,5 +1,5 @@
 /* dispatch.c: decides which job goes to which session. The free slots of all workers are filled
- * before anything is prefetched. */
+ * before anything is prefetched, as far as their links allow. */
 #include "broker/core/jobs/inner.h"
 #include "broker/model/bug.h"
 

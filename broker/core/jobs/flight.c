@@ -1,16 +1,16 @@
 /* flight.c: adapts the limit of bytes in flight to the time that probes take. The limit should keep
- * the link busy, and queue little more: if the link suddenly becomes a hundred times slower, that
- * queue still has to drain within a lease. */
+ * the link busy, and queue little more: if a fast link suddenly becomes much slower, that queue
+ * should still drain within a lease. */
 #include "broker/core/jobs/flight.h"
 
 #include "broker/core/jobs/inner.h"
 #include "proto/base/compare.h"
 
-#define LIMIT_FIRST      (64u << 10)
+#define LIMIT_INITIAL    (64u << 10)
 #define LIMIT_MIN        (16u << 10)
 #define LIMIT_MAX        (8u << 20)
 #define PROBES_PER_LIMIT 4
-#define QUEUE_MS         60 /* how long jobs may queue on the link */
+#define QUEUE_MS         60 /* how much longer than the quickest probe one may take */
 /* Below this, the grace after a run's time limit covers the time that its job has travelled. */
 #define LONG_DELAY_MS 2000
 
@@ -20,7 +20,7 @@ void flight_reset(struct session *s)
     f->confirmed = f->sent;
     f->probe_count = 0;
     f->base_delay_ms = UINT64_MAX;
-    f->limit = s->shows_logs ? LIMIT_FIRST : UINT64_MAX;
+    f->limit = s->shows_logs ? LIMIT_INITIAL : UINT64_MAX;
 }
 
 /* ---- probes ---- */
@@ -37,23 +37,35 @@ static void send_latest_probe(struct core *core, const struct session *s)
     core_emit(core, ACT_ASK_LOG, s->route, request)->log.id = UINT64_MAX;
 }
 
-void flight_probe(struct core *core, struct session *s)
+/* Sends a probe if at least `min_bytes` have none behind them, and returns whether it did. */
+static bool add_probe(struct core *core, struct session *s, uint64_t min_bytes)
 {
     struct flight *f = &s->flight;
     uint64_t unprobed = f->sent - probed_offset(f);
-    if (unprobed < f->limit / PROBES_PER_LIMIT || f->probe_count == FLIGHT_PROBES_MAX)
-        return;
+    if (unprobed < min_bytes || !s->shows_logs || f->probe_count == FLIGHT_PROBES_MAX)
+        return false;
     f->probes[f->probe_count++] = (struct flight_probe){.offset = f->sent,
                                                         .sent_ms = core_serving_ms(core),
                                                         .in_flight = f->sent - f->confirmed,
                                                         .limit = f->limit};
     send_latest_probe(core, s);
+    return true;
 }
 
-void flight_repeat_probe(struct core *core, const struct session *s)
+void flight_probe(struct core *core, struct session *s)
 {
-    if (s->flight.probe_count > 0)
+    (void)add_probe(core, s, s->flight.limit / PROBES_PER_LIMIT);
+}
+
+void flight_on_heartbeat(struct core *core, struct session *s)
+{
+    if (!add_probe(core, s, LIMIT_MIN / PROBES_PER_LIMIT) && s->flight.probe_count > 0)
         send_latest_probe(core, s);
+}
+
+void flight_on_receiving(struct core *core, struct session *s)
+{
+    (void)add_probe(core, s, 1);
 }
 
 /* ---- confirmations ---- */

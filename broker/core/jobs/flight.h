@@ -22,12 +22,12 @@ struct flight {
     uint64_t reserved;        /* bytes of granted jobs that wait for a commit */
     uint64_t limit;           /* bytes; UINT64_MAX: the worker cannot answer probes */
     uint64_t delay_ms;        /* how long the latest probe took */
-    uint64_t base_delay_ms;   /* the shortest delay: the link's own, without a queue */
+    uint64_t base_delay_ms;   /* the shortest delay, including that of the jobs before the probe */
     uint32_t probe_count;
     struct flight_probe probes[FLIGHT_PROBES_MAX]; /* unanswered, oldest first */
 };
 
-/* Whether further jobs have to wait. A job of any size may be sent until then. */
+/* Whether further jobs have to wait. The last job may exceed the limit. */
 static inline bool flight_is_full(const struct flight *f)
 {
     return f->sent - f->confirmed + f->reserved >= f->limit;
@@ -47,8 +47,11 @@ static inline uint32_t flight_job_bytes(const struct job *job)
 void flight_reset(struct session *s);
 /* Sends a probe if enough bytes are without one. Call this after each JOBS. */
 void flight_probe(struct core *core, struct session *s);
-/* Sends the latest probe again if it is unanswered, since a full socket drops messages. */
-void flight_repeat_probe(struct core *core, const struct session *s);
+/* Probes even a small part of the limit, since the link may have become slower. Otherwise repeats
+ * an unanswered probe, which a full socket may have dropped. */
+void flight_on_heartbeat(struct core *core, struct session *s);
+/* Probes jobs of any size, since they may have to wait for a lease while the worker is sending. */
+void flight_on_receiving(struct core *core, struct session *s);
 /* Everything up to the offset has reached the worker. */
 void flight_confirm(struct core *core, struct session *s, uint64_t offset);
 

@@ -88,7 +88,7 @@ void session_unroute(struct core *core, struct session *s)
     if (s->route)
         idmap_remove(&core->sessions_by_route, s->route);
     s->route = 0;
-    s->silence_ends_ms = s->resumed_ms = 0;
+    s->silence_ends_ms = 0;
     s->welcomed = s->welcome_owed = s->missed = false;
 }
 
@@ -138,7 +138,7 @@ bool session_is_silent(const struct core *core, const struct session *s)
 
 void session_expect_results(const struct core *core, struct session *s)
 {
-    s->results_due_ms =
+    s->link_busy_until_ms =
         core_serving_ms(core) + min_u64(core->options.lease_ms, RUN_TIMEOUT_GRACE_MS);
 }
 
@@ -337,9 +337,11 @@ static void session_lapse(struct core *core, struct session *s)
     publish_worker(core, TOPIC_WORKER_LOST, s->batch, s->name)->event.idle = idle;
 }
 
+/* A session without jobs has nothing to keep, and should not go on counting as a worker. */
 static uint64_t lapses_at_ms(const struct core *core, const struct session *s)
 {
-    return max_u64(s->heard + core->options.lease_ms, s->silence_ends_ms);
+    uint64_t lease_ends_ms = s->heard + core->options.lease_ms;
+    return s->out > 0 ? max_u64(lease_ends_ms, s->silence_ends_ms) : lease_ends_ms;
 }
 
 static void forget_lapsed(struct core *core)

@@ -102,18 +102,19 @@ struct session {
     uint32_t grant_count;
     size_t grant_bytes;
     struct symptoms symptoms;
-    struct held held;       /* while the parts of a HELLO arrive */
-    uint64_t hello_pending; /* number of the HELLO whose parts are arriving; 0: none */
-    uint64_t hello_ignored; /* number of a HELLO for which there was no room; 0: none */
+    struct held held;        /* while the parts of a HELLO arrive */
+    uint64_t hello_pending;  /* number of the HELLO whose parts are arriving; 0: none */
+    uint64_t hello_ignored;  /* number of a HELLO for which there was no room; 0: none */
+    uint64_t hello_began_ms; /* serving clock: when the first part arrived */
     uint32_t parts_seen;
 
     struct flight flight;
     uint64_t max_silence_ms; /* from HELLO, or else the broker's */
     /* by the serving clock */
     uint64_t silence_ends_ms; /* it does not lapse before; 0: only the lease counts */
-    uint64_t resumed_ms;      /* when this route was heard again after a silence; 0: never */
-    uint64_t results_due_ms;  /* see session_expect_results() */
-    uint64_t reported_ms;     /* the latest grant of a job whose result has arrived */
+    uint64_t resumed_ms;      /* when it was heard again after a silence; 0: it has reconnected */
+    uint64_t link_busy_until_ms; /* see session_expect_results() */
+    uint64_t reported_ms;        /* the results of all runs that ended before then have arrived */
 };
 
 struct session *session_find(const struct core *core, const uint8_t id[SESSION_ID_BYTES]);

@@ -90,7 +90,7 @@ void suspects_requeue(struct core *core)
 {
     LIST_FOREACH (it, &core->hungry) {
         struct session *s = CONTAINER_OF(it, struct session, hungry);
-        if (s->out < s->slots && suspects_any_fits_session(core, s))
+        if (s->out < s->slots && !flight_is_full(&s->flight) && suspects_any_fits_session(core, s))
             requeue_suspects_for(core, s);
     }
 }

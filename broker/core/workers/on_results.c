@@ -223,7 +223,8 @@ static void one(struct core *core, struct results *r, uint32_t at)
     session_after(r->s, job);
     if (job->session == r->s && job->head.run == run) {
         r->flight_offset = max_u64(r->flight_offset, job->flight_offset);
-        r->s->reported_ms = max_u64(r->s->reported_ms, job->granted_ms);
+        uint32_t run_us = e->results.run_us.len ? slice_u32_at(e->results.run_us, at) : 0;
+        r->s->reported_ms = max_u64(r->s->reported_ms, job->granted_ms + run_us / 1000);
     }
     enum ignore_reason refused = result_refused(core, job, run, r->s, r->s->access);
     if (job->place == PLACE_STOPPING && job->session == r->s && job->head.run == run) {

@@ -13,6 +13,13 @@ static void unknown(struct core *core, route_t route)
     core_emit(core, ACT_WORKER_UNKNOWN, route, 0);
 }
 
+/* For a worker that would hear nothing until its message has arrived. This heartbeat has no request
+ * number, so the worker takes it as a sign of life, but not as a new right to start jobs. */
+static void tell_receiving(struct core *core, route_t route)
+{
+    core_emit(core, ACT_WORKER_HEARTBEAT, route, 0)->receiving = true;
+}
+
 static bool serves(const struct session *s, const struct queue *q)
 {
     for (uint32_t i = 0; i < s->queue_count; i++)
@@ -352,6 +359,7 @@ void core_on_worker_hello(struct core *core, const struct event *e)
     if (s->hello_pending != e->worker_hello.number) {
         s->hello_pending = e->worker_hello.number;
         s->parts_seen = 0;
+        s->hello_began_ms = core_serving_ms(core);
         s->held.count = 0;
     }
     if (e->worker_hello.part != s->parts_seen || !gather_part(core, s, e)) {
@@ -365,6 +373,8 @@ void core_on_worker_hello(struct core *core, const struct event *e)
     session_touch(core, s); /* parts also renew the lease */
     if (++s->parts_seen == parts)
         hello_done(core, s, e);
+    else if (core_serving_ms(core) - s->hello_began_ms >= core->options.heartbeat_ms)
+        tell_receiving(core, e->route);
 }
 
 void core_on_credit(struct core *core, const struct event *e)
@@ -378,6 +388,8 @@ void core_on_credit(struct core *core, const struct event *e)
         return;
     }
     session_touch(core, s);
+    if (s->credit == 0) /* this answers WELCOME, so the link works again */
+        s->resumed_ms = 0;
     s->credit = e->credit.credit;
     worker_health_on_credit(s, e);
     /* A worker drains by having no credit at all. */
@@ -399,24 +411,24 @@ void core_on_worker_heartbeat(struct core *core, const struct event *e)
     }
     session_touch(core, s);
     core_emit(core, ACT_WORKER_HEARTBEAT, e->route, e->request);
-    flight_repeat_probe(core, s);
+    flight_on_heartbeat(core, s);
 }
 
-/* The worker's own heartbeats wait behind that message. The answer has no request number, so the
- * worker takes it as a sign of life, but not as a new right to start jobs. */
+/* Without a session, the message is probably a long HELLO. */
 void core_on_worker_receiving(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);
+    tell_receiving(core, e->route);
     if (!s)
         return;
     session_touch(core, s);
     session_expect_results(core, s);
-    core_emit(core, ACT_WORKER_HEARTBEAT, e->route, 0)->receiving = true;
+    flight_on_receiving(core, s);
 }
 
 /* A worker whose connection closes out of the blue has probably died, so it only gets the lease. A
  * later close proves nothing: a live worker also closes a stalled connection, and when the stall
- * ends, the close arrives together with its last heartbeats. */
+ * ends, the close arrives together with its last messages. */
 void core_on_worker_closed(struct core *core, const struct event *e)
 {
     struct session *s = session_on(core, e->route);

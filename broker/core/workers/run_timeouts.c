@@ -4,7 +4,7 @@
 
 #define POSTPONE_MAX_MS 3600000 /* so that a busy link cannot keep a hung run forever */
 
-/* Whether the worker cannot deliver results now: it is within the longer silence that it may keep,
+/* Whether the worker cannot deliver results now: it is silent but within its max-silence,
  * or the RESULTS_ACK that it needs first waits for the store or behind jobs. */
 static bool results_are_held_up(const struct core *core, const struct session *s)
 {
@@ -13,14 +13,14 @@ static bool results_are_held_up(const struct core *core, const struct session *s
            s->flight.probe_count > 0;
 }
 
-/* Results arrive in the order in which runs end. If a job that was granted well after this one's
+/* Results arrive in the order in which runs end. If a run that ended well after this one's
  * time limit has been reported, this run did not end in time. */
 static bool result_may_be_on_its_way(const struct core *core, const struct job *job)
 {
     const struct session *s = job->session;
     uint64_t now = core_serving_ms(core);
     bool overtaken = s->reported_ms > overdue_ms(job) - RUN_TIMEOUT_GRACE_MS / 2;
-    return now < s->results_due_ms && !overtaken && now < overdue_ms(job) + POSTPONE_MAX_MS;
+    return now < s->link_busy_until_ms && !overtaken && now < overdue_ms(job) + POSTPONE_MAX_MS;
 }
 
 static void time_out_run(struct core *core, struct job *job)

@@ -281,10 +281,11 @@ static const struct row rows[SIDE_COUNT][MSG_TYPE_MAX] = {
 static const char *const side_names[SIDE_COUNT] = {"the backend, where workers connect",
                                                    "the frontend, where clients connect"};
 
-/* The broker decides how many probes there are, so their answers do not count against a key. */
+/* A worker has to answer every probe, so these answers do not count against its key. */
 static bool answers_probe(const struct msg *msg)
 {
-    return msg->type == MSG_LOG_PART && msg->request >= PROBE_REQUEST_BASE;
+    return msg->type == MSG_LOG_PART && msg->request >= PROBE_REQUEST_BASE &&
+           msg->log_part.bytes.len == 0;
 }
 
 /* Whether the sender's key allows the message at all. Queues are checked where they are read. */

@@ -23,7 +23,7 @@ static struct {
     struct harness h;
     route_t route;
     uint64_t hello, submits, results;
-    uint32_t run_timeout_ms, max_silence_ms;
+    uint32_t run_timeout_ms, run_us, max_silence_ms;
     bool is_old; /* the worker does not accept LOG */
     uint64_t given[JOBS_MAX];
     uint32_t given_count, timed_out, unasked_heartbeats;
@@ -67,7 +67,7 @@ static void from_worker(enum event_type type)
     step((struct event){.type = type, .route = t.route});
 }
 
-static void connect_worker(const struct held_text *held)
+static void say_hello(const struct held_text *held)
 {
     static const uint8_t session[SESSION_ID_BYTES] = {2};
     const struct slice queue = slice_str("q"), kind = slice_str("a");
@@ -86,6 +86,11 @@ static void connect_worker(const struct held_text *held)
     e.worker_hello.shows_logs = !t.is_old;
     e.worker_hello.max_silence_ms = t.max_silence_ms;
     step(e);
+}
+
+static void connect_worker(const struct held_text *held)
+{
+    say_hello(held);
     step((struct event){
         .type = EV_CREDIT, .route = t.route, .credit = {.hello = t.hello, .credit = JOBS_MAX}});
 }
@@ -110,7 +115,9 @@ static void submit(uint32_t count, size_t bytes)
 static void complete(uint32_t index)
 {
     const struct result_text result = {.id = t.given[index], .run = 1};
-    step(event_results(t.route, t.hello, ++t.results, &result, 1));
+    struct event e = event_results(t.route, t.hello, ++t.results, &result, 1);
+    e.results.run_us = slice_of(&t.run_us, sizeof t.run_us);
+    step(e);
 }
 
 static void answer_probe(uint64_t request)
@@ -252,8 +259,30 @@ static void arriving_bytes_keep_a_session(void **state)
     each_second(EV_WORKER_RECEIVING, 30);
     assert_int_equal(t.unasked_heartbeats, 30);
     assert_lapses_after(10000);
+}
+
+static void a_worker_hears_from_the_broker_during_a_long_hello(void **state)
+{
+    (void)state;
+    static const uint8_t session[SESSION_ID_BYTES] = {2};
+    struct hello_text text = {
+        .session = session, .number = 1, .parts = 10, .slots = 1, .name = "w"};
+    t.route++;
+    for (; text.part < 5; text.part++) {
+        step(event_hello(t.route, &text));
+        harness_advance(&t.h, 500, true);
+    }
+    assert_int_equal(t.unasked_heartbeats, 3);
     from_worker(EV_WORKER_RECEIVING);
-    assert_int_equal(t.unasked_heartbeats, 30);
+    assert_int_equal(t.unasked_heartbeats, 4);
+}
+
+static void a_session_without_jobs_lapses_after_the_lease(void **state)
+{
+    (void)state;
+    t.max_silence_ms = FIVE_MINUTES;
+    connect_worker(NULL);
+    assert_lapses_after(10000);
 }
 
 static void the_brokers_max_silence_is_for_workers_without_one(void **state)
@@ -261,6 +290,7 @@ static void the_brokers_max_silence_is_for_workers_without_one(void **state)
     (void)state;
     t.h.core->options.max_silence_ms = 60000;
     connect_worker(NULL);
+    submit(1, 1);
     assert_lapses_after(60000);
     t.h.core->stats.lapses = 0;
     t.max_silence_ms = 1;
@@ -296,6 +326,20 @@ static void a_close_that_a_stall_has_held_back_changes_nothing(void **state)
     from_worker(EV_WORKER_HEARTBEAT);
     from_worker(EV_WORKER_CLOSED);
     assert_lapses_after(FIVE_MINUTES);
+}
+
+static void a_close_after_a_reconnect_counts_once_welcome_was_answered(void **state)
+{
+    (void)state;
+    connect_with_max_silence();
+    const struct held_text held = {.id = t.given[0], .run = 1};
+    harness_advance(&t.h, 20000, true);
+    say_hello(&held);
+    from_worker(EV_WORKER_CLOSED);
+    harness_advance(&t.h, 20000, true);
+    connect_worker(&held);
+    from_worker(EV_WORKER_CLOSED);
+    assert_lapses_after(10000);
 }
 
 static void after_a_restart_only_the_grace_counts(void **state)
@@ -343,6 +387,20 @@ static void results_of_later_jobs_do_not_keep_a_hung_run(void **state)
     assert_int_equal(t.timed_out, 1);
 }
 
+static void results_of_long_jobs_do_not_keep_a_hung_run(void **state)
+{
+    (void)state;
+    start_short_jobs(1, 1);
+    t.run_timeout_ms = RUN_TIMEOUT_DEFAULT_MS;
+    submit(37, 1);
+    for (uint32_t i = 1; i <= 37; i++) {
+        each_second(EV_WORKER_HEARTBEAT, 1);
+        t.run_us = i * 1000000;
+        complete(i);
+    }
+    assert_int_equal(t.timed_out, 1);
+}
+
 static void arriving_bytes_keep_a_hung_run_for_an_hour_at_most(void **state)
 {
     (void)state;
@@ -363,6 +421,15 @@ static void the_time_that_a_job_travels_does_not_count(void **state)
     assert_int_equal(t.timed_out, 0);
     each_second(EV_WORKER_HEARTBEAT, 3);
     assert_int_equal(t.timed_out, 1);
+}
+
+static void a_job_far_below_the_limit_may_travel_long_too(void **state)
+{
+    (void)state;
+    start_short_jobs(1, JOB_BYTES);
+    assert_int_equal(t.probes_sent, 0);
+    each_second(EV_WORKER_HEARTBEAT, 100);
+    assert_int_equal(t.timed_out, 0);
 }
 
 static void a_run_that_ends_during_a_long_silence_completes(void **state)
@@ -388,15 +455,20 @@ int main(void)
         TEST(a_large_job_travels_alone_until_it_is_confirmed),
         TEST(jobs_that_wait_for_a_commit_count_as_in_flight),
         TEST(arriving_bytes_keep_a_session),
+        TEST(a_worker_hears_from_the_broker_during_a_long_hello),
+        TEST(a_session_without_jobs_lapses_after_the_lease),
         TEST(the_brokers_max_silence_is_for_workers_without_one),
         TEST(a_close_before_the_silence_leaves_only_the_lease),
         TEST(a_close_during_the_silence_changes_nothing),
         TEST(a_close_that_a_stall_has_held_back_changes_nothing),
+        TEST(a_close_after_a_reconnect_counts_once_welcome_was_answered),
         TEST(after_a_restart_only_the_grace_counts),
         TEST(runs_are_not_timed_out_while_results_queue),
         TEST(results_of_later_jobs_do_not_keep_a_hung_run),
+        TEST(results_of_long_jobs_do_not_keep_a_hung_run),
         TEST(arriving_bytes_keep_a_hung_run_for_an_hour_at_most),
         TEST(the_time_that_a_job_travels_does_not_count),
+        TEST(a_job_far_below_the_limit_may_travel_long_too),
         TEST(a_run_that_ends_during_a_long_silence_completes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
