@@ -28,6 +28,7 @@ if(PQ_FOUND)
 endif()
 
 add_subdirectory(flow_load)
+add_subdirectory(links)
 
 muster_bench_program(schedule_bench schedule_bench.c)
 target_link_libraries(schedule_bench PRIVATE muster_scheduler)
