@@ -20,6 +20,10 @@ bool store_stalled(const struct core *core);
 void worker_health_on_hello(const struct core *core, struct session *s, route_t route);
 void worker_health_on_credit(struct session *s, const struct event *e);
 void worker_health_on_results(const struct core *core, struct session *s, const struct event *e);
+void worker_health_on_heartbeat(const struct core *core, struct session *s);
+void worker_health_on_receiving(const struct core *core, struct session *s);
+/* Results, a log or the answer to a probe have arrived. */
+void worker_health_on_transferred(struct session *s);
 /* A job that was sent to the worker has come back without having started. */
 void worker_health_on_unstarted(const struct core *core, struct session *s);
 

@@ -6,24 +6,32 @@
 #include <stdio.h>
 
 #include "broker/core/inspect/inner.h"
+#include "proto/base/compare.h"
+#include "proto/base/limits.h"
 #include "proto/base/text/text.h"
 
-/* A streak is reported once it has lasted this long, and a pause this long ends it. So a warning
- * takes at least three occasions, and comes within a minute of the first. */
-#define STREAK_MS 30000u
+#define STREAK_MIN_MS 30000u
+#define STREAK_LEASES 3
 /* A delay of the link is worth mentioning from this length on. */
-#define SLOW_LINK_MS 1000u
+#define LONG_ROUND_TRIP_MS 1000u
 
 /* ---- streaks ---- */
 
-static bool is_ongoing(const struct core *core, const struct streak *streak)
+/* A pause this long ends a streak, so one that lasts this long has at least three occasions. With a
+ * longer lease, each failure takes longer. */
+static uint64_t streak_ms(const struct core *core)
 {
-    return streak->count && core_serving_ms(core) - streak->last_ms < STREAK_MS;
+    return max_u64(STREAK_MIN_MS, (uint64_t)STREAK_LEASES * core->options.lease_ms);
 }
 
-static bool is_persistent(const struct core *core, const struct streak *streak)
+static bool is_ongoing(const struct core *core, const struct streak *streak)
 {
-    return is_ongoing(core, streak) && streak->last_ms - streak->first_ms >= STREAK_MS;
+    return streak->count && core_serving_ms(core) - streak->last_ms < streak_ms(core);
+}
+
+static bool has_lasted(const struct core *core, const struct streak *streak, uint64_t ms)
+{
+    return is_ongoing(core, streak) && streak->last_ms - streak->first_ms >= ms;
 }
 
 static void extend(const struct core *core, struct streak *streak)
@@ -49,9 +57,27 @@ void worker_health_on_unstarted(const struct core *core, struct session *s)
     extend(core, &s->symptoms.returns);
 }
 
+void worker_health_on_receiving(const struct core *core, struct session *s)
+{
+    extend(core, &s->symptoms.transfer);
+}
+
+/* An unanswered probe waits behind jobs that are still on their way to the worker. */
+void worker_health_on_heartbeat(const struct core *core, struct session *s)
+{
+    if (s->flight.probe_count > 0)
+        extend(core, &s->symptoms.transfer);
+}
+
+void worker_health_on_transferred(struct session *s)
+{
+    s->symptoms.transfer.count = 0;
+}
+
 /* Stops at the first job that has run, which is nearly always the first in the message. */
 void worker_health_on_results(const struct core *core, struct session *s, const struct event *e)
 {
+    worker_health_on_transferred(s);
     for (uint32_t i = 0; i < e->results.jobs.count; i++) {
         uint8_t outcome = e->results.outcomes.len ? e->results.outcomes.data[i] : OUTCOME_COMPLETED;
         bool has_run_time = e->results.run_us.len && slice_u32_at(e->results.run_us, i);
@@ -79,9 +105,11 @@ static bool has_symptom(const struct core *core, const struct session *s,
                         enum worker_symptom symptom)
 {
     if (symptom == SYMPTOM_RETURNS)
-        return is_persistent(core, &s->symptoms.returns);
+        return has_lasted(core, &s->symptoms.returns, streak_ms(core));
     if (symptom == SYMPTOM_RECONNECTS)
-        return is_persistent(core, &s->symptoms.reconnects);
+        return has_lasted(core, &s->symptoms.reconnects, streak_ms(core));
+    if (symptom == SYMPTOM_LINK_SLOW)
+        return has_lasted(core, &s->symptoms.transfer, TRANSFER_MAX_MS / 2);
     return s->symptoms.unresponsive.count && s->state != SESSION_LAPSED;
 }
 
@@ -113,6 +141,18 @@ static void describe_reconnects(const struct core *core, const struct streak *re
                    reconnects->count, format_age(core, reconnects, age));
 }
 
+static void describe_transfer(const struct core *core, const struct streak *transfer,
+                              const char *who, struct worker_warning *ret)
+{
+    char age[DURATION_TEXT_BYTES], limit[DURATION_TEXT_BYTES];
+    duration_format(TRANSFER_MAX_MS, limit);
+    ret->code = "worker_link_slow";
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "%s has spent %s transferring a job or a result; a transfer starts over after "
+                   "%s, so use a faster link or smaller args and results",
+                   who, format_age(core, transfer, age), limit);
+}
+
 static void describe_unresponsive(struct unresponsive_processes unresponsive, const char *who,
                                   struct worker_warning *ret)
 {
@@ -134,8 +174,16 @@ static void append_link_delay(uint64_t delay_ms, struct worker_warning *warning)
     char delay[DURATION_TEXT_BYTES];
     size_t used = strlen(warning->text);
     duration_format(delay_ms / 1000 * 1000, delay);
+    (void)snprintf(warning->text + used, sizeof warning->text - used, " (last round trip: %s)",
+                   delay);
+}
+
+static void append_other_workers(uint32_t count, struct worker_warning *warning)
+{
+    size_t used = strlen(warning->text);
     (void)snprintf(warning->text + used, sizeof warning->text - used,
-                   ", where the last measured round trip took %s", delay);
+                   "; %" PRIu32 " other %s the same problem", count,
+                   count == 1 ? "worker has" : "workers have");
 }
 
 /* The workers that have one symptom. */
@@ -148,21 +196,22 @@ static bool describe(const struct core *core, struct affected workers, enum work
                      struct worker_warning *ret)
 {
     const struct session *s = workers.example;
-    char others[sizeof " (and 4294967295 more)"] = "";
-    char who[sizeof "worker " + NAME_MAX_BYTES + sizeof others];
+    char who[sizeof "worker " + NAME_MAX_BYTES];
     if (!s)
         return false;
-    if (workers.count > 1)
-        (void)snprintf(others, sizeof others, " (and %" PRIu32 " more)", workers.count - 1);
-    (void)snprintf(who, sizeof who, "worker %.*s%s", SLICE_FMT(s->name), others);
+    (void)snprintf(who, sizeof who, "worker %.*s", SLICE_FMT(s->name));
     if (symptom == SYMPTOM_RETURNS)
         describe_returns(core, &s->symptoms.returns, who, ret);
     else if (symptom == SYMPTOM_RECONNECTS)
         describe_reconnects(core, &s->symptoms.reconnects, who, ret);
+    else if (symptom == SYMPTOM_LINK_SLOW)
+        describe_transfer(core, &s->symptoms.transfer, who, ret);
     else
         describe_unresponsive(s->symptoms.unresponsive, who, ret);
-    if (symptom != SYMPTOM_APP_UNRESPONSIVE && s->flight.delay_ms >= SLOW_LINK_MS)
+    if (symptom != SYMPTOM_APP_UNRESPONSIVE && s->flight.delay_ms >= LONG_ROUND_TRIP_MS)
         append_link_delay(s->flight.delay_ms, ret);
+    if (workers.count > 1)
+        append_other_workers(workers.count - 1, ret);
     return true;
 }
 
@@ -185,7 +234,7 @@ bool core_worker_warning(const struct core *core, const void *cursor, enum worke
     return describe(core, workers, symptom, ret);
 }
 
-bool core_workers_warning(const struct core *core, enum worker_symptom symptom,
+bool core_symptom_summary(const struct core *core, enum worker_symptom symptom,
                           struct worker_warning *ret)
 {
     struct affected workers = {0};
@@ -194,7 +243,7 @@ bool core_workers_warning(const struct core *core, enum worker_symptom symptom,
     /* A worker may lapse between two connections. The latest to lapse is last in the list. */
     for (const struct list *it = core->lapsed.prev; it != &core->lapsed; it = it->prev) {
         const struct session *s = CONTAINER_OF(it, const struct session, link);
-        if (core_serving_ms(core) - s->heard >= STREAK_MS)
+        if (core_serving_ms(core) - s->heard >= streak_ms(core))
             break;
         add_if_affected(core, s, symptom, &workers);
     }

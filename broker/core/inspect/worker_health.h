@@ -12,6 +12,7 @@ struct core;
 enum worker_symptom {
     SYMPTOM_RETURNS,
     SYMPTOM_RECONNECTS,
+    SYMPTOM_LINK_SLOW,
     SYMPTOM_APP_UNRESPONSIVE,
     SYMPTOM_COUNT
 };
@@ -22,7 +23,7 @@ struct worker_warning {
 };
 
 /* Fills in one warning for all workers with the symptom. Returns false if there are none. */
-bool core_workers_warning(const struct core *core, enum worker_symptom symptom,
+bool core_symptom_summary(const struct core *core, enum worker_symptom symptom,
                           struct worker_warning *ret);
 /* The same for the single worker at a cursor of core_worker_next(). */
 bool core_worker_warning(const struct core *core, const void *cursor, enum worker_symptom symptom,

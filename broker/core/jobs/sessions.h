@@ -45,6 +45,7 @@ struct streak {
 struct symptoms {
     struct streak returns; /* of unstarted jobs, since a run last ended */
     struct streak reconnects;
+    struct streak transfer; /* signs of a message on its way, since a transfer last completed */
     struct unresponsive_processes unresponsive;
 };
 

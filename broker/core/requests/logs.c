@@ -109,6 +109,7 @@ void core_on_log_part(struct core *core, const struct event *e)
     struct session *s = require_worker_session(core, e);
     if (!s)
         return;
+    worker_health_on_transferred(s);
     if (e->request >= PROBE_REQUEST_BASE) {
         flight_confirm(core, s, e->request - PROBE_REQUEST_BASE);
         return;

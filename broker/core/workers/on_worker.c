@@ -410,6 +410,7 @@ void core_on_worker_heartbeat(struct core *core, const struct event *e)
         return;
     }
     session_touch(core, s);
+    worker_health_on_heartbeat(core, s);
     core_emit(core, ACT_WORKER_HEARTBEAT, e->route, e->request);
     flight_on_heartbeat(core, s);
 }
@@ -424,6 +425,7 @@ void core_on_worker_receiving(struct core *core, const struct event *e)
     session_touch(core, s);
     session_expect_results(core, s);
     flight_on_receiving(core, s);
+    worker_health_on_receiving(core, s);
 }
 
 /* A worker whose connection closes out of the blue has probably died, so it only gets the lease. A

@@ -382,7 +382,7 @@ void apply_reply_stats(struct broker *b, const struct action *a)
 {
     struct msg msg = {.type = MSG_REPLY};
     buf_reset(&b->body);
-    reply_stats(&b->body, b, a);
+    reply_stats(&b->body, b, a->reply.queues, a->reply.count, a->reply.whole);
     if (a->route != STATS_ROUTE)
         reply(b, a, &msg);
     else if (!b->body.error)

@@ -118,7 +118,7 @@ static void add_worker_warnings(struct findings *f, const struct core *core)
 {
     struct worker_warning warning;
     for (enum worker_symptom symptom = 0; symptom < SYMPTOM_COUNT; symptom++)
-        if (core_workers_warning(core, symptom, &warning))
+        if (core_symptom_summary(core, symptom, &warning))
             add_finding(f, warning.code, "%s", warning.text);
 }
 
@@ -149,13 +149,14 @@ void warn_if_inbox_late(struct broker *b)
 }
 
 void health_report_encode(struct buf *out, const struct broker *b,
-                          const struct intake_status *intake, const struct action *a)
+                          const struct intake_status *intake, const struct queue_view *queues,
+                          uint32_t count, bool sees_workers)
 {
     struct findings reasons = {0}, warnings = {0};
     add_unhealthy_reasons(&reasons, b, intake);
     add_standby_and_inbox_warnings(&warnings, b, intake);
-    add_full_queue_warnings(&warnings, a->reply.queues, a->reply.count);
-    if (a->reply.whole)
+    add_full_queue_warnings(&warnings, queues, count);
+    if (sees_workers)
         add_worker_warnings(&warnings, b->core);
     struct map_writer map = wire_map_begin(out);
     put_bool(&map, "healthy", reasons.count == 0);

@@ -8,9 +8,10 @@
 
 /* Logs when jobs from SQL begin to wait too long. Call once per turn. */
 void warn_if_inbox_late(struct broker *b);
-/* Appends the broker's health as a msgpack map. `a` is the ACT_REPLY_STATS that it answers. */
+/* Appends the broker's health as a msgpack map. `queues` are those that the reader may see. */
 void health_report_encode(struct buf *out, const struct broker *b,
-                          const struct intake_status *intake, const struct action *a);
+                          const struct intake_status *intake, const struct queue_view *queues,
+                          uint32_t count, bool sees_workers);
 /* Adds "warnings" for the worker at a cursor of core_worker_next(), if it has any. */
 void health_report_put_worker(struct map_writer *map, const struct core *core, const void *cursor);
 

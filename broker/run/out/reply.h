@@ -19,9 +19,10 @@ void reply_cancelled(struct buf *out, uint64_t count, uint64_t running);
 void reply_queues(struct buf *out, const struct queue_view *queues, uint32_t count);
 /* The workers that match `who`, as for core_worker_next(). */
 void reply_workers(struct buf *out, const struct core *core, struct slice who);
-/* Answers an ACT_REPLY_STATS. If its `queues` is NULL, the store hangs, and figures that only it
- * knows are nil. */
-void reply_stats(struct buf *out, struct broker *b, const struct action *a);
+/* If queues is NULL, the store hangs, and figures that only it knows are nil. Warnings about
+ * workers are included only with `sees_workers`. */
+void reply_stats(struct buf *out, struct broker *b, const struct queue_view *queues, uint32_t count,
+                 bool sees_workers);
 /* Pairs of a map: rates and latencies. */
 void reply_figures(struct map_writer *map, const struct figures *figures);
 /* {queues, workers} */

@@ -189,7 +189,7 @@ static void put_sql_jobs(struct map_writer *map, const struct broker *b,
 }
 
 static void put_process(struct map_writer *map, struct broker *b, const struct core_stats *stats,
-                        const struct action *a)
+                        const struct queue_view *queues, uint32_t count, bool sees_workers)
 {
     char time[TIME_TEXT_BYTES], host[HOST_NAME_MAX + 1] = "";
     struct intake_status intake = intake_status(b->intake);
@@ -204,7 +204,7 @@ static void put_process(struct map_writer *map, struct broker *b, const struct c
     put_text(map, "host", slice_str(host));
     put_standbys(map, b);
     put_float(map, "uptime_s", (double)(b->now_ms - b->started_ms) / 1000);
-    health_report_encode(put_key(map, "health"), b, &intake, a);
+    health_report_encode(put_key(map, "health"), b, &intake, queues, count, sees_workers);
     put_sql_jobs(map, b, &intake);
     put_number(map, "rss_anon_bytes", resources_memory());
     put_number(map, "frames_dropped", dropped(b));
@@ -215,16 +215,17 @@ static void put_process(struct map_writer *map, struct broker *b, const struct c
     wire_map_end(&inner);
 }
 
-void reply_stats(struct buf *out, struct broker *b, const struct action *a)
+void reply_stats(struct buf *out, struct broker *b, const struct queue_view *queues, uint32_t count,
+                 bool sees_workers)
 {
     struct core_stats stats = {0};
-    struct totals totals = sum(a->reply.queues, a->reply.count);
+    struct totals totals = sum(queues, count);
     struct figures figures;
     core_get_stats(b->core, &stats);
     core_get_figures(b->core, &figures);
     struct map_writer map = wire_map_begin(out);
-    put_process(&map, b, &stats, a);
-    put_totals(&map, a->reply.queues ? &totals : NULL);
+    put_process(&map, b, &stats, queues, count, sees_workers);
+    put_totals(&map, queues ? &totals : NULL);
     reply_figures(&map, &figures);
     /* Another broker may know better by now. */
     put_figures(&map, core_figures, CORE_FIGURES,

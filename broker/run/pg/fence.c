@@ -93,7 +93,7 @@ static void reply_with_stats(struct broker *b, route_t route)
 {
     struct buf *body = &b->fence->body;
     buf_reset(body);
-    reply_stats(body, b, &(struct action){.type = ACT_REPLY_STATS, .reply.queues = NULL});
+    reply_stats(body, b, NULL, 0, false);
     if (!body->error)
         send_to_client(b, route,
                        &(struct msg){.type = MSG_REPLY,

@@ -55,6 +55,7 @@ const TITLES = /** @type {Record<string, string>} */ ({
   took_over: "A standby has taken over",
   worker_returns_jobs: "A worker keeps returning jobs",
   worker_reconnects: "A worker keeps reconnecting",
+  worker_link_slow: "A worker's link is slow",
   app_unresponsive: "An app process is unresponsive",
 });
 

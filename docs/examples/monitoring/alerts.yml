@@ -104,7 +104,7 @@ groups:
           summary: workers of {{ $labels.broker }} died or hung; their jobs run again
 
       - alert: MusterWorkerWarning
-        expr: muster_warning{warning=~"worker_returns_jobs|worker_reconnects|app_unresponsive"} == 1
+        expr: muster_warning{warning=~"worker_returns_jobs|worker_reconnects|worker_link_slow|app_unresponsive"} == 1
         for: 1m
         labels: {severity: ticket}
         annotations:

@@ -95,7 +95,7 @@ static const char *warning(void)
     static struct worker_warning found;
     unsigned count = 0;
     for (enum worker_symptom symptom = 0; symptom < SYMPTOM_COUNT; symptom++)
-        count += core_workers_warning(crowd.h.core, symptom, &found);
+        count += core_symptom_summary(crowd.h.core, symptom, &found);
     assert_in_range(count, 0, 1);
     found.text[strcspn(found.text, ";")] = '\0';
     return count ? found.text : "";
@@ -120,11 +120,11 @@ static void a_slow_link_is_mentioned(void **unused)
     (void)unused;
     struct worker_warning found;
     return_jobs(4, 10);
-    assert_true(core_workers_warning(crowd.h.core, SYMPTOM_RETURNS, &found));
+    assert_true(core_symptom_summary(crowd.h.core, SYMPTOM_RETURNS, &found));
     assert_null(strstr(found.text, "round trip"));
     session_on(crowd.h.core, ROUTE)->flight.delay_ms = 12345;
-    assert_true(core_workers_warning(crowd.h.core, SYMPTOM_RETURNS, &found));
-    assert_non_null(strstr(found.text, "network, where the last measured round trip took 12s"));
+    assert_true(core_symptom_summary(crowd.h.core, SYMPTOM_RETURNS, &found));
+    assert_non_null(strstr(found.text, "its log and its network (last round trip: 12s)"));
 }
 
 static void any_run_that_ends_clears_the_returns(void **unused)
@@ -183,7 +183,10 @@ static void reconnects_are_reported_even_between_connections(void **unused)
         connect_worker("farther", 2);
         pass_seconds(15); /* longer than the lease */
     }
-    assert_string_equal(warning(), "worker far (and 1 more) has reconnected 3 times in 45s");
+    assert_string_equal(warning(), "worker far has reconnected 3 times in 45s");
+    struct worker_warning found;
+    assert_true(core_symptom_summary(crowd.h.core, SYMPTOM_RECONNECTS, &found));
+    assert_string_equal(strrchr(found.text, ';'), "; 1 other worker has the same problem");
     pass_seconds(15);
     assert_string_equal(warning(), "");
 }
@@ -226,6 +229,74 @@ static void an_unresponsive_app_is_reported_until_it_reads_or_is_lost(void **unu
     assert_string_equal(warning(), "");
 }
 
+static void a_longer_lease_allows_longer_pauses(void **unused)
+{
+    (void)unused;
+    crowd.h.core->options.heartbeat_ms = 10000;
+    crowd.h.core->options.lease_ms = 60000;
+    for (int i = 0; i < 5; i++) {
+        assert_string_equal(warning(), "");
+        connect_worker("far", 1);
+        pass_seconds(75);
+    }
+    assert_string_equal(warning(), "worker far has reconnected 4 times in 5m");
+    pass_seconds(105);
+    assert_string_equal(warning(), "");
+}
+
+static void upload(route_t route, unsigned seconds)
+{
+    for (unsigned i = 0; i < seconds; i++) {
+        step(&(struct event){.type = EV_WORKER_RECEIVING, .route = route});
+        pass_seconds(1);
+    }
+}
+
+static void a_slow_result_is_reported_until_it_arrives(void **unused)
+{
+    (void)unused;
+    upload(ROUTE, 300);
+    assert_string_equal(warning(), "");
+    upload(ROUTE, 1);
+    assert_string_not_equal(warning(), "");
+    crowd_complete(&crowd, 1);
+    upload(ROUTE, 300);
+    assert_string_equal(warning(), "");
+}
+
+static void a_slow_transfer_continues_across_a_reconnect(void **unused)
+{
+    (void)unused;
+    connect_worker("far", 1);
+    upload(last_route, 600);
+    pass_seconds(15);
+    connect_worker("far", 1);
+    upload(last_route, 45);
+    assert_string_equal(warning(), "worker far has spent 11m transferring a job or a result");
+    pass_seconds(30);
+    assert_string_equal(warning(), "");
+}
+
+static void a_slow_job_is_reported_until_its_probe_is_answered(void **unused)
+{
+    (void)unused;
+    struct session *s = session_on(crowd.h.core, ROUTE);
+    struct flight *flight = &s->flight;
+    s->shows_logs = true;
+    flight->limit = flight->sent + 1; /* so that a probe follows the next job */
+    crowd_credit(&crowd, SLOTS + 1);
+    assert_int_equal(flight->probe_count, 1);
+    pass_seconds(300);
+    assert_string_equal(warning(), "");
+    pass_seconds(1);
+    assert_string_equal(warning(), "worker w has spent 5m transferring a job or a result");
+    step(&(struct event){
+        .type = EV_LOG_PART, .route = ROUTE, .request = PROBE_REQUEST_BASE + flight->sent});
+    assert_string_equal(warning(), "");
+    pass_seconds(600);
+    assert_string_equal(warning(), "");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -241,6 +312,10 @@ int main(void)
         TEST(reloads_and_deploys_are_fine),
         TEST(restarts_of_the_broker_are_fine),
         TEST(an_unresponsive_app_is_reported_until_it_reads_or_is_lost),
+        TEST(a_longer_lease_allows_longer_pauses),
+        TEST(a_slow_result_is_reported_until_it_arrives),
+        TEST(a_slow_transfer_continues_across_a_reconnect),
+        TEST(a_slow_job_is_reported_until_its_probe_is_answered),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
