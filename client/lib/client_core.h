@@ -16,9 +16,7 @@
 #define CLIENT_SILENCE_MS   5000
 #define CLIENT_GREET_MS     2000  /* first time limit for WELCOME, which doubles up to the next */
 #define CLIENT_GREET_MAX_MS 16000 /* a slow disk may delay WELCOME, so do not keep pushing */
-/* After this long without progress, an answer is lost: send HELLO and everything again. */
-#define CLIENT_PATIENCE_MS  30000
-#define CLIENT_RECONNECT_MS 1000 /* spread of reconnects until WELCOME says another one */
+#define CLIENT_RECONNECT_MS 1000  /* spread of reconnects until WELCOME says another one */
 /* Delays between attempts to connect: the first, and the longest. */
 #define CLIENT_RETRY_MS     100
 #define CLIENT_RETRY_MAX_MS 2000

@@ -15,6 +15,7 @@ void unanswered_init(struct unanswered *u)
 {
     *u = (struct unanswered){0};
     list_init(&u->messages);
+    list_init(&u->impatient);
 }
 
 void unanswered_reset(struct unanswered *u)
@@ -30,19 +31,45 @@ void unanswered_add(struct unanswered *u, struct unanswered_message *m, uint64_t
     assert(!m->awaited);
     *m = (struct unanswered_message){
         .awaited = true,
+        .number = ++u->last_number,
         .sends = m->sends + 1,
         .heartbeats_before = u->heartbeats_sent,
         .patience_ms = patience_ms,
         .sent_ms = now_ms,
     };
     list_push_back(&u->messages, &m->link);
+    if (patience_ms < CLIENT_PATIENCE_MS)
+        list_push_back(&u->impatient, &m->impatient_link);
 }
 
 void unanswered_remove(struct unanswered_message *m)
 {
-    if (m->awaited)
-        list_remove(&m->link);
+    if (!m->awaited)
+        return;
+    list_remove(&m->link);
+    if (m->patience_ms < CLIENT_PATIENCE_MS)
+        list_remove(&m->impatient_link);
     m->awaited = false;
+}
+
+/* ---- progress ---- */
+
+static uint64_t shared_time(const struct shared_progress *p, const struct unanswered_message *m)
+{
+    return m->number > p->after && m->number <= p->through ? p->at_ms : 0;
+}
+
+static uint64_t progress_time(const struct unanswered *u, const struct unanswered_message *m)
+{
+    uint64_t progress_ms = max_u64(m->progress_ms, shared_time(&u->answer, m));
+    return m->delivered ? progress_ms : max_u64(progress_ms, shared_time(&u->traffic, m));
+}
+
+/* The message keeps its progress so far, since the shared progress moves on without it. */
+static void mark_delivered(const struct unanswered *u, struct unanswered_message *m)
+{
+    m->progress_ms = progress_time(u, m);
+    m->delivered = true;
 }
 
 /* ---- traffic ---- */
@@ -52,19 +79,18 @@ void unanswered_on_answer(struct unanswered *u, const struct unanswered_message 
     if (!m->awaited)
         return;
     u->answered_sent_ms = max_u64(u->answered_sent_ms, m->sent_ms);
-    for (struct list *it = m->link.prev; it != &u->messages; it = it->prev)
-        message_of(it)->delivered = true;
-    for (struct list *it = m->link.next; it != &u->messages; it = it->next)
-        message_of(it)->progress_ms = now_ms;
+    for (struct list *it = m->link.prev; it != &u->messages; it = it->prev) {
+        if (message_of(it)->number < u->answer.after)
+            break; /* an earlier answer has marked the rest */
+        mark_delivered(u, message_of(it));
+    }
+    u->answer =
+        (struct shared_progress){.at_ms = now_ms, .after = m->number, .through = u->last_number};
 }
 
 static void advance_undelivered(struct unanswered *u, uint64_t now_ms)
 {
-    for (struct list *it = u->messages.prev; it != &u->messages; it = it->prev) {
-        if (message_of(it)->delivered)
-            break; /* so are all before it */
-        message_of(it)->progress_ms = now_ms;
-    }
+    u->traffic = (struct shared_progress){.at_ms = now_ms, .through = u->last_number};
 }
 
 static void on_heartbeat_answered(struct unanswered *u)
@@ -73,7 +99,7 @@ static void on_heartbeat_answered(struct unanswered *u)
         u->heartbeats_answered++;
     LIST_FOREACH (it, &u->messages)
         if (message_of(it)->heartbeats_before < u->heartbeats_answered)
-            message_of(it)->delivered = true;
+            mark_delivered(u, message_of(it));
 }
 
 static void on_upload_advanced(struct unanswered *u, uint64_t now_ms)
@@ -105,9 +131,10 @@ void unanswered_on_bytes(struct unanswered *u, uint64_t now_ms)
 
 /* ---- time ---- */
 
-static uint64_t due_time(const struct unanswered_message *m, uint64_t timeout_ms)
+static uint64_t due_time(const struct unanswered *u, const struct unanswered_message *m,
+                         uint64_t timeout_ms)
 {
-    return max_u64(m->sent_ms, m->progress_ms) + timeout_ms;
+    return max_u64(m->sent_ms, progress_time(u, m)) + timeout_ms;
 }
 
 /* Whether arriving bytes may be an answer that the broker sent by `due_ms`. Such an answer would
@@ -127,8 +154,17 @@ uint64_t unanswered_deadline(const struct unanswered *u)
     uint64_t due_ms = UINT64_MAX;
     if (list_empty(&u->messages))
         return due_ms;
-    LIST_FOREACH (it, &u->messages)
-        due_ms = min_u64(due_ms, due_time(message_of(it), message_of(it)->patience_ms));
+    LIST_FOREACH (it, &u->messages) {
+        const struct unanswered_message *m = message_of(it);
+        due_ms = min_u64(due_ms, due_time(u, m, m->patience_ms));
+        if (m->patience_ms <= CLIENT_PATIENCE_MS)
+            break; /* later messages share its progress, so only impatient ones can be due sooner */
+    }
+    LIST_FOREACH (it, &u->impatient) {
+        const struct unanswered_message *m =
+            CONTAINER_OF(it, struct unanswered_message, impatient_link);
+        due_ms = min_u64(due_ms, due_time(u, m, m->patience_ms));
+    }
     return may_be_arriving(u, due_ms) ? max_u64(due_ms, unanswered_stall_time(u)) : due_ms;
 }
 
@@ -137,7 +173,7 @@ uint64_t unanswered_progress_ms(const struct unanswered *u, const struct unanswe
 {
     if (!m->awaited || m->sends > UNANSWERED_SENDS_MAX)
         return 0;
-    if (u->arriving_ms > m->sent_ms && may_be_arriving(u, due_time(m, timeout_ms)))
-        return max_u64(m->progress_ms, u->arriving_ms);
-    return m->progress_ms;
+    if (u->arriving_ms > m->sent_ms && may_be_arriving(u, due_time(u, m, timeout_ms)))
+        return max_u64(progress_time(u, m), u->arriving_ms);
+    return progress_time(u, m);
 }

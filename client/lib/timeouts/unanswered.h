@@ -12,6 +12,8 @@
 #include "proto/base/list.h"
 #include "proto/wire/msg.h"
 
+/* After this long without progress, an answer is lost: send HELLO and everything again. */
+#define CLIENT_PATIENCE_MS 30000
 /* Arriving bytes may pause for this long before their message is given up. */
 #define UNANSWERED_STALL_MS 5000
 /* A message that has to be sent more often is going in circles, and reports no progress. */
@@ -20,16 +22,28 @@
 /* A SUBMIT or a request. All zero: it was never sent. */
 struct unanswered_message {
     struct list link; /* in unanswered.messages, if `awaited` */
+    struct list impatient_link;
     bool awaited, delivered;
+    uint64_t number; /* counts the messages in the order in which they were sent, from 1 */
     uint64_t sends;
     uint64_t heartbeats_before; /* how many heartbeats were sent before it */
     uint64_t patience_ms;       /* after this time without progress, its answer is lost */
     uint64_t sent_ms;
-    uint64_t progress_ms; /* 0: none */
+    uint64_t progress_ms; /* the last shared progress that it has kept; 0: none */
+};
+
+/* Progress of many messages, which is recorded once so that an answer need not visit them all. */
+struct shared_progress {
+    uint64_t at_ms;
+    uint64_t after, through; /* the numbers of the messages that it applies to */
 };
 
 struct unanswered {
-    struct list messages; /* in the order in which they were sent */
+    struct list messages;  /* in the order in which they were sent */
+    struct list impatient; /* those of them with less than CLIENT_PATIENCE_MS */
+    uint64_t last_number;
+    struct shared_progress answer;  /* the latest answer, for the messages behind its own */
+    struct shared_progress traffic; /* the latest transfer, for undelivered messages */
     uint64_t heartbeats_sent, heartbeats_answered;
     uint64_t answered_sent_ms; /* when the newest message that has an answer was sent */
     uint64_t arriving_ms;      /* when part of a message last arrived; 0: never */

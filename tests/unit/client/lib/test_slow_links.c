@@ -1,4 +1,6 @@
 /* The client's session tells a slow transfer from a dead broker and from a lost answer. */
+#include <time.h>
+
 #include "tests/unit/client/lib/client_rig.h"
 
 #define SILENCE_S    (CLIENT_SILENCE_MS / 1000)
@@ -180,6 +182,45 @@ static void test_probe_finds_a_frozen_broker(void **state)
     assert_int_equal(run(w, silence, LONG_S), SILENCE_S);
 }
 
+static void test_short_patience_counts_behind_other_messages(void **state)
+{
+    (void)state;
+    struct unanswered_message usual = {0}, impatient = {0};
+    struct unanswered u;
+    unanswered_init(&u);
+    unanswered_add(&u, &usual, CLIENT_PATIENCE_MS, 1);
+    unanswered_add(&u, &impatient, 1000, 2);
+    assert_int_equal(unanswered_deadline(&u), 1002);
+    unanswered_remove(&impatient);
+    assert_int_equal(unanswered_deadline(&u), 1 + CLIENT_PATIENCE_MS);
+}
+
+/* This needs milliseconds of CPU time, or minutes if each answer visits all messages. */
+static void test_answers_in_order_take_constant_time(void **state)
+{
+    (void)state;
+    enum { COUNT = 200000, HELD_MS = 100 * CLIENT_PATIENCE_MS };
+    static struct unanswered_message held, messages[COUNT];
+    const struct msg reply = {.type = MSG_REPLY};
+    const clock_t limit = clock() + 5 * CLOCKS_PER_SEC;
+    struct unanswered u;
+    uint64_t now_ms = 1;
+    unanswered_init(&u);
+    unanswered_add(&u, &held, HELD_MS, now_ms);
+    for (size_t i = 0; i < COUNT; i++)
+        unanswered_add(&u, &messages[i], CLIENT_PATIENCE_MS, now_ms);
+    for (size_t i = 0; i < COUNT; i++) {
+        assert_int_equal(unanswered_deadline(&u), now_ms + CLIENT_PATIENCE_MS);
+        now_ms++;
+        unanswered_on_answer(&u, &messages[i], now_ms);
+        unanswered_remove(&messages[i]);
+        unanswered_on_message(&u, &reply, now_ms);
+        if (i % 1000 == 0)
+            assert_true(clock() < limit);
+    }
+    assert_int_equal(unanswered_deadline(&u), 1 + HELD_MS);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, client_rig_setup)
 
 int main(void)
@@ -196,6 +237,8 @@ int main(void)
         TEST(test_unrelated_traffic_does_not_hide_a_lost_answer),
         TEST(test_uploading_again_and_again_is_no_progress),
         TEST(test_probe_finds_a_frozen_broker),
+        TEST(test_short_patience_counts_behind_other_messages),
+        TEST(test_answers_in_order_take_constant_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
