@@ -8,6 +8,7 @@
 
 #include "client/cli/options.h"
 #include "client/lib/reply.h"
+#include "client/lib/timeouts/deadline.h"
 #include "muster/client.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
@@ -24,8 +25,6 @@ enum cli_exit {
     EXIT_REFUSED = 5,
     EXIT_TIMEOUT = 6
 };
-
-#define CLI_TIMEOUT_MS 5000
 
 struct cli {
     const char *broker, *key, *server_key;

@@ -91,10 +91,10 @@ struct route {
     /* only for the thread */
     struct client_core core;
     struct conn conn;
-    uint64_t shown_confirmed; /* client_core_confirmed() as of submit_progress_ms */
-    uint64_t checked_ms;      /* the last check for arriving bytes */
-    char put_off[256];        /* why the broker accepts no clients now, or "" */
-    int linger_ms;            /* at the end: time for sending GOODBYE */
+    uint64_t published_confirmed; /* client_core_confirmed() as of submit_progress_ms */
+    uint64_t checked_ms;          /* the last check for arriving bytes */
+    char put_off[256];            /* why the broker accepts no clients now, or "" */
+    int linger_ms;                /* at the end: time for sending GOODBYE */
     struct ends ends;
     uint64_t notify_open; /* unacknowledged submits that requested DONE */
 };
@@ -327,7 +327,7 @@ void route_carry_out(struct route *r, uint64_t now_ms);
 /* Takes what has arrived, up to a bound. */
 void route_receive(struct route *r);
 /* Updates what callers see of the progress of submits and requests. Call with the lock held. */
-void route_show_progress(struct route *r, uint64_t now_ms);
+void route_publish_progress(struct route *r, uint64_t now_ms);
 /* When the route needs route_receive() and a turn, even if nothing arrives; UINT64_MAX: never. */
 uint64_t route_deadline(const struct route *r);
 

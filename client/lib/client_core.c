@@ -63,7 +63,7 @@ static void begin_waiting(struct client_core *c, uint64_t now_ms)
     c->beat_at_ms = now_ms + c->heartbeat_ms;
 }
 
-void client_core_probe(struct client_core *c, uint64_t now_ms)
+void client_core_keepalive(struct client_core *c, uint64_t now_ms)
 {
     begin_waiting(c, now_ms);
     c->owed = true;

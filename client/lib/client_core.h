@@ -156,7 +156,7 @@ void client_core_receive(struct client_core *c, const struct msg *received, uint
 /* Part of a message has arrived, which is a sign of life. */
 void client_core_receiving(struct client_core *c, uint64_t now_ms);
 /* Asks for a sign of life even if nothing is outstanding. */
-void client_core_probe(struct client_core *c, uint64_t now_ms);
+void client_core_keepalive(struct client_core *c, uint64_t now_ms);
 /* Time has passed. Read received messages first, since one of them may be the sign of life. */
 void client_core_tick(struct client_core *c, uint64_t now_ms);
 /* Sends GOODBYE if a broker is there. Everything without an answer is DROPPED or REFUSED with

@@ -224,12 +224,12 @@ static void show_routes(struct client *c)
 }
 
 /* Call with the lock held. */
-static void show_progress(struct client *c, uint64_t now_ms)
+static void publish_progress(struct client *c, uint64_t now_ms)
 {
     uint64_t slowest_ms = UINT64_MAX;
     for (size_t i = 0; i < c->route_count; i++) {
         struct route *r = &c->routes[i];
-        route_show_progress(r, now_ms);
+        route_publish_progress(r, now_ms);
         if (r->core.unsettled_count)
             slowest_ms = min_u64(slowest_ms, r->submit_progress_ms);
     }
@@ -249,7 +249,7 @@ static void take_work(struct client *c, uint64_t now_ms)
     }
     take_calls(c, now_ms);
     take_batches(c, now_ms);
-    show_progress(c, now_ms);
+    publish_progress(c, now_ms);
     c->asleep = true;
     client_unlock(c);
 }

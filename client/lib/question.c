@@ -15,7 +15,6 @@ struct question {
     struct call **calls;
     muster_reply_t **replies;
     size_t count;
-    uint64_t extend_until_ms; /* as in struct deadline */
     /* The handle's lock guards the members below. */
     size_t unanswered; /* calls that are not answered, and one more until all are posted */
     struct list link;  /* in client.told_questions */
@@ -226,7 +225,7 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
     q->unanswered = count + 1;
     error = post_request_to_targets(q, a, targets, count);
     if (error) {
-        (void)question_collect_and_free(q, 0, &none);
+        (void)question_collect_and_free(q, (struct deadline){0}, &none);
         muster_reply_destroy(&none);
         return error;
     }
@@ -241,15 +240,9 @@ int question_send(struct client *c, const struct ask *a, question_fn *on_answer,
 
 /* ---- the answer ---- */
 
-void question_extend_until(struct question *q, uint64_t until_ms)
-{
-    q->extend_until_ms = until_ms;
-}
-
 /* Collects the replies of all calls, even after an error, and returns the first error. */
-static int collect_replies(struct question *q, uint64_t until_ms)
+static int collect_replies(struct question *q, struct deadline deadline)
 {
-    const struct deadline deadline = {until_ms, q->extend_until_ms};
     int first = 0;
     size_t unknown = 0;
     for (size_t i = 0; i < q->count; i++) {
@@ -317,7 +310,8 @@ static int merge_replies(struct question *q, int error, muster_reply_t **ret_rep
     return error;
 }
 
-int question_collect_and_free(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply)
+int question_collect_and_free(struct question *q, struct deadline deadline,
+                              muster_reply_t **ret_reply)
 {
     struct client *c = q->client;
     *ret_reply = NULL;
@@ -325,7 +319,7 @@ int question_collect_and_free(struct question *q, uint64_t until_ms, muster_repl
     q->on_answer = NULL;
     list_remove(&q->link);
     client_unlock(c);
-    int error = collect_replies(q, until_ms);
+    int error = collect_replies(q, deadline);
     if (q->count == 1)
         *ret_reply = q->replies[0];
     else if (q->count > 1)
@@ -356,7 +350,7 @@ bool question_run_next_callback(struct client *c)
     if (!on_answer)
         return false;
     void *user = q->user;
-    int error = question_collect_and_free(q, 0, &reply);
+    int error = question_collect_and_free(q, (struct deadline){0}, &reply);
     on_answer(user, error, reply);
     return true;
 }
@@ -387,7 +381,7 @@ int client_stop_asking_keep_partial(muster_client_t *client, struct question *q,
     int error = client_begin(client, &c);
     if (error)
         return error;
-    error = question_collect_and_free(q, 0, &reply);
+    error = question_collect_and_free(q, (struct deadline){0}, &reply);
     if (ret_part && reply && reply->partial)
         *ret_part = reply;
     else

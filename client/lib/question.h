@@ -4,6 +4,7 @@
 #define CLIENT_LIB_QUESTION_H
 
 #include "client/lib/merge.h"
+#include "client/lib/timeouts/deadline.h"
 
 enum ask_whom {
     ASK_ANY,       /* the first broker that is connected */
@@ -87,18 +88,16 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
 /* A question that was sent and not yet answered. */
 struct question;
 
-/* Lets progress extend the time limit of question_collect_and_free(), up to this time. */
-void question_extend_until(struct question *q, uint64_t until_ms);
-
 /* Sends the request without waiting; call client_begin() first. `on_answer` is as for
  * client_ask_async(), or NULL if the caller will use question_collect_and_free(). Returns 0,
  * MUSTER_EINVAL, MUSTER_ECLOSED or MUSTER_ENOMEM. */
 typedef void question_fn(void *user, int error, muster_reply_t *reply);
 int question_send(struct client *c, const struct ask *a, question_fn *on_answer, void *user,
                   struct question **ret) MUSTER_MUSTCHECK;
-/* Waits for the answer until `until_ms`, and frees the question. The results are as for
+/* Waits for the answer until the deadline, and frees the question. The results are as for
  * call_collect(). */
-int question_collect_and_free(struct question *q, uint64_t until_ms, muster_reply_t **ret_reply);
+int question_collect_and_free(struct question *q, struct deadline deadline,
+                              muster_reply_t **ret_reply);
 /* Counts one call as answered, and queues the question's callback after the last. Call with the
  * handle's lock held. */
 void question_count_down_and_notify(struct question *q);

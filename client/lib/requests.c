@@ -51,10 +51,7 @@ static int ask_until(muster_client_t *client, const struct ask *a, struct deadli
         client_unlock(c);
     }
     error = question_send(c, a, NULL, NULL, &q);
-    if (error)
-        return client_finish(c, error);
-    question_extend_until(q, deadline.extend_until_ms);
-    return client_finish(c, question_collect_and_free(q, deadline.until_ms, ret_reply));
+    return client_finish(c, error ? error : question_collect_and_free(q, deadline, ret_reply));
 }
 
 int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_ms,

@@ -16,7 +16,7 @@
 #define INFLOW_CHECK_MS   250 /* part of a message wakes nobody, so a waiting client looks for it */
 /* An idle client asks for a sign of life this often. TCP does not notice a frozen broker, which
  * would be given jobs that another broker could take. */
-#define IDLE_PROBE_MS 60000
+#define KEEPALIVE_MS 60000
 
 static struct outbox_batch *batch_of(struct client_submit *s)
 {
@@ -367,8 +367,8 @@ static void check_liveness(struct route *r)
     r->checked_ms = now_ms;
     if (inflow_is_arriving(&r->conn.inflow, now_ms))
         client_core_receiving(&r->core, now_ms);
-    if (r->core.phase == CLIENT_SERVING && now_ms >= r->core.heard_ms + IDLE_PROBE_MS)
-        client_core_probe(&r->core, now_ms);
+    if (r->core.phase == CLIENT_SERVING && now_ms >= r->core.heard_ms + KEEPALIVE_MS)
+        client_core_keepalive(&r->core, now_ms);
 }
 
 /* What came before the connection broke is read before that is looked at. */
@@ -383,28 +383,28 @@ void route_receive(struct route *r)
     }
 }
 
-static void show_progress(const struct route *r, const struct unanswered_message *m,
-                          uint64_t *shown_ms)
+static void publish_progress(const struct route *r, const struct unanswered_message *m,
+                             uint64_t *published_ms)
 {
-    *shown_ms =
-        max_u64(*shown_ms, unanswered_progress_ms(&r->core.unanswered, m, CLIENT_TIMEOUT_MS));
+    *published_ms =
+        max_u64(*published_ms, unanswered_progress_ms(&r->core.unanswered, m, CLIENT_TIMEOUT_MS));
 }
 
 /* Only the oldest SUBMIT counts, so that later ones cannot hide one that is stuck. */
-void route_show_progress(struct route *r, uint64_t now_ms)
+void route_publish_progress(struct route *r, uint64_t now_ms)
 {
     const struct client_core *core = &r->core;
     uint64_t confirmed = client_core_confirmed(core);
-    if (confirmed != r->shown_confirmed)
+    if (confirmed != r->published_confirmed)
         r->submit_progress_ms = now_ms;
-    r->shown_confirmed = confirmed;
+    r->published_confirmed = confirmed;
     if (!list_empty(&core->submits)) {
         struct client_submit *oldest = CONTAINER_OF(core->submits.next, struct client_submit, link);
-        show_progress(r, &oldest->unanswered, &r->submit_progress_ms);
+        publish_progress(r, &oldest->unanswered, &r->submit_progress_ms);
     }
     LIST_FOREACH (it, &core->requests) {
         struct client_request *request = CONTAINER_OF(it, struct client_request, link);
-        show_progress(r, &request->unanswered, &call_of(request)->progress_ms);
+        publish_progress(r, &request->unanswered, &call_of(request)->progress_ms);
     }
     r->arriving_ms = core->unanswered.arriving_ms;
 }
@@ -414,7 +414,7 @@ uint64_t route_deadline(const struct route *r)
     uint64_t due_ms = client_core_deadline(&r->core);
     bool serving = r->core.phase == CLIENT_SERVING;
     if (serving && due_ms == UINT64_MAX)
-        due_ms = r->core.heard_ms + IDLE_PROBE_MS;
+        due_ms = r->core.heard_ms + KEEPALIVE_MS;
     else if (serving || r->core.phase == CLIENT_GREETING)
         due_ms = min_u64(due_ms, r->checked_ms + INFLOW_CHECK_MS);
     return min_u64(due_ms, conn_deadline(&r->conn));

@@ -109,8 +109,8 @@ static int follow(struct cli *cli, const char *directory, uint64_t token)
         if (hold_ms > wait_ms - passed_ms)
             hold_ms = wait_ms - passed_ms;
         muster_reply_t *reply;
-        int error =
-            muster_backup(cli->client, directory, token, hold_ms, hold_ms + CLI_TIMEOUT_MS, &reply);
+        int error = muster_backup(cli->client, directory, token, hold_ms,
+                                  hold_ms + CLIENT_TIMEOUT_MS, &reply);
         if (error) {
             progress_clear(&bar);
             status = cli_reply_error(cli, error, reply, "");

@@ -141,8 +141,9 @@ static int ask_brokers(const struct cli *cli, json_t *health, uint64_t until_ms)
     for (size_t i = 0; i < a.route; i++) {
         muster_reply_t *reply = NULL;
         const char *endpoint = a.route > 1 ? brokers_endpoint_at(cli->client, i) : NULL;
-        int error = questions[i] ? question_collect_and_free(questions[i], until_ms, &reply)
-                                 : MUSTER_ENOMEM;
+        const struct deadline fixed = {.until_ms = until_ms};
+        int error =
+            questions[i] ? question_collect_and_free(questions[i], fixed, &reply) : MUSTER_ENOMEM;
         int status = add_broker(cli, health, endpoint, error, reply);
         worst = status > worst ? status : worst;
         muster_reply_destroy(&reply);

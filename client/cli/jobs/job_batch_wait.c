@@ -133,10 +133,11 @@ static int poll_until_none_pending(struct waiting *w, muster_reply_t **reply)
 {
     char absence[CLI_ABSENCE_BYTES];
     uint64_t limit_ms = cli_wait_ms(w->cli), pause_ms = PAUSE_FIRST_MS;
+    uint64_t timeout_ms =
+        w->cli->timeout.given ? min_u64(limit_ms, CLIENT_TIMEOUT_MS) : MUSTER_DEFAULT_TIMEOUT;
     for (;; pause_ms = min_u64(2 * pause_ms, PAUSE_MAX_MS)) {
         muster_reply_destroy(reply);
-        int error =
-            fetch_batch(w->cli, w->name, min_u64(limit_ms, CLI_TIMEOUT_MS), &w->batch, reply);
+        int error = fetch_batch(w->cli, w->name, timeout_ms, &w->batch, reply);
         if (error && !is_transient_error(error))
             return error;
         if (!error && !get_integer_field(w->batch, "pending") && !is_import_unfinished(w->batch))

@@ -60,6 +60,8 @@ static int try(struct triggering *t)
     return status;
 }
 
+/* Each answer has its own timeout, which progress extends. `until_ms` only limits the retries, and
+ * is fixed because being postponed is no progress. */
 static int trigger_one(struct triggering *t)
 {
     int status = try(t);

@@ -284,8 +284,9 @@ static bool poll_due_open_jobs(struct file_results *f, uint64_t left_ms)
     if (count == 0)
         return false;
     (void)pthread_mutex_unlock(&f->lock);
+    /* The timeout is fixed, since the last results may arrive ahead of this answer. */
     int error = muster_get(f->cli->client, ids, count,
-                           left_ms < CLI_TIMEOUT_MS ? left_ms : CLI_TIMEOUT_MS, &reply);
+                           left_ms < CLIENT_TIMEOUT_MS ? left_ms : CLIENT_TIMEOUT_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
         on_poll_reply(f, ids, now_ms + CHECK_INTERVAL_MS, reply);

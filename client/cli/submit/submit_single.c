@@ -306,7 +306,8 @@ static int poll_job(struct single *s, muster_reply_t **ret_reply)
 {
     if (client_is_receiving(s->cli->client))
         return 0;
-    int error = muster_get(s->cli->client, &s->ack.id, 1, CLI_TIMEOUT_MS, ret_reply);
+    /* The timeout is fixed, since the result may arrive ahead of this answer. */
+    int error = muster_get(s->cli->client, &s->ack.id, 1, CLIENT_TIMEOUT_MS, ret_reply);
     if (error == MUSTER_EDENIED)
         return error;
     if (!*ret_reply && client_is_receiving(s->cli->client))
@@ -338,8 +339,8 @@ static int await_end(struct single *s, const struct new_job *job, muster_reply_t
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < wait_ms ? passed_ms : wait_ms;
         /* The job's end may still be on its way. */
-        if (error == MUSTER_EGONE && wait_ms - passed_ms > CLI_TIMEOUT_MS)
-            return await_flag(s, &s->ended, CLI_TIMEOUT_MS) ? 0 : MUSTER_EGONE;
+        if (error == MUSTER_EGONE && wait_ms - passed_ms > CLIENT_TIMEOUT_MS)
+            return await_flag(s, &s->ended, CLIENT_TIMEOUT_MS) ? 0 : MUSTER_EGONE;
     }
     return await_flag(s, &s->ended, wait_ms - passed_ms) ? 0 : MUSTER_ETIMEOUT;
 }

@@ -162,7 +162,7 @@ static void print_kind_without_worker(void *user, const char *queue, const char 
     struct muster_filter first = {.state = "ready", .queue = queue, .kind = kind, .limit = 1};
     muster_reply_t *reply = NULL;
     struct slice id = SLICE_EMPTY;
-    if (muster_list(d->cli->client, &first, CLI_TIMEOUT_MS, &reply) == 0)
+    if (muster_list(d->cli->client, &first, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
         id = field_text(field_first_entry(reply), "id");
     print_clock_and_event_word(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
@@ -198,7 +198,7 @@ static void fetch_job_and_print_event(const struct display *d, const char *word,
     bool behind = strcmp(word, "completed") == 0 &&
                   clock_wall_ms() > time_field_ms(event, "time") + BEHIND_MS;
     if (!behind && muster_id_parse(json_text(event, "id"), &id) == 0 &&
-        muster_get(d->cli->client, &id, 1, CLI_TIMEOUT_MS, &reply) == 0)
+        muster_get(d->cli->client, &id, 1, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
         job = msgpack_to_jansson(field_first_entry(reply));
     if (strcmp(word, "skipped") == 0)
         print_skipped_schedule(d, event, job);

@@ -67,9 +67,9 @@ void waiting_jobs_report_unserved_kinds(struct waiting_jobs *w, const struct cli
     struct ask ask = ask_queues();
     muster_reply_t *workers = NULL, *queues = NULL;
     ask.request.queues.metrics = 1;
-    if (muster_workers(cli->client, CLI_TIMEOUT_MS, &workers) == 0 &&
+    if (muster_workers(cli->client, MUSTER_DEFAULT_TIMEOUT, &workers) == 0 &&
         (!w->expects_worker || field_list_of(workers).count > 0) &&
-        question_ask(cli->client, &ask, CLI_TIMEOUT_MS, &queues) == 0) {
+        question_ask(cli->client, &ask, MUSTER_DEFAULT_TIMEOUT, &queues) == 0) {
         struct poll_state l = {w->poll_counts, json_object(), workers, report, user};
         struct field_list list = field_list_of(queues);
         for (struct slice figures; field_list_next(&list, &figures);)

@@ -171,14 +171,14 @@ static void test_uploading_again_and_again_is_no_progress(void **state)
     }
 }
 
-static void test_probe_finds_a_frozen_broker(void **state)
+static void test_keepalive_finds_a_frozen_broker(void **state)
 {
     struct world *w = connect_and_welcome_client(state);
-    client_core_probe(&w->core, w->now_ms);
+    client_core_keepalive(&w->core, w->now_ms);
     assert_int_equal(run(w, heartbeats, 1), NO_RECONNECT);
     assert_trace(w, "HEARTBEAT ");
     assert_int_equal(run(w, silence, LONG_S), NO_RECONNECT);
-    client_core_probe(&w->core, w->now_ms);
+    client_core_keepalive(&w->core, w->now_ms);
     assert_int_equal(run(w, silence, LONG_S), SILENCE_S);
 }
 
@@ -236,7 +236,7 @@ int main(void)
         TEST(test_answer_that_begins_late_is_not_cut),
         TEST(test_unrelated_traffic_does_not_hide_a_lost_answer),
         TEST(test_uploading_again_and_again_is_no_progress),
-        TEST(test_probe_finds_a_frozen_broker),
+        TEST(test_keepalive_finds_a_frozen_broker),
         TEST(test_short_patience_counts_behind_other_messages),
         TEST(test_answers_in_order_take_constant_time),
     };
