@@ -181,8 +181,9 @@ struct model {
         *holders[NAMES][NAMES][NAMES]; /* the job that has a unique key of a queue and kind */
     struct group_state groups[NAMES][GROUP_NAMES]; /* as stored, and recounted */
     uint64_t group_changed_ms[NAMES][GROUP_NAMES]; /* when one of its jobs last changed */
-    uint32_t fruitless;      /* commits in a row that only looked for jobs to unblock */
-    uint32_t early_handlers; /* model_failures.c: jobs that are `handled` */
+    uint64_t runs_unknown_ms; /* the latest time at which the core did not know which jobs run */
+    uint32_t fruitless;       /* commits in a row that only looked for jobs to unblock */
+    uint32_t early_handlers;  /* model_failures.c: jobs that are `handled` */
     /* model_lifetime.c */
     struct known_key keys[NAMES][MODEL_KEYS]; /* by queue */
     bool history_may_forget;                  /* set by the simulator: it may drop jobs for space */

@@ -146,6 +146,8 @@ void model_before_event(struct model *m, const struct core *core, const struct e
     m->core = core;
     m->now_ms = e->now_ms;
     m->wall_ms = e->wall_ms;
+    if (!core_knows_runs(core))
+        m->runs_unknown_ms = m->now_ms;
     if (peer >= MODEL_PEERS)
         model_fail("there are more than %d processes", MODEL_PEERS);
     if (e->type == EV_CLIENT_HELLO)

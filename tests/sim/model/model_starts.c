@@ -2,6 +2,7 @@
  * no job waits that could start. Only leases, free slots and bytes in flight are read from the
  * core. */
 #include "broker/core/state.h"
+#include "proto/base/compare.h"
 #include "tests/sim/model/model_batches.h"
 #include "tests/sim/model/model_flow.h"
 #include "tests/sim/model/model_steps.h"
@@ -212,15 +213,15 @@ struct line {                        /* the blocked jobs of one group */
 };
 
 /* Unless jobs are ordered, only the group's limits hold a job back. Jobs that are ready and cannot
- * start count against those only for a moment. */
+ * start count against those only for a moment, once the core knows which jobs run. */
 static void check_line_not_stuck(const struct model *m, const struct line *line)
 {
     const struct known_job *j = line->blocked;
     const struct known_scope *group = &m->limits.groups[j->queue][j->group];
     const struct group_state *stored = &m->groups[j->queue][j->group];
     bool owned = stored->owner && !model_find_job(m, stored->owner)->blocked;
-    bool settled = m->now_ms > m->group_changed_ms[j->queue][j->group] + UNSTARTED_MOST_MS &&
-                   core_knows_runs(m->core);
+    uint64_t since_ms = max_u64(m->group_changed_ms[j->queue][j->group], m->runs_unknown_ms);
+    bool settled = m->now_ms > since_ms + UNSTARTED_MOST_MS && core_knows_runs(m->core);
     uint64_t running = stored->active - line->unstarted;
     if (owned || (line->ordered && (line->no_slot || stored->active > 0)) ||
         (line->unstarted && limit_is_set(&group->limit) && !settled) ||
