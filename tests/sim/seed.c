@@ -30,7 +30,9 @@
 /* The calm may last REST_MS, since a rate can be as low as one job in 2 s. */
 #define REST_MS (20 * MINUTE_MS)
 /* It may last so many heartbeats more, since a single slot may have to run all jobs. */
-#define REST_PACES      500
+#define REST_PACES 500
+/* The time in which slow links are busy is added, up to this. Their bytes must be useful. */
+#define REST_BUSY_MS    (2 * HOUR_MS)
 #define ALL_TIMES_MS    15000 /* longer than any rate or hold */
 #define FAULT_BIT(name) (1u << FAULT_##name)
 
@@ -262,8 +264,9 @@ static bool unblock_and_run_until_idle(void)
     struct process *client = world.clients[0];
     uint64_t through_ms = world.wall_ms, round_ms = 1000 + world.plan.pace_ms;
     uint64_t limit_ms = world.now_ms + REST_MS + REST_PACES * world.plan.pace_ms;
+    uint64_t busy_before_ms = bandwidth_busy_ms();
     for (unsigned quiet_rounds = 0; quiet_rounds < 2;) {
-        if (world.now_ms > limit_ms)
+        if (world.now_ms > limit_ms + min_u64(bandwidth_busy_ms() - busy_before_ms, REST_BUSY_MS))
             return false;
         bool fired = stop_schedulers_if_done(through_ms);
         if (!client_has_requests(client)) {
