@@ -7,7 +7,8 @@
 #include "proto/base/compare.h"
 
 #define LIMIT_INITIAL    (64u << 10)
-#define LIMIT_MIN        (16u << 10)
+#define LIMIT_LOW        (16u << 10)
+#define LIMIT_MIN        (1u << 10)
 #define LIMIT_MAX        (8u << 20)
 #define PROBES_PER_LIMIT 4
 #define QUEUE_MS         60 /* how much longer than the quickest probe one may take */
@@ -59,7 +60,7 @@ void flight_probe(struct core *core, struct session *s)
 
 void flight_on_heartbeat(struct core *core, struct session *s)
 {
-    if (!add_probe(core, s, LIMIT_MIN / PROBES_PER_LIMIT) && s->flight.probe_count > 0)
+    if (!add_probe(core, s, LIMIT_LOW / PROBES_PER_LIMIT) && s->flight.probe_count > 0)
         send_latest_probe(core, s);
 }
 
@@ -76,17 +77,24 @@ static uint64_t target_delay_ms(const struct core *core, const struct flight *f)
     return min_u64(f->base_delay_ms * 3 / 2 + QUEUE_MS, core->options.lease_ms / 4);
 }
 
+/* If even LIMIT_LOW took a lease to arrive, no answer to a heartbeat would come in time, and the
+ * worker would return every job. */
+static uint64_t lowest_limit(const struct core *core, const struct flight *f)
+{
+    return f->delay_ms > core->options.lease_ms / 2 ? LIMIT_MIN : LIMIT_LOW;
+}
+
 /* Scales the bytes by how far the probe's delay was from the target. They at most double in a round
  * trip, since a link may let a short burst through faster than its rate. */
 static void adapt_limit(const struct core *core, struct flight *f, const struct flight_probe *probe)
 {
-    /* At the lowest limit, a longer delay is not our queue: the link itself has changed. */
-    if (f->delay_ms < f->base_delay_ms || probe->limit == LIMIT_MIN)
+    /* At so low a limit, a longer delay is not our queue: the link itself has changed. */
+    if (f->delay_ms < f->base_delay_ms || probe->limit <= LIMIT_LOW)
         f->base_delay_ms = f->delay_ms;
     uint64_t target_ms = target_delay_ms(core, f);
     if (f->delay_ms > target_ms) {
         uint64_t fitting = probe->limit * target_ms / f->delay_ms;
-        f->limit = max_u64(min_u64(f->limit, fitting), LIMIT_MIN);
+        f->limit = min_u64(f->limit, max_u64(fitting, lowest_limit(core, f)));
     } else {
         uint64_t fitting = probe->in_flight * target_ms / max_u64(f->delay_ms, target_ms / 2 + 1);
         f->limit = min_u64(max_u64(f->limit, fitting), LIMIT_MAX);

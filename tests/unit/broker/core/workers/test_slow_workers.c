@@ -211,6 +211,19 @@ static void the_limit_follows_a_link_that_slows_down_or_moves_away(void **state)
     assert_in_range(run_link(10000), 225, 275);
 }
 
+static void even_a_very_slow_link_queues_less_than_a_lease(void **state)
+{
+    (void)state;
+    t.bytes_per_ms = 1;
+    submit(400, 500);
+    connect_worker(NULL);
+    run_link(90000);
+    for (int i = 0; i < 60; i++) {
+        run_link(1000);
+        assert_in_range(queue_ms(), 0, 5000);
+    }
+}
+
 static void a_large_job_travels_alone_until_it_is_confirmed(void **state)
 {
     (void)state;
@@ -452,6 +465,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_distant_link_is_kept_busy_with_a_short_queue),
         TEST(the_limit_follows_a_link_that_slows_down_or_moves_away),
+        TEST(even_a_very_slow_link_queues_less_than_a_lease),
         TEST(a_large_job_travels_alone_until_it_is_confirmed),
         TEST(jobs_that_wait_for_a_commit_count_as_in_flight),
         TEST(arriving_bytes_keep_a_session),
