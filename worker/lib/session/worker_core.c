@@ -220,11 +220,13 @@ static uint64_t greet_limit(const struct worker_core *c)
     return limit < GREET_MAX_MS ? limit : GREET_MAX_MS;
 }
 
+/* A congested link drops packets, and TCP then pauses for seconds. A new connection would start the
+ * transfer over, so it is put off until there is just time left to save the lease. */
 static uint64_t silence_limit(const struct worker_core *c)
 {
-    uint64_t three = (uint64_t)c->heartbeat_ms * 3, half = c->lease_ms / 2;
-
-    return three < half ? three : half;
+    if (c->heard_ms < c->congested_until_ms)
+        return min_u64((uint64_t)c->heartbeat_ms * 8, (uint64_t)c->lease_ms * 3 / 4);
+    return min_u64((uint64_t)c->heartbeat_ms * 3, c->lease_ms / 2);
 }
 
 /* ---- messages ---- */
@@ -308,6 +310,8 @@ static void on_log(struct worker_core *c, const struct msg *m, uint64_t now)
 
 static void on_heartbeat(struct worker_core *c, const struct msg *m, uint64_t now)
 {
+    if (m->heartbeat.receiving)
+        worker_core_receiving(c, now);
     if (c->state != LINK_SERVING)
         return;
     if ((m->heartbeat.has & MSG_BIT(heartbeat, epoch)) && m->heartbeat.epoch != c->epoch)
@@ -379,9 +383,12 @@ void worker_core_message(struct worker_core *c, const struct msg *m, uint64_t no
         handlers[m->type](c, m, now);
 }
 
+/* One sighting is no sign of congestion: even on a fast link, a check may catch a message. */
 void worker_core_receiving(struct worker_core *c, uint64_t now)
 {
-    c->heard_ms = now;
+    if (c->transfer_ms && now - c->transfer_ms < c->lease_ms)
+        c->congested_until_ms = now + c->lease_ms;
+    c->heard_ms = c->transfer_ms = now;
 }
 
 /* ---- time ---- */

@@ -76,6 +76,8 @@ struct worker_core {
     uint64_t greeted_ms; /* when HELLO was sent, then when WELCOME arrived */
     uint64_t unknown_ms; /* when the last UNKNOWN was answered with HELLO; 0: never */
     uint64_t heard_ms;
+    uint64_t transfer_ms;         /* when a long transfer last advanced, either way; 0: never */
+    uint64_t congested_until_ms;  /* see silence_limit() */
     uint64_t beat_ms;             /* when to send the next HEARTBEAT */
     uint64_t lease_ends_us;       /* by lease_clock_us() */
     uint64_t round_trip_us;       /* of the quickest heartbeat since WELCOME; 0: unknown */
@@ -139,7 +141,7 @@ void worker_core_lost(struct worker_core *c, const char *why, uint64_t now);
  * which does not burden any broker. */
 void worker_core_hurry(struct worker_core *c, uint64_t now);
 void worker_core_message(struct worker_core *c, const struct msg *m, uint64_t now);
-/* Part of a message is arriving. That is a sign of life, but it does not renew the lease. */
+/* Part of a message is arriving at either end: a sign of life that does not renew the lease. */
 void worker_core_receiving(struct worker_core *c, uint64_t now);
 /* A job was returned, finished or revoked. It is freed. */
 void worker_core_finished(struct worker_core *c, struct job *job);

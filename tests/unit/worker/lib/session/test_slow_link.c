@@ -93,6 +93,24 @@ static void a_drain_returns_a_late_job_at_once(void **state)
     rig_expect(&rig, "RESULTS 1 hello=1 1:released\nCREDIT 0\nGOODBYE\nclose, linger\n");
 }
 
+static void only_a_recent_transfer_may_pause_for_longer(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    receive_bytes_for(2);
+    for (int i = 0; i < 7; i++)
+        rig_wait(&rig, 1000);
+    assert_int_equal(rig.core.state, LINK_SERVING);
+    for (int i = 0; i < 3; i++) {
+        rig_send(&rig, MSG_HEARTBEAT);
+        rig_wait(&rig, 1000);
+    }
+    rig_send(&rig, MSG_HEARTBEAT);
+    for (int i = 0; i < 3; i++)
+        rig_wait(&rig, 1000);
+    assert_int_equal(rig.core.state, LINK_CLOSED);
+}
+
 static void welcome_may_wait_behind_a_large_message(void **state)
 {
     (void)state;
@@ -139,6 +157,7 @@ int main(void)
         TEST(a_late_job_waits_for_earlier_uploads_only),
         TEST(a_late_job_does_not_start_under_a_new_hello),
         TEST(a_drain_returns_a_late_job_at_once),
+        TEST(only_a_recent_transfer_may_pause_for_longer),
         TEST(welcome_may_wait_behind_a_large_message),
         TEST(prefetch_covers_the_shortest_round_trip),
         TEST(large_results_limit_prefetch),
