@@ -55,7 +55,7 @@ static inline bool session_counts_as_serving(const struct session *s)
 static inline bool session_can_take_job_now(const struct session *s)
 {
     return session_can_receive_jobs(s) && s->state == SESSION_ALIVE && s->out < s->credit &&
-           !session_is_reserved_for_suspect(s);
+           !s->uploading && !session_is_reserved_for_suspect(s);
 }
 
 /* Whether the session's bytes in flight, the queue's limit, and the slots that the queue has at

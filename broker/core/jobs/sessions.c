@@ -156,8 +156,8 @@ void session_touch(struct core *core, struct session *s)
     list_push_back(&core->sessions, &s->link);
     if (s->missed && !s->hello_pending)
         core_emit(core, ACT_WORKER_UNKNOWN, s->route, 0);
-    bool refresh = s->full;
-    s->full = false;
+    bool refresh = s->full || s->uploading;
+    s->full = s->uploading = false;
     if (s->state == SESSION_SUSPECT) {
         s->state = SESSION_ALIVE;
         refresh = true;

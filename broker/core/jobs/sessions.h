@@ -70,6 +70,7 @@ struct session {
     bool shows_logs;    /* it accepts LOG */
     bool watches_stall; /* it enforces `stall`; older workers do not */
     bool full;          /* its socket accepts no more; wait until it sends something */
+    bool uploading;     /* a long message is arriving, behind which its results would wait */
     bool missed;        /* see core_worker_missed() */
     bool serving;       /* included in the servers of its lanes */
     bool awaited;       /* it was stored before the broker started, and has been silent since */

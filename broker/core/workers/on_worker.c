@@ -425,6 +425,8 @@ void core_on_worker_receiving(struct core *core, const struct event *e)
     session_touch(core, s);
     session_expect_results(core, s);
     flight_on_receiving(core, s);
+    s->uploading = true;
+    session_refresh(core, s);
     worker_health_on_receiving(core, s);
 }
 

@@ -274,6 +274,18 @@ static void arriving_bytes_keep_a_session(void **state)
     assert_lapses_after(10000);
 }
 
+static void a_worker_gets_no_jobs_until_its_upload_ends(void **state)
+{
+    (void)state;
+    connect_worker(NULL);
+    from_worker(EV_WORKER_RECEIVING);
+    submit(1, 1);
+    each_second(EV_WORKER_RECEIVING, 3);
+    assert_int_equal(t.given_count, 0);
+    from_worker(EV_WORKER_HEARTBEAT);
+    assert_int_equal(t.given_count, 1);
+}
+
 static void a_worker_hears_from_the_broker_during_a_long_hello(void **state)
 {
     (void)state;
@@ -469,6 +481,7 @@ int main(void)
         TEST(a_large_job_travels_alone_until_it_is_confirmed),
         TEST(jobs_that_wait_for_a_commit_count_as_in_flight),
         TEST(arriving_bytes_keep_a_session),
+        TEST(a_worker_gets_no_jobs_until_its_upload_ends),
         TEST(a_worker_hears_from_the_broker_during_a_long_hello),
         TEST(a_session_without_jobs_lapses_after_the_lease),
         TEST(the_brokers_max_silence_is_for_workers_without_one),
