@@ -30,7 +30,7 @@ static const struct transport_option options[] = {
     {ZMQ_SNDHWM, 0}, /* unlimited here, since the session limits the bytes it sends */
     {ZMQ_RCVHWM, RECEIVE_MAX},
     {ZMQ_RECONNECT_IVL, -1},
-    {ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS},
+    {ZMQ_HANDSHAKE_IVL, 0}, /* libzmq would report its timeout as it does a wrong key */
     {ZMQ_HEARTBEAT_IVL, ZMTP_HEARTBEAT_MS},
 };
 
