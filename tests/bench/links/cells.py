@@ -40,7 +40,9 @@ class Result:
         reached = {"steady": self.share >= SHARE_MIN,
                    "drop": self.longest_pause_s <= PAUSE_MAX_SECONDS,
                    "distant": self.jobs_per_s >= DISTANT_JOBS_PER_S_MIN}
-        return reached[cell.scenario] and not self.repeated and not self.parked
+        # After a drop, the router's queue acts as a stall, which may outlast a lease.
+        may_repeat = cell.scenario == "drop"
+        return reached[cell.scenario] and not self.parked and (may_repeat or not self.repeated)
 
 
 def combine(scenario: str, mbit: int, megabytes: int) -> list[Cell]:
