@@ -27,13 +27,21 @@ static const struct flag common[COMMON_COUNT] = {
 
 /* Abbreviations that worked in a release, before a newer flag began with the same letters. */
 static const struct {
-    const char *abbreviation, *name;
+    const char *program, *abbreviation, *name;
 } released[] = {
-    {"com", "commit-limit"}, {"retain-a", "retain-age"},
-    {"s", "shard"},          {"st", "strict"},
-    {"q", "queue"},          {"qu", "queue"},
-    {"que", "queue"},        {"queu", "queue"},
-    {"app-", "app-listen"},
+    {"musterd", "com", "commit-limit"},
+    {"musterd", "retain-a", "retain-age"},
+    {"musterd", "s", "shard"},
+    {"muster-worker", "st", "strict"},
+    {"muster-worker", "q", "queue"},
+    {"muster-worker", "qu", "queue"},
+    {"muster-worker", "que", "queue"},
+    {"muster-worker", "queu", "queue"},
+    {"muster-worker", "app-", "app-listen"},
+    {"muster-worker", "m", "max-memory"},
+    {"muster-worker", "ma", "max-memory"},
+    {"muster-worker", "max", "max-memory"},
+    {"muster-worker", "max-", "max-memory"},
 };
 #define RELEASED_COUNT (sizeof released / sizeof released[0])
 
@@ -198,7 +206,8 @@ static void add_released_abbreviations(struct parser *p)
     struct option *end = p->names + p->count;
     for (size_t i = 0; i < p->count; i++) {
         for (size_t r = 0; r < RELEASED_COUNT; r++) {
-            if (strcmp(p->names[i].name, released[r].name) != 0)
+            if (strcmp(p->line->program, released[r].program) != 0 ||
+                strcmp(p->names[i].name, released[r].name) != 0)
                 continue;
             *end = p->names[i];
             end->name = released[r].abbreviation;

@@ -46,6 +46,7 @@ OF_ALL = (
 OF_ONE = (
     ("musterd", "--ver", 2, "--ver is ambiguous; write the whole name, such as --verify or --vers"),
     ("musterd", "--ke k", 2, "--ke is ambiguous"),
+    ("musterd", "--max 1GiB", 2, "--max is ambiguous"),
     ("musterd", "--salvage=false", 2, "--salvage takes no value"),
     ("musterd", "--insecure=perhaps", 2, "--insecure: insecure is true or false"),
     ("musterd", "--insecure false", 2, 'unexpected argument "false"'),
@@ -54,6 +55,7 @@ OF_ONE = (
     ("musterd", "--datadir d", 2, "did you mean --data?"),
     ("muster-worker", "--serv a=b", 2, "--serv is ambiguous"),
     ("muster-worker", "--st --qu a --que b --queu c -V", 0, "muster-worker 0."),
+    ("muster-worker", "--ma 1GiB --max 1GiB --max- 1GiB -V", 0, "muster-worker 0."),
     ("muster-worker", "-s0", 2, "--slots: slots is at least 1"),
     ("muster-worker", "-s 0 --help", 2, "--slots: slots is at least 1"),
     ("muster-worker", "--strict word", 2, 'unexpected argument "word"'),
