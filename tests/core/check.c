@@ -248,7 +248,7 @@ static bool session_check(const struct core *core, const struct session *s, char
     LIST_FOREACH (it, &s->jobs)
         suspects += CONTAINER_OF(it, const struct job, link)->suspect;
     bool hungry = s->welcomed && s->state == SESSION_ALIVE && !s->full && !s->drained &&
-                  s->out < s->credit && !session_is_reserved_for_suspect(s);
+                  !s->uploading && s->out < s->credit && !session_is_reserved_for_suspect(s);
     MUST(suspects == s->suspects, "session %.*s: %u suspects, not %u", SLICE_FMT(s->name), suspects,
          s->suspects);
     MUST(out == s->out, "session %.*s: %u out, not %u", SLICE_FMT(s->name), out, s->out);
