@@ -6,6 +6,7 @@ import signal
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
 from lib.programs import Program, bin_folder, preloaded, wait_for
+from lib.relay import Link
 
 # Each handler runs the kind that is its key here, and logs the ID of every job that it starts.
 HANDLERS = {"exec": '--exec=exec=exec sh "$HANDLERS/work.sh"',
@@ -65,11 +66,19 @@ class MachineSleeps(Workers):
         slept = self.cluster.folder / "slept"
         slept.touch()
         library = bin_folder().parent / "tests" / "libsleep_clock.so"
+        link = Link()
+        self.addCleanup(link.close)
+        self.cluster.endpoints["backend"] = link.to(self.cluster.endpoints["backend"])
         workers = self.start_workers(preloaded(str(library), SLEEP_CLOCK=str(slept)))
         os.truncate(slept, 3600)
-        for worker in workers:
-            job = self.json("submit", worker.name, "--wait")
-            self.assertIn("returning jobs that had not begun", worker.log())
+        link.up.stall()
+        ids = [self.submit(worker.name) for worker in workers]
+        wait_for(lambda: all("returning jobs that had not begun" in worker.log()
+                             for worker in workers), "the returns")
+        self.assertEqual([self.count_starts(job) for job in ids], [0, 0, 0])
+        link.up.resume()
+        wait_for(lambda: all(self.show(job)["state"] == "completed" for job in ids), "the jobs")
+        for job in map(self.show, ids):
             self.assertEqual((self.count_starts(job["id"]), job["failures"], job["losses"]),
                              (1, 0, 0))
 
