@@ -237,4 +237,16 @@ struct detail {
     uint8_t hold; /* enum hold_scope; 0: none */
 };
 
+/* The outcome of the job at index `at` of a RESULTS. */
+static inline enum outcome results_outcome(const struct event *e, uint32_t at)
+{
+    return e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
+}
+
+/* How long that job ran; 0 if it did not start, or the worker has not said. */
+static inline uint32_t results_run_us(const struct event *e, uint32_t at)
+{
+    return e->results.run_us.len ? slice_u32_at(e->results.run_us, at) : 0;
+}
+
 #endif

@@ -79,8 +79,8 @@ void worker_health_on_results(const struct core *core, struct session *s, const 
 {
     worker_health_on_transferred(s);
     for (uint32_t i = 0; i < e->results.jobs.count; i++) {
-        uint8_t outcome = e->results.outcomes.len ? e->results.outcomes.data[i] : OUTCOME_COMPLETED;
-        bool has_run_time = e->results.run_us.len && slice_u32_at(e->results.run_us, i);
+        enum outcome outcome = results_outcome(e, i);
+        bool has_run_time = results_run_us(e, i) > 0;
         if (has_run_time || (outcome != OUTCOME_RELEASED && outcome != OUTCOME_CANCELLED)) {
             s->symptoms.returns.count = 0;
             return;

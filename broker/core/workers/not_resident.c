@@ -79,7 +79,7 @@ void not_resident_look_up_results(struct core *core, struct session *s, const st
         struct not_resident_job *entry = &jobs->entries[i];
         entry->id = jobs->ids[i] = job_refs_id(&e->results.jobs, at);
         entry->run = job_refs_run(&e->results.jobs, at);
-        entry->outcome = e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
+        entry->outcome = (uint8_t)results_outcome(e, at);
         entry->end = run_end_of(e, at, result_value_at(e, at));
         entry->end.worker = worker;
     }

@@ -21,7 +21,7 @@ struct results { /* a RESULTS that is being processed */
 struct run_end run_end_of(const struct event *e, uint32_t at, struct slice result)
 {
     struct run_end end = {.exit_status = -1, .result = result};
-    uint32_t run_us = e->results.run_us.len > 0 ? slice_u32_at(e->results.run_us, at) : 0;
+    uint32_t run_us = results_run_us(e, at);
     end.ran = run_us > 0;
     end.started_ms = end.ran ? e->wall_ms - run_us / 1000 : 0;
     if (!e->results.details)
@@ -209,8 +209,7 @@ static void one(struct core *core, struct results *r, uint32_t at)
     const struct event *e = r->e;
     uint64_t id = job_refs_id(&e->results.jobs, at);
     uint32_t run = job_refs_run(&e->results.jobs, at);
-    enum outcome outcome =
-        e->results.outcomes.len ? e->results.outcomes.data[at] : OUTCOME_COMPLETED;
+    enum outcome outcome = results_outcome(e, at);
     size_t len = e->results.result_lengths.len ? slice_u32_at(e->results.result_lengths, at) : 0;
     struct slice result = slice_of(e->results.results.data + r->result_at, len);
     r->result_at += len;
@@ -221,13 +220,14 @@ static void one(struct core *core, struct results *r, uint32_t at)
         return;
     }
     session_after(r->s, job);
-    if (job->session == r->s && job->head.run == run) {
+    bool holds_run = job->session == r->s && job->head.run == run;
+    if (holds_run) {
         r->flight_offset = max_u64(r->flight_offset, job->flight_offset);
-        uint32_t run_us = e->results.run_us.len ? slice_u32_at(e->results.run_us, at) : 0;
-        r->s->reported_ms = max_u64(r->s->reported_ms, job->granted_ms + run_us / 1000);
+        uint64_t ended_ms = job->granted_ms + results_run_us(e, at) / 1000;
+        r->s->reported_ms = max_u64(r->s->reported_ms, ended_ms);
     }
     enum ignore_reason refused = result_refused(core, job, run, r->s, r->s->access);
-    if (job->place == PLACE_STOPPING && job->session == r->s && job->head.run == run) {
+    if (job->place == PLACE_STOPPING && holds_run) {
         report_ignored(core, WHY_STOPPED, id, run);
         struct run_end end = run_end_of(e, at, SLICE_EMPTY);
         if (end.log.len)
