@@ -18,7 +18,7 @@ foreach(name batch_alloc batch_op batch_copy batch_hold page_alloc)
 endforeach()
 
 # Loaded into other programs, which may have no sanitizer: so without our flags.
-foreach(name count_malloc hold_sync page_size skip_clock sleep_clock slow_sync wall_clock)
+foreach(name count_malloc hold_sync page_size sleep_clock slow_sync wall_clock)
   add_library(${name} MODULE ${name}.c)
   target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
   target_compile_options(${name} PRIVATE -Wall -Wextra -fno-builtin)

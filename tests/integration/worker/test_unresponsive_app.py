@@ -21,7 +21,7 @@ class UnresponsiveApp(Case):
     def start_worker(self, command: list[Any], **more: Any) -> None:
         self.skipped = self.cluster.folder / "skipped"
         self.skipped.touch()
-        library = bin_folder().parent / "tests" / "libskip_clock.so"
+        library = bin_folder().parent / "tests" / "libsleep_clock.so"
         environment = preloaded(str(library), SKIP_CLOCK=str(self.skipped))
         self.worker = self.cluster.start("worker", command, environment, **more)
         self.worker.wait_ready(WORKER_READY)
