@@ -60,8 +60,8 @@ static int try(struct triggering *t)
     return status;
 }
 
-/* Each answer has its own timeout, which progress extends. `until_ms` only limits the retries, and
- * is fixed because being postponed is no progress. */
+/* Each answer has its own timeout, which progress extends. `until_ms` only limits the retries. It
+ * is fixed, because a reply that says "try again later" does not count as progress. */
 static int trigger_one(struct triggering *t)
 {
     int status = try(t);

@@ -19,7 +19,7 @@ struct workload {
     int job_ms;
 };
 
-/* Returns a msgpack string of this many characters, or NULL if there is no memory. */
+/* Returns a msgpack string of `length` characters, or NULL when out of memory. */
 static uint8_t *make_string(uint32_t length, size_t *ret_bytes)
 {
     *ret_bytes = STR32_HEADER_BYTES + (size_t)length;

@@ -8,7 +8,7 @@
 #include "tests/sim/slow/bandwidth.h"
 #include "tests/sim/trace.h"
 
-#define PROMISE "work goes on while links are slow: "
+#define PROMISE "work continues on slow links: "
 
 #define HEADER_BYTES       200 /* what a frame may need besides the args or the result */
 #define WASTE_PERCENT      25

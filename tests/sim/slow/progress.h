@@ -1,5 +1,5 @@
-/* progress.h: the promise that work goes on while links are slow. The bytes that the network has
- * carried are compared with the useful ones, which programs and handlers have given or got. */
+/* progress.h: checks that work continues on slow links, by comparing the bytes that the network
+ * has carried with the useful bytes that programs and handlers have sent or received. */
 #ifndef TESTS_SIM_SLOW_PROGRESS_H
 #define TESTS_SIM_SLOW_PROGRESS_H
 

@@ -383,7 +383,8 @@ void worker_core_message(struct worker_core *c, const struct msg *m, uint64_t no
         handlers[m->type](c, m, now);
 }
 
-/* One sighting is no sign of congestion: even on a fast link, a check may catch a message. */
+/* The link counts as congested only if this happens twice within a lease, because a single check
+ * can catch a message in transit even on a fast link. */
 void worker_core_receiving(struct worker_core *c, uint64_t now)
 {
     if (c->transfer_ms && now - c->transfer_ms < c->lease_ms)
