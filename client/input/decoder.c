@@ -271,8 +271,20 @@ static int convert_to_utf8(struct decoder *d)
     return 0;
 }
 
+/* Sets `has_utf8_letter` if the first `bytes` of the text have a Western letter in UTF-8, which
+ * another encoding would spoil. */
+static void scan_for_utf8_letter(struct decoder *d, size_t bytes)
+{
+    const uint8_t *next = d->text.data, *end = next + bytes;
+    while (!d->has_utf8_letter && (next = memchr(next, 0xc3, (size_t)(end - next)))) {
+        next++;
+        d->has_utf8_letter = next < end && (*next & 0xc0) == 0x80;
+    }
+}
+
 int decoder_read_more(struct decoder *d)
 {
+    scan_for_utf8_letter(d, d->at);
     drop_front(&d->text, d->at);
     d->at = 0;
     int error = append_decompressed_chunk(d, d->encoding ? &d->raw : &d->text);
@@ -328,7 +340,10 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
     } else {
         return fail_listing_known_encodings(d, encoding);
     }
-    return convert_to_utf8(d);
+    error = convert_to_utf8(d);
+    if (!error)
+        scan_for_utf8_letter(d, d->text.len);
+    return error;
 }
 
 void decoder_close(struct decoder *d)
@@ -362,15 +377,6 @@ static const char *guess_encoding(struct slice text)
                            : "CP932";
 }
 
-/* Whether the text has a Western letter in UTF-8, which another encoding would spoil. */
-static bool has_utf8_accented_letter(struct slice text)
-{
-    for (size_t i = 0; i + 1 < text.len; i++)
-        if (text.data[i] == 0xc3 && (text.data[i + 1] & 0xc0) == 0x80)
-            return true;
-    return false;
-}
-
 int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line)
 {
     char shown[SAMPLE_BYTES];
@@ -384,7 +390,8 @@ int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line)
         first++;
     slice_skip(&line, first > SHOWN_BYTES / 2 ? first - SHOWN_BYTES / 2 : 0);
     const char *likely = guess_encoding(line);
-    if (strcmp(likely, "WINDOWS-1252") == 0 && has_utf8_accented_letter(buf_slice(&d->text)))
+    scan_for_utf8_letter(d, d->at);
+    if (strcmp(likely, "WINDOWS-1252") == 0 && d->has_utf8_letter)
         return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
     (void)convert_sample_to_utf8(
         likely, slice_of(line.data, line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES), shown);

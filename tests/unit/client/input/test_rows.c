@@ -295,6 +295,38 @@ static void test_a_row_may_be_split_between_reads_at_any_byte(void **state)
     }
 }
 
+/* Whether a file with these two names, each after a gap of ASCII rows, is said to mix encodings. */
+static bool is_called_mixed(unsigned format, const char *const names[2], const size_t gaps[2])
+{
+    static const char *const starts[] = {[CSV] = "a,b\n", [NDJSON] = "{}\n", [ARRAY] = "[\n"};
+    buf_reset(&file);
+    buf_printf(&file, "%s", starts[format]);
+    for (size_t i = 0; i < 2; i++) {
+        for (size_t end = file.len + gaps[i]; file.len < end;)
+            buf_printf(&file, "\"%1000s\",\n", "x");
+        buf_printf(&file, "\"%s\",\n", names[i]);
+    }
+    read_and_record_rows(buf_slice(&file), (struct rows_options){0});
+    assert_non_null(strstr(nul_terminate_buffer(&got), "? not UTF-8"));
+    return strstr(nul_terminate_buffer(&got), "though other lines are") != NULL;
+}
+
+static void test_the_encoding_hint_does_not_depend_on_where_reads_end(void **state)
+{
+    (void)state;
+    static const char *const utf8_first[] = {"J\xc3\xb6rg", "Ren\xe9"};
+    static const char *const utf8_last[] = {"Ren\xe9", "J\xc3\xb6rg"};
+    static const size_t gaps[][2] = {
+        {0, 0}, {0, 2 * READ_BYTES}, {READ_BYTES, 0}, {READ_BYTES, 2 * READ_BYTES}};
+    for (unsigned format = CSV; format <= ARRAY; format++) {
+        for (size_t i = 0; i < COUNT(gaps); i++) {
+            bool both_at_start = gaps[i][0] + gaps[i][1] == 0;
+            assert_true(is_called_mixed(format, utf8_first, gaps[i]));
+            assert_int_equal(is_called_mixed(format, utf8_last, gaps[i]), both_at_start);
+        }
+    }
+}
+
 /* ---- cases ---- */
 
 static const struct {
@@ -523,6 +555,7 @@ int main(void)
         cmocka_unit_test(test_any_form_gives_the_same_rows),
         cmocka_unit_test(test_damaged_files_give_only_valid_rows),
         cmocka_unit_test(test_a_row_may_be_split_between_reads_at_any_byte),
+        cmocka_unit_test(test_the_encoding_hint_does_not_depend_on_where_reads_end),
         cmocka_unit_test(test_sample_files_give_the_expected_rows_and_remarks),
         cmocka_unit_test(test_an_address_in_quotes_needs_no_remark),
         cmocka_unit_test(test_late_values_in_unnamed_columns_are_reported),
