@@ -1,6 +1,7 @@
 /* bind_addresses.c: resolves an endpoint to the addresses of this machine that the broker binds. */
 #include "broker/net/bind_addresses.h"
 
+#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -52,6 +53,11 @@ static void find_interface_addresses(const struct host_port *host_port, struct a
             memcpy(ret->text[ret->count++], one.text[0], ADDRESS_BYTES);
     }
     freeifaddrs(all);
+}
+
+bool bind_address_is_missing(int error)
+{
+    return error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == ENODEV;
 }
 
 int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,

@@ -10,5 +10,8 @@
  * themselves. May wait for a name server. Returns 0, or MUSTER_EIO with `why`. */
 int bind_addresses_find(const char *endpoint, struct addresses *ret, bool *ret_named, char *why,
                         size_t why_size) MUSTER_MUSTCHECK;
+/* Whether this errno of bind() means that the machine does not have the address. Host names may
+ * have addresses of a family that it does not use at the moment. */
+bool bind_address_is_missing(int error);
 
 #endif

@@ -17,6 +17,15 @@
 
 #define BACKLOG    4096
 #define LOCK_TRIES 100
+#define IPC        "ipc://"
+
+static const char has_listener[] = "another process is listening there";
+
+const char *ipc_file_path(const char *endpoint)
+{
+    bool is_file = strncmp(endpoint, IPC, strlen(IPC)) == 0 && !strchr("@*", endpoint[strlen(IPC)]);
+    return is_file ? endpoint + strlen(IPC) : NULL;
+}
 
 static int open_socket(void)
 {
@@ -39,7 +48,20 @@ static const char *why_path_unusable(const char *path, const struct sockaddr_un 
         (void)close(fd);
     if (failed == ECONNREFUSED || failed == ENOENT)
         return NULL;
-    return failed && failed != EAGAIN ? strerror(failed) : "another process is listening there";
+    return failed && failed != EAGAIN ? strerror(failed) : has_listener;
+}
+
+int ipc_file_check(const char *path, char *why, size_t why_size)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    (void)snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
+    const char *problem = why_path_unusable(path, &address);
+    if (access(dirname(address.sun_path), W_OK | X_OK) != 0)
+        problem = strerror(errno);
+    if (!problem)
+        return 0;
+    (void)snprintf(why, why_size, "cannot bind ipc://%s: %s", path, problem);
+    return problem == has_listener ? MUSTER_EBUSY : MUSTER_EIO;
 }
 
 /* If two brokers start at the same time, both could find the socket of a dead one and replace it.

@@ -10,8 +10,6 @@
 #include "broker/net/zap.h"
 #include "proto/conn/transport.h"
 
-#define IPC "ipc://"
-
 /* Leases depend on the protocol's own heartbeats. ZMTP heartbeats are off: to remove a timer,
  * libzmq 4.3.4 searches all of them, which would cost half a core with thousands of connections. */
 #define BACKLOG      4096
@@ -30,18 +28,12 @@ static int set_options(void *socket, const struct socket_options *options)
                              : 0;
 }
 
-/* Not an abstract name, which the kernel protects, and not "*", for which libzmq chooses a path. */
-static bool is_file(const char *endpoint)
-{
-    return strncmp(endpoint, IPC, strlen(IPC)) == 0 && !strchr("@*", endpoint[strlen(IPC)]);
-}
-
 /* libzmq closes the descriptor, but the file is left to us. */
 static int bind_file(void *socket, const char *endpoint, struct ipc_file *file, char *why,
                      size_t why_size)
 {
     int fd, none = -1;
-    if (ipc_file_listen(endpoint + strlen(IPC), file, &fd, why, why_size))
+    if (ipc_file_listen(ipc_file_path(endpoint), file, &fd, why, why_size))
         return MUSTER_EIO;
     int failed = zmq_setsockopt(socket, ZMQ_USE_FD, &fd, sizeof fd) || zmq_bind(socket, endpoint);
     (void)zmq_setsockopt(socket, ZMQ_USE_FD, &none, sizeof none);
@@ -56,12 +48,6 @@ static int bind_one(void *socket, const char *endpoint, char bound[ADDRESS_BYTES
                    zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, bound, &size)
                ? errno
                : 0;
-}
-
-/* Host names may have addresses of a family that this machine does not use at the moment. */
-static bool may_lack(int error)
-{
-    return error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == ENODEV;
 }
 
 void socket_unbind(void *socket, struct socket_place *place)
@@ -86,7 +72,7 @@ static int bind_all(void *socket, const struct addresses *wanted, struct socket_
         int error = bind_one(socket, endpoint, at->text[at->count]);
         if (!error) {
             at->count++;
-        } else if (may_lack(error)) {
+        } else if (bind_address_is_missing(error)) {
             lacking = error;
         } else {
             socket_unbind(socket, place);
@@ -151,7 +137,7 @@ int socket_bind(void *socket, const struct socket_options *options, struct socke
         snprintf(why, why_size, "cannot set a socket option: %s", zmq_strerror(errno));
         return MUSTER_EIO;
     }
-    if (!is_file(endpoint))
+    if (!ipc_file_path(endpoint))
         return place->told[0] ? bind_again(socket, place, why, why_size)
                               : bind_new(socket, options, place, why, why_size);
     if (bind_file(socket, endpoint, &place->file, why, why_size))

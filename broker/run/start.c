@@ -19,6 +19,7 @@
 #include "broker/run/pg/intake.h"
 #include "broker/run/pg/sql_views.h"
 #include "broker/run/pg/standby.h"
+#include "broker/run/preflight.h"
 #include "broker/run/resources.h"
 #include "broker/store/backup/mount_lifetime.h"
 #include "broker/store/engine/files.h"
@@ -40,6 +41,7 @@ struct parts {
     struct boot boot;
     void *context;
     struct broker broker;
+    struct preflight preflight;
     bool waited; /* it was a standby */
 };
 
@@ -117,6 +119,7 @@ static void stand_by(void *user)
     if (p->waited)
         return;
     p->waited = true;
+    preflight_warn(&p->preflight);
     printf("musterd: standby shard=%u\n", (unsigned)p->broker.config->shard);
     fflush(stdout);
     notify_state("READY=1\nSTATUS=standing by");
@@ -191,7 +194,9 @@ static int await_store(struct parts *p, const struct config *c)
     p->broker.fence = fence_new();
     if (!p->broker.fence || (c->store && standby_start_signal_thread(&standby, &p->broker)))
         return fail(EXIT_STORE, "cannot start", "out of memory");
-    int status = open_store(p, c);
+    int status = c->store ? preflight_check(&p->preflight, c) : EXIT_NOT_YET;
+    if (status == EXIT_NOT_YET)
+        status = open_store(p, c);
     if (c->store)
         standby_stop_signal_thread(&standby);
     return status;

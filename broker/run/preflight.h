@@ -1,0 +1,21 @@
+/* preflight.h: checks the endpoints of a broker that may become a standby. It binds them only when
+ * it takes over, which is too late to find out that they are wrong. */
+#ifndef BROKER_RUN_PREFLIGHT_H
+#define BROKER_RUN_PREFLIGHT_H
+
+#include "broker/run/config/config.h"
+
+#define PREFLIGHT_ENDPOINTS    3
+#define PREFLIGHT_REASON_BYTES 512
+
+struct preflight {
+    /* Why each endpoint cannot be bound at the moment; empty if it can. */
+    char reasons[PREFLIGHT_ENDPOINTS][PREFLIGHT_REASON_BYTES];
+};
+
+/* Returns EXIT_NOT_YET, or the exit status after logging why a takeover is certain to fail. */
+int preflight_check(struct preflight *ret, const struct config *c);
+/* Logs the problems that may go away with the active broker. */
+void preflight_warn(const struct preflight *p);
+
+#endif
