@@ -292,6 +292,21 @@ static void wait(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
     broker_read_clocks(b);
 }
 
+static enum probe_state current_probe_state(const struct broker *b)
+{
+    if (b->serving.hangs)
+        return PROBE_HANGS;
+    return outage_reason(b) ? PROBE_WAITING : PROBE_SERVING;
+}
+
+/* While the store has work, only its own progress counts for the watchdog. */
+static void give_signs_of_life(struct broker *b)
+{
+    probe_record_heartbeat(b->config->data, current_probe_state(b), b->now_ms);
+    if (store_thread_in_flight(b->store) == 0)
+        serving_note_progress(&b->serving);
+}
+
 static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
 {
     if (items[POLL_SIGNAL].revents)
@@ -326,8 +341,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         step_plain(b, EV_TURN);
     flush_feed(b);
     drops_report(b);
-    probe_record_heartbeat(b->config->data, outage_reason(b) ? PROBE_WAITING : PROBE_SERVING,
-                           b->now_ms);
+    give_signs_of_life(b);
     standby_watch_check(b);
     warn_if_inbox_late(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)

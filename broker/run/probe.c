@@ -78,6 +78,11 @@ int probe_check_liveness(const char *data)
                 (long long)silent_ms / 1000);
         return EXIT_NOT_ALIVE;
     }
+    if (heartbeat.l_len == PROBE_HANGS) {
+        fprintf(stderr, "musterd: the broker cannot store anything, because the disk of %s hangs\n",
+                data);
+        return EXIT_NOT_ALIVE;
+    }
     puts(state_names[heartbeat.l_len]);
     return EXIT_ALIVE;
 }

@@ -5,7 +5,14 @@
 
 #include <stdint.h>
 
-enum probe_state { PROBE_STARTING = 1, PROBE_STANDBY, PROBE_SERVING, PROBE_WAITING, PROBE_END };
+enum probe_state {
+    PROBE_STARTING = 1,
+    PROBE_STANDBY,
+    PROBE_SERVING,
+    PROBE_WAITING,
+    PROBE_HANGS,
+    PROBE_END
+};
 
 /* Records a heartbeat, and also sends one to systemd's watchdog. Call at least once a second, from
  * one thread at a time. `now_ms` is from clock_ms(). */

@@ -137,6 +137,13 @@ static void warn_of_store(void *user, const char *text)
     warn_of_data(text);
 }
 
+static void exit_after_hang(const char *why)
+{
+    log_write(LEVEL_ERROR, "handing over to the standby and exiting",
+              LOG_FIELDS(log_text("reason", why)));
+    _exit(EXIT_STORE);
+}
+
 static int open_shared(struct parts *p, const struct config *c, const struct store_options *options,
                        char *why, size_t why_size)
 {
@@ -145,6 +152,7 @@ static int open_shared(struct parts *p, const struct config *c, const struct sto
                                   .serving = &p->broker.serving,
                                   .standby = stand_by,
                                   .warn = warn_of_store,
+                                  .exit_after_hang = exit_after_hang,
                                   .user = p};
     return store_open_pg(&p->store, &p->boot, options, &pg, why, why_size);
 }

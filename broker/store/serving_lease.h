@@ -20,6 +20,11 @@ enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
 #define STANDBY_BYTES   40
 #define STANDBY_LAGS_MS 3000
 
+/* Special values of the digest of a broker's keys. */
+#define KEYS_UNKNOWN 0u /* versions before 0.4.0 publish no digest */
+#define KEYS_INVALID 1u /* its key files cannot be used */
+#define KEYS_NONE    2u /* it runs without keys */
+
 /* The standby brokers, by host. */
 struct standbys {
     uint32_t count;
@@ -27,12 +32,13 @@ struct standbys {
         char name[STANDBY_BYTES];
         uint64_t lag_ms; /* time since the standby last had the whole log and asked for the lock */
         bool has_room;   /* the standby's own disk has enough space, with a margin */
+        uint32_t keys_digest;
     } list[STANDBYS_MAX];
 };
 
 static inline bool standby_is_ready(const struct standby_host *standby)
 {
-    return standby->lag_ms < STANDBY_LAGS_MS;
+    return standby->lag_ms < STANDBY_LAGS_MS && standby->keys_digest != KEYS_INVALID;
 }
 
 /* Returns how many standbys are ready to take over. */
@@ -44,6 +50,10 @@ struct serving {
     const char *_Atomic over;  /* why this broker has to stop; NULL: it may go on */
     atomic_bool stood_by;      /* this broker has had to wait for another one */
     atomic_bool disk_full;     /* new jobs are refused because of this broker's own disk */
+    atomic_bool committing;    /* the store waits for PostgreSQL, not for its own disk */
+    atomic_bool hangs;         /* this broker is stuck, and the database is not the cause */
+    _Atomic uint64_t progress; /* see serving_note_progress() */
+    uint32_t keys_digest;      /* of this broker's keys; only for the main thread */
     /* Written by the loop when this broker shuts down: from this time on (clock_ms()), the store no
      * longer waits for its database. 0: it is not shutting down. */
     _Atomic uint64_t ends_ms;
@@ -71,6 +81,13 @@ static inline bool serving_shutdown_deadline_passed(const struct serving *s)
 {
     uint64_t ends_ms = s->ends_ms;
     return ends_ms && clock_ms() >= ends_ms;
+}
+
+/* Tells the watchdog that the store has advanced, or that the loop runs and the store is idle. Any
+ * thread may call this. */
+static inline void serving_note_progress(struct serving *s)
+{
+    atomic_fetch_add_explicit(&s->progress, 1, memory_order_relaxed);
 }
 
 /* Sets the current problem of a connection; NULL clears it. Any thread may call this. */

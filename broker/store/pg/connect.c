@@ -211,6 +211,7 @@ static int open_connection(struct db *db)
                                   "read-write", "UTF8", roots, sslmode, NULL};
     db->conn = PQconnectdbParams(keys, values, 1);
     db->unreplicated = false;
+    db->abandoned = false;
     if (!db->conn) {
         snprintf(db->error, sizeof db->error, "out of memory");
         return MUSTER_ENOMEM;
@@ -267,10 +268,11 @@ static int refuse_transaction_pooler(struct db *db)
  * clients. */
 static int open_session(struct db *db)
 {
-    uint64_t count;
+    uint64_t pid = 0, count;
     int error = open_connection(db);
     if (!error)
-        error = db_query_numbers(db, &db->pid, 1, ask_pid);
+        error = db_query_numbers(db, &pid, 1, ask_pid);
+    db->pid = pid;
     if (!error && db->pid != (uint64_t)PQbackendPID(db->conn))
         error = refuse_transaction_pooler(db);
     if (!error)

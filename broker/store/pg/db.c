@@ -5,10 +5,22 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
-#define SQL_BYTES 4096
-#define POLL_MS   100
-#define HANGS_MS  2000 /* a problem is reported after this long without an answer */
+#define SQL_BYTES         4096
+#define POLL_MS           100
+#define LONG_STATEMENT_MS 1000 /* after this time, a statement's bytes are watched */
+
+/* How long a connection may stand still before that is reported as a problem. Commits get longer,
+ * since they wait for syncs, and the beat shows sooner when the whole server is away. */
+static const uint64_t patience_ms[SERVING_PARTS] = {
+    [SERVING_BEAT] = 2000, [SERVING_COMMIT] = 10000};
+
+static void note_progress(struct db *db)
+{
+    if (db->serving && db->part == SERVING_COMMIT)
+        serving_note_progress(db->serving);
+}
 
 /* ---- errors ---- */
 
@@ -39,6 +51,8 @@ static int record_result_error(struct db *db, PGresult *result)
     for (size_t i = 0; state && i < sizeof rows / sizeof rows[0]; i++)
         if (strcmp(state, rows[i].state) == 0)
             error = rows[i].error;
+    if (state)
+        note_progress(db); /* the server refuses, so the connection works */
     set_error_text(db, text ? text : PQerrorMessage(db->conn));
     PQclear(result);
     return error;
@@ -81,41 +95,73 @@ static int check_result(struct db *db, PGresult *result)
         va_end(args);                                                                              \
     } while (0)
 
+static int unacknowledged_bytes(int fd)
+{
+    int bytes = 0;
+    (void)ioctl(fd, TIOCOUTQ, &bytes);
+    return bytes;
+}
+
+static bool should_stop_waiting(const struct db *db)
+{
+    return db->abandoned || (db->serving && serving_shutdown_deadline_passed(db->serving));
+}
+
+static void report_if_unanswered(struct db *db, uint64_t moved_ms)
+{
+    if (db->serving && db->part < SERVING_PARTS && clock_ms() - moved_ms > patience_ms[db->part])
+        serving_set_problem(db->serving, db->part, "PostgreSQL does not answer");
+}
+
 /* poll() does not see data that TLS has decrypted but libpq has not read yet. So libpq reads even
- * when poll() finds nothing, and after poll() has found data, the next poll() does not wait. */
+ * when poll() finds nothing, and after poll() has found data, the next poll() does not wait.
+ *
+ * Only a long statement's bytes count as progress. Otherwise, a link that drops large packets would
+ * seem to advance whenever the broker reconnects. */
 bool db_await_result_ready(struct db *db, uint64_t limit_ms)
 {
-    uint64_t asked_ms = clock_ms();
+    uint64_t asked_ms = clock_ms(), moved_ms = asked_ms;
     for (bool buffered = PQsslInUse(db->conn); clock_ms() - asked_ms < limit_ms;) {
         int unsent = PQflush(db->conn);
         if (unsent < 0 || (!unsent && !PQisBusy(db->conn)))
             return true;
         struct pollfd fd = {.fd = PQsocket(db->conn),
                             .events = (short)(POLLIN | (unsent ? POLLOUT : 0))};
-        buffered = poll(&fd, 1, buffered ? 0 : POLL_MS) > 0 && PQsslInUse(db->conn);
+        bool is_long = clock_ms() - asked_ms >= LONG_STATEMENT_MS;
+        int queued = is_long ? unacknowledged_bytes(fd.fd) : 0;
+        bool is_ready = poll(&fd, 1, buffered ? 0 : POLL_MS) > 0;
+        bool has_moved = is_long && (is_ready || unacknowledged_bytes(fd.fd) < queued);
+        buffered = is_ready && PQsslInUse(db->conn);
         if (!PQconsumeInput(db->conn))
             return true;
-        if (db->serving && serving_shutdown_deadline_passed(db->serving))
+        if (should_stop_waiting(db))
             return false;
-        if (db->serving && db->part < SERVING_PARTS && clock_ms() - asked_ms > HANGS_MS)
-            serving_set_problem(db->serving, db->part, "PostgreSQL does not answer");
+        if (has_moved) {
+            moved_ms = clock_ms();
+            note_progress(db);
+        }
+        report_if_unanswered(db, moved_ms);
     }
     return false;
 }
 
-/* Waits for the next result. Returns NULL if there are no more, or if the broker shuts down. */
+/* Waits for the next result. Returns NULL if there are no more, or if the wait was given up. */
 static PGresult *await_next_result(struct db *db)
 {
     return db_await_result_ready(db, UINT64_MAX) ? PQgetResult(db->conn) : NULL;
 }
 
-/* Returns the last result, like PQexec(). */
+/* Returns the last result, like PQexec(). Returns NULL if the wait was given up, because a result
+ * does not prove that its transaction has committed. */
 static PGresult *await_last_result(struct db *db, int sent)
 {
     PGresult *last = NULL;
     for (PGresult *r; sent && (r = await_next_result(db)) != NULL; last = r)
         PQclear(last);
-    return last;
+    if (PQtransactionStatus(db->conn) != PQTRANS_ACTIVE)
+        return last;
+    PQclear(last);
+    return NULL;
 }
 
 static PGresult *run_query(struct db *db, const char *sql)

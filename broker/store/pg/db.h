@@ -17,6 +17,10 @@
 #include "proto/base/slice.h"
 
 #define DB_NAME_BYTES 64 /* PostgreSQL's limit */
+/* A condition for pg_stat_activity: the server has the session's statement, and owes the answer.
+ * The state is "disabled" without track_activities, and NULL for another role's session. */
+#define DB_SESSION_IS_BUSY                                                                         \
+    "state IN ('active', 'disabled') AND wait_event_type IS DISTINCT FROM 'Client'"
 
 struct db {
     PGconn *conn;
@@ -27,8 +31,9 @@ struct db {
     enum serving_part part;
     const char *address;
     char name[DB_NAME_BYTES]; /* the connection's name in pg_stat_activity */
-    uint64_t pid;             /* of the server process; PQbackendPID() may be made up by a pooler */
+    _Atomic uint64_t pid;     /* of the server process; a pooler makes up PQbackendPID() */
     bool unreplicated;        /* the current statement has committed without its replica */
+    atomic_bool abandoned;    /* set by any thread: statements fail until db_reopen() */
     char error[256];
 };
 
@@ -52,8 +57,8 @@ void db_close(struct db *db);
 
 /* The connection's receiver of notices; `arg` is the struct db. */
 void db_note_unreplicated_commit(void *arg, const PGresult *notice);
-/* Waits until PQgetResult() would not block. Returns false if `limit_ms` pass or the broker shuts
- * down first. */
+/* Waits until PQgetResult() would not block. Returns false if `limit_ms` pass, the broker shuts
+ * down or the connection is abandoned first. */
 bool db_await_result_ready(struct db *db, uint64_t limit_ms);
 
 /* Runs statements that return no rows. `sql` is not a format string, and may be of any length. */

@@ -15,6 +15,7 @@
 #include "broker/store/pg/pg.h"
 #include "broker/store/pg/schema.h"
 #include "broker/store/pg/snapshots.h"
+#include "broker/store/pg/standby_state.h"
 #include "broker/store/pg/takeover.h"
 
 #define SNAPSHOT_BYTES (256ull << 20)
@@ -55,6 +56,7 @@ static int pg_begin(struct engine *e)
     struct pg_engine *p = pg_of(e);
     if (p->snapshots.damaged)
         return set_error(e, MUSTER_EDAMAGED, "the local copy is damaged");
+    watchdog_on_transaction(&p->beat.watchdog);
     recorder_reset(&p->recorder);
     buf_reset(&p->log.taken);
     return recorder_forward_error(e, engine_begin(e->copy));
@@ -71,7 +73,12 @@ static int append_changes_to_log(struct pg_engine *p)
     if (error)
         return recorder_forward_error(&p->recorder.base, error);
     p->snapshots.log_bytes += p->recorder.changes.len;
+    p->beat.serving->committing = true;
     error = commit_log_append(&p->log, buf_slice(&p->recorder.changes));
+    serving_note_progress(p->beat.serving);
+    p->beat.serving->committing = false;
+    if (!error)
+        p->beat.synced_ms = clock_ms();
     p->full = error == MUSTER_ENOSPACE;
     return set_error(&p->recorder.base, error && error != MUSTER_ENOSPACE ? MUSTER_EIO : error,
                      p->log.db.error);
@@ -211,6 +218,10 @@ static int start_heartbeat_and_catch_up(struct pg_engine *p, const struct pg_opt
     p->beat.serving = options->serving;
     p->beat.stop_fd = p->stop_fd;
     p->beat.durability = (struct durability){.warn = options->warn, .user = options->user};
+    p->beat.exit_after_hang = options->exit_after_hang;
+    p->beat.watchdog = (struct watchdog){
+        .serving = options->serving, .commit = &p->log.db, .copy_directory = p->copy.directory};
+    watchdog_on_transaction(&p->beat.watchdog); /* catching up can hang, too */
     /* Rename this connection before the heartbeat starts, or the broker would count itself as a
      * standby. */
     int error = db_set_application_name(&p->log.db, p->name);

@@ -2,20 +2,28 @@
  * shard's lock and its last beat is recent. */
 #include "broker/store/pg/heartbeat.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 
 #include "broker/store/pg/commit_log.h"
-#include "broker/store/pg/takeover.h"
+#include "broker/store/pg/standby_state.h"
 
 #define BEAT_MS         250
-#define BEATS_PER_CHECK 4    /* between checks of the settings and the standbys */
-#define RETRY_MS        50   /* between attempts to get the lock back */
-#define LEASE_MS        2000 /* the lease after a beat was sent; a standby waits longer than this */
+#define RETRY_MS        50    /* between attempts to get the lock back */
+#define UNSYNCED_MAX_MS 10000 /* how long after a synced write the beats may be unsynced */
 
+#define TOO_SLOW "PostgreSQL or its synchronous replica takes more than 2 s to confirm a write"
 #define REPLACED                                                                                   \
     "another broker has taken over, or the jobs were moved: this one ends, and can be "            \
     "started to stand by"
+
+static const char *const hang_texts[] = {
+    [HANG_LOCAL] = "the broker's own disk hangs, or its event loop is blocked",
+    [HANG_CONNECTION] = "the connection for commits hangs, although PostgreSQL answers",
+};
+
+/* ---- the lock and the lease ---- */
 
 /* If only the network connection broke, the server or a pooler may still have our old session,
  * which holds the lock. No other broker has this name while the epoch is ours. */
@@ -49,56 +57,84 @@ static int regain_lock(struct heartbeat *b)
     return error || got ? error : terminate_former_connection(b);
 }
 
-/* Returns MUSTER_ENOTFOUND if the epoch has changed, or if a pooler has given us a different
+/* A beat skips PostgreSQL's sync where that is safe, so that a slow disk does not end the lease.
+ * With a synchronous replica it is never safe: after a promotion, the former primary would keep
+ * confirming beats. Replicated storage cannot be detected, so a recent synced write is needed, too.
+ *
+ * Returns MUSTER_ENOTFOUND if the epoch has changed, or if a pooler has given us a different
  * session from the one that holds the lock. */
 static int increment_stored_beat(struct heartbeat *b)
 {
+    bool needs_sync = clock_ms() >= b->synced_ms + UNSYNCED_MAX_MS;
     uint64_t beat;
-    int error =
-        db_query_numbers(&b->db, &beat, 1,
-                         "UPDATE muster.beat SET beat = beat + 1 WHERE shard = %u AND epoch = %llu"
-                         " AND pg_backend_pid() = %llu RETURNING beat",
-                         b->shard, (unsigned long long)b->epoch, (unsigned long long)b->db.pid);
+    int error = db_query_numbers(
+        &b->db, &beat, 1,
+        "UPDATE muster.beat SET beat = beat + 1"
+        " WHERE shard = %u AND epoch = %" PRIu64 " AND pg_backend_pid() = %" PRIu64
+        " RETURNING beat, CASE WHEN %s AND current_setting('synchronous_standby_names') = ''"
+        "  THEN set_config('synchronous_commit', 'off', true) END",
+        b->shard, b->epoch, b->db.pid, needs_sync ? "false" : "true");
     if (error == MUSTER_ENOTFOUND)
         snprintf(b->db.error, sizeof b->db.error, "this broker has lost shard %u", b->shard);
+    if (!error && needs_sync)
+        b->synced_ms = clock_ms();
     return error;
 }
 
-static int add_standby(void *user, uint64_t lag_ms, uint64_t has_room, struct slice host)
+/* The lease counts from before the beat was sent, so it may be over when the answer comes. */
+static int renew_lease(struct heartbeat *b, bool locked)
 {
-    struct standbys *found = user;
-    struct standby_host *standby = &found->list[found->count++];
-    *standby = (struct standby_host){.lag_ms = lag_ms, .has_room = has_room};
-    (void)snprintf(standby->name, sizeof standby->name, "%.*s", SLICE_FMT(host));
-    return 0;
+    int error = locked ? 0 : regain_lock(b);
+    uint64_t sent_ms = serving_clock_ms();
+    if (!error)
+        error = increment_stored_beat(b);
+    b->serving->until_ms = error ? 0 : sent_ms + SERVING_LEASE_MS;
+    const char *problem = error ? b->db.error : TOO_SLOW;
+    serving_set_problem(b->serving, SERVING_BEAT,
+                        serving_lease_is_valid(b->serving) ? NULL : problem);
+    return error;
 }
 
-/* Finds the brokers that are waiting to take over. A standby that keeps up uses its two connections
- * in turn, many times a second, so the one that has waited longer shows its lag. */
-static void refresh_standby_list(struct heartbeat *b)
+/* ---- checks between beats ---- */
+
+/* The findings are only reported, so errors are ignored. */
+static void check_settings_and_standbys(struct heartbeat *b)
 {
-    struct standbys found = {0};
-    if (db_for_each_row(
-            &b->db, add_standby, &found,
-            "SELECT greatest(0, 1000 * extract(epoch FROM now() - min(state_change)))::int8,"
-            " bool_and(starts_with(application_name, '" STANDBY_NAME "'))::int::int8,"
-            " convert_to(split_part(application_name, ' at ', 2), 'UTF8')"
-            " FROM pg_stat_activity WHERE datname = current_database()"
-            " AND application_name LIKE ANY (ARRAY['" STANDBY_NAME "%%', '" NO_ROOM_NAME "%%'])"
-            " GROUP BY 3 ORDER BY 3 LIMIT %d",
-            b->shard, b->shard, b->shard, STANDBYS_MAX))
+    struct standbys found;
+    durability_warn_of_risks(&b->durability, &b->db);
+    if (standby_state_read_all(&b->db, b->shard, &found))
         return;
     (void)pthread_mutex_lock(&b->serving->lock);
     b->serving->standbys = found;
     (void)pthread_mutex_unlock(&b->serving->lock);
 }
 
-/* The findings are only reported, so errors are ignored. */
-static void check_settings_and_standbys(struct heartbeat *b)
+/* The lease must end before the lock is free. Exiting alone would not free the lock, because a
+ * thread that hangs in the kernel keeps the process's connections open. */
+static void step_down(struct heartbeat *b, const char *why)
 {
-    durability_warn_of_risks(&b->durability, &b->db);
-    refresh_standby_list(b);
+    b->serving->until_ms = 0;
+    db_close(&b->db);
+    if (b->exit_after_hang)
+        b->exit_after_hang(why);
+    b->serving->over = why;
 }
+
+/* Without a standby, this broker is the only one that can resume the work, so it stays. */
+static void check_for_hang(struct heartbeat *b)
+{
+    enum hang hang = watchdog_check(&b->watchdog, &b->db);
+    b->serving->hangs = hang == HANG_LOCAL;
+    if (hang == HANG_NONE)
+        return;
+    struct standbys standbys = serving_copy_standbys(b->serving);
+    if (standbys_count_ready(&standbys))
+        step_down(b, hang_texts[hang]);
+    else if (hang == HANG_CONNECTION)
+        watchdog_replace_connection(&b->watchdog, &b->db);
+}
+
+/* ---- the thread ---- */
 
 /* Waits up to `ms`, and returns true if the thread has to stop. If the server closes the connection
  * meanwhile, the lease ends at once: the lock is free, and another broker may serve. */
@@ -112,21 +148,26 @@ static bool wait_for_stop(struct heartbeat *b, int ms)
     return fds[0].revents != 0;
 }
 
+static int ms_until(uint64_t due_ms)
+{
+    uint64_t now_ms = clock_ms();
+    return due_ms > now_ms ? (int)(due_ms - now_ms) : 0;
+}
+
 static void *heartbeat_thread(void *arg)
 {
     struct heartbeat *b = arg;
     bool locked = true;
-    for (uint32_t beats = 0; !b->serving->over && !wait_for_stop(b, locked ? BEAT_MS : RETRY_MS);
-         beats++) {
-        int error = locked ? 0 : regain_lock(b);
-        uint64_t sent_ms = serving_clock_ms();
-        if (!error)
-            error = increment_stored_beat(b);
-        locked = !error;
-        serving_set_problem(b->serving, SERVING_BEAT, locked ? NULL : b->db.error);
-        b->serving->until_ms = locked ? sent_ms + LEASE_MS : 0;
-        if (locked && beats % BEATS_PER_CHECK == 0)
+    uint64_t beat_due_ms = clock_ms() + BEAT_MS, check_due_ms = 0;
+    while (!b->serving->over && !wait_for_stop(b, locked ? ms_until(beat_due_ms) : RETRY_MS)) {
+        uint64_t now_ms = clock_ms();
+        beat_due_ms = now_ms + BEAT_MS;
+        locked = renew_lease(b, locked) == 0;
+        if (locked && now_ms >= check_due_ms) {
+            check_due_ms = now_ms + WATCHDOG_CHECK_MS;
             check_settings_and_standbys(b);
+            check_for_hang(b);
+        }
     }
     b->serving->until_ms = 0;
     return NULL;
@@ -134,13 +175,12 @@ static void *heartbeat_thread(void *arg)
 
 int heartbeat_start(struct heartbeat *b)
 {
-    uint64_t sent_ms = serving_clock_ms();
-    int error = increment_stored_beat(b);
+    b->synced_ms = clock_ms(); /* by the takeover */
+    int error = renew_lease(b, true);
     if (error)
         return error;
     check_settings_and_standbys(b);
     b->serving->over = NULL;
-    b->serving->until_ms = sent_ms + LEASE_MS;
     b->runs = pthread_create(&b->thread, NULL, heartbeat_thread, b) == 0;
     return b->runs ? 0 : MUSTER_ENOMEM;
 }

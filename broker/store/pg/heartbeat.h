@@ -7,7 +7,11 @@
 
 #include "broker/store/pg/db.h"
 #include "broker/store/pg/durability_check.h"
+#include "broker/store/pg/watchdog.h"
 #include "broker/store/serving_lease.h"
+
+/* How long a broker may answer after sending a beat. Standbys of every release rely on this. */
+#define SERVING_LEASE_MS 2000
 
 #define LOCK_CLASS 1836409716 /* class of the advisory locks: "must" */
 /* The FROM and WHERE clauses that find the session with a shard's lock. The format takes LOCK_CLASS
@@ -23,6 +27,9 @@ struct heartbeat {
     struct serving *serving;
     int stop_fd; /* becomes readable when the thread has to stop */
     struct durability durability;
+    struct watchdog watchdog;
+    void (*exit_after_hang)(const char *why); /* see struct pg_options */
+    _Atomic uint64_t synced_ms; /* when PostgreSQL last confirmed a commit or a synced beat */
     pthread_t thread;
     bool runs;
 };

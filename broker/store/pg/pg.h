@@ -15,6 +15,9 @@ struct pg_options {
     void (*standby)(void *user);                /* called repeatedly while another broker serves */
     void (*warn)(void *user, const char *text); /* gets warnings, on any thread; may be NULL */
     void *user;
+    /* Called on another thread when this broker hangs and has left the shard to a standby. The
+     * store cannot be closed then, so this should end the process. May be NULL. */
+    void (*exit_after_hang)(const char *why);
     uint64_t snapshot_bytes; /* minimum size of the log between two snapshots; 0: 256 MiB */
 };
 

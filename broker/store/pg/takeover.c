@@ -3,23 +3,36 @@
  * from writing. */
 #include "broker/store/pg/takeover.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 
 #include "broker/store/pg/heartbeat.h"
 #include "broker/store/pg/schema.h"
+#include "broker/store/pg/standby_state.h"
+#include "proto/base/compare.h"
 
 #define POLL_MS     50
-#define SILENCE_MS  3000 /* longer than a broker keeps answering without a beat (heartbeat.c) */
-#define RETRY_MS    500  /* between attempts to connect */
-#define GIVE_WAY_MS 1000 /* head start for the previous broker after the database was away */
+#define SILENCE_MS  3000 /* without a beat, after which the serving broker counts as dead */
+#define STALL_MS    500  /* a longer gap between two polls may have delayed the beats, too */
+#define RETRY_MS    500  /* between attempts to connect, or to terminate a broker */
 #define SCHEMA_MS   1000 /* between checks of the schema's version */
+#define TRUST_BEATS 2    /* the first beat seen after trouble may date from before it */
+
+_Static_assert(SILENCE_MS > SERVING_LEASE_MS, "a silent broker's lease ends before a takeover");
 
 struct standby {
     struct local_copy *copy;
     struct db *log, *lock;
     const struct pg_options *options;
-    uint64_t beat, moved_ms; /* the last beat seen, and when it changed */
+    uint64_t polled_ms;
+    uint64_t beat;      /* the last one seen */
+    uint64_t silent_ms; /* since the beat changed, not counting stalls */
+    /* After trouble with the database, a free lock does not mean that its owner has stopped. That
+     * broker may be reconnecting, or still hold a lease from a former primary. So until this many
+     * more beats have been seen, a takeover needs the full silence. */
+    uint32_t beats_until_trust;
+    uint32_t published_keys;
     uint64_t schema_checked_ms;
 };
 
@@ -35,39 +48,83 @@ bool local_copy_has_disk_room(const struct local_copy *c, uint64_t bytes)
     return folder_disk(c->directory).free >= c->options.disk_reserve + bytes;
 }
 
-/* Shows the serving broker whether this one has enough disk space, through the name of a
- * connection. */
-static int publish_disk_state(struct standby *s)
+/* ---- watching the serving broker ---- */
+
+static void distrust_free_lock(struct standby *s)
 {
-    char name[DB_NAME_BYTES];
+    s->beats_until_trust = TRUST_BEATS;
+    s->silent_ms = 0;
+    s->polled_ms = clock_ms();
+}
+
+/* A server that cannot tell counts as promoted. */
+static bool was_server_promoted(struct db *db)
+{
+    uint64_t promoted;
+    int error =
+        db_query_numbers(db, &promoted, 1, "SELECT num_nonnulls(pg_last_xact_replay_timestamp())");
+    return error || promoted;
+}
+
+static void count_silence(struct standby *s, uint64_t beat)
+{
+    uint64_t gap_ms = clock_ms() - s->polled_ms;
+    bool has_beaten = beat != s->beat;
+    s->polled_ms += gap_ms;
+    s->beat = beat;
+    s->silent_ms = has_beaten ? 0 : s->silent_ms + min_u64(gap_ms, STALL_MS);
+    if (has_beaten && s->beats_until_trust)
+        s->beats_until_trust--;
+    if (gap_ms > STALL_MS && s->beats_until_trust < TRUST_BEATS)
+        distrust_free_lock(s);
+}
+
+/* Reads the beat, and tests the lock without keeping it. */
+static int poll_shard(struct standby *s, bool *ret_is_locked)
+{
+    enum { IS_FREE, BEAT, COLUMNS };
     uint32_t shard = s->options->shard;
-    int host_at = snprintf(
-        name, sizeof name,
-        local_copy_has_disk_room(s->copy, DISK_ROOM_BYTES) ? STANDBY_NAME : NO_ROOM_NAME, shard);
-    snprintf(name + host_at, sizeof name - (size_t)host_at, "%s", s->log->name + host_at);
-    return strcmp(name, s->lock->name) == 0 ? 0 : db_set_application_name(s->lock, name);
+    uint64_t found[COLUMNS];
+    int error = db_query_numbers(s->lock, found, COLUMNS,
+                                 "SELECT pg_try_advisory_xact_lock_shared(%d, %u)::int,"
+                                 " (SELECT beat FROM muster.beat WHERE shard = %u)",
+                                 LOCK_CLASS, shard, shard);
+    if (error)
+        return error;
+    *ret_is_locked = !found[IS_FREE];
+    count_silence(s, found[BEAT]);
+    return 0;
 }
 
 /* Terminates the connections of a broker whose beat has stopped, because they may hold locks,
  * including the shard's. The same goes for a standby that got the lock and was cut off before it
- * could serve. */
-static int terminate_broker_if_silent(struct standby *s, uint64_t beat)
+ * could serve. A broker that is waiting for the server, or has just spoken to it, is spared. */
+static int terminate_silent_broker(struct standby *s)
 {
     uint32_t shard = s->options->shard;
-    uint64_t now_ms = clock_ms(), ended;
-    if (beat != s->beat)
-        s->moved_ms = now_ms;
-    s->beat = beat;
-    if (now_ms - s->moved_ms < SILENCE_MS)
-        return 0;
-    s->moved_ms = now_ms;
-    return db_query_numbers(
-        s->lock, &ended, 1,
-        "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
-        " WHERE datname = current_database() AND (application_name = '" SERVING_NAME
-        "' OR pid IN (SELECT pid FROM " LOCK_HOLDER " AND application_name ~ '^(" STANDBY_NAME
-        "|" NO_ROOM_NAME ")'))",
-        shard, LOCK_CLASS, shard, shard, shard);
+    s->silent_ms = SILENCE_MS - RETRY_MS;
+    return db_run(s->lock,
+                  "WITH holder AS (SELECT * FROM " LOCK_HOLDER ")"
+                  " SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                  " WHERE datname = current_database() AND (application_name = '" SERVING_NAME "'"
+                  "  OR pid IN (SELECT pid FROM holder"
+                  "   WHERE application_name ~ '^(" STANDBY_NAME "|" NO_ROOM_NAME ")'))"
+                  " AND NOT EXISTS (SELECT FROM holder WHERE " DB_SESSION_IS_BUSY
+                  "  OR state_change > now() - interval '1s')"
+                  " AND NOT EXISTS (SELECT FROM muster.beat WHERE shard = %u AND beat <> %" PRIu64
+                  ")",
+                  LOCK_CLASS, shard, shard, shard, shard, shard, s->beat);
+}
+
+static int publish_state(struct standby *s)
+{
+    uint32_t keys = s->options->serving->keys_digest;
+    int error = standby_state_publish_room(s->lock, s->options->shard,
+                                           local_copy_has_disk_room(s->copy, DISK_ROOM_BYTES));
+    if (error || keys == s->published_keys)
+        return error;
+    s->published_keys = keys;
+    return standby_state_publish_keys(s->lock, keys);
 }
 
 /* A standby that could not take over has to exit now, so that the serving broker warns in time. */
@@ -79,14 +136,7 @@ static bool has_schema_become_too_new(struct standby *s)
     return schema_check(s->lock) == MUSTER_ENEWER;
 }
 
-static int watch_serving_broker(struct standby *s, uint64_t beat)
-{
-    if (has_schema_become_too_new(s))
-        return MUSTER_ENEWER;
-    s->options->serving->stood_by = true;
-    int error = publish_disk_state(s);
-    return error ? error : terminate_broker_if_silent(s, beat);
-}
+/* ---- taking over ---- */
 
 /* Call while holding the shard's lock. Waits for a commit that is in progress. */
 static int raise_epoch_unless_moved(struct standby *s, uint64_t *ret_epoch)
@@ -108,47 +158,82 @@ static int raise_epoch_unless_moved(struct standby *s, uint64_t *ret_epoch)
                  : db_query_numbers(s->lock, ret_epoch, 1, "SELECT muster.take_over(%u)", shard);
 }
 
-/* Takes over if the lock is free, and otherwise applies the new commits. *ret_epoch stays 0 while
- * another broker serves. */
+/* A commit whose connection hung halfway would hold the lock on the shard's row forever. Errors are
+ * ignored, since the session may belong to another role. */
+static void terminate_unfinished_commits(struct standby *s)
+{
+    (void)!db_run(s->lock,
+                  "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                  " WHERE datname = current_database() AND application_name = '" SERVING_NAME "'"
+                  " AND xact_start IS NOT NULL AND wait_event_type = 'Client'",
+                  s->options->shard);
+}
+
+static int try_to_take_over(struct standby *s, uint64_t *ret_epoch)
+{
+    uint64_t got;
+    int error = db_query_numbers(s->lock, &got, 1, "SELECT pg_try_advisory_lock(%d, %u)::int",
+                                 LOCK_CLASS, s->options->shard);
+    if (error || !got)
+        return error;
+    error = schema_check(s->lock); /* the database may have been migrated meanwhile */
+    if (error)
+        return error;
+    terminate_unfinished_commits(s);
+    return raise_epoch_unless_moved(s, ret_epoch);
+}
+
+/* *ret_epoch stays 0 unless this broker has taken over. */
+static int compete_for_shard(struct standby *s, uint64_t *ret_epoch)
+{
+    struct serving *serving = s->options->serving;
+    bool is_locked;
+    int error = poll_shard(s, &is_locked);
+    if (error || serving->keys_digest == KEYS_INVALID)
+        return error;
+    bool is_silent = s->silent_ms >= SILENCE_MS;
+    if (is_locked) {
+        serving->stood_by = true;
+        return is_silent ? terminate_silent_broker(s) : 0;
+    }
+    return is_silent || s->beats_until_trust == 0 ? try_to_take_over(s, ret_epoch) : 0;
+}
+
 static int take_over_or_catch_up(struct standby *s, uint64_t *ret_epoch)
 {
-    uint32_t shard = s->options->shard;
-    uint64_t found[2] = {0}; /* whether we have the lock; the beat */
-    int error = db_query_numbers(s->lock, found, 2,
-                                 "SELECT pg_try_advisory_lock(%d, %u)::int,"
-                                 " (SELECT beat FROM muster.beat WHERE shard = %u)",
-                                 LOCK_CLASS, shard, shard);
-    if (!error && found[0]) /* the database may have been migrated meanwhile */
-        error = schema_check(s->lock);
-    if (!error && found[0])
-        error = raise_epoch_unless_moved(s, ret_epoch);
-    else if (!error)
-        error = watch_serving_broker(s, found[1]);
-    return error || found[0] ? copy_lock_connection_error(s, error)
-                             : local_copy_catch_up(s->copy, s->log, shard);
+    int error = compete_for_shard(s, ret_epoch);
+    if (!error && !*ret_epoch)
+        error = has_schema_become_too_new(s) ? MUSTER_ENEWER : publish_state(s);
+    if (error || *ret_epoch)
+        return copy_lock_connection_error(s, error);
+    return local_copy_catch_up(s->copy, s->log, s->options->shard);
 }
 
 /* Tries until both connections are back. */
 static void reconnect_until_success(struct standby *s)
 {
+    db_close(s->lock); /* it may hold the lock */
     while (db_reopen(s->log) || db_reopen(s->lock))
         poll(NULL, 0, RETRY_MS);
-    poll(NULL, 0, GIVE_WAY_MS);
-    s->moved_ms = clock_ms();
+    s->published_keys = KEYS_UNKNOWN;
+    distrust_free_lock(s);
 }
 
 int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *lock,
                             const struct pg_options *options, uint64_t *ret_epoch)
 {
-    struct standby s = {
-        .copy = c, .log = log, .lock = lock, .options = options, .moved_ms = clock_ms()};
+    struct standby s = {.copy = c, .log = log, .lock = lock, .options = options};
+    if (was_server_promoted(lock))
+        distrust_free_lock(&s);
+    s.polled_ms = clock_ms();
     for (;;) {
         *ret_epoch = 0;
         int error = take_over_or_catch_up(&s, ret_epoch);
         serving_set_problem(options->serving, SERVING_BEAT, error ? c->why : NULL);
         if (*ret_epoch || (error && error != MUSTER_ECLOSED))
             return error;
-        options->standby(options->user);
+        if (options->serving->stood_by)
+            options->standby(options->user);
         if (error)
             reconnect_until_success(&s);
         else

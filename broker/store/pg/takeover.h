@@ -5,14 +5,6 @@
 #include "broker/store/pg/local_copy.h"
 #include "broker/store/pg/pg.h"
 
-/* The names of the database connections of serving and standby brokers. A standby's name is
- * followed by its host. A standby whose disk is nearly full gives one of its connections
- * NO_ROOM_NAME. That is as long as STANDBY_NAME, so that PostgreSQL cuts a long host name at the
- * same place in both. */
-#define SERVING_NAME "musterd serving shard %u"
-#define STANDBY_NAME "musterd standby shard %u at "
-#define NO_ROOM_NAME "musterd no-room shard %u at "
-
 /* Thresholds of free bytes beyond the reserve. A serving broker's disk counts as full only below
  * the first, and a standby has room only above the second. So no broker hands over to one that
  * would hand straight back. */
