@@ -40,10 +40,12 @@ void defaults_fini(struct core *core)
     }
 }
 
-/* Copies the options that `to` lacks, and returns their JOB_OPTION_BIT()s. */
-static uint32_t copy_missing_options(struct job_request *to, const struct job_request *from)
+/* Copies the options that `to` lacks, unless they are `skipped`, and returns their
+ * JOB_OPTION_BIT()s. */
+static uint32_t copy_missing_options(struct job_request *to, const struct job_request *from,
+                                     uint32_t skipped)
 {
-    uint32_t missing = from->said & ~to->said;
+    uint32_t missing = from->said & ~to->said & ~skipped;
 #define COPY_KEPT(KIND, member)   to->spec.member = from->spec.member;
 #define COPY_BOTH(KIND, member)   REQUEST_##KIND(to->member = from->member;)
 #define COPY_SUBMIT(KIND, member) /* has no default */
@@ -69,17 +71,18 @@ static const struct defaults *find_defaults(const struct strmap *map, struct sli
 }
 
 void defaults_apply_to_request(const struct core *core, struct slice queue, struct slice kind,
-                               struct job_request *asked)
+                               enum job_purpose purpose, struct job_request *asked)
 {
     uint32_t said = asked->said, defaulted = 0;
     const struct defaults *d = find_defaults(&core->defaults.of_kinds, kind);
     if (d) {
-        asked->spec.of_kind = copy_missing_options(asked, &d->asked);
+        asked->spec.of_kind = copy_missing_options(asked, &d->asked, 0);
         defaulted |= d->asked.said;
     }
     d = find_defaults(&core->defaults.of_queues, queue);
     if (d) {
-        asked->spec.of_queue = copy_missing_options(asked, &d->asked);
+        uint32_t skipped = purpose == PURPOSE_CLEANUP ? JOB_OPTION_BIT(JOB_OPTION_expires_in) : 0;
+        asked->spec.of_queue = copy_missing_options(asked, &d->asked, skipped);
         defaulted |= d->asked.said;
     }
     asked->spec.of_submit = said & defaulted;
@@ -169,10 +172,9 @@ void core_on_defaults_set(struct core *core, const struct event *e)
     }
     struct defaults now = {
         .name = set->name, .of_kind = set->of_kind, .asked = job_request_empty()};
-    struct job_request rest = old ? old->asked : job_request_empty();
-    rest.said &= ~e->defaults.unset;
-    (void)copy_missing_options(&now.asked, &set->asked);
-    (void)copy_missing_options(&now.asked, &rest);
+    (void)copy_missing_options(&now.asked, &set->asked, 0);
+    if (old)
+        (void)copy_missing_options(&now.asked, &old->asked, e->defaults.unset);
     if (old || now.asked.said)
         add_defaults_op(core, &now);
     struct defaults *row = core_memory(core, all->batch, sizeof *row);

@@ -51,6 +51,17 @@ static struct slice format_failure_meta(uint64_t id, struct slice code, struct s
     return slice_of(out, used);
 }
 
+/* The handler has the failed job's args, so its own defaults may only shorten their retention. */
+static void inherit_retention(struct job_spec *handler, const struct job_spec *failed)
+{
+    _Static_assert(RETAIN_FOR_UNSET > DELAY_MAX_MS, "an unset retain_for counts as the longest");
+    if (handler->retain_for_ms <= failed->retain_for_ms)
+        return;
+    handler->retain_for_ms = failed->retain_for_ms;
+    handler->of_kind &= ~JOB_OPTION_BIT(JOB_OPTION_retain_for);
+    handler->of_queue &= ~JOB_OPTION_BIT(JOB_OPTION_retain_for);
+}
+
 bool failure_handler_submit(struct core *core, const struct job *failed, struct slice code,
                             struct slice message, bool stopping)
 {
@@ -66,7 +77,8 @@ bool failure_handler_submit(struct core *core, const struct job *failed, struct 
                  JOB_OPTION_BIT(JOB_OPTION_on_failure);
     asked.spec.meta = format_failure_meta(failed->head.id, code, message, meta);
     asked.spec.traceparent = failed->spec->traceparent;
-    defaults_apply_to_request(core, queue, lane->kind, &asked);
+    defaults_apply_to_request(core, queue, lane->kind, PURPOSE_CLEANUP, &asked);
+    inherit_retention(&asked.spec, failed->spec);
     asked.spec.ordered = stopping;
     if (asked.expires_in_ms)
         asked.spec.expires_ms = core->wall_ms + asked.expires_in_ms;

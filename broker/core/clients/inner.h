@@ -25,10 +25,16 @@ void defaults_fini(struct core *core);
 void defaults_boot(struct core *core, const struct boot *boot);
 /* Whether any kind or queue has defaults. */
 bool defaults_exist(const struct core *core);
+enum job_purpose {
+    PURPOSE_WORK,
+    /* A failure handler, or a callback that runs after failures. It ignores its queue's expires_in,
+     * since whatever let the other jobs expire would let it expire too. */
+    PURPOSE_CLEANUP
+};
 /* Adds the defaults of the kind, then of the queue, for options that were not given, and records
  * that in the spec. The defaults are borrowed. */
 void defaults_apply_to_request(const struct core *core, struct slice queue, struct slice kind,
-                               struct job_request *asked);
+                               enum job_purpose purpose, struct job_request *asked);
 
 /* ---- lane_for.c ---- */
 /* Finds the lane, or creates it and writes its row and its queue's. Returns NULL if LANES_MAX is

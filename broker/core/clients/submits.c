@@ -300,7 +300,9 @@ void core_on_submit(struct core *core, const struct event *e)
         begin_debounce(&filled.submit.asked);
     if (e->submit.at_ms || e->submit.asked.spec.debounce_ms)
         filled.submit.asked.said |= JOB_OPTION_BIT(JOB_OPTION_delay); /* it gives a time */
-    defaults_apply_to_request(core, e->submit.queue, e->submit.kind, &filled.submit.asked);
+    enum job_purpose purpose =
+        e->submit.asked.spec.run_if == RUN_IF_COMPLETED ? PURPOSE_WORK : PURPOSE_CLEANUP;
+    defaults_apply_to_request(core, e->submit.queue, e->submit.kind, purpose, &filled.submit.asked);
     take_in(core, c, &filled, lane);
 }
 

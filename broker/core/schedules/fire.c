@@ -139,7 +139,7 @@ static struct fire_note *fire(struct core *core, struct schedule *s, const struc
     struct lane *lane = lane_find_or_create(core, s->def.queue, s->def.kind);
     struct fire_note *note = lane ? note_new(core, s, item, VERDICT_FIRED, item->reason) : NULL;
     struct job_request asked = s->def.asked;
-    defaults_apply_to_request(core, s->def.queue, s->def.kind, &asked);
+    defaults_apply_to_request(core, s->def.queue, s->def.kind, PURPOSE_WORK, &asked);
     struct job_spec *spec = note ? spec_of(core, s, &asked, item->nominal_ms) : NULL;
     if (!spec)
         return NULL;
