@@ -28,7 +28,7 @@ const struct option_row cli_global_rows[] = {
      offsetof(struct cli, server_key), 0, 0},
     {"json", OPTION_FLAG, NULL, "print JSON, including errors", offsetof(struct cli, json), 0, 0},
     {"timeout", OPTION_DURATION, "DURATION",
-     "how long to wait for a response (5s; no limit when waiting for jobs)",
+     "how long to wait for a response (5s; 60s for files of jobs; no limit when waiting for jobs)",
      offsetof(struct cli, timeout), 0, DELAY_MAX_MS},
     {"no-color", OPTION_FLAG, NULL, "disable colors (or set $NO_COLOR)",
      offsetof(struct cli, no_color), 0, 0},

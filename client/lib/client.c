@@ -366,6 +366,18 @@ int muster_client_ready(muster_client_t *client, uint64_t timeout_ms,
     return error;
 }
 
+bool client_reached_broker(muster_client_t *handle)
+{
+    struct client *c;
+    bool reached = false;
+    if (client_enter(handle, &c))
+        return false;
+    for (size_t i = 0; i < c->route_count; i++)
+        reached = reached || c->routes[i].reached;
+    client_unlock(c);
+    return reached;
+}
+
 int muster_client_status(muster_client_t *client, struct muster_client_status *ret_status)
 {
     struct client *c;

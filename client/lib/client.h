@@ -79,6 +79,7 @@ struct route {
     /* protected by the handle's lock */
     struct muster_broker_info broker;
     bool welcomed, connected;
+    bool reached;        /* it has accepted a connection at some time */
     bool left_out;       /* a question went only to the others, since it was not connected */
     bool unready;        /* the broker answers, but accepts no clients now */
     uint64_t unready_ms; /* when it last said so; 0: not since its last WELCOME */
@@ -295,6 +296,8 @@ int client_ask(muster_client_t *handle, struct msg *request, uint64_t patience_m
 bool client_answered(muster_client_t *handle, const struct call *call);
 /* Whether that broker answers now. */
 bool client_first_connected(muster_client_t *handle);
+/* Whether any broker has ever accepted a connection, even if it has not answered. */
+bool client_reached_broker(muster_client_t *handle);
 /* Whether a large message is arriving, behind which the answer to a poll would have to wait. */
 bool client_is_receiving(muster_client_t *handle);
 /* Returns the endpoint of a broker that cannot be reached and that jobs wait for, because their

@@ -9,6 +9,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/import/import.h"
 #include "client/cli/jobs/job_batch_wait.h"
+#include "client/cli/submit/bulk_timeout.h"
 
 #define NAME_PART_BYTES 48 /* the most that the kind and the file each add to a batch's name */
 
@@ -121,7 +122,7 @@ static int fetch_max_payload(struct import *im)
     int status = cli_open(im->cli);
     if (status)
         return status;
-    int error = muster_client_ready(im->cli->client, cli_timeout_ms(im->cli), &broker);
+    int error = bulk_await_broker(im->cli, &broker);
     if (error)
         return cli_reply_error(im->cli, error, NULL, "");
     im->max_payload = broker.max_payload;

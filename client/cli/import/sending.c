@@ -6,6 +6,7 @@
 
 #include "client/cli/import/import.h"
 #include "client/cli/interrupt.h"
+#include "client/cli/submit/bulk_timeout.h"
 #include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
@@ -41,7 +42,7 @@ static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
     char source[17];
     muster_reply_t *reply;
     const struct muster_batch_filter filter = {.name = im->batch};
-    int error = muster_batches(im->cli->client, &filter, cli_timeout_ms(im->cli), &reply);
+    int error = muster_batches(im->cli->client, &filter, bulk_timeout_ms(im->cli), &reply);
     int status = 0;
     if (error == MUSTER_EDENIED && reply) /* another team has imported the same file */
         status = cli_error(im->cli, error, "%s; --batch gives the import another name",
@@ -150,7 +151,7 @@ static int show_progress_and_check_acks(struct sender *s)
     double part = (double)(answered < im->progress.total ? answered : im->progress.total);
     double rows = im->jobs ? part / (double)im->jobs * (double)im->rows : 0;
     progress_show(&im->progress, answered, (uint64_t)rows, "rows submitted", now);
-    if (now < cli_ack_deadline(im->cli, s->answered_ms))
+    if (!bulk_timeout_expired(im->cli, &im->progress, s->answered_ms))
         return 0;
     (void)muster_client_status(im->cli->client, &status);
     if (!status.connected)

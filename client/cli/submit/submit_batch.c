@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/cli/submit/bulk_timeout.h"
 #include "client/cli/submit/submit.h"
 #include "client/lib/reply_fields.h"
 
@@ -39,7 +40,7 @@ int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64
         error = muster_job_set(job, options[i][0], options[i][1], why, sizeof why);
     if (!error)
         error =
-            muster_job_submit_wait(cli->client, job, cli_timeout_ms(cli), &ack, why, sizeof why);
+            muster_job_submit_wait(cli->client, job, bulk_timeout_ms(cli), &ack, why, sizeof why);
     muster_job_destroy(&job);
     *ret_id = ack.id;
     return error ? cli_error(cli, error, "--then: %s", *why ? why : err_text(error)) : 0;

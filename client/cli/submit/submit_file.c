@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/cli/interrupt.h"
+#include "client/cli/submit/bulk_timeout.h"
 #include "client/cli/submit/file_results.h"
 #include "client/cli/submit/line_errors.h"
 #include "client/cli/submit/rerun_hint.h"
@@ -127,7 +128,7 @@ static int check_patience(struct bulk *b)
 {
     uint64_t answered_ms = show_progress(b), now = clock_ms();
     const char *away = now - answered_ms >= QUIET_MS ? check_away(b) : NULL;
-    if (now < cli_ack_deadline(b->cli, answered_ms))
+    if (!bulk_timeout_expired(b->cli, &b->progress, answered_ms))
         return 0;
     struct muster_client_status status;
     (void)muster_client_status(b->cli->client, &status);
@@ -449,7 +450,7 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     struct bulk *b = &bulk;
     *b = (struct bulk){.cli = cli, .values = v, .defaults = submit_job(v, kind)};
     job_option_unset(&b->defaults.options, JOB_OPTION_idempotency_key);
-    int error = muster_client_ready(cli->client, cli_timeout_ms(cli), &b->broker);
+    int error = bulk_await_broker(cli, &b->broker);
     if (error)
         return cli_reply_error(cli, error, NULL, "");
     begin(b, fd, size);
