@@ -91,9 +91,9 @@ void handlers_reload(const struct handlers *h, const struct command_host *host)
         serve_pool_reload(h->pool);
     host->on_log(host->user, false,
                  h->pool
-                     ? "SIGHUP: replacing the processes of --serve, each when its job has ended "
+                     ? "SIGHUP: replacing the processes of `serve`, each when its job has ended "
                        "or saved a checkpoint"
-                     : "SIGHUP: nothing to replace, since --exec starts its command for each job");
+                     : "SIGHUP: nothing to replace, since `exec` starts its command for each job");
 }
 
 void handlers_fini(struct handlers *h, uint32_t grace_ms)

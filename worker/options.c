@@ -9,6 +9,7 @@
 #include "proto/base/limits.h"
 #include "proto/conn/curve.h"
 #include "proto/settings/program_options.h"
+#include "proto/settings/setting_name.h"
 #include "worker/app/app.h"
 #include "worker/lib/cpu_count.h"
 
@@ -67,25 +68,34 @@ static void check_keys(const struct config *c)
     explicit_bzero(&curve, sizeof curve);
 }
 
+static void refuse(const char *with_flags, const char *with_keys)
+{
+    program_exit_usage_error(&program, flag_or_key(with_flags, with_keys));
+}
+
+#define NEEDS_SECRET                                                                               \
+    " needs a secret in " APP_TOKEN_VARIABLE ", such as the output of `openssl rand -hex 16`"
+
 static void check_app(const struct config *c)
 {
     const char *token = getenv(APP_TOKEN_VARIABLE);
 
     if (!!c->exec_count + !!c->app + !!c->app_listen > 1)
-        program_exit_usage_error(&program,
-                                 "a worker has either --app, or --app-listen, or commands of "
-                                 "--exec and --serve; start a worker for each");
+        refuse("a worker has either --app, or --app-listen, or commands of --exec and --serve; "
+               "start a worker for each",
+               "a worker has either a COMMAND (`app`), or `app-listen`, or commands of `exec` and "
+               "`serve`; start a separate muster-worker for the others");
     if (c->app_fd && (c->exec_count || c->app || c->app_listen || c->processes))
-        program_exit_usage_error(&program, "--app-fd serves only the parent process; leave out "
-                                           "--app, --app-listen, --exec, --serve and --processes");
+        refuse("--app-fd serves only the parent process; leave out --app, --app-listen, --exec, "
+               "--serve and --processes",
+               "`app-fd` is only for a worker that a library starts; remove it");
     if (c->processes && c->exec_count)
-        program_exit_usage_error(&program,
-                                 "--processes is for --app; use --slots with --exec and --serve");
+        refuse("--processes is for --app; use --slots with --exec and --serve",
+               "`processes` is for a COMMAND (`app`); use `slots` with `exec` and `serve`");
     if (c->max_memory && !c->app)
-        program_exit_usage_error(&program, "--max-memory is only for --app");
+        refuse("--max-memory is only for --app", "`max-memory` is only for a COMMAND (`app`)");
     if (c->app_listen && (!token || !*token))
-        program_exit_usage_error(&program, "--app-listen needs a secret in " APP_TOKEN_VARIABLE
-                                           ", such as the output of `openssl rand -hex 16`");
+        refuse("--app-listen" NEEDS_SECRET, "`app-listen`" NEEDS_SECRET);
 }
 
 /* An application's hello may add to both, and is checked when it comes. */

@@ -9,6 +9,7 @@
 #include "broker/net/bind_addresses.h"
 #include "broker/net/zap.h"
 #include "proto/conn/transport.h"
+#include "proto/settings/setting_name.h"
 
 /* Leases depend on the protocol's own heartbeats. ZMTP heartbeats are off: to remove a timer,
  * libzmq 4.3.4 searches all of them, which would cost half a core with thousands of connections. */
@@ -93,15 +94,22 @@ static void tell(struct socket_place *place, const char *endpoint, bool named)
         memcpy(place->told, bound, sizeof place->told);
 }
 
+static const char *endpoint_setting_name(const struct socket_options *options)
+{
+    if (options->listener == LISTENER_FRONTEND)
+        return NAME_OF_SETTING("broker", "frontend");
+    if (options->listener == LISTENER_BACKEND)
+        return NAME_OF_SETTING("broker", "backend");
+    return NAME_OF_SETTING("broker", "feed");
+}
+
 static void tell_error(int error, const struct socket_options *options, char *why, size_t why_size)
 {
-    const char *setting = options->listener == LISTENER_FRONTEND  ? "frontend"
-                          : options->listener == LISTENER_BACKEND ? "backend"
-                                                                  : "feed";
     int len = snprintf(why, why_size, "cannot bind %s: %s", options->endpoint, zmq_strerror(error));
     if (error == EADDRINUSE && len > 0 && (size_t)len < why_size)
         (void)snprintf(why + len, why_size - (size_t)len,
-                       "; choose another port with --%s, such as tcp://127.0.0.1:*", setting);
+                       "; choose another port with %s, such as tcp://127.0.0.1:*",
+                       endpoint_setting_name(options));
 }
 
 static int bind_new(void *socket, const struct socket_options *options, struct socket_place *place,

@@ -10,6 +10,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/handle.h"
 #include "proto/conn/listen.h"
+#include "proto/settings/setting_name.h"
 #include "worker/app/app_state.h"
 #include "worker/process/pipes.h"
 
@@ -256,7 +257,9 @@ static const struct pool_ops ops = {
 
 static int start_listening(struct app *a, char *why, size_t why_size)
 {
-    struct listen_options where = {a->options.listen, "--app-listen", "tcp", NULL, NULL, 0};
+    struct listen_options where = {.address = a->options.listen,
+                                   .flag = flag_or_key("--app-listen", "the `app-listen` setting"),
+                                   .scheme = "tcp"};
     int err = listen_at(&where, &a->listener, a->address, sizeof a->address, why, why_size);
 
     if (err)

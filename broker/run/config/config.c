@@ -12,6 +12,7 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
 #include "proto/conn/endpoint_parse.h"
+#include "proto/settings/setting_name.h"
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, said, about)                                   \
@@ -119,9 +120,9 @@ static int check_socket(const char *key, const char *endpoint, bool allowed, cha
         return error;
     snprintf(why, why_size,
              "%s: %s can be reached from other machines, and without keys anyone could use it. Set "
-             "`key` and `keys`, bind 127.0.0.1 or ipc://, or set `insecure: true` (--insecure) on "
+             "`key` and `keys`, bind 127.0.0.1 or ipc://, or set `insecure: true`%s on "
              "a trusted network",
-             key, endpoint);
+             key, endpoint, flag_or_key(" (--insecure)", ""));
     return MUSTER_EINVAL;
 }
 

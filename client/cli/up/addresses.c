@@ -79,8 +79,8 @@ static bool is_port_in_use(unsigned port)
     return taken;
 }
 
-/* The ports are checked here, because the broker's own error message would suggest an option that
- * `muster up` does not have. */
+/* The ports are checked here, because one --listen moves all of them, which the broker's own error
+ * message would not say. */
 int addresses_check_ports_free(const struct up *up)
 {
     unsigned port =

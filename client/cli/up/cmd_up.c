@@ -9,6 +9,7 @@
 #include "client/cli/up/supervise.h"
 #include "proto/base/os/notify.h"
 #include "proto/base/text/shell_word.h"
+#include "proto/settings/setting_name.h"
 
 #define ROW(name, field, KIND, argument, help)                                                     \
     {                                                                                              \
@@ -130,6 +131,7 @@ static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool d
         up.parts[id].out = (struct relay){.from = -1, .to = STDOUT_FILENO};
         up.parts[id].err = (struct relay){.from = -1, .to = STDERR_FILENO};
     }
+    (void)setenv(UNDER_UP_VARIABLE, "1", 1);
     notify_open();
     int status = check_args_and_prepare_start(&up, words, count);
     status = status ? status : supervise_parts(&up);

@@ -9,6 +9,7 @@
 
 #include "client/web/auth/origin.h"
 #include "proto/base/map.h"
+#include "proto/settings/setting_name.h"
 
 #define SESSION_SECONDS   (30u * 24 * 3600)
 #define CHALLENGE         "Bearer realm=\"muster\""
@@ -109,8 +110,8 @@ static bool authenticate_signed_token(const struct access_rules *rules, enum sig
         return set_denial_verdict(
             v, 401,
             "this %s is not known: it was damaged, or muster web was started again since; "
-            "with --tokens or --data it would last",
-            what);
+            "with %s or --data it would last",
+            what, NAME_OF_SETTING("web", "tokens"));
     if (!signer || (kind == SIGNED_TOKEN_WATCH) != (content.job != 0))
         return set_denial_verdict(v, 401, "this %s is not known: it was damaged, or revoked", what);
     if (content.until_unix <= now_unix)
@@ -194,8 +195,9 @@ static bool check_same_origin(const struct access_rules *rules, const struct acc
     return set_denial_verdict(
         v, 403,
         "pages of %.*s cannot change anything here; if that is the address of muster web "
-        "behind a proxy, set it with --public-url",
-        (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data);
+        "behind a proxy, set it with %s",
+        (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data,
+        NAME_OF_SETTING("web", "public-url"));
 }
 
 /* ---- authorization ---- */
@@ -322,17 +324,19 @@ static bool is_local_address(const struct sockaddr *address)
 int access_check_server_exposure(const struct access_rules *rules, const struct sockaddr *address,
                                  char *why, size_t why_size)
 {
-    static const char make[] = "create one with `muster web token NAME --role ROLE --tokens FILE`, "
-                               "and start muster web with --tokens FILE";
+    static const char make[] = "create one with `muster web token NAME --role ROLE --tokens FILE`";
+    const char *use =
+        flag_or_key("start muster web with --tokens FILE", "set `tokens: FILE` under `web`");
     if (rules->public_url && !url_valid(rules->public_url))
         (void)snprintf(why, why_size,
                        "public-url: \"%s\" is not an address such as https://jobs.example.org",
                        rules->public_url);
     else if (rules->open && !is_local_address(address))
-        (void)snprintf(why, why_size, "serving other machines needs tokens: %s", make);
+        (void)snprintf(why, why_size, "serving other machines needs tokens: %s, and %s", make, use);
     else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
-        (void)snprintf(why, why_size, "public-url: %s is not this machine, which needs tokens: %s",
-                       rules->public_url, make);
+        (void)snprintf(why, why_size,
+                       "public-url: %s is not this machine, which needs tokens: %s, and %s",
+                       rules->public_url, make, use);
     else
         return 0;
     return MUSTER_EINVAL;
