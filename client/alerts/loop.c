@@ -314,7 +314,8 @@ static void reload_rules(struct alerts *a)
         state_save(a);
         metrics_save(a, monotonic_unix_ms(a));
         log_if_certificates_missing(a->rules);
-        log_line("info", "%s was reloaded, rules=%zu", a->options->file, a->rules->count);
+        log_line("info", "the list of alerts in %s was reloaded, rules=%zu", a->options->file,
+                 a->rules->count);
     }
     rules_fini(&rules);
 }

@@ -24,6 +24,11 @@ static uint64_t hash_node(const struct yaml_tree *t, const struct yaml_node *nod
     return hash;
 }
 
+uint64_t config_file_hash(const struct config_file *c, const struct yaml_node *node)
+{
+    return node ? hash_node(&c->tree, node) | 1ull << 63 : 0;
+}
+
 static void read_and_check_yaml(const struct config_file *c, struct yaml_tree *ret,
                                 struct yaml_faults *faults)
 {
@@ -58,10 +63,8 @@ bool config_file_read(struct config_file *c, const struct cli *cli, bool quiet)
     if (!valid)
         return false;
     c->tree = tree;
-    for (enum section i = 0; i < SECTION_COUNT; i++) {
-        const struct yaml_node *map = section_find(&tree, i);
-        c->hashes[i] = map ? hash_node(&tree, map) | 1ull << 63 : 0;
-    }
+    for (enum section i = 0; i < SECTION_COUNT; i++)
+        c->hashes[i] = config_file_hash(c, section_find(&tree, i));
     return true;
 }
 

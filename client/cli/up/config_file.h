@@ -17,9 +17,11 @@ struct config_file {
 };
 
 /* Reads the file again. If it has errors, they are printed unless `quiet`, the result is false, and
- * nothing changes. */
+ * nothing changes. With `quiet`, `cli` may be NULL. */
 bool config_file_read(struct config_file *c, const struct cli *cli, bool quiet);
 void config_file_fini(struct config_file *c);
+/* Returns a hash of the node's content, which is 0 only if the node is NULL. */
+uint64_t config_file_hash(const struct config_file *c, const struct yaml_node *node);
 
 /* Returns the value that the section's program will use: that of the variable (which may be NULL),
  * otherwise that of the key ("" for a list or map), otherwise NULL. It is valid until the file is

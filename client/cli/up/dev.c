@@ -64,8 +64,7 @@ static void rerun_part_for_section(struct up *up, enum section section, enum par
     if (!up->config.hashes[section])
         dev_log(up, "warn", "the %s still apply; to remove them, write `%s: {}`", name, name);
     up->parts[id].proven = false;
-    if (up->parts[id].pid)
-        part_send_next_stop_signal(up, id);
+    part_stop(up, id);
 }
 
 static void reload_and_apply_config(struct up *up)

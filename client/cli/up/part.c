@@ -26,6 +26,7 @@
 #define BACKOFF_MAX_MS 10000
 #define STOP_MS        10000 /* from SIGTERM to SIGKILL; the worker has its own limit */
 #define DEV_STOP_MS    1000
+#define CHECK_SECONDS  60
 /* with --app-listen, this line means that the worker is ready */
 #define LISTENING "muster-worker: listening "
 /* a standby prints its ready line only when it takes over */
@@ -90,6 +91,13 @@ static bool means_wrong_settings(enum part_id id, int status)
     return status == EXIT_USAGE || (id == PART_SCHEDULER && status == EXIT_JOBS);
 }
 
+/* `muster up` handles no signals while it waits for the check, so an alarm ends one that hangs. */
+_Noreturn static void exec_check(struct up *up, enum part_id id)
+{
+    (void)alarm(CHECK_SECONDS);
+    _exit(freopen("/dev/null", "w", stdout) ? part_exec_check(up, id) : 0);
+}
+
 /* Once a standby is healthy, the platform stops the one that serves. So wrong settings must fail
  * the deploy before that. Returns 0 or the exit status. */
 static int check_settings(struct up *up)
@@ -98,9 +106,15 @@ static int check_settings(struct up *up)
         int status;
         pid_t pid = part_is_wanted(up, id) ? fork() : -1;
         if (pid == 0)
-            _exit(freopen("/dev/null", "w", stdout) ? part_exec_check(up, id) : 0);
-        if (pid > 0 && waitpid(pid, &status, 0) > 0 &&
-            means_wrong_settings(id, WEXITSTATUS(status)))
+            exec_check(up, id);
+        if (pid < 0 || waitpid(pid, &status, 0) < 0)
+            continue;
+        if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM)
+            return cli_error_code(up->cli, EXIT_FAILURE, "not_started",
+                                  "%s did not finish checking its settings in %d s; make sure that "
+                                  "its files can be read",
+                                  rows[id].name, CHECK_SECONDS);
+        if (means_wrong_settings(id, WEXITSTATUS(status)))
             return cli_error(up->cli, MUSTER_EINVAL, "%s has wrong settings", rows[id].name);
     }
     return 0;
@@ -123,13 +137,21 @@ static void end_standby(struct up *up)
 {
     (void)close(up->listen_fd);
     up->listen_fd = -1;
-    if (up->parts[PART_STANDBY].pid)
-        part_send_next_stop_signal(up, PART_STANDBY);
+    part_stop(up, PART_STANDBY);
+}
+
+static bool reads_section_only_at_start(enum part_id id)
+{
+    return id == PART_BROKER || id == PART_WEB || id == PART_WORKER;
 }
 
 void part_start(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
+    if (!p->proven) /* Nothing remains of a start that failed. */
+        p->settings.recorded = false;
+    if (!up->dev && reads_section_only_at_start(id)) /* `muster dev` restarts the part instead. */
+        stale_settings_record_start(&p->settings, &up->config, rows[id].section);
     int out = open_relay(&p->out), err = up->dev ? open_relay(&p->err) : -1;
     pid_t parent = getpid(), pid = out < 0 ? -1 : fork();
     if (pid == 0)
@@ -210,7 +232,7 @@ void part_relay_output(struct up *up, enum part_id id)
 /* ---- signals ---- */
 
 /* A second SIGTERM makes the worker give back the jobs that still run. */
-void part_send_next_stop_signal(struct up *up, enum part_id id)
+static void send_next_stop_signal(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
     bool first = p->state != PART_STOPPING;
@@ -219,10 +241,13 @@ void part_send_next_stop_signal(struct up *up, enum part_id id)
         p->due_ms = UINT64_MAX;
         return;
     }
+    bool graceful = first || (id == PART_WORKER && !p->hurried);
+    if (!graceful)
+        dev_log(up, "warn", "%s did not stop in time; killing it", rows[id].name);
     /* SIGCONT comes first: during the part's exit, it would cancel the SIGSTOP that LeakSanitizer
      * waits for, and the part would hang. */
     (void)kill(p->pid, SIGCONT);
-    (void)kill(p->pid, first || (id == PART_WORKER && !p->hurried) ? SIGTERM : SIGKILL);
+    (void)kill(p->pid, graceful ? SIGTERM : SIGKILL);
     p->state = PART_STOPPING;
     p->hurried = !first;
     p->due_ms = clock_ms() + STOP_MS;
@@ -230,9 +255,27 @@ void part_send_next_stop_signal(struct up *up, enum part_id id)
         p->due_ms = up->dev ? clock_ms() + DEV_STOP_MS : UINT64_MAX;
 }
 
+void part_stop(struct up *up, enum part_id id)
+{
+    if (up->parts[id].pid && up->parts[id].state != PART_STOPPING)
+        send_next_stop_signal(up, id);
+}
+
+uint64_t part_enforce_stop(struct up *up, enum part_id id)
+{
+    const struct part *p = &up->parts[id];
+    if (p->state != PART_STOPPING)
+        return UINT64_MAX;
+    if (clock_ms() >= p->due_ms)
+        send_next_stop_signal(up, id);
+    return p->due_ms;
+}
+
 void part_reload(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
+    if (p->pid || p->proven)
+        stale_settings_warn(&p->settings, &up->config, rows[id].section);
     if (rows[id].reloads && (p->state == PART_STARTING || p->state == PART_READY))
         (void)kill(p->pid, SIGHUP);
 }

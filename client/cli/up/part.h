@@ -11,9 +11,14 @@ void part_quit_on_error(struct up *up, int status);
 void part_begin_standby(struct up *up);
 /* Passes on the part's output, and notices its ready line. */
 void part_relay_output(struct up *up, enum part_id id);
-/* Asks the part to stop. Call it again at the part's due_ms to send a stronger signal. */
-void part_send_next_stop_signal(struct up *up, enum part_id id);
-/* Sends SIGHUP to the part, if it runs and has anything to reload. */
+/* Asks the part to stop, if it runs and was not asked yet. If it is still wanted, it starts again.
+ */
+void part_stop(struct up *up, enum part_id id);
+/* Sends a stronger signal if the part has not stopped in time. Returns the clock_ms() by which to
+ * call it again. */
+uint64_t part_enforce_stop(struct up *up, enum part_id id);
+/* Sends SIGHUP to the part, if it runs and has anything to reload. Warns about changed settings
+ * that it does not reload. */
 void part_reload(struct up *up, enum part_id id);
 /* Decides whether a part that has exited is restarted. `status` is from waitpid(). */
 void part_on_exit(struct up *up, enum part_id id, int status);

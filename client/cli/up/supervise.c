@@ -24,21 +24,17 @@
 
 /* ---- parts ---- */
 
-/* Parts stop one at a time, in reverse order. Returns the clock_ms() by which to call it again, as
- * start_due_parts() does. */
-static uint64_t stop_next_part_in_reverse(struct up *up)
+/* Parts stop one at a time, in reverse order. */
+static void stop_next_part_in_reverse(struct up *up)
 {
     for (enum part_id id = PART_COUNT; id-- > up->stop_from;) {
-        struct part *p = &up->parts[id];
-        if (!p->pid)
-            continue;
-        if (p->state != PART_STOPPING || clock_ms() >= p->due_ms)
-            part_send_next_stop_signal(up, id);
-        return p->due_ms;
+        if (up->parts[id].pid) {
+            part_stop(up, id);
+            return;
+        }
     }
     if (!up->quitting)
         up->stop_from = PART_COUNT;
-    return UINT64_MAX;
 }
 
 static void announce_ready(struct up *up)
@@ -81,7 +77,7 @@ static bool can_announce_ready(const struct up *up)
 }
 
 /* A worker that drains needs the broker and web, so those two are restarted even during
- * shutdown. */
+ * shutdown. Returns the clock_ms() by which to call it again. */
 static uint64_t start_due_parts(struct up *up)
 {
     enum part_id end = up->stop_from;
@@ -159,10 +155,10 @@ static void reread_config_stop_stale_parts(struct up *up)
 {
     bool had_file = sections_are_used(&up->config.tree, SECTION_COUNT);
     if (config_file_read(&up->config, up->cli, had_file) && !had_file &&
-        up->parts[PART_SCHEDULER].pid && sections_are_used(&up->config.tree, SECTION_COUNT))
-        part_send_next_stop_signal(up, PART_SCHEDULER);
-    if (up->parts[PART_ALERTS].pid && !part_is_wanted(up, PART_ALERTS))
-        part_send_next_stop_signal(up, PART_ALERTS);
+        sections_are_used(&up->config.tree, SECTION_COUNT))
+        part_stop(up, PART_SCHEDULER);
+    if (!part_is_wanted(up, PART_ALERTS))
+        part_stop(up, PART_ALERTS);
 }
 
 static void reload_parts(struct up *up)
@@ -172,6 +168,8 @@ static void reload_parts(struct up *up)
     for (enum part_id id = 0; id < PART_COUNT; id++) {
         if (part_runs_once(id) && up->parts[id].state == PART_IDLE)
             up->parts[id].state = PART_DUE;
+        else if (part_runs_once(id)) /* It may hang, or have read the old file. */
+            part_stop(up, id);
         part_reload(up, id);
     }
 }
@@ -228,9 +226,11 @@ int supervise_parts(struct up *up)
     while (!up->quitting || is_any_part_running(up)) {
         uint64_t due_ms = up->dev && !up->quitting ? dev_poll_changes(up) : UINT64_MAX;
         due_ms = min_u64(due_ms, await_data_dir(up));
-        due_ms = min_u64(due_ms, stop_next_part_in_reverse(up));
+        stop_next_part_in_reverse(up);
         if (up->announced || !up->config_broken)
             due_ms = min_u64(due_ms, start_due_parts(up));
+        for (enum part_id id = 0; id < PART_COUNT; id++)
+            due_ms = min_u64(due_ms, part_enforce_stop(up, id));
         if (up->quitting && !is_any_part_running(up))
             break;
         poll_fds_until(up, signal_fd, min_u64(due_ms, notify_deadline()));

@@ -11,6 +11,7 @@
 #include "client/cli/up/config_file.h"
 #include "client/cli/up/relay.h"
 #include "client/cli/up/source_watch.h"
+#include "client/cli/up/stale_settings.h"
 #include "client/scheduler/file_watch.h"
 #include "client/web/auth/tokens.h"
 #include "proto/base/os/signals.h"
@@ -62,6 +63,7 @@ struct part {
     bool proven;           /* it has worked with its current settings */
     bool hurried;          /* it has been asked to stop more than once */
     struct relay out, err; /* `err` only for dev */
+    struct started_settings settings;
 };
 
 enum broker_socket { SOCKET_FRONTEND, SOCKET_BACKEND, SOCKET_FEED, SOCKET_COUNT };
