@@ -162,12 +162,12 @@ int lmdb_file_refuse_copies(const char *directory, char *why, size_t why_size)
     static const struct {
         const char *file, *text;
     } rows[] = {
-        {MANIFEST_FILE, "is a backup: restore it with --restore into another directory"},
+        {MANIFEST_FILE, "is a backup: restore it with musterd --restore into another directory"},
         {BACKUP_FILE, "has an unfinished backup; use another directory"},
         {BACKUP_UNREADY, "has an unfinished backup; use another directory"},
         {DATA_UNREADY, "has an unfinished restore; empty it and restore again"},
         {DATA_MOVED, "has only old jobs, which were moved to PostgreSQL: set `store`, or move them "
-                     "back with --restore postgresql://USER@HOST/DATABASE"},
+                     "back with musterd --restore postgresql://USER@HOST/DATABASE"},
         {WAL_FILE, "has " WAL_FILE ", but the " DATA_FILE " that needs it is missing or empty: put "
                    "that back, or save what the log has with musterd --salvage"},
     };
