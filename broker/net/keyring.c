@@ -171,6 +171,28 @@ size_t keyring_count(const struct keyring *keys)
     return keys->by_key.count - keys->revoked;
 }
 
+/* Multiplying by the key's hash ties the permissions to this key. */
+static uint64_t principal_digest(const struct principal *key)
+{
+    uint64_t queues = 0;
+    for (uint32_t i = 0; i < key->access.count; i++)
+        queues += hash_bytes(key->access.patterns[i]);
+    uint64_t digest = hash_bytes(slice_str(key->name));
+    digest = 31 * digest + hash_bytes(slice_str(principal_role(key)));
+    digest = 31 * digest + queues;
+    return digest * (hash_bytes(bytes_of(key)) | 1);
+}
+
+uint64_t keyring_digest(const struct keyring *keys)
+{
+    uint64_t sum = 0;
+    size_t cursor = 0;
+    for (const struct principal *key; (key = strmap_next(&keys->by_key, &cursor));)
+        if (key->roles)
+            sum += principal_digest(key);
+    return sum;
+}
+
 struct principal *keyring_find(const struct keyring *keys, const uint8_t public_key[32])
 {
     return strmap_get(&keys->by_key, slice_of(public_key, 32));

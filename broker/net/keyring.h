@@ -47,6 +47,9 @@ int keyring_read(const char *path, struct keyring **ret, char *why,
                  size_t why_size) MUSTER_MUSTCHECK;
 void keyring_free(struct keyring **keys);
 size_t keyring_count(const struct keyring *keys);
+/* A checksum of the keys with their names and permissions, whatever their order in the file.
+ * Brokers of different versions compare it, so it must never change. */
+uint64_t keyring_digest(const struct keyring *keys);
 
 /* Finds a key by its public key; NULL if it is not in the file. */
 struct principal *keyring_find(const struct keyring *keys, const uint8_t public_key[32]);

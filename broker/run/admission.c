@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/run/audit.h"
+#include "broker/run/config/key_files.h"
 #include "broker/run/loop.h"
 #include "broker/run/resources.h"
 #include "proto/base/compare.h"
@@ -21,6 +22,7 @@ int admission_open(struct broker *b, void *context)
 {
     const struct config *c = b->config;
     char why[REASON_BYTES] = "";
+    b->serving.keys_digest = KEYS_NONE;
     if (!c->key)
         return EXIT_NOT_YET;
     if (curve_read(c->key, &b->identity, why, sizeof why))
@@ -30,6 +32,7 @@ int admission_open(struct broker *b, void *context)
     if (zap_open(&b->zap, context, b->keys, audit_handshake, b, why, sizeof why))
         return fail(EXIT_BIND, "cannot check keys", why);
     b->translator.key_rate = c->key_rate;
+    b->serving.keys_digest = key_files_digest(&b->identity, b->keys);
     return EXIT_NOT_YET;
 }
 
@@ -59,6 +62,7 @@ static void replace(struct broker *b, struct keyring **newer, struct revoked *re
 {
     struct event event = {.type = EV_REVOKE};
     keyring_replace(b->keys, newer, note_gone, revoked);
+    b->serving.keys_digest = key_files_digest(&b->identity, b->keys);
     qsort(revoked->owners, revoked->count, sizeof *revoked->owners, compare_u64);
     event.revoke.owners = revoked->owners;
     event.revoke.count = revoked->count;

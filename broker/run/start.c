@@ -19,6 +19,7 @@
 #include "broker/run/pg/intake.h"
 #include "broker/run/pg/sql_views.h"
 #include "broker/run/pg/standby.h"
+#include "broker/run/pg/standby_keys.h"
 #include "broker/run/preflight.h"
 #include "broker/run/resources.h"
 #include "broker/store/backup/mount_lifetime.h"
@@ -42,6 +43,7 @@ struct parts {
     void *context;
     struct broker broker;
     struct preflight preflight;
+    struct standby_keys standby_keys;
     bool waited; /* it was a standby */
 };
 
@@ -116,6 +118,7 @@ static int status_of(int error)
 static void stand_by(void *user)
 {
     struct parts *p = user;
+    standby_keys_check(&p->standby_keys, &p->broker);
     if (p->waited)
         return;
     p->waited = true;

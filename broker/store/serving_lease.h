@@ -25,6 +25,11 @@ enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
 #define KEYS_INVALID 1u /* its key files cannot be used */
 #define KEYS_NONE    2u /* it runs without keys */
 
+static inline bool keys_digest_is_comparable(uint32_t digest)
+{
+    return digest != KEYS_UNKNOWN && digest != KEYS_INVALID;
+}
+
 /* The standby brokers, by host. */
 struct standbys {
     uint32_t count;

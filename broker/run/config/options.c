@@ -6,10 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/net/keyring.h"
+#include "broker/run/config/key_files.h"
 #include "broker/store/pg/pg.h"
 #include "proto/base/text/text.h"
-#include "proto/conn/curve.h"
 #include "proto/settings/flags.h"
 
 #define WHY_BYTES 640
@@ -149,16 +148,7 @@ static int gather(struct config *c, const struct flags *flags, const char *file)
 static int check_keys(const struct config *c)
 {
     char why[WHY_BYTES];
-    struct curve_identity identity;
-    struct keyring *keys = NULL;
-    if (!c->key)
-        return 0;
-    int error = curve_read(c->key, &identity, why, sizeof why);
-    explicit_bzero(&identity, sizeof identity);
-    if (!error)
-        error = keyring_read(c->keys, &keys, why, sizeof why);
-    keyring_free(&keys);
-    return error ? complain(why) : 0;
+    return key_files_check(c, why, sizeof why) == KEYS_INVALID ? complain(why) : 0;
 }
 
 static int check_task(const struct config *c, const struct flags *flags)

@@ -13,7 +13,7 @@ static void reply_to_handover(struct broker *b, const struct action *a)
     if (!standbys_count_ready(&standbys)) {
         apply_reply(b, a->route, a->request, MUSTER_ENOTFOUND,
                     standbys.count
-                        ? "the standby lags behind and cannot take over; check its host and its log"
+                        ? standby_watch_why_unready(&standbys)
                         : "no standby is there to take over; start another musterd with the same "
                           "store");
         return;

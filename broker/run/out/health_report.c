@@ -15,7 +15,7 @@
 #define STOPPED_MS   3000   /* the intake needs less time than this to reconnect */
 #define WAITING_MS   60000  /* a job from SQL should have left the inbox after this time */
 #define TOOK_OVER_MS 600000 /* how long a takeover is reported */
-#define FINDINGS_MAX (HEALTH_REASONS + 2 + SYMPTOM_COUNT)
+#define FINDINGS_MAX (7 + SYMPTOM_COUNT) /* all warnings at once; there are fewer reasons */
 
 struct findings {
     uint32_t count;
@@ -54,9 +54,12 @@ static void add_standby_and_inbox_warnings(struct findings *f, const struct brok
                                            const struct intake_status *intake)
 {
     const struct standby_watch_warning *standby = standby_watch_warning(b);
+    const struct standby_watch_warning *keys = standby_watch_keys_warning(b);
     uint64_t served_ms = b->now_ms - b->started_ms;
     if (standby)
         add_finding(f, standby->code, "%s", standby->text);
+    if (keys)
+        add_finding(f, keys->code, "%s", keys->text);
     if (b->serving.stood_by && !b->config->alone && served_ms < TOOK_OVER_MS)
         add_finding(f, "took_over", "this broker took over from another one %" PRIu64 " s ago",
                     served_ms / 1000);

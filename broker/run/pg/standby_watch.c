@@ -13,6 +13,9 @@
 static const struct standby_watch_warning warnings[] = {
     [STANDBY_NO_ROOM] = {"standby_disk_low",
                          "the standby's own disk is nearly full: free space there"},
+    [STANDBY_KEYS_INVALID] =
+        {"standby_keys_invalid",
+         "the standby cannot take over, because it cannot use its key files: see its log"},
     [STANDBY_LAGS] = {"standby_lags",
                       "the standby lags behind and cannot take over: check its host and its log"},
     [STANDBY_NONE] = {"no_standby",
@@ -20,13 +23,36 @@ static const struct standby_watch_warning warnings[] = {
                       "version exits if it cannot take over, so upgrade it"},
 };
 
+static const struct standby_watch_warning keys_warning = {
+    "standby_keys_differ", "the standby's keys differ from those in use: make the key and keys "
+                           "files the same on both hosts, then reload the active broker"};
+
+static enum standby_watch_state state_of(const struct standby_host *standby)
+{
+    if (standby->keys_digest == KEYS_INVALID)
+        return STANDBY_KEYS_INVALID;
+    if (!standby_is_ready(standby))
+        return STANDBY_LAGS;
+    return standby->has_room ? STANDBY_READY : STANDBY_NO_ROOM;
+}
+
 static enum standby_watch_state best_standby_state(const struct standbys *all)
 {
-    enum standby_watch_state best = all->count ? STANDBY_LAGS : STANDBY_NONE;
-    for (uint32_t i = 0; i < all->count && best != STANDBY_READY; i++)
-        if (standby_is_ready(&all->list[i]))
-            best = all->list[i].has_room ? STANDBY_READY : STANDBY_NO_ROOM;
+    enum standby_watch_state best = STANDBY_NONE;
+    for (uint32_t i = 0; i < all->count; i++)
+        if (state_of(&all->list[i]) < best)
+            best = state_of(&all->list[i]);
     return best;
+}
+
+static bool has_other_keys(const struct standbys *all, uint32_t own)
+{
+    for (uint32_t i = 0; i < all->count; i++) {
+        uint32_t theirs = all->list[i].keys_digest;
+        if (keys_digest_is_comparable(theirs) && theirs != own)
+            return true;
+    }
+    return false;
 }
 
 /* Whether `holds` has been true at every call for `ms`. */
@@ -51,6 +77,16 @@ static void log_standby_changes(struct broker *b, enum standby_watch_state state
         log_write(LEVEL_INFO, "a standby is ready to take over", LOG_NO_FIELDS);
     if (wrong || state == STANDBY_READY)
         watch->reported = state;
+}
+
+static void compare_keys(struct broker *b, const struct standbys *all)
+{
+    struct standby_watch *watch = &b->standby_watch;
+    bool differ = has_condition_lasted(b, &watch->keys_since_ms,
+                                       has_other_keys(all, b->serving.keys_digest), WARN_AFTER_MS);
+    if (differ && !watch->reported_keys)
+        log_write(LEVEL_WARN, keys_warning.text, LOG_NO_FIELDS);
+    watch->reported_keys = differ;
 }
 
 static void hand_over_if_disk_full(struct broker *b, enum standby_watch_state state)
@@ -82,10 +118,21 @@ void standby_watch_check(struct broker *b)
     enum standby_watch_state state = best_standby_state(&standbys);
     if (!b->config->alone)
         log_standby_changes(b, state);
+    compare_keys(b, &standbys);
     hand_over_if_disk_full(b, state);
 }
 
 const struct standby_watch_warning *standby_watch_warning(const struct broker *b)
 {
     return b->standby_watch.reported == STANDBY_READY ? NULL : &warnings[b->standby_watch.reported];
+}
+
+const struct standby_watch_warning *standby_watch_keys_warning(const struct broker *b)
+{
+    return b->standby_watch.reported_keys ? &keys_warning : NULL;
+}
+
+const char *standby_watch_why_unready(const struct standbys *all)
+{
+    return warnings[best_standby_state(all)].text;
 }

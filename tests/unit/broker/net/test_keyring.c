@@ -187,12 +187,41 @@ static void reading_again(void **state)
     keyring_free(&keys);
 }
 
+static uint64_t digest_of(const char *text)
+{
+    struct keyring *keys = read_text(text);
+    assert_non_null(keys);
+    uint64_t digest = keyring_digest(keys);
+    keyring_free(&keys);
+    return digest;
+}
+
+static void digest_follows_the_meaning(void **state)
+{
+    (void)state;
+    static const char *const others[] = {
+        "ops admin " KEY("a"),
+        "ops admin " KEY("a") "\nshop client " KEY("c") " mail sms",
+        "ops admin " KEY("b") "\nshop client " KEY("a") " mail sms",
+        "ops admin " KEY("a") "\nshop worker " KEY("b") " mail sms",
+        "ops admin " KEY("a") "\nblog client " KEY("b") " mail sms",
+        "ops admin " KEY("a") "\nshop client " KEY("b") " mail",
+        "ops admin " KEY("a") " mail sms\nshop client " KEY("b"),
+    };
+    uint64_t digest = digest_of("ops admin " KEY("a") "\nshop client " KEY("b") " mail sms");
+    assert_int_equal(digest, 0x3560d76f80b479edu); /* as in 0.4.0 */
+    assert_int_equal(digest,
+                     digest_of("# x\r\nshop  client " KEY("b") " sms mail\r\nops admin " KEY("a")));
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_int_not_equal(digest, digest_of(others[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_a_key),           cmocka_unit_test(where_a_role_may_connect),
         cmocka_unit_test(faults_have_their_line), cmocka_unit_test(a_file_that_was_saved_anew),
-        cmocka_unit_test(reading_again),
+        cmocka_unit_test(reading_again),          cmocka_unit_test(digest_follows_the_meaning),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -1,0 +1,28 @@
+/* key_files.c: the digest of a broker's own key and of the keys that it accepts. */
+#include "broker/run/config/key_files.h"
+
+#include "proto/base/compare.h"
+#include "proto/base/map.h"
+
+/* Uses only public keys, since every user of the database can see the digest. */
+uint32_t key_files_digest(const struct curve_identity *identity, const struct keyring *keys)
+{
+    uint64_t own = hash_bytes(slice_of(identity->public_key, sizeof identity->public_key));
+    uint64_t digest = (own + keyring_digest(keys)) >> 32;
+    return (uint32_t)max_u64(digest, KEYS_NONE + 1);
+}
+
+uint32_t key_files_check(const struct config *c, char *why, size_t why_size)
+{
+    struct curve_identity identity;
+    struct keyring *keys = NULL;
+    if (!c->key)
+        return KEYS_NONE;
+    int error = curve_read(c->key, &identity, why, why_size);
+    if (!error)
+        error = keyring_read(c->keys, &keys, why, why_size);
+    uint32_t digest = error ? KEYS_INVALID : key_files_digest(&identity, keys);
+    explicit_bzero(&identity, sizeof identity);
+    keyring_free(&keys);
+    return digest;
+}

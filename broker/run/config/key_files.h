@@ -1,0 +1,17 @@
+/* key_files.h: checks the files that `key` and `keys` name, and computes the digest by which the
+ * brokers of a pair compare them. */
+#ifndef BROKER_RUN_CONFIG_KEY_FILES_H
+#define BROKER_RUN_CONFIG_KEY_FILES_H
+
+#include "broker/net/keyring.h"
+#include "broker/run/config/config.h"
+#include "broker/store/serving_lease.h"
+#include "proto/conn/curve.h"
+
+/* The digest of keys that have been read. It is never one of the special KEYS_* values. */
+uint32_t key_files_digest(const struct curve_identity *identity, const struct keyring *keys);
+/* Reads both files, and returns their digest, or KEYS_NONE if none are set. Returns KEYS_INVALID,
+ * with the reason in `why`, if one cannot be used. */
+uint32_t key_files_check(const struct config *c, char *why, size_t why_size);
+
+#endif

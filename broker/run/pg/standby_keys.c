@@ -1,0 +1,38 @@
+/* standby_keys.c: reads the key files again whenever they change. */
+#include "broker/run/pg/standby_keys.h"
+
+#include "broker/run/config/key_files.h"
+#include "broker/run/log.h"
+
+#define CHECK_MS     1000
+#define REASON_BYTES 512
+
+/* Returns whether the file has changed since the previous call. */
+static bool update_stamp(struct file_stamp *stamp, const char *path)
+{
+    struct stat file;
+    struct file_stamp before = *stamp;
+    *stamp = path && stat(path, &file) == 0 ? file_stamp_from_stat(&file) : (struct file_stamp){0};
+    return !file_stamp_eq(before, *stamp);
+}
+
+void standby_keys_check(struct standby_keys *s, struct broker *b)
+{
+    char why[REASON_BYTES] = "";
+    if (clock_ms() < s->checked_ms + CHECK_MS)
+        return;
+    s->checked_ms = clock_ms();
+    uint32_t before = b->serving.keys_digest;
+    bool key_changed = update_stamp(&s->key, b->config->key);
+    bool keys_changed = update_stamp(&s->keys, b->config->keys);
+    if (!key_changed && !keys_changed && keys_digest_is_comparable(before))
+        return;
+    uint32_t digest = key_files_check(b->config, why, sizeof why);
+    b->serving.keys_digest = digest;
+    if (digest == KEYS_INVALID && (before != KEYS_INVALID || key_changed || keys_changed))
+        log_write(LEVEL_ERROR, "this standby cannot take over until its key files are fixed",
+                  LOG_FIELDS(log_text("reason", why)));
+    else if (digest != before && before != KEYS_UNKNOWN)
+        log_write(LEVEL_INFO, "the key files have changed, and will be used at a takeover",
+                  LOG_NO_FIELDS);
+}
