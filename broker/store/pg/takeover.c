@@ -57,13 +57,19 @@ static void distrust_free_lock(struct standby *s)
     s->polled_ms = clock_ms();
 }
 
-/* A server that cannot tell counts as promoted. */
-static bool was_server_promoted(struct db *db)
+/* Whether a broker may hold a lease that this server knows nothing about: the server was a replica,
+ * or has only just started or recovered from a crash, which resets its statistics. The time of a
+ * promotion is not available. If the server cannot tell, the answer is yes. */
+static bool may_lease_outlive_lock(struct standby *s)
 {
-    uint64_t promoted;
-    int error =
-        db_query_numbers(db, &promoted, 1, "SELECT num_nonnulls(pg_last_xact_replay_timestamp())");
-    return error || promoted;
+    uint64_t found;
+    int error = db_query_numbers(
+        s->lock, &found, 1,
+        "SELECT count(*) FROM muster.beat WHERE shard = %u"
+        " AND (pg_last_xact_replay_timestamp() IS NOT NULL OR now() - interval '%d ms' <"
+        "  greatest(pg_postmaster_start_time(), pg_stat_get_bgwriter_stat_reset_time()))",
+        s->options->shard, SERVING_LEASE_MS);
+    return error || found;
 }
 
 static void count_silence(struct standby *s, uint64_t beat)
@@ -223,7 +229,7 @@ int takeover_wait_for_shard(struct local_copy *c, struct db *log, struct db *loc
                             const struct pg_options *options, uint64_t *ret_epoch)
 {
     struct standby s = {.copy = c, .log = log, .lock = lock, .options = options};
-    if (was_server_promoted(lock))
+    if (may_lease_outlive_lock(&s))
         distrust_free_lock(&s);
     s.polled_ms = clock_ms();
     for (;;) {

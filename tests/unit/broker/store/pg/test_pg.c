@@ -10,7 +10,7 @@
 
 #include "broker/store/engine/write_set.h"
 #include "broker/store/pg/local_copy.h"
-#include "broker/store/pg/takeover.h"
+#include "broker/store/pg/standby_state.h"
 #include "broker/store/tables/meta.h"
 #include "proto/base/crc32c.h"
 #include "tests/unit/broker/store/pg_server.h"
