@@ -2,7 +2,7 @@
 add_library(
   muster_run STATIC
   admission.c audit.c boot_schedules.c broker.c connections.c drops.c log.c loop.c offline.c
-  preflight.c probe.c resources.c start.c store_thread.c)
+  preflight.c probe.c resources.c slow_store.c start.c store_thread.c)
 target_link_libraries(
   muster_run
   PUBLIC muster_store muster_core muster_net PRIVATE Threads::Threads)

@@ -12,6 +12,7 @@
 #include "broker/run/out/jobs_frame.h"
 #include "broker/run/pg/outage.h"
 #include "broker/run/pg/standby_watch.h"
+#include "broker/run/slow_store.h"
 #include "broker/run/store_thread.h"
 #include "broker/store/serving_lease.h"
 #include "proto/conn/curve.h"
@@ -35,6 +36,7 @@ struct broker {
     uint64_t epoch;
     struct serving serving; /* whether this broker serves; others may share the store */
     struct outage outage;
+    struct slow_store slow_store;
     struct standby_watch standby_watch;
     uint64_t waited_ms; /* for the database, since the core's last step */
     int signal_fd;

@@ -333,6 +333,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         step_plain(b, EV_TICK);
     backup_task_turn(b);
     outage_update_and_log(b);
+    slow_store_check(b);
     tell_second(b);
     resources_look(b);
     admission_open_feed(b);

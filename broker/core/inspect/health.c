@@ -7,6 +7,7 @@
 #include "proto/base/text/text.h"
 
 #define DISPATCH_MS 5000  /* how long a job may wait for a suitable, free worker */
+#define HELD_UP_MS  1000  /* a commit that takes this long explains why jobs wait */
 #define JUMP_MS     3000  /* smaller differences between the clocks are not jumps */
 #define RECENT_MS   10000 /* how long a slow commit and a refused submit count */
 #define JUMPED_MS   60000 /* how long a jump of the clock counts */
@@ -24,6 +25,11 @@ static void put_duration(char *out, size_t size, int64_t ms)
 
 void health_judge(const struct health_inputs *s, struct health *ret)
 {
+    bool was_slow = s->slow_ago_ms < RECENT_MS;
+    ret->is_store_stalled = s->owed_ms >= s->commit_limit_ms;
+    ret->slow_commit_ms = was_slow ? s->slow_ms : 0;
+    if (ret->is_store_stalled)
+        ret->slow_commit_ms = s->owed_ms;
     const struct {
         const char *code;
         bool holds;
@@ -33,10 +39,9 @@ void health_judge(const struct health_inputs *s, struct health *ret)
         {"dispatch_stalled", s->undispatched_ms >= DISPATCH_MS,
          "jobs are ready and workers are free, but no job was handed out for",
          (int64_t)s->undispatched_ms},
-        {"store_stalled", s->owed_ms >= s->commit_limit_ms,
-         "the store hangs: a commit has been running for", (int64_t)s->owed_ms},
-        {"commit_slow", s->slow_ago_ms < RECENT_MS, "the store is slow: a commit took",
-         (int64_t)s->slow_ms},
+        {"store_stalled", ret->is_store_stalled, "the store hangs: a commit has been running for",
+         (int64_t)s->owed_ms},
+        {"commit_slow", was_slow, "the store is slow: a commit took", (int64_t)s->slow_ms},
         {"disk_reserve", s->refused_ago_ms < RECENT_MS,
          "new jobs are refused: the disk is nearly full", 0},
         {"clock_jumped", s->jump_ago_ms < JUMPED_MS, "the wall clock jumped by", s->jump_ms},
@@ -82,10 +87,17 @@ static bool queue_has_work(const struct core *core, const struct queue *q, const
     return false;
 }
 
+static uint64_t store_owes_ms(const struct core *core)
+{
+    return core->in_flight_count ? core_serving_ms(core) - core->health.answered_ms : 0;
+}
+
 /* Whether nothing was handed out since the last check, although a worker with a free slot has
- * work. */
+ * work. Jobs wait for their marks to be stored, so a slow store is not the dispatcher's fault. */
 static bool is_stuck(const struct core *core)
 {
+    if (store_owes_ms(core) >= HELD_UP_MS)
+        return false;
     if (core->health.granted != core->stats.jobs_granted || core->out >= core->options.out_max)
         return false;
     LIST_FOREACH (it, &core->hungry) {
@@ -119,17 +131,14 @@ void health_note_clock(struct core *core, uint64_t now_ms, uint64_t wall_ms)
 void health_note_commit(struct core *core, const struct batch *b, bool wrote)
 {
     core->health.answered_ms = core_serving_ms(core);
+    if (b->commit_us / 1000 >= HELD_UP_MS)
+        core->health.stuck_since_ms = 0;
     if (b->refuse)
         core->health.refused_ms = core->now_ms;
     if (wrote && b->commit_us / 1000 >= core->options.commit_limit_ms) {
         core->health.slow_ms = b->commit_us / 1000;
         core->health.slow_at_ms = core->now_ms;
     }
-}
-
-static uint64_t store_owes_ms(const struct core *core)
-{
-    return core->in_flight_count ? core_serving_ms(core) - core->health.answered_ms : 0;
 }
 
 uint64_t store_stalls_at(const struct core *core)

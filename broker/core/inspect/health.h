@@ -3,6 +3,7 @@
 #ifndef BROKER_CORE_INSPECT_HEALTH_H
 #define BROKER_CORE_INSPECT_HEALTH_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define HEALTH_REASONS    5
@@ -26,6 +27,8 @@ struct health {
         const char *code;
         char text[HEALTH_TEXT_BYTES]; /* for people */
     } reasons[HEALTH_REASONS];
+    bool is_store_stalled;
+    uint64_t slow_commit_ms; /* of the stalled commit, or else of a recent slow one; or 0 */
 };
 
 void health_judge(const struct health_inputs *inputs, struct health *ret);

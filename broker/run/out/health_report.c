@@ -46,8 +46,13 @@ static void add_unhealthy_reasons(struct findings *f, const struct broker *b,
         add_finding(f, "sql_jobs_stopped",
                     "jobs from SQL have not been taken for %" PRIu64 " s: %s",
                     intake->stopped_ms / 1000, intake->why);
-    for (uint32_t i = 0; i < health.count; i++)
-        add_finding(f, health.reasons[i].code, "%s", health.reasons[i].text);
+    for (uint32_t i = 0; i < health.count; i++) {
+        const struct health_reason *reason = &health.reasons[i];
+        if (strcmp(reason->code, "store_stalled") == 0)
+            add_finding(f, reason->code, "%s, waiting for %s", reason->text, slow_store_cause(b));
+        else
+            add_finding(f, reason->code, "%s", reason->text);
+    }
 }
 
 static void add_standby_and_inbox_warnings(struct findings *f, const struct broker *b,

@@ -22,11 +22,11 @@ class Health(Case):
         self.cluster.start_broker(**settings)
         self.cluster.environment = before
 
-    def start_on_disk(self):
+    def start_on_disk(self, commit_limit="1s", **settings):
         """A broker whose disk stands still while there is the file that this returns."""
         held = self.cluster.folder / "held"
         self.start_broker(preloaded(os.environ["HOLD_SYNC"], HOLD_SYNC_FILE=str(held)),
-                          commit_limit="1s")
+                          commit_limit=commit_limit, **settings)
         return held
 
     def codes(self):
@@ -132,6 +132,21 @@ class Health(Case):
         self.muster("--timeout", "2s", "health", status=1)
         held.unlink()
         wait_for(lambda: self.json("stats")["ready"], "jobs that were submitted meanwhile")
+
+    def test_a_stalled_disk_is_named_and_the_dispatcher_is_not_blamed(self):
+        """A free worker waits for jobs for longer than dispatch_stalled allows."""
+        held = self.start_on_disk(commit_limit="8s", lease="60s")
+        self.cluster.client().submit("k", [{}] * 10)
+        worker = self.cluster.raw_worker(slots=1, credit=0)
+        held.touch()
+        worker.credit(1)
+        self.assertRegex(self.muster("--timeout=60s", "health", status=1).out,
+                         "^store_stalled: .* waiting for the broker's own disk\n$")
+        log = self.cluster.broker.log
+        wait_for(lambda: "the store is stalled" in log(), log)
+        held.unlink()
+        wait_for(lambda: "the store is no longer slow" in log(), log)
+        self.assertEqual(log().count("the store is stalled"), 1)
 
     def test_slow_disk(self):
         """A slow commit counts for a while."""
