@@ -1,11 +1,16 @@
-"""The inputs that a fuzzer starts from. As a program, `corpus.py PROGRAM` replays them.
+"""The inputs that a fuzzer starts from. As a program, `corpus.py PROGRAM` replays them, followed
+by random mutations of them. The mutations are the same each time, unless MUSTER_SEED is set.
 
 Each file in corpus/NAME/ is one input, except that each line of a *.lines file is one. Lines take
 Python's escapes (\\n, \\x00, \\\\), so binary inputs stay readable; those that begin with "# " are
-comments. The fuzzer `wire` also gets the frames of proto/vectors/.
+comments. The fuzzer `wire` also gets the frames of proto/vectors/. Routes and job options come from
+their tables, so that new ones are fuzzed without a change here.
 """
 import codecs
 import json
+import os
+import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -14,6 +19,34 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+MUTATIONS = 10_000
+MUTATIONS_OF_SLOW_FUZZERS = {"files": 200, "inbox": 2000, "store": 200}
+ANNOUNCEMENT = "Running: "  # replay.c prints this and the path before each input
+
+
+def unescape(line: bytes) -> bytes:
+    return codecs.decode(line, "unicode_escape").encode("latin-1")
+
+
+def escape(content: bytes) -> str:
+    return content.decode("latin-1").encode("unicode_escape").decode()
+
+
+def read_table(path: str, row_pattern: str) -> list[tuple[str, ...]]:
+    rows = [row.groups() for row in re.finditer(row_pattern, (ROOT / path).read_text())]
+    if not rows:
+        sys.exit(f"no row of {path} matches {row_pattern}; update tests/fuzz/corpus.py")
+    return rows
+
+
+def make_requests_for_routes() -> Iterator[tuple[str, bytes]]:
+    """For each route, a request without parameters, and one for each parameter."""
+    routes = read_table("client/web/routes.def", r'ROUTE\((\w+), (\w+), "(.*?)", .*"(.*)"\)')
+    for route, method, template, parameters in routes:
+        path = template.format(ID="0000000000k80", NAME="mail")
+        queries = ["", *(f"?{parameter}=1" for parameter in parameters.split())]
+        for number, query in enumerate(queries):
+            yield f"route.{route}.{number}", f"o{method} {path}{query}\nHost: localhost".encode()
 
 
 def read_inputs_of_fuzzer(name: str) -> Iterator[tuple[str, bytes]]:
@@ -24,8 +57,9 @@ def read_inputs_of_fuzzer(name: str) -> Iterator[tuple[str, bytes]]:
             continue
         for number, line in enumerate(path.read_bytes().splitlines(), 1):
             if line and not line.startswith(b"# "):
-                content = codecs.decode(line, "unicode_escape").encode("latin-1")
-                yield f"{path.name}.{number}", content
+                yield f"{path.name}.{number}", unescape(line)
+    if name == "http":
+        yield from make_requests_for_routes()
     if name == "wire":
         for path in sorted((ROOT / "proto/vectors").glob("*.jsonl")):
             for number, line in enumerate(path.read_bytes().splitlines(), 1):
@@ -42,13 +76,67 @@ def write_inputs_to_folder(name: str, folder: Path) -> list[Path]:
     return paths
 
 
+def read_dictionary(name: str) -> list[bytes]:
+    """The words that mutations insert."""
+    path = HERE / "corpus" / f"{name}.dict"
+    lines = path.read_bytes().splitlines() if path.exists() else []
+    words = [unescape(line[1:-1]) for line in lines if line.startswith(b'"')]
+    if name in ("http", "inbox", "rows", "settings"):
+        options = read_table("proto/model/job_options.def", r'JOB_OPTION\((\w+), "')
+        words += [f'"{option}":'.encode() for (option,) in options]
+    return words
+
+
+def write_dictionary(name: str, path: Path) -> None:
+    """Writes the words in libFuzzer's format, which does not allow an empty file."""
+    words = ("".join(f"\\x{byte:02x}" for byte in word) for word in read_dictionary(name))
+    path.write_text(f"# {name}\n" + "".join(f'"{word}"\n' for word in words))
+
+
+def mutate(rng: random.Random, inputs: list[bytes], words: list[bytes]) -> bytes:
+    """Returns one of the inputs with a few bytes replaced, inserted or removed."""
+    content = bytearray(rng.choice(inputs))
+    for _ in range(rng.randint(1, 3)):
+        other = rng.choice(inputs)
+        excerpt = other[rng.randint(0, len(other)):][:rng.randint(1, 16)]
+        inserted = rng.choice([b"", rng.randbytes(1), excerpt, rng.choice(words or inputs)])
+        removed = rng.choice([0, 1, len(inserted)])
+        at = rng.randint(0, len(content))
+        content[at:at + removed] = inserted
+    return bytes(content)
+
+
+def write_mutations_to_folder(name: str, folder: Path) -> list[Path]:
+    rng = random.Random(os.environ.get("MUSTER_SEED", "1"))
+    inputs = [content for _, content in read_inputs_of_fuzzer(name)]
+    words = read_dictionary(name)
+    count = MUTATIONS_OF_SLOW_FUZZERS.get(name, MUTATIONS)
+    paths = [folder / f"mutation.{number}" for number in range(count)]
+    for path in paths:
+        path.write_bytes(mutate(rng, inputs, words))
+    return paths
+
+
+def print_failure(output: str) -> None:
+    """Prints the last input, and what the program wrote after it began with that input."""
+    if ANNOUNCEMENT in output:
+        last, _, output = output.rpartition(ANNOUNCEMENT)[2].partition("\n")
+        print(f"The last input was {Path(last).name}. As a line for a .lines file:")
+        print(escape(Path(last).read_bytes()))
+    print(output)
+
+
 def run_program_on_corpus(program: Path) -> int:
     name = program.name.removeprefix("fuzz_")
     with tempfile.TemporaryDirectory() as folder:
         paths = write_inputs_to_folder(name, Path(folder))
         if not paths:
             sys.exit(f"tests/fuzz/corpus/{name}/ has no input")
-        return subprocess.run([program, *paths]).returncode
+        paths += write_mutations_to_folder(name, Path(folder))
+        done = subprocess.run([program, *paths], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        if done.returncode:
+            print_failure(done.stderr.decode(errors="replace"))
+        return done.returncode
 
 
 if __name__ == "__main__":

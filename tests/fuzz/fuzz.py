@@ -60,10 +60,11 @@ def run_fuzzer(name: str, seconds: int) -> Result:
     learned, findings = BUILD / "corpus" / name, BUILD / "findings"
     corpus.write_inputs_to_folder(name, learned)
     findings.mkdir(exist_ok=True)
-    dictionary = corpus.HERE / "corpus" / f"{name}.dict"
+    dictionary = BUILD / f"{name}.dict"
+    corpus.write_dictionary(name, dictionary)
     command = [str(program_path(name)), *LIMITS, f"-max_total_time={seconds}", "-close_fd_mask=3",
                "-print_final_stats=1", f"-artifact_prefix={findings}/{name}-",
-               *([f"-dict={dictionary}"] if dictionary.exists() else []), str(learned)]
+               f"-dict={dictionary}", str(learned)]
     log = BUILD / f"{name}.log"
     began = time.monotonic()
     with log.open("wb") as output:
