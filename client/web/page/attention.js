@@ -6,9 +6,17 @@ import { LOOKED, getCachedErrors } from "./groups.js";
 import { viewUrl } from "./router.js";
 import { describeMissingShards, oldestWaitSeconds } from "./shards.js";
 import { hasUnscopedToken, kinds, store, useCachedRead, useStore } from "./store.js";
-import { DAY, brokerNow, formatCount, formatDuration, formatRate, pluralize } from "./text.js";
+import {
+  DAY,
+  HOUR,
+  MINUTE,
+  brokerNow,
+  formatCount,
+  formatDuration,
+  formatRate,
+  pluralize,
+} from "./text.js";
 
-const MINUTE = 60000;
 const SLOW_S = 5; // after this wait, the page asks why
 const WAITS_S = 300; // a longer wait is reported
 const LOST_MS = 10 * MINUTE; // by then its jobs have run elsewhere, or show as waiting
@@ -340,7 +348,7 @@ async function getRecentWorkerEvents() {
   for (const event of all) {
     const time = Date.parse(event.time);
     const key = `${time} ${event.worker} ${event.topic}`;
-    if (time > brokerNow() - 60 * MINUTE) unique.set(key, event);
+    if (time > brokerNow() - HOUR) unique.set(key, event);
   }
   return [...unique.values()];
 }

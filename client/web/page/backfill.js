@@ -2,7 +2,7 @@
 
 import { apiPath, post } from "./api.js";
 import { ActionButton, html } from "./parts.js";
-import { DAY, formatCount, formatTime, pluralize, usesUtc } from "./text.js";
+import { DAY, MINUTE, formatCount, formatTime, pluralize, usesUtc } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 
 const SHOWN = 6;
@@ -130,7 +130,7 @@ export function BackfillPreviewPanel({ name, zone, from, until, onMore }) {
 
 /** Formats a time for a datetime-local input, in the displayed time zone. @param {number} time */
 function toDatetimeInput(time) {
-  const shift = usesUtc() ? 0 : new Date(time).getTimezoneOffset() * 60000;
+  const shift = usesUtc() ? 0 : new Date(time).getTimezoneOffset() * MINUTE;
   return new Date(time - shift).toISOString().slice(0, 16);
 }
 

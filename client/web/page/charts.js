@@ -1,7 +1,15 @@
 // Line charts over time. uPlot is loaded when the first one is shown.
 
 import { html } from "./parts.js";
-import { formatCount, formatDuration, formatHhMm, formatRate, formatTime } from "./text.js";
+import {
+  HOUR,
+  MINUTE,
+  formatCount,
+  formatDuration,
+  formatHhMm,
+  formatRate,
+  formatTime,
+} from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 /** @typedef {import("./past.js").Axis} Axis */
@@ -23,8 +31,8 @@ const STEPS = POWERS_OF_TEN.flatMap((ten) => [ten, 2 * ten, 5 * ten]);
 const TIME_STEPS = [
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500],
   ...[1, 2, 5, 10, 20, 30].map((seconds) => seconds * 1000),
-  ...[1, 2, 5, 10, 20, 30].map((minutes) => minutes * 60000),
-  ...[1, 2, 4, 8, 12, 24, 48, 120, 240].map((hours) => hours * 3600000),
+  ...[1, 2, 5, 10, 20, 30].map((minutes) => minutes * MINUTE),
+  ...[1, 2, 4, 8, 12, 24, 48, 120, 240].map((hours) => hours * HOUR),
 ];
 
 /** @type {Record<"jobs" | "rate" | "time", Unit>} */

@@ -6,11 +6,20 @@ import { ChoiceButtons, LoadingOrError, PageHeading, html, toOneLine } from "./p
 import { ErrorGroupPanel, retryLabel } from "./retry.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { hasRole, useCachedRead, useGet, useStore } from "./store.js";
-import { DAY, brokerNow, formatCount, formatTime, makeTimeAxis, pluralize } from "./text.js";
+import {
+  DAY,
+  HOUR,
+  MINUTE,
+  brokerNow,
+  formatCount,
+  formatTime,
+  makeTimeAxis,
+  pluralize,
+} from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const SPANS = /** @type {Record<string, number>} */ ({
-  "1 hour": DAY / 24,
+  "1 hour": HOUR,
   "24 hours": DAY,
   "7 days": 7 * DAY,
   All: 0,
@@ -19,7 +28,7 @@ const BARS = 48;
 const HEIGHT = 22; // of a chart, in pixels
 const ROWS = 50; // groups shown at first
 const WORKERS = 24; // more do not fit into the picture
-const OLD_MS = 6 * 3600000; // a group without a failure for so long is not urgent
+const OLD_MS = 6 * HOUR; // a group without a failure for so long is not urgent
 
 /** @typedef {import("./groups.js").Group} Group */
 /** @typedef {import("./groups.js").Errors} Found */
@@ -103,7 +112,7 @@ function describeFailurePeriod({ first, last, count }) {
   const from = formatTime(first, true);
   const to = formatTime(last, true);
   if (count === 1 || from === to) return `at ${to}`;
-  if (brokerNow() - last < 120000) return `since ${from}, ongoing`;
+  if (brokerNow() - last < 2 * MINUTE) return `since ${from}, ongoing`;
   return `${from} to ${to}`;
 }
 

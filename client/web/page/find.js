@@ -4,7 +4,7 @@
 import { currentRoute, navigate, viewUrl } from "./router.js";
 import { escapeControls, html } from "./parts.js";
 import { kinds, store, useGet } from "./store.js";
-import { brokerNow, formatHhMm } from "./text.js";
+import { HOUR, brokerNow, formatHhMm } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 export const STATES = [
@@ -107,7 +107,7 @@ function suggestCompletions(text, queues, workers) {
   const given = parseFilter(before);
   const known = new Set([...kinds, ...workers.flatMap((one) => one.kinds)]);
   known.delete("*");
-  const hour = `${formatHhMm(brokerNow() - 3600000).slice(0, 2)}:00`;
+  const hour = `${formatHhMm(brokerNow() - HOUR).slice(0, 2)}:00`;
   const times = [hour, "today", "yesterday"];
   /** @type {[keyof WHAT, string[]][]} */
   const all = [

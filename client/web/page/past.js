@@ -4,6 +4,8 @@ import { html } from "./parts.js";
 import { store, useGet } from "./store.js";
 import {
   DAY,
+  HOUR,
+  MINUTE,
   brokerNow,
   dayOfMonth,
   formatHhMm,
@@ -15,7 +17,6 @@ import {
 /** The time of the data on the page. */
 export const shownDataTime = () => store.away || brokerNow();
 
-const HOUR = 3600000;
 const POINTS = 72; // as many as a row's picture can show
 
 /** For each label of a figure: its key in /v1/history, and its current value. */
@@ -34,7 +35,7 @@ export const FIGURES =
 /** An axis of three days in half days, which makeTimeAxis() does not offer. */
 function makeThreeDayAxis() {
   const step = DAY / 2;
-  const shift = usesUtc() ? 0 : new Date(brokerNow()).getTimezoneOffset() * 60000;
+  const shift = usesUtc() ? 0 : new Date(brokerNow()).getTimezoneOffset() * MINUTE;
   const end = (Math.floor((brokerNow() - shift) / step) + 1) * step + shift;
   const begin = end - 6 * step;
   const label = (/** @type {number} */ time) =>

@@ -6,14 +6,14 @@ import { Problem, get } from "./api.js";
 import { parseFilter } from "./find.js";
 import { came } from "./router.js";
 import { kinds, useCachedRead } from "./store.js";
-import { DAY, brokerNow, formatDate, usesUtc } from "./text.js";
+import { DAY, HOUR, MINUTE, brokerNow, formatDate, usesUtc } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const PAGE = 100;
 const PATIENCE = 3000; // ms of searching before the user must ask for more
 const AT_ONCE = 10; // jobs that are read one by one
 const ENDED = ["completed", "cancelled", "expired", "gone"];
-const UNITS = /** @type {Record<string, number>} */ ({ m: DAY / 1440, h: DAY / 24, d: DAY });
+const UNITS = /** @type {Record<string, number>} */ ({ m: MINUTE, h: HOUR, d: DAY });
 
 /** @typedef {import("./find.js").Filter} Filter */
 

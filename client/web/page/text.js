@@ -1,8 +1,8 @@
 // Formats numbers, durations and times.
 
 const SECOND = 1000;
-const MINUTE = 60 * SECOND;
-const HOUR = 60 * MINUTE;
+export const MINUTE = 60 * SECOND;
+export const HOUR = 60 * MINUTE;
 export const DAY = 24 * HOUR;
 
 // Without Intl: its first use would hold up the first screen longer than all else on it.

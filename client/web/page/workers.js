@@ -16,6 +16,7 @@ import { BusyChart, Legend, laneCountForSlots, sumWorkerActivity } from "./roste
 import { currentRoute, viewUrl } from "./router.js";
 import { useCachedRead, useGet } from "./store.js";
 import {
+  MINUTE,
   brokerNow,
   capitalize,
   describeVersion,
@@ -29,7 +30,7 @@ import {
 } from "./text.js";
 import { useState } from "./vendor/hooks.js";
 
-const SHOWN_MS = 25 * 60000;
+const SHOWN_MS = 25 * MINUTE;
 const LOOKED = 200; // newest jobs examined for workers whose runs all fail
 const MANY = 30; // workers; more are grouped by host
 const FAILS = 3; // failed runs in a row that mark a worker as failing
@@ -73,7 +74,7 @@ async function readRunningJobs() {
   });
   const took = Date.now() - begin;
   kept.jobs = jobs;
-  kept.until = Date.now() + Math.min(20 * took, 60000);
+  kept.until = Date.now() + Math.min(20 * took, MINUTE);
   return kept.jobs;
 }
 
@@ -240,7 +241,7 @@ function kindSummary(kind, runs) {
   const age = brokerNow() - runs[0].begin;
   let detail = "";
   if (runs.length > 1) detail = ` ${formatCount(runs.length)}`;
-  else if (age > 60000) detail = ` ${formatDuration(age)}`;
+  else if (age > MINUTE) detail = ` ${formatDuration(age)}`;
   return html`${link}${detail}`;
 }
 
