@@ -26,15 +26,16 @@ function flattenFields(value, name) {
 /** Whether a search word of the form NAME:VALUE matches this field, by the same rule as in the
  * broker.
  * @param {Field} field
- * @param {string} word */
-function matchesField({ name, text }, word) {
+ * @param {string} typed */
+function matchesField({ name, text }, typed) {
+  const word = typed.toLowerCase();
   if (text === "" || !word.startsWith(`${name.toLowerCase()}:`)) return false;
   const both = `${name}:${text}`.toLowerCase();
   return word.endsWith("*") ? both.startsWith(word.slice(0, -1)) : both === word;
 }
 
 /** @param {string} text @param {string} word */
-const hasSubstring = (text, word) => text.toLowerCase().includes(word);
+const hasSubstring = (text, word) => text.toLowerCase().includes(word.toLowerCase());
 
 /** Keeps `head` characters at the start and `tail` at the end, unless that would save little.
  * @param {string} text @param {number} head @param {number} tail */

@@ -1,8 +1,7 @@
-// The search field and its syntax: state:parked kind:email.send queue:mail since:13:00, and words.
-// The broker also reads words as fields: userId:17, worker:app-2.
+// The search field and its suggestions. filter.js reads the syntax.
 
 import { currentRoute, navigate, viewUrl } from "./router.js";
-import { escapeControls, html } from "./parts.js";
+import { html } from "./parts.js";
 import { kinds, store, useGet } from "./store.js";
 import { HOUR, brokerNow, formatHhMm } from "./text.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
@@ -20,20 +19,6 @@ export const STATES = [
 ];
 const HINTS = 8;
 const ID = /^[0-9a-hjkmnp-tv-z]{13}$/i;
-const KEYS = /** @type {const} */ ([
-  "state",
-  "queue",
-  "kind",
-  "group",
-  "batch",
-  "since",
-  "until",
-  "ended",
-]);
-/** A group's name is any text, so it may be written as a string of JSON. */
-const WORDS = /group:"(?:[^"\\]|\\.)*"|\S+/g;
-/** In quotes, these are words like any other. */
-const QUOTED = /^"((?:group|batch):\S+)"$/;
 
 const WHAT = {
   state: "state",
@@ -44,67 +29,13 @@ const WHAT = {
   worker: "worker",
 };
 
-/** @typedef {Partial<Record<KEYS[number], string>> & {words: string[]}} Filter */
-
-/** @param {string} value */
-function unquote(value) {
-  if (!value.startsWith('"')) return value;
-  try {
-    return String(JSON.parse(value));
-  } catch {
-    return value;
-  }
-}
-
-/** @param {string} [value] */
-function quoteIfNeeded(value = "") {
-  const needsQuotes = /[\s"]/.test(value) || escapeControls(value) !== value;
-  return needsQuotes ? escapeControls(JSON.stringify(value)) : value;
-}
-
-/** @param {string} text @returns {Filter} */
-export function parseFilter(text) {
-  /** @type {Filter} */
-  const filter = { words: [] };
-  for (const word of text.match(WORDS) ?? []) {
-    const key = KEYS.find((one) => word.startsWith(`${one}:`) && word.length > one.length + 1);
-    if (key) filter[key] = unquote(word.slice(key.length + 1));
-    else if (STATES.includes(word) || word === "failed") filter.state = word;
-    else filter.words.push(word.replace(QUOTED, "$1").toLowerCase());
-  }
-  return filter;
-}
-
-/** @param {Filter} filter */
-export const formatFilter = (filter) =>
-  [
-    ...KEYS.filter((key) => filter[key]).map((key) => `${key}:${quoteIfNeeded(filter[key])}`),
-    ...filter.words.map((word) => (QUOTED.test(`"${word}"`) ? `"${word}"` : word)),
-  ].join(" ");
-
-/** Turns group and batch into words, which are also found in args and errors.
- * @param {Filter} filter */
-export function formatWidenedFilter({ group, batch, ...filter }) {
-  const words = [...filter.words];
-  if (group) words.push(`group:${group}`);
-  if (batch) words.push(`batch:${batch}`);
-  return formatFilter({ ...filter, words });
-}
-
-/** Corrects misspelled keys: "stat:parked" becomes "state:parked". @param {string} text */
-export const correctFilterKeys = (text) =>
-  text.replace(
-    /(?<!\S)(\w\w)\w*(?=:\S)/g,
-    (word, begin) => KEYS.find((key) => key.startsWith(begin)) ?? word,
-  );
-
 /** Returns completions of the last word; without one, a few of each sort.
  * @param {string} text @param {Queue[]} queues @param {Worker[]} workers */
 function suggestCompletions(text, queues, workers) {
   const last = /\S*$/.exec(text)?.[0] ?? "";
   const lower = last.toLowerCase();
   const before = text.slice(0, text.length - last.length);
-  const given = parseFilter(before);
+  const given = before.split(/\s+/);
   const known = new Set([...kinds, ...workers.flatMap((one) => one.kinds)]);
   known.delete("*");
   const hour = `${formatHhMm(brokerNow() - HOUR).slice(0, 2)}:00`;
@@ -118,7 +49,7 @@ function suggestCompletions(text, queues, workers) {
   ];
   if (last) all.push(["ended", times], ["worker", [...new Set(workers.map((one) => one.name))]]);
   return all
-    .filter(([key]) => !(key in given))
+    .filter(([key]) => !given.some((term) => term.startsWith(`${key}:`)))
     .flatMap(([key, values]) =>
       values
         .map((value) => `${key}:${value}`)

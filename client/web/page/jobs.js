@@ -4,7 +4,8 @@
 import { getNewestJobs, post } from "./api.js";
 import { HighlightedText, JobDetailsCell } from "./details.js";
 import { shownName } from "./envelope.js";
-import { STATES, correctFilterKeys, formatFilter, formatWidenedFilter } from "./find.js";
+import { formatCorrectedFilter, formatFilter, formatWidenedFilter } from "./filter.js";
+import { STATES } from "./find.js";
 import { NewJobForm } from "./new.js";
 import { DONE, applyJobAction } from "./orders.js";
 import {
@@ -29,7 +30,7 @@ const OPEN = ["scheduled", "ready", "running"];
 const COUNTED = ["parked", "failing", "running", "ready", "blocked", "scheduled"];
 const COUNT_MOST = 10000; // jobs read at most to count those that an order will change
 
-/** @typedef {import("./find.js").Filter} Filter */
+/** @typedef {import("./filter.js").Filter} Filter */
 /** @typedef {"retry" | "cancel" | "delete"} Order */
 
 /** @param {Job[]} jobs */
@@ -400,7 +401,7 @@ function SearchProgress({ filter, page, looking, look, stop }) {
  * @param {{filter: Filter, page: Jobs}} $ */
 function SearchSuggestions({ filter, page }) {
   const typed = formatFilter(filter);
-  const meant = page.jobs.length ? typed : correctFilterKeys(typed);
+  const meant = page.jobs.length ? typed : formatCorrectedFilter(filter);
   const wider = formatWidenedFilter(filter);
   const canWiden = wider !== typed && !/\s/.test(filter.group ?? "");
   /** @param {string} q @param {string} label */

@@ -1,7 +1,7 @@
 // Shows and edits the limits that apply to a queue, and lists its groups.
 
 import { apiPath, callApi } from "./api.js";
-import { formatFilter } from "./find.js";
+import { formatFilter } from "./filter.js";
 import {
   ActionButton,
   ChoiceButtons,

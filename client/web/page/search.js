@@ -3,7 +3,7 @@
 // are enough jobs or no more, or the user stops it.
 
 import { Problem, get } from "./api.js";
-import { parseFilter } from "./find.js";
+import { parseFilter } from "./filter.js";
 import { came } from "./router.js";
 import { kinds, useCachedRead } from "./store.js";
 import { DAY, HOUR, MINUTE, brokerNow, formatDate, usesUtc } from "./text.js";
@@ -13,9 +13,11 @@ const PAGE = 100;
 const PATIENCE = 3000; // ms of searching before the user must ask for more
 const AT_ONCE = 10; // jobs that are read one by one
 const ENDED = ["completed", "cancelled", "expired", "gone"];
+const EARLIEST = 1; // of the times that the API accepts; 0 would mean no limit
+const LATEST = Date.UTC(9999, 0);
 const UNITS = /** @type {Record<string, number>} */ ({ m: MINUTE, h: HOUR, d: DAY });
 
-/** @typedef {import("./find.js").Filter} Filter */
+/** @typedef {import("./filter.js").Filter} Filter */
 
 /** Parses a day, or a date with a time, in the displayed zone unless it names another one. Returns
  * NaN if it is neither. @param {string} text */
@@ -36,19 +38,22 @@ function parseTimeOfDay(text) {
   return at > brokerNow() ? at - DAY : at;
 }
 
+/** @param {number} time */
+const toApiTime = (time) => new Date(Math.min(Math.max(time, EARLIEST), LATEST)).toISOString();
+
 /** Converts "13:00", "yesterday", "2026-12-22" or "90m" to an ISO time, or throws a Problem.
  * @param {string | undefined} text */
 export function parseTime(text) {
   if (!text) return undefined;
   const [, ago, unit] = /^(\d+)([mhd])$/.exec(text) ?? [];
-  if (unit) return new Date(brokerNow() - Number(ago) * UNITS[unit]).toISOString();
+  if (unit) return toApiTime(brokerNow() - Number(ago) * UNITS[unit]);
   const isTimeOfDay = /^\d\d?:\d\d(:\d\d)?$/.test(text);
   const at = isTimeOfDay ? parseTimeOfDay(text) : parseDate(text);
   if (Number.isNaN(at)) {
     const examples = `13:00, yesterday, ${formatDate(brokerNow())} or 90m`;
     throw new Problem(400, "invalid", `"${text}" is not a time: write ${examples}`);
   }
-  return new Date(at).toISOString();
+  return toApiTime(at);
 }
 
 /** Translates a filter's state into parameters of /v1/jobs. @param {string | undefined} state */
@@ -58,21 +63,33 @@ function stateParams(state) {
   return { state };
 }
 
+/** Ends a list at the first job that was submitted before `since`.
+ * @param {Jobs} page @param {string} since @returns {Jobs} */
+function dropOlderJobs(page, since) {
+  const isOlder = (/** @type {string} */ time) => Date.parse(time) < Date.parse(since);
+  const jobs = page.jobs.filter((job) => !isOlder(job.created_at));
+  if (page.looked_to && isOlder(page.looked_to)) return { jobs, next: null, looked_to: null };
+  return { ...page, jobs };
+}
+
 /** Reads one page of jobs. The broker counts blocked jobs as scheduled, so these two states are
  * told apart here. @param {Filter} filter @param {string | null} [before] */
 async function readJobsPage({ words, since, until, ended, group, state, ...filter }, before) {
+  const submittedSince = parseTime(since);
   /** @type {Jobs} */
-  const page = await get("jobs", {
+  let page = await get("jobs", {
     ...filter,
     text: words.join(" "),
     ended: ended && "true",
     ...stateParams(state),
     group_key: group,
-    since: parseTime(ended ?? since),
+    since: parseTime(ended) ?? submittedSince,
     until: parseTime(until),
     before,
     limit: PAGE,
   });
+  // The API has only one `since`, and `ended` has taken it.
+  if (ended && submittedSince) page = dropOlderJobs(page, submittedSince);
   for (const { kind } of page.jobs) kinds.add(kind);
   if (state === "blocked") return { ...page, jobs: page.jobs.filter((job) => job.blocked) };
   if (state === "scheduled") return { ...page, jobs: page.jobs.filter((job) => !job.blocked) };
@@ -101,14 +118,9 @@ function replaceUpdatedJobs(old, jobs) {
   return { ...old, jobs: old.jobs.map((job) => fresh.get(job.id) ?? job) };
 }
 
-/** Updates the shown jobs from the first page. An empty list is replaced, but only once there are
- * jobs, since it records how far back the search has looked.
- * @param {Jobs | null} shown @param {Jobs} first */
-function applyFirstPage(shown, first) {
-  if (!shown) return first;
-  if (!shown.jobs.length && first.jobs.length) return first;
-  return replaceUpdatedJobs(shown, first.jobs);
-}
+/** An empty list is replaced only once there are jobs, since it records how far back the search has
+ * looked. @param {Jobs | null} shown @param {Jobs} first */
+const startsNewList = (shown, first) => !shown || (!shown.jobs.length && first.jobs.length > 0);
 
 /** Returns the shown jobs that may still change, but are not on the first page.
  * @param {Jobs | null} shown @param {Jobs} first */
@@ -192,7 +204,6 @@ export function useSearch(q) {
   const { looking, look, stop } = useOlderPages(filter, (page) =>
     setShown((old) => old && { ...page, jobs: [...old.jobs, ...page.jobs] }),
   );
-  const begun = useRef(shown !== null);
   const turn = useRef(0); // position of the next stale rows to refresh
 
   /** Reads these jobs again, and updates their rows together. @param {Job[]} jobs */
@@ -209,28 +220,30 @@ export function useSearch(q) {
     if (some.length) void renew(some);
   };
 
+  /** Pages that are still on their way belong to the old list. @param {Jobs | null} list */
+  const replaceList = (list) => {
+    stop();
+    setShown(list);
+  };
+
   useEffect(() => {
     if (!first) return;
-    setShown((old) => applyFirstPage(old, first));
-    renewNextFew(staleJobs(shown, first));
-    if (begun.current) return;
-    begun.current = true;
-    const missing = PAGE - first.jobs.length;
-    if (missing > 0 && first.next) void look(first, missing, PATIENCE);
+    if (startsNewList(shown, first)) {
+      replaceList(first);
+      const missing = PAGE - first.jobs.length;
+      if (missing > 0 && first.next) void look(first, missing, PATIENCE);
+    } else {
+      setShown((old) => old && replaceUpdatedJobs(old, first.jobs));
+      renewNextFew(staleJobs(shown, first));
+    }
   }, [first]);
 
   const newer = newerJobs(shown, first);
   const showNewer = () => {
     const top = shown?.jobs[0]?.id ?? "";
     const gap = first?.next && first.next > top; // not all newer jobs fit on the first page
-    setShown((old) => {
-      if (!old || gap) return first;
-      return { ...old, jobs: [...newer, ...old.jobs].sort(newestFirst) };
-    });
-  };
-  const restart = () => {
-    begun.current = false;
-    setShown(null);
+    if (gap) replaceList(first);
+    else setShown((old) => old && { ...old, jobs: [...newer, ...old.jobs].sort(newestFirst) });
   };
   return {
     filter,
@@ -240,7 +253,7 @@ export function useSearch(q) {
     looking,
     stop,
     renew,
-    restart,
+    restart: () => replaceList(null),
     showNewer,
     look: () => shown && look(shown, PAGE),
   };
