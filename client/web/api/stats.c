@@ -7,7 +7,8 @@
 #include "client/web/web.h"
 #include "proto/wire/map_writer.h"
 
-#define INFO_BYTES 256
+#define INFO_BYTES         256
+#define WRITER_SLACK_BYTES 8 /* room for the header of an array */
 
 /* Answers as long as this process works. /readyz also checks the broker. */
 void web_healthz(struct request *r)
@@ -81,6 +82,37 @@ void web_queues(struct request *r)
 {
     struct ask a = ask_queues();
     pending_ask(r, &a, token_scope_answer_list);
+}
+
+static void answer_waiting_kinds(struct request *r, int error, muster_reply_t *reply)
+{
+    if (error) {
+        answer_broker_error(r, error, reply, "");
+        return;
+    }
+    struct field_list queues = field_list_of(reply);
+    struct buf all, visible;
+    buf_init(&all, reply_body(reply).len + WRITER_SLACK_BYTES);
+    wire_array(&all, queues.count);
+    for (struct slice queue; field_list_next(&queues, &queue);) {
+        struct map_writer map = wire_map_begin(&all);
+        put_text(&map, "queue", field_text(queue, "queue"));
+        put_value(&map, "kinds", field_value(queue, "waiting"));
+        wire_map_end(&map);
+    }
+    buf_init(&visible, all.len + WRITER_SLACK_BYTES);
+    token_scope_filter_list(r, buf_slice(&all), &visible);
+    answer_msgpack(r, 200, buf_slice(&visible));
+    buf_fini(&visible);
+    buf_fini(&all);
+}
+
+/* Brokers list the waiting kinds only along with their metrics, which are left out here. */
+void web_waiting(struct request *r)
+{
+    struct ask a = ask_queues();
+    a.request.queues.metrics = 1;
+    pending_ask(r, &a, answer_waiting_kinds);
 }
 
 void web_workers(struct request *r)

@@ -185,6 +185,7 @@ class Api(WebCase):
         self.cluster.open_gate()
 
         self.call_and_validate("queues", 200)
+        self.call_and_validate("waiting", 200)
         self.call_and_validate("history", 200)
         self.call_and_validate("history", 200, query="?queue=default&span=3d&points=60")
         self.call_and_validate("history", 400, query="?span=1w")

@@ -7,7 +7,7 @@ from lib.web import WebCase
 
 MISSING = "Muster-Missing-Shards"
 PARTIAL = ("queues", "workers", "limits", "jobs", "errors", "stats", "stats?all=true", "history",
-           "workers/history")
+           "waiting", "workers/history")
 
 
 class Shards(WebCase):

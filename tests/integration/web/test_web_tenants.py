@@ -32,6 +32,13 @@ class Tenants(TokenCase):
             self.assertLess(len(pages), 100)
         return pages
 
+    def test_waiting_kinds(self):
+        self.post_job("theirs")
+        self.post_job("ours", queue="shop")
+        [queue] = self.get("/v1/waiting", **self.shop)
+        [kind] = queue["kinds"]
+        self.assertEqual((queue["queue"], kind["kind"], kind["no_worker"]), ("shop", "ours", True))
+
     def test_list_of_batches(self):
         for name in "a", "b", "c", "d", "e", "f":
             self.post_job(batch=name, queue="shop" if name in "be" else "default")
