@@ -152,42 +152,6 @@ export function get(where, params = {}) {
 /** @param {string} where @param {Record<string, any>} [params] @param {unknown} [body] */
 export const post = (where, params, body) => callApi("POST", where, params, body);
 
-/**
- * The newest jobs that match, `most` at most, page by page.
- * @param {Record<string, any>} filter
- * @param {number} most
- * @returns {Promise<Jobs>}
- */
-export async function getNewestJobs(filter, most) {
-  /** @type {Jobs} */
-  const all = { jobs: [], next: filter.before ?? null, looked_to: null };
-  do {
-    const limit = Math.min(most - all.jobs.length, 1000);
-    const page = await get("jobs", { ...filter, before: all.next, limit });
-    all.jobs.push(...page.jobs);
-    all.next = page.next;
-    all.looked_to = page.looked_to;
-  } while (all.next && all.jobs.length < most);
-  return all;
-}
-
-const PATIENCE = 2000; // ms
-
-/** Returns the oldest ready jobs of a queue. A page may be empty if other queues' jobs came first,
- * so further pages are read for a moment.
- * @param {string} queue
- * @param {number} limit
- * @returns {Promise<Job[]>} */
-export async function getOldestReadyJobs(queue, limit) {
-  const end = Date.now() + PATIENCE;
-  let after = "0".repeat(13);
-  while (true) {
-    const { jobs, next } = await get("jobs", { queue, state: "ready", after, limit });
-    if (jobs.length || !next || Date.now() > end) return jobs;
-    after = next;
-  }
-}
-
 // ---- events ----
 
 /** A browser has six connections to a server for all its windows, and this many may be streams.

@@ -1,8 +1,9 @@
 // Finds the problems that Home lists, each with its remedy. Severe ones come first.
 
-import { apiPath, get, getOldestReadyJobs } from "./api.js";
+import { apiPath, get } from "./api.js";
 import { countQueued, drainForecast, growthPerSecond, isGrowing } from "./forecast.js";
 import { LOOKED, getCachedErrors } from "./groups.js";
+import { waitingKindsOf } from "./kinds.js";
 import { viewUrl } from "./router.js";
 import { describeMissingShards, oldestWaitSeconds } from "./shards.js";
 import { hasUnscopedToken, kinds, store, useCachedRead, useStore } from "./store.js";
@@ -39,7 +40,7 @@ const FEW = 3; // more similar items are merged
  * @property {import("./groups.js").Group} [group] to be retried
  * @property {string} [trigger] a schedule to be run
  * @property {string} [resume] a queue that is paused
- * @property {string[]} [queues] that are concerned
+ * @property {string[]} [queues] whose wait this explains
  */
 
 /** @typedef {Item & {name: string}} NamedItem about one worker or schedule */
@@ -126,22 +127,42 @@ function otherQueueWorkerHint(kind, workers) {
   return ` Worker ${worker.name} handles ${kind}, but only in ${abbreviateNames(worker.queues)}.`;
 }
 
-/** Reports a queue if no worker handles its oldest ready job.
- * @param {Queue} queue @param {Worker[]} workers @returns {Promise<Item | null>} */
-async function findMissingWorker(queue, workers) {
+/** Reports the kinds in a queue that no worker handles.
+ * @param {Queue} queue @param {ReturnType<typeof waitingKindsOf>} waiting
+ * @param {Worker[]} workers @returns {Promise<Item>} */
+async function missingWorkerItem(queue, waiting, workers) {
   const name = queue.queue;
-  const job = (await getOldestReadyJobs(name, 1)).at(0);
-  if (job?.waits?.reason !== "no_worker") return null;
+  const stuck = waiting.filter((one) => one.lacksWorker);
+  const { kind, seconds } = stuck[0];
+  const names = [...new Set(stuck.map((one) => one.kind))].sort();
+  const isOnlyCause = stuck.length === waiting.length;
+  const text = isOnlyCause
+    ? formatWaitingCount(countQueued(queue))
+    : `The oldest job has waited for ${formatDuration(seconds * 1000)}`;
+  const { jobs } = await get("jobs", { queue: name, kind, state: "ready", limit: 1 });
+  const search = viewUrl("jobs", { q: `queue:${name} kind:${kind}` });
   return {
-    key: `queue ${name}`,
+    key: `no worker ${name}`,
     state: "no_worker",
-    title: `No worker for ${job.kind} in ${name}`,
-    since: waitingSince(queue),
-    text: `${formatWaitingCount(countQueued(queue))}.${otherQueueWorkerHint(job.kind, workers)}`,
-    to: viewUrl("job", { id: job.id }),
-    see: "How to fix",
-    queues: [name],
+    title: `No worker for ${abbreviateNames(names)} in ${name}`,
+    since: brokerNow() - seconds * 1000,
+    text: `${text}.${otherQueueWorkerHint(kind, workers)}`,
+    to: jobs.length ? viewUrl("job", { id: jobs[0].id }) : search,
+    see: jobs.length ? "How to fix" : "View jobs",
+    queues: isOnlyCause ? [name] : [],
   };
+}
+
+/** @param {Queue[]} queues @param {Worker[]} workers */
+async function findMissingWorkers(queues, workers) {
+  const all = queues.length ? await get("waiting") : [];
+  const items = [];
+  for (const queue of queues) {
+    const slow = waitingKindsOf(queue.queue, all, workers).filter((one) => one.seconds >= SLOW_S);
+    if (items.length < ASKED && slow.some((one) => one.lacksWorker))
+      items.push(missingWorkerItem(queue, slow, workers));
+  }
+  return Promise.all(items);
 }
 
 /** @param {Queue} queue @returns {Item} */
@@ -262,8 +283,7 @@ async function findFullSlots(queues, workers) {
   };
 }
 
-/** Only the queues whose jobs wait longest are asked why, each by a call.
- * @param {Queue[]} queues
+/** @param {Queue[]} queues
  * @param {Worker[] | null} workers null: they may not be seen
  * @returns {Promise<Item[]>} */
 async function findQueueProblems(queues, workers) {
@@ -273,7 +293,7 @@ async function findQueueProblems(queues, workers) {
   /** @type {Item[]} */
   const items = [];
   let unexplained = slow.filter((one) => !one.paused);
-  /** Each queue is reported once, with the first cause found. @param {Item | null} item */
+  /** A queue that is explained is not examined further. @param {Item | null} item */
   const explain = (item) => {
     if (!item) return;
     items.push(item);
@@ -284,8 +304,7 @@ async function findQueueProblems(queues, workers) {
   const unserved = unexplained.filter((one) => !served.has(one.queue));
   if (workers && unserved.length > FEW) explain(manyUnservedItem(unserved));
 
-  const asked = unexplained.slice(0, ASKED).map((one) => findMissingWorker(one, workers ?? []));
-  for (const item of await Promise.all(asked)) explain(item);
+  for (const item of await findMissingWorkers(unexplained, workers ?? [])) explain(item);
   explain(await findFullSlots(unexplained, workers ?? []));
 
   const backedUp = unexplained.filter((one) => ageSeconds(one) >= WAITS_S || isGrowing(one));

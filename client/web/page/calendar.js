@@ -1,6 +1,7 @@
 // Reads the history of schedules, and works out what their calendar shows. schedules.js draws it.
 
-import { apiPath, get, getNewestJobs } from "./api.js";
+import { apiPath, get } from "./api.js";
+import { getNewestJobs } from "./search.js";
 import { displayedTimeZone } from "./backfill.js";
 import { DAY, WEEKDAYS, brokerNow, formatCount, formatDate } from "./text.js";
 

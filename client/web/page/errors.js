@@ -2,6 +2,7 @@
 // times.
 
 import { FIRST, FURTHER, LOOKED, getCachedErrors } from "./groups.js";
+import { canRun } from "./kinds.js";
 import { ChoiceButtons, LoadingOrError, PageHeading, html, toOneLine } from "./parts.js";
 import { ErrorGroupPanel, retryLabel } from "./retry.js";
 import { currentRoute, viewUrl } from "./router.js";
@@ -37,11 +38,12 @@ const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /** Returns the names of the connected workers that could run a group's jobs.
  * @param {Group} group @param {Worker[]} workers */
-const capableWorkers = ({ kinds, queues }, workers) =>
-  workers
-    .filter((one) => kinds.some(({ name }) => one.kinds.includes(name) || one.kinds.includes("*")))
-    .filter((one) => queues.some(({ name }) => one.queues.includes(name)))
-    .map((one) => one.name);
+function capableWorkers({ kinds, queues }, workers) {
+  const jobs = queues.flatMap((queue) =>
+    kinds.map((kind) => ({ queue: queue.name, kind: kind.name })),
+  );
+  return workers.filter((one) => jobs.some((job) => canRun(one, job))).map((one) => one.name);
+}
 
 /** Says on which workers a group's jobs failed. "only worker-3" means that others could have run
  * them too.

@@ -1,7 +1,7 @@
 // The list of jobs, newest first. Its filter is in the URL. Rows never move: new jobs appear only
 // when the user presses a button.
 
-import { getNewestJobs, post } from "./api.js";
+import { post } from "./api.js";
 import { HighlightedText, JobDetailsCell } from "./details.js";
 import { shownName } from "./envelope.js";
 import { formatCorrectedFilter, formatFilter, formatWidenedFilter } from "./filter.js";
@@ -20,7 +20,7 @@ import {
   orderWarningText,
 } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
-import { parseTime, useSearch } from "./search.js";
+import { getNewestJobs, parseTime, useSearch } from "./search.js";
 import { hasRole, useCachedRead, useGet } from "./store.js";
 import { brokerNow, formatCount, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";

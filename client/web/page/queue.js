@@ -1,7 +1,7 @@
 // The page of one queue: when it will be empty, which jobs wait and why, its history, and its
 // newest jobs.
 
-import { apiPath, callApi, getOldestReadyJobs, post } from "./api.js";
+import { apiPath, callApi, get, post } from "./api.js";
 import {
   countQueued,
   drainForecast,
@@ -11,6 +11,7 @@ import {
 } from "./forecast.js";
 import { Chart, UNITS, loadStyleSheet } from "./charts.js";
 import { shownArgs, shownName } from "./envelope.js";
+import { waitingKindsOf } from "./kinds.js";
 import { GroupsTable, QueueLimits } from "./limits.js";
 import { SPANS, historyTimes, shownDataTime } from "./past.js";
 import {
@@ -38,6 +39,7 @@ import { describeWaitReason, displayState, stepWaitState } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
 const LOOKED = 200; // how many of the oldest waiting jobs are examined
+const PATIENCE = 2000; // ms
 const NEWEST = 20;
 const BRIEF_S = 1; // shorter waits are not listed, or the page would keep moving
 const FIXABLE = ["no_worker", "cannot_start", "drained"]; // reasons to wait that have a remedy
@@ -47,6 +49,21 @@ await loadStyleSheet("charts.css");
 // ---- what waits ----
 
 /** @typedef {{key: string, reason: string, jobs: Job[]}} Waits jobs of one kind, for one reason */
+
+/** Returns the oldest ready jobs of a queue. A page may be empty if other queues' jobs came first,
+ * so further pages are read for a moment.
+ * @param {string} queue
+ * @param {number} limit
+ * @returns {Promise<Job[]>} */
+async function getOldestReadyJobs(queue, limit) {
+  const end = Date.now() + PATIENCE;
+  let after = "0".repeat(13);
+  while (true) {
+    const { jobs, next } = await get("jobs", { queue, state: "ready", after, limit });
+    if (jobs.length || !next || Date.now() > end) return jobs;
+    after = next;
+  }
+}
 
 /** @param {string} queue @returns {Promise<{groups: Waits[], looked: number}>} */
 async function readReadyByKindAndReason(queue) {
@@ -97,17 +114,27 @@ function WaitingJobs({ queue, groups, looked }) {
 
 // ---- figures ----
 
-/** @param {Queue} queue @param {Waits[]} groups */
-function queueTitle(queue, groups) {
+/** Returns a kind that no worker handles, however far back in the queue its jobs are.
+ * @param {string} queue */
+function useKindWithoutWorker(queue) {
+  const { data: waiting } = useGet("waiting", {}, 3000);
+  const { data: workers } = useGet("workers", {}, 5000);
+  const kinds = waitingKindsOf(queue, waiting ?? [], workers ?? []);
+  return kinds.find((one) => one.lacksWorker && one.seconds >= BRIEF_S)?.kind;
+}
+
+/** @param {Queue} queue @param {Waits[]} groups @param {string | undefined} kindWithoutWorker */
+function queueTitle(queue, groups, kindWithoutWorker) {
   const name = queue.queue;
   const queued = countQueued(queue);
-  const stuck = groups.find((group) => group.reason === "no_worker");
+  const stuck =
+    groups.find((group) => group.reason === "no_worker")?.jobs[0].kind ?? kindWithoutWorker;
   const working = queue.running || queue.completed_per_s;
   const { ms } = drainForecast(queue, []);
   const jobsAre = (/** @type {number} */ count) => pluralize(count, "job is", "jobs are");
   if (queue.paused) return `${name} is paused`;
   if (queue.partly_paused) return `${name} is paused on some shards`;
-  if (stuck) return `${name} is waiting: no worker handles ${stuck.jobs[0].kind}`;
+  if (stuck) return `${name} is waiting: no worker handles ${stuck}`;
   if (isGrowing(queue))
     return `${name} is growing by ${formatRate(growthPerSecond(queue))} per second`;
   if (!queued && queue.failing) return `${jobsAre(queue.failing)} failing in ${name}`;
@@ -318,6 +345,7 @@ export function QueuePage() {
     3000,
   );
   const { data: newest } = useGet("jobs", { queue: name, limit: NEWEST });
+  const kindWithoutWorker = useKindWithoutWorker(name);
   if (!queues) return html`<${LoadingOrError} title=${name} error=${error} />`;
   const queue = /** @type {Queue[]} */ (queues).find((one) => one.queue === name);
   if (!queue)
@@ -333,7 +361,7 @@ export function QueuePage() {
   const asks = toDelete === name;
   const toggleDelete = () => setToDelete(asks ? "" : name);
   return html`
-    <${PageHeading} title=${queueTitle(queue, groups)}>
+    <${PageHeading} title=${queueTitle(queue, groups, kindWithoutWorker)}>
       <${QueueActions} queue=${queue} asks=${asks} toggleDelete=${toggleDelete} />
     <//>
     ${asks && html`<${DeleteQueuePrompt} name=${name} close=${() => setToDelete("")} />`}

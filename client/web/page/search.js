@@ -96,6 +96,25 @@ async function readJobsPage({ words, since, until, ended, group, state, ...filte
   return page;
 }
 
+/**
+ * The newest jobs that match, `most` at most, page by page.
+ * @param {Record<string, any>} filter
+ * @param {number} most
+ * @returns {Promise<Jobs>}
+ */
+export async function getNewestJobs(filter, most) {
+  /** @type {Jobs} */
+  const all = { jobs: [], next: filter.before ?? null, looked_to: null };
+  do {
+    const limit = Math.min(most - all.jobs.length, 1000);
+    const page = await get("jobs", { ...filter, before: all.next, limit });
+    all.jobs.push(...page.jobs);
+    all.next = page.next;
+    all.looked_to = page.looked_to;
+  } while (all.next && all.jobs.length < most);
+  return all;
+}
+
 /** Reads the current state of a job that is no longer on the first page.
  * @param {Job} job @returns {Promise<Job>} */
 const refetchJob = (job) =>

@@ -156,6 +156,11 @@ interface Queue {
   run_ms: Times | null;
 }
 
+interface WaitingKinds {
+  queue: string;
+  kinds: { kind: string; oldest_waiting_s: number; no_worker: boolean }[] | null;
+}
+
 interface LimitSettings {
   concurrency: number | null;
   rate: string | null;

@@ -1,6 +1,7 @@
 // Explains why a job does not run yet, and what to do about it.
 
 import { apiPath, post } from "./api.js";
+import { canRun } from "./kinds.js";
 import { ActionButton, CopyableCommand, escapeControls, html, shellQuote } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { hasRole, useGet } from "./store.js";
@@ -119,10 +120,7 @@ const CONDITIONS = /** @type {[string, string[]][]} */ ([
 const WORKERS_SHOWN = 5;
 
 /** @param {Job} job @param {Worker[]} workers */
-const capableWorkers = (job, workers) =>
-  workers
-    .filter((one) => one.queues.includes(job.queue))
-    .filter((one) => one.kinds.includes(job.kind) || one.kinds.includes("*"));
+const capableWorkers = (job, workers) => workers.filter((one) => canRun(one, job));
 
 /** @param {Worker[]} workers */
 function listWorkerNames(workers) {

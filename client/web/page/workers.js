@@ -1,8 +1,9 @@
 // The page of workers: what each one runs, and how busy it was. If there are many, those with
 // problems come first, and the others are grouped by host.
 
-import { apiPath, get, getNewestJobs, post } from "./api.js";
+import { apiPath, get, post } from "./api.js";
 import { shownName } from "./envelope.js";
+import { canRun } from "./kinds.js";
 import {
   ActionButton,
   CopyableCommand,
@@ -14,6 +15,7 @@ import {
 } from "./parts.js";
 import { BusyChart, Legend, laneCountForSlots, sumWorkerActivity } from "./roster.js";
 import { currentRoute, viewUrl } from "./router.js";
+import { getNewestJobs } from "./search.js";
 import { useCachedRead, useGet } from "./store.js";
 import {
   MINUTE,
@@ -89,30 +91,33 @@ function groupRunsByWorker(running) {
   return groupBy(runs, (run) => run.worker);
 }
 
-/** Returns since when each failing worker has failed all its runs. @param {Job[]} jobs */
-function findFailStreaks(jobs) {
+/** @typedef {{worker: string, job: Job, begin: number, end: number, failed: boolean}} EndedRun */
+
+/** Returns the ended runs by the name of their worker, the latest first. @param {Job[]} jobs */
+function groupEndedRunsByWorker(jobs) {
+  /** @type {EndedRun[]} */
   const ended = [];
-  for (const attempt of jobs.flatMap((job) => job.attempts)) {
-    const { worker, started_at: begin, ended_at: end, outcome } = attempt;
-    if (!worker || !begin || !end) continue;
-    const failed = outcome === "failed" || outcome === "timeout";
-    ended.push({ worker, begin: Date.parse(begin), end: Date.parse(end), failed });
+  for (const job of jobs) {
+    for (const { worker, started_at: begin, ended_at: end, outcome } of job.attempts) {
+      if (!worker || !begin || !end) continue;
+      const failed = outcome === "failed" || outcome === "timeout";
+      ended.push({ worker, job, begin: Date.parse(begin), end: Date.parse(end), failed });
+    }
   }
   ended.sort((a, b) => b.end - a.end);
-
-  /** @type {Map<string, number>} */
-  const since = new Map();
-  for (const [worker, runs] of groupBy(ended, (run) => run.worker)) {
-    const lastGood = runs.findIndex((run) => !run.failed);
-    const streak = lastGood < 0 ? runs.length : lastGood;
-    if (streak >= FAILS) since.set(worker, runs[streak - 1].begin);
-  }
-  return since;
+  return groupBy(ended, (run) => run.worker);
 }
 
-async function readRunsAndFailStreaks() {
+/** Returns since when a worker has failed all its runs, or Infinity. @param {EndedRun[]} runs */
+function failingSince(runs) {
+  const lastGood = runs.findIndex((run) => !run.failed);
+  const streak = lastGood < 0 ? runs.length : lastGood;
+  return streak >= FAILS ? runs[streak - 1].begin : Infinity;
+}
+
+async function readRuns() {
   const [running, newest] = await Promise.all([readRunningJobs(), getNewestJobs({}, LOOKED)]);
-  return { runs: groupRunsByWorker(running), fails: findFailStreaks(newest.jobs) };
+  return { runs: groupRunsByWorker(running), ended: groupEndedRunsByWorker(newest.jobs) };
 }
 
 /** @param {string} session @returns {Promise<Job[]>} */
@@ -200,15 +205,21 @@ function buildLostRow(past, name, time) {
 /** Returns the rows of connected and recently lost workers, sorted by name.
  * @param {Worker[]} workers
  * @param {WorkersHistory} past
- * @param {Awaited<ReturnType<typeof readRunsAndFailStreaks>> | null} known
+ * @param {Awaited<ReturnType<typeof readRuns>> | null} known
  * @returns {Row[]} */
 function buildWorkerRows(workers, past, known) {
   const byName = groupBy(workers, (worker) => worker.name);
   const connected = workers.map((worker) => {
     const { name, host } = worker;
-    const fails = known?.fails.get(name) ?? Infinity;
-    const runs = known?.runs.get(name) ?? [];
     const sharesName = byName.get(name)?.length !== 1;
+    let runs = known?.runs.get(name) ?? [];
+    let ended = known?.ended.get(name) ?? [];
+    if (sharesName) {
+      // A job records only the name of its worker.
+      runs = runs.filter((run) => worker.jobs.includes(run.job));
+      ended = ended.filter((run) => canRun(worker, run.job));
+    }
+    const fails = failingSince(ended);
     return {
       name,
       host,
@@ -461,7 +472,7 @@ function workersTitle(here, lost) {
 export function WorkersPage() {
   const { data: workers, error } = useGet("workers");
   const { data: past } = useGet("workers/history", {}, 10000);
-  const { data: known } = useCachedRead("runs", readRunsAndFailStreaks, 5000);
+  const { data: known } = useCachedRead("runs", readRuns, 5000);
   if (!workers) return html`<${LoadingOrError} title="Workers" error=${error} />`;
 
   const typed = currentRoute().params.get("q") ?? "";
