@@ -3,7 +3,7 @@
 import { ChoiceButtons, DurationCell, escapeControls, html } from "./parts.js";
 import { viewUrl } from "./router.js";
 import { brokerNow, formatCount, makeTimeAxis } from "./text.js";
-import { useEffect, useRef, useState } from "./vendor/hooks.js";
+import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
 
 const LAST = 12; // log lines shown until the user asks for all
 const SHOWN = 25; // attempts
@@ -159,10 +159,19 @@ function logLines(job, live, name) {
   return lines;
 }
 
-/** Scrolls to the end, unless the reader has scrolled up. @param {HTMLElement} box */
-function followEnd(box) {
-  const pixelsBelow = box.scrollHeight - box.scrollTop - box.clientHeight;
-  if (pixelsBelow < 80) box.scrollTop = box.scrollHeight;
+/** @param {HTMLElement} box */
+const isAtEnd = (box) => box.scrollHeight - box.scrollTop - box.clientHeight < 80;
+
+/** Returns the ref for a box that scrolls along with new lines, unless the reader has scrolled up.
+ * @param {Line[]} lines */
+function useFollowEnd(lines) {
+  const box = useRef(/** @type {HTMLElement | null} */ (null));
+  // Measured before the new lines are drawn, since they move the end out of sight.
+  const follows = !box.current || isAtEnd(box.current);
+  useLayoutEffect(() => {
+    if (follows) box.current?.scrollTo(0, box.current.scrollHeight);
+  }, [lines]);
+  return box;
 }
 
 /** Shows the last lines of an attempt's log, or all of them.
@@ -170,16 +179,13 @@ function followEnd(box) {
 export function AttemptLog({ job, lines: streamed }) {
   const [chosen, setChosen] = useState("");
   const [all, setAll] = useState(false);
-  const box = useRef(/** @type {HTMLElement | null} */ (null));
+  const box = useFollowEnd(streamed);
 
   const live = streamed.filter((line) => line.attempt > lastEndedAttempt(job));
   const names = job.attempts.filter((run) => run.log).map((run) => String(run.attempt));
   if (live.length > 0 && job.state === "running") names.push("now");
   const name = names.includes(chosen) ? chosen : (names.at(-1) ?? "");
   const lines = logLines(job, live, name);
-  useEffect(() => {
-    if (box.current && all) followEnd(box.current);
-  }, [lines.length, all]);
   if (!names.length) return null;
 
   const shown = all ? lines : lines.slice(-LAST);

@@ -17,7 +17,7 @@ import {
 } from "./store.js";
 import { formatHhMmSs, setUtc, timeZoneLabel, usesUtc } from "./text.js";
 import { isDark, toggleDarkMode } from "./theme.js";
-import { useEffect, useRef } from "./vendor/hooks.js";
+import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
 const MARK = html`
   <svg viewBox="0 0 16 12" width="16" height="12" aria-hidden="true">
@@ -121,15 +121,23 @@ function MissingShardsAlert() {
   return html`<p class="partial" role="alert"><b data-state="lost">${title}.</b> ${text}</p>`;
 }
 
-async function signOut() {
-  await callApi("DELETE", "session");
-  location.reload();
+/** @param {{name: string}} $ */
+function SignOutButton({ name }) {
+  const [failure, setFailure] = useState("");
+  const signOut = () =>
+    callApi("DELETE", "session").then(
+      () => location.reload(),
+      (error) => setFailure(error.message),
+    );
+  return html`
+    <button class="quiet" onClick=${signOut}>Sign out ${name}</button>
+    ${failure && html`<span role="alert">Not signed out: ${failure}</span>`}`;
 }
 
 /** A user of the application around the page signs out there. @param {{session: Session}} $ */
 function Account({ session: { user, name } }) {
   if (user) return html`<span>${escapeControls(user)}</span>`;
-  if (name) return html`<button class="quiet" onClick=${signOut}>Sign out ${name}</button>`;
+  if (name) return html`<${SignOutButton} name=${name} />`;
   return null;
 }
 

@@ -1,7 +1,8 @@
 // The opened row of a group of failed jobs: its newest jobs and its actions. The buttons affect
 // only the jobs that were in the group when it was opened.
 
-import { get } from "./api.js";
+import { get, post } from "./api.js";
+import { clearErrorCache } from "./groups.js";
 import { applyJobAction, exportJobs } from "./orders.js";
 import {
   ActionButton,
@@ -26,6 +27,8 @@ const SHOWN = 5; // jobs
 /** @param {Job | null} job */
 function describeRetriedJob(job) {
   if (job?.state === "completed") return "Retried one: it worked";
+  if (job?.state === "cancelled") return "Retried one: it was cancelled";
+  if (job?.state === "expired") return "Retried one: it expired";
   if (job?.state === "running") return "Retrying one: running";
   if (job?.state === "parked" || job?.failures)
     return `Retried one: it failed again: ${toOneLine(job.error?.message || job.error?.code)}`;
@@ -107,6 +110,7 @@ function describeRetryDestination({ queues: [queue, other], ids }, queues) {
 /** @param {{opened: Opened, group: Group, over: () => void}} $ */
 function ParkedGroupActions({ opened, group, over }) {
   const [tried, setTried] = useState("");
+  const [refusals, setRefusals] = useState(/** @type {string[]} */ ([]));
   const [asks, setAsks] = useState(false);
   const [sent, setSent] = useState(0);
   const [result, setResult] = useState("");
@@ -114,8 +118,10 @@ function ParkedGroupActions({ opened, group, over }) {
   const ids = opened.ids.filter((id) => id !== tried);
   const number = formatCount(ids.length);
   const retryOne = async () => {
-    await applyJobAction("retry", [opened.ids[0]]);
-    setTried(opened.ids[0]);
+    const id = ids[refusals.length % ids.length]; // after a refusal, the next job
+    const { refused } = await post("jobs/retry", {}, { ids: [id] }).finally(clearErrorCache);
+    if (refused.length) setRefusals([...refusals, refused[0].error.message]);
+    else setTried(id);
   };
   const applyToAll = (/** @type {"retry" | "delete"} */ what) => async () => {
     try {
@@ -132,6 +138,7 @@ function ParkedGroupActions({ opened, group, over }) {
         ${group.kind && html`<a href=${viewUrl("jobs", { q: `kind:${group.kind}` })}>View them</a>`}
       </div>`;
 
+  const refusal = !tried && refusals.at(-1);
   const several = opened.ids.length > 1;
   const canOperate = hasRole("operate");
   const deleteButton = html`
@@ -154,6 +161,7 @@ function ParkedGroupActions({ opened, group, over }) {
       ${canOperate && html`<small>${describeRetryDestination(opened, queues)}</small>`}
     </div>
     ${asks && deletePrompt}
+    ${refusal && html`<p class="ask" role="alert">Not retried: ${refusal}</p>`}
     ${tried && html`<p class="ask"><${RetriedJobStatus} id=${tried} /></p>`}
     ${sent > 0 && html`<p class="ask"><small>${formatCount(sent)} of ${number}</small></p>`}`;
 }

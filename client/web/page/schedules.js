@@ -67,9 +67,10 @@ function describeInterval(interval) {
 
 /** "Mon to Fri" for "1-5". @param {string} field of a cron expression */
 function describeWeekdays(field) {
-  if (field === "*") return "daily";
-  const names = field.split("-").map((day) => WEEKDAYS[Number(day) % 7]);
-  return names.join(" to ");
+  const [first, last = first] = field.split("-").map(Number);
+  if (field === "*" || last - first >= 6) return "daily";
+  if (first === last) return WEEKDAYS[first % 7];
+  return `${WEEKDAYS[first]} to ${WEEKDAYS[last % 7]}`;
 }
 
 /** "daily 02:00 UTC". A complex expression stays as it is.
