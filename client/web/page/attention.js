@@ -61,6 +61,8 @@ const TITLES = /** @type {Record<string, string>} */ ({
   no_standby: "The standby is gone",
   standby_lags: "The standby is lagging behind",
   standby_disk_low: "The standby's disk is nearly full",
+  standby_keys_differ: "The brokers have different keys",
+  standby_keys_invalid: "The standby cannot load its keys",
   took_over: "A standby has taken over",
   worker_returns_jobs: "A worker keeps returning jobs",
   worker_reconnects: "A worker keeps reconnecting",
