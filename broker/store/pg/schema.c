@@ -58,6 +58,23 @@ static int report_newer_schema(struct db *db, uint64_t version)
     return MUSTER_ENEWER;
 }
 
+/* A standby only reads, so it would not miss these privileges until it takes over. */
+static int check_write_privileges(struct db *db)
+{
+    uint64_t granted;
+    int error = db_query_numbers(
+        db, &granted, 1,
+        "SELECT bool_and(has_table_privilege('muster.' || name, privilege))::int FROM (VALUES"
+        " ('shard', 'INSERT'), ('shard', 'UPDATE'), ('beat', 'INSERT'), ('beat', 'UPDATE'),"
+        " ('log', 'INSERT')) needed (name, privilege)");
+    if (error || granted)
+        return error;
+    snprintf(db->error, sizeof db->error,
+             "PostgreSQL: permission denied for writing to muster's tables: connect with the role "
+             "that ran musterd --migrate");
+    return MUSTER_EDENIED;
+}
+
 int schema_check(struct db *db)
 {
     uint64_t version;
@@ -67,7 +84,7 @@ int schema_check(struct db *db)
     if (version > VERSION)
         return report_newer_schema(db, version);
     if (version >= VERSION_SERVED)
-        return 0;
+        return check_write_privileges(db);
     snprintf(db->error, sizeof db->error, "%s: run musterd --migrate with the same settings once",
              version ? "the database is as an older musterd needs it"
                      : "the database has nothing of muster yet");

@@ -56,6 +56,13 @@ class StandbyStart(Shared):
             self.assert_refused(2, name, key=name, keys="keys")
             self.assert_refused(2, name, key="broker.key", keys=name)
 
+    def test_a_role_that_can_only_read(self) -> None:
+        self.cluster.start_broker()
+        self.postgres.sql("CREATE ROLE reader LOGIN; GRANT USAGE ON SCHEMA muster TO reader;"
+                          "GRANT SELECT ON ALL TABLES IN SCHEMA muster TO reader", self.database)
+        self.assert_refused(2, "permission denied for writing",
+                            store=self.cluster.settings["store"].replace("muster@", "reader@"))
+
     def test_a_port_that_is_taken(self) -> None:
         self.cluster.start_broker()
         with socket.create_server((ADDRESS, 0)) as other:
