@@ -40,6 +40,8 @@ services:
   broker:
     <<: *pair
     environment: *store
+    # Not the volume `data`: the broker would refuse to hide its jobs behind an empty database.
+    volumes: ["broker:/var/lib/muster"]
 
   standby:
     <<: *pair
@@ -60,4 +62,5 @@ services:
 
 volumes:
   postgres:
+  broker:
   standby:

@@ -8,6 +8,7 @@
 #include "broker/run/boot_schedules.h"
 #include "broker/run/broker.h"
 #include "broker/store/backup/compact.h"
+#include "broker/store/backup/other_store.h"
 #include "broker/store/backup/restore.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/lmdb/lmdb_file.h"
@@ -95,6 +96,7 @@ static int fail(struct screen *s, int error, const char *why)
     case MUSTER_ENOTFOUND:
     case MUSTER_EDENIED:
         return EXIT_USAGE;
+    case MUSTER_ECONFLICT:
     case MUSTER_EINUSE:
     case MUSTER_EDAMAGED:
     case MUSTER_ENEWER:
@@ -296,6 +298,19 @@ static int retire_origin(const struct restore *r, const char *data, char *why)
     return 0;
 }
 
+static int refuse_repeated_move(const char *source, char *why)
+{
+    bool moved =
+        file_find(source, DATA_MOVED, why, REASON_BYTES) == 0 || folder_has_local_copy(source);
+    if (!moved || folder_find_data(source, why, REASON_BYTES) != MUSTER_ENOTFOUND)
+        return 0;
+    snprintf(why, REASON_BYTES,
+             "the jobs of %.300s were moved to PostgreSQL already, so there is nothing left to do: "
+             "start the broker",
+             source);
+    return MUSTER_ENOTFOUND;
+}
+
 /* Restored like any other, in a folder that does not stay, since the original's epochs and ids may
  * not come again in a database either. */
 static int restore_to_database(struct restore *r, const struct config *c, char *why)
@@ -303,6 +318,8 @@ static int restore_to_database(struct restore *r, const struct config *c, char *
     char folder[FILE_PATH_BYTES];
     const struct pg_move move = {.address = c->store, .data = folder, .shard = (uint32_t)c->shard};
     int error = file_path(folder, c->data, "restoring", why, REASON_BYTES);
+    if (!error)
+        error = refuse_repeated_move(r->backup, why);
     if (error)
         return error;
     r->data = folder;

@@ -23,6 +23,7 @@
 #include "broker/run/preflight.h"
 #include "broker/run/resources.h"
 #include "broker/store/backup/mount_lifetime.h"
+#include "broker/store/backup/other_store.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/pg.h"
@@ -160,6 +161,40 @@ static int open_shared(struct parts *p, const struct config *c, const struct sto
     return store_open_pg(&p->store, &p->boot, options, &pg, why, why_size);
 }
 
+static int open_embedded(struct parts *p, const struct config *c,
+                         const struct store_options *options, char *why, size_t why_size)
+{
+    int error =
+        c->new_store ? 0 : other_store_check_embedded(c->data, (uint32_t)c->shard, why, why_size);
+    return error ? error : store_open_lmdb(&p->store, options, why, why_size);
+}
+
+static int refuse_empty_store(const char *why)
+{
+    char text[2 * REASON_BYTES];
+    snprintf(text, sizeof text,
+             "%s. To start without those jobs, set `new-store: true` (--new-store)", why);
+    return fail(EXIT_DATA, "refusing to serve an empty store", text);
+}
+
+static void warn_of_other_store(const struct config *c)
+{
+    char why[REASON_BYTES];
+    const char *text = NULL;
+    if (c->new_store)
+        text =
+            "`new-store` lets a wrong setting hide your jobs; remove it once this store has jobs";
+    else if (c->store && folder_find_data(c->data, why, sizeof why) == 0)
+        text = "the data directory has a data file, which is not used with `store`: if it has jobs "
+               "that the database lacks, move them with musterd --restore; otherwise "
+               "delete " DATA_FILE;
+    else if (!c->store && folder_has_local_copy(c->data))
+        text = "the data directory has a local copy of a database, but `store` is not set: if the "
+               "database has your jobs, set it; otherwise delete the folder " COPY_FOLDER;
+    if (text)
+        log_write(LEVEL_WARN, text, LOG_FIELDS(log_text("data", c->data)));
+}
+
 static int open_store(struct parts *p, const struct config *c)
 {
     char why[REASON_BYTES] = "";
@@ -174,26 +209,24 @@ static int open_store(struct parts *p, const struct config *c)
     options.parked_age_ms = c->parked_age;
     options.parked_bytes = c->parked_bytes;
     options.disk_reserve = c->disk_reserve;
+    options.new_store = c->new_store;
     options.warn = warn_of_data;
     int error = c->store ? open_shared(p, c, &options, why, sizeof why)
-                         : store_open_lmdb(&p->store, &options, why, sizeof why);
+                         : open_embedded(p, c, &options, why, sizeof why);
     int status = error ? EXIT_NOT_YET : check_shard(p->store, c);
     if (status != EXIT_NOT_YET)
         return status;
     if (!error && !c->store)
         error = store_boot(p->store, &p->boot, why, sizeof why);
     broker_add_salvage_advice(c, error, why, sizeof why);
+    if (error == MUSTER_ECONFLICT)
+        return refuse_empty_store(why);
     if (error)
         return fail(status_of(error),
                     c->store ? "cannot open the store" : "cannot open the data directory", why);
     if (!c->store)
         warn_of_place(c->data);
-    else if (folder_find_data(c->data, why, sizeof why) == 0)
-        log_write(
-            LEVEL_WARN,
-            "the data directory has a data file, which is not used with `store`: if the database "
-            "has its jobs, delete " DATA_FILE "; otherwise move them with musterd --restore",
-            LOG_FIELDS(log_text("data", c->data)));
+    warn_of_other_store(c);
     return EXIT_NOT_YET;
 }
 

@@ -3,6 +3,16 @@
 
 #include <stdio.h>
 
+bool table_shows_use(enum table table)
+{
+    static const bool bookkeeping[TABLE_COUNT] = {
+        [TABLE_META] = true,       [TABLE_LANE] = true,   [TABLE_QUEUE] = true,
+        [TABLE_MARK] = true,       [TABLE_WORKER] = true, [TABLE_CLIENT] = true,
+        [TABLE_CLIENT_USE] = true,
+    };
+    return !bookkeeping[table];
+}
+
 const char *table_name(enum table table)
 {
     static const char *const names[] = {

@@ -80,6 +80,8 @@ struct engine {
 };
 
 const char *table_name(enum table table);
+/* False for the tables that get rows merely because brokers start and peers connect. */
+bool table_shows_use(enum table table);
 /* Sets a fault point. */
 void engine_fault(struct engine *e, enum fault_point point, uint32_t after, uint32_t times,
                   int error);

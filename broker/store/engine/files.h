@@ -22,6 +22,9 @@
 #define DATA_NEW         "data.mdb.new"   /* during the first start */
 #define DATA_MOVED       "data.mdb.moved" /* after its jobs were moved to PostgreSQL */
 
+#define COPY_FOLDER    "postgresql" /* has the local copy of a database */
+#define COPY_BOOT_FILE "boot"       /* in it: ID of the machine's boot in which the copy was made */
+
 /* A filesystem. */
 struct disk {
     uint64_t bytes, free; /* free: for this user */

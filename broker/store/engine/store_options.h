@@ -19,7 +19,8 @@ struct store_options {
     uint64_t disk_reserve; /* bytes kept free for completions */
     uint64_t key_age_ms;   /* how long idempotency keys and client sessions are kept */
     uint64_t map_bytes;    /* address space to map; 0: as much as possible */
-    bool copy; /* the data is also stored elsewhere, so it is never synced (pg/local_copy.h) */
+    bool copy;      /* the data is also stored elsewhere, so it is never synced (pg/local_copy.h) */
+    bool new_store; /* skip the checks of backup/other_store.h */
     void (*warn)(const char *text); /* called if opening may have lost data; may be NULL */
 };
 

@@ -86,6 +86,16 @@ int write_set_apply(struct slice changes, struct engine *to)
     return error;
 }
 
+bool write_set_shows_use(struct slice changes)
+{
+    struct change change;
+    while (changes.len)
+        if (take_change(&changes, &change) ||
+            (change.table < TABLE_COUNT && !change.deletes && table_shows_use(change.table)))
+            return true;
+    return false;
+}
+
 struct slice write_set_last_value(struct slice changes, enum table table, struct slice key)
 {
     struct change change;

@@ -19,6 +19,8 @@ uint64_t write_set_count(struct slice changes);
 /* Applies the changes in the engine's current transaction. Returns MUSTER_EDAMAGED if they are
  * invalid, and MUSTER_ENEWER if a newer version has written them. */
 int write_set_apply(struct slice changes, struct engine *to) MUSTER_MUSTCHECK;
+/* Whether the changes put a row for which table_shows_use() holds, or cannot be decoded. */
+bool write_set_shows_use(struct slice changes);
 /* Returns the value that the changes leave in a row; empty if they delete it or do not touch it. */
 struct slice write_set_last_value(struct slice changes, enum table table, struct slice key);
 

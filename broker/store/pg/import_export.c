@@ -7,12 +7,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/store/backup/other_store.h"
 #include "broker/store/engine/files.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/heartbeat.h"
 #include "broker/store/pg/pg.h"
 #include "broker/store/pg/schema.h"
+#include "broker/store/pg/shard_use.h"
 #include "broker/store/pg/snapshots.h"
 
 #define PLACE_BYTES 256
@@ -118,6 +120,7 @@ int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
 {
     struct moving x = move_init(m, why, why_size);
     struct engine *from;
+    bool used = false;
     char path[FILE_PATH_BYTES];
     int error = file_path(path, m->data, DATA_FILE, why, why_size);
     if (!error)
@@ -125,9 +128,12 @@ int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
     if (error)
         return error;
     error = connect_and_lock_shard(&x);
-    if (!error && x.last && !x.moved_to[0])
+    if (!error && !x.moved_to[0])
+        error = shard_is_used(&x.s.db, m->shard, &used);
+    if (!error && used)
         error = fail_with_reason(&x, MUSTER_EINVAL,
-                                 "the database has jobs of it; restore into an empty one");
+                                 "the database has jobs of it already: if they were moved there, "
+                                 "start the broker; otherwise restore into an empty database");
     if (!error)
         error = replace_shard_with_snapshot(&x, from);
     engine_destroy(from);
@@ -223,6 +229,8 @@ int pg_export_shard(const struct pg_move *m, char *why, size_t why_size)
     char place[PLACE_BYTES];
     int lock_fd = -1;
     int error = connect_and_lock_shard(&x);
+    if (!error && x.last)
+        error = folder_remove_unused_store(m->data, why, why_size);
     if (!error)
         error = lmdb_file_claim(m->data, CLAIM_WRITE, &lock_fd, why, why_size);
     describe_destination(m->data, place);

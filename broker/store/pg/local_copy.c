@@ -8,18 +8,18 @@
 #include <unistd.h>
 
 #include "broker/store/backup/inspect.h"
+#include "broker/store/backup/other_store.h"
 #include "broker/store/engine/write_set.h"
 #include "broker/store/lmdb/guard.h"
 #include "broker/store/lmdb/lmdb_check.h"
 #include "broker/store/lmdb/lmdb_engine.h"
 #include "broker/store/lmdb/lmdb_file.h"
 #include "broker/store/pg/format_fence.h"
+#include "broker/store/pg/shard_use.h"
 #include "broker/store/tables/codec.h"
 #include "broker/store/tables/meta.h"
 
-#define COPY_FOLDER "postgresql"
-#define BOOT_FILE   "boot" /* ID of the machine's boot in which the copy was made */
-#define BOOT_BYTES  64
+#define BOOT_BYTES 64
 
 /* ---- the folder ---- */
 
@@ -41,7 +41,7 @@ static size_t read_boot_id(char ret[BOOT_BYTES])
 static bool was_made_in_this_boot(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES], then[BOOT_BYTES], now[BOOT_BYTES];
-    if (file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why))
+    if (file_path(path, c->directory, COPY_BOOT_FILE, c->why, sizeof c->why))
         return false;
     size_t len = read_boot_id(now);
     return len && slice_eq(slice_of(now, len), slice_of(then, read_boot_id_file(path, then)));
@@ -50,10 +50,10 @@ static bool was_made_in_this_boot(struct local_copy *c)
 static int reset_copy_folder(struct local_copy *c)
 {
     char path[FILE_PATH_BYTES], boot[BOOT_BYTES];
-    file_remove(c->directory, BOOT_FILE);
+    file_remove(c->directory, COPY_BOOT_FILE);
     file_remove(c->directory, DATA_FILE);
     file_remove(c->directory, LMDB_LOCK_FILE);
-    int error = file_path(path, c->directory, BOOT_FILE, c->why, sizeof c->why);
+    int error = file_path(path, c->directory, COPY_BOOT_FILE, c->why, sizeof c->why);
     return error ? error : file_write(path, boot, read_boot_id(boot), c->why, sizeof c->why);
 }
 
@@ -75,7 +75,7 @@ void local_copy_invalidate(const char *data)
 {
     char folder[FILE_PATH_BYTES], why[64];
     if (file_path(folder, data, COPY_FOLDER, why, sizeof why) == 0)
-        file_remove(folder, BOOT_FILE);
+        file_remove(folder, COPY_BOOT_FILE);
 }
 
 /* ---- opening ---- */
@@ -189,7 +189,7 @@ int local_copy_make_data_file(struct local_copy *c)
     int error = move_data_file(c, c->data);
     if (error)
         return error;
-    file_remove(c->directory, BOOT_FILE);
+    file_remove(c->directory, COPY_BOOT_FILE);
     folder_remove_data(c->directory);
     return 0;
 }
@@ -222,6 +222,36 @@ int local_copy_read_position(struct engine *engine, uint64_t *ret_epoch, uint64_
     *ret_number = dec_u64(&d);
     *ret_epoch = dec_u64(&d);
     return d.bad ? MUSTER_EDAMAGED : 0;
+}
+
+/* ---- a database without jobs ---- */
+
+static int refuse_if_folder_has_the_jobs(struct local_copy *c, struct db *db, uint32_t shard)
+{
+    bool used;
+    if (c->options.new_store || c->checked_folder)
+        return 0;
+    int error = shard_is_used(db, shard, &used);
+    if (!error && !used)
+        error = other_store_check_database(c->data, shard, c->why, sizeof c->why);
+    c->checked_folder = !error;
+    return error;
+}
+
+static int refuse_if_copy_has_the_jobs(struct local_copy *c, struct db *db, uint32_t shard)
+{
+    bool used;
+    int error = shard_is_used(db, shard, &used);
+    if (error || used || c->options.new_store)
+        return error;
+    close_engine(c);
+    if (!folder_has_used_store(c->directory))
+        return 0;
+    snprintf(c->why, sizeof c->why,
+             "the database has no jobs of shard %u, but the local copy in %.110s has jobs: check "
+             "`store` and `shard`, or restore the database",
+             shard, c->directory);
+    return MUSTER_ECONFLICT;
 }
 
 /* ---- a copy that is ahead of the database ---- */
@@ -283,7 +313,10 @@ static int move_aside_if_ahead(struct local_copy *c, struct db *db, uint32_t sha
                          " shard = %u AND number = %" PRIu64 " AND epoch = %" PRIu64 "))::int"
                          " FROM muster.log WHERE shard = %u",
                          c->number, shard, c->number, c->epoch, shard);
-    return error || covered ? error : move_copy_aside(c);
+    if (error || covered)
+        return error;
+    error = refuse_if_copy_has_the_jobs(c, db, shard);
+    return error ? error : move_copy_aside(c);
 }
 
 /* ---- following the log ---- */
@@ -381,7 +414,9 @@ static int load_from_snapshot(struct local_copy *c, struct db *db, uint32_t shar
 int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard)
 {
     c->why[0] = '\0';
-    int error = c->engine ? apply_new_commits(c, db, shard) : MUSTER_EGONE;
+    int error = refuse_if_folder_has_the_jobs(c, db, shard);
+    if (!error)
+        error = c->engine ? apply_new_commits(c, db, shard) : MUSTER_EGONE;
     if (error == MUSTER_EGONE) {
         error = move_aside_if_ahead(c, db, shard);
         if (!error)

@@ -17,6 +17,7 @@ struct local_copy {
     char directory[FILE_PATH_BYTES];
     uint64_t epoch, number; /* of its last commit; 0: it is empty */
     bool matches;           /* the log contains this commit */
+    bool checked_folder;    /* it belongs to no other store */
     struct buf position_row;
     /* Called when the copy is kept aside. Set it after local_copy_open_if_trusted(); it may be
      * NULL. */
@@ -35,7 +36,7 @@ void local_copy_invalidate(const char *data);
 
 /* Applies new commits from the log, and rebuilds the copy if it does not match the log. A copy with
  * commits that the database has lost is first kept aside. Errors are as in db.h and engine.h, with
- * the reason in c->why. */
+ * the reason in c->why, and MUSTER_ECONFLICT as in backup/other_store.h. */
 int local_copy_catch_up(struct local_copy *c, struct db *db, uint32_t shard) MUSTER_MUSTCHECK;
 
 /* Closes the copy, and makes it the data file of its data directory. */

@@ -8,4 +8,4 @@ muster_integration(key_args_sql pair pair_health postgres postgres_away postgres
 if(MUSTER_WEB)
   muster_integration(option_rules postgres_web sql_cleanups sql_lifetime)
 endif()
-muster_integration(standby_start)
+muster_integration(standby_start store_slips)

@@ -136,7 +136,9 @@ class Moves(Moved):
         self.assertEqual(self.job_ids(), jobs)
 
     def test_a_failed_move_changes_nothing(self):
-        self.cluster.start_broker().stop()
+        other = self.cluster.start_broker(data=self.cluster.folder / "other")
+        self.submit("work")
+        other.stop()
         broker = self.cluster.start_broker(store=None)
         job = self.submit("work")
         broker.stop()

@@ -1,5 +1,6 @@
 # Settings for musterd, the broker; see muster.yaml(5). Commented-out lines show default values
-# or examples. After a change, run musterd --check-config /etc/muster/musterd.yaml and
+# or examples. After a change, run
+# runuser -u muster -- musterd --check-config /etc/muster/musterd.yaml and
 # systemctl restart musterd. Running jobs continue during the restart.
 
 # Where clients, workers and monitors connect: tcp://ADDRESS:PORT or ipc://PATH.
@@ -20,8 +21,10 @@
 # The data directory, on a local disk.
 #data: /var/lib/muster
 # Alternatively, store jobs in PostgreSQL so that another broker can take over.
-# Prepare the database with musterd --migrate.
-#store: postgresql://muster@db.example.org/muster
+# Follow "Setting it up" in docs/postgres.md.
+#store: postgresql://muster@db.example.org/muster?passfile=/etc/muster/pgpass
+# Start without jobs even though the data directory belongs to another store.
+#new-store: false
 # Number of recent jobs shown in that database's muster.jobs and muster.runs views.
 #sql-views: 0
 # Disable warnings about a missing standby or a takeover. Use this if a standby runs only during deploys.
