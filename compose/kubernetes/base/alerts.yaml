@@ -10,6 +10,14 @@ spec:
     metadata:
       labels: {app: muster-alerts}
     spec:
+      affinity: # so that it can report the loss of a broker's node
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: muster-broker}
       containers:
         - name: muster
           image: muster

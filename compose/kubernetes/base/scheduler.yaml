@@ -9,6 +9,14 @@ spec:
     metadata:
       labels: {app: muster-scheduler}
     spec:
+      affinity: # spreads the replicas over the nodes
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: muster-scheduler}
       containers:
         - name: muster
           image: muster

@@ -2,6 +2,7 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [second-broker.yaml]
 patches: [path: pair.yaml]
+replicas: [{name: muster-scheduler, count: 2}]
 configMapGenerator:
   - name: muster-client
     behavior: merge

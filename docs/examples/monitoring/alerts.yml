@@ -110,6 +110,16 @@ groups:
         annotations:
           summary: a worker of {{ $labels.broker }} is not working properly; muster health says why
 
+      # Every warning that has no alert of its own, such as queue_full or standby_keys_differ.
+      - alert: MusterWarning
+        expr: >-
+          muster_warning{warning!~"worker_returns_jobs|worker_reconnects|worker_link_slow|app_unresponsive",
+          warning!~"no_standby|standby_lags|standby_disk_low|took_over|sql_jobs_wait|sql_jobs_refused"} == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: the broker {{ $labels.broker }} warns of {{ $labels.warning }}; muster health says why
+
       - alert: MusterParkedTrimmed
         expr: increase(muster_jobs_trimmed_total[10m]) > 0
         labels: {severity: ticket}
@@ -153,7 +163,7 @@ groups:
     rules:
       # Delete this one if you run a single broker on purpose.
       - alert: MusterNoStandby
-        expr: muster_standbys == 0 unless muster_standby_lag_seconds
+        expr: muster_standbys == 0 unless muster_standby_lag_seconds >= 3
         for: 1m
         labels: {severity: ticket}
         annotations:

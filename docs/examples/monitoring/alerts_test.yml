@@ -200,6 +200,7 @@ tests:
       - {series: 'muster_standby_lag_seconds{broker="bad"}', values: "45x20"}
       - {series: 'muster_standby_lag_seconds{broker="good"}', values: "0.05x20"}
       - {series: 'muster_warning{broker="bad",warning="standby_disk_low"}', values: "1x20"}
+      - {series: 'muster_warning{broker="bad",warning="standby_keys_differ"}', values: "1x20"}
       - {series: 'muster_warning{broker="alone",warning="took_over"}', values: "1x20"}
       - {series: 'muster_warning{broker="bad",warning="app_unresponsive"}', values: "1x20"}
       - {series: 'muster_unhealthy_reason{broker="bad",reason="sql_jobs_stopped"}', values: "1x20"}
@@ -240,6 +241,12 @@ tests:
           - exp_labels: {severity: ticket, broker: bad, warning: app_unresponsive}
             exp_annotations:
               summary: a worker of bad is not working properly; muster health says why
+      - alertname: MusterWarning
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: ticket, broker: bad, warning: standby_keys_differ}
+            exp_annotations:
+              summary: the broker bad warns of standby_keys_differ; muster health says why
       - alertname: MusterTookOver
         eval_time: 2m
         exp_alerts:

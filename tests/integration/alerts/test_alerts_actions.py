@@ -217,7 +217,7 @@ class Actions(UpCase):
 
     def test_the_page(self) -> None:
         page = (ROOT / "docs/alerts.md").read_text()
-        first, second = re.findall(r"```yaml\n(.*?)```", page, re.S)
+        first, _, second = re.findall(r"```yaml\n(.*?)```", page, re.S)
         self.save_file("muster.yaml", first)
         for command, output in re.findall(r"^\$ muster alerts (.*)\n([^$`]*)", page, re.M):
             self.assertEqual(self.run_alerts(*shlex.split(command)), output)

@@ -1,1 +1,2 @@
-muster_integration(data_sync moving moving_tables readme_uses table_walk tutorial)
+muster_integration(data_sync moving moving_tables production_examples readme_uses table_walk
+                   tutorial)
