@@ -44,7 +44,7 @@ CHANGES = re.compile(r"""
 
 # What the packages install: {service: (command, folder for its data)}.
 UNITS = {path.stem: (re.search("^ExecStart=/usr/bin/(.*)", path.read_text(), re.M)[1],
-                     re.search("^StateDirectory=(.*)|$", path.read_text(), re.M)[1])
+                     re.search(r"^StateDirectory=(.*)|\Z", path.read_text(), re.M)[1])
          for path in [*TOP.glob("*/package/*.service"), *TOP.glob("*/*/package/*.service")]}
 SETTINGS = [*TOP.glob("*/package/etc/muster"), *TOP.glob("*/*/package/etc/muster")]
 OTHERS = r"""

@@ -6,6 +6,6 @@ muster_integration(key_args_sql pair pair_health postgres postgres_away postgres
                    postgres_steps sql_groups sql_inbox sql_jobs sql_schema sql_views
                    older_standby pair_keys)
 if(MUSTER_WEB)
-  muster_integration(option_rules postgres_web sql_cleanups sql_lifetime)
+  muster_integration(option_rules postgres_web sql_cleanups sql_lifetime standby_guide)
 endif()
 muster_integration(standby_start store_slips)
