@@ -238,6 +238,18 @@ static int refuse_if_folder_has_the_jobs(struct local_copy *c, struct db *db, ui
     return error;
 }
 
+static int is_same_store(const struct local_copy *c, struct db *db, uint32_t shard, bool *ret)
+{
+    char why[sizeof c->why];
+    struct inspection found = {0};
+    const struct verify *v = &found.verify;
+    *ret = false;
+    if (inspect(&found, c->directory, why, sizeof why) || !v->has_store_id)
+        return 0;
+    return shard_began_as(db, shard, slice_of(v->store_id, sizeof v->store_id), ret);
+}
+
+/* A database that has only gone back to a time before its first job is not a wrong setting. */
 static int refuse_if_copy_has_the_jobs(struct local_copy *c, struct db *db, uint32_t shard)
 {
     bool used;
@@ -245,8 +257,10 @@ static int refuse_if_copy_has_the_jobs(struct local_copy *c, struct db *db, uint
     if (error || used || c->options.new_store)
         return error;
     close_engine(c);
-    if (!folder_has_used_store(c->directory))
-        return 0;
+    bool same;
+    error = is_same_store(c, db, shard, &same);
+    if (error || same || !folder_has_used_store(c->directory))
+        return error;
     snprintf(c->why, sizeof c->why,
              "the database has no jobs of shard %u, but the local copy in %.110s has jobs: check "
              "`store` and `shard`, or restore the database",

@@ -3,6 +3,8 @@
 #include "broker/store/pg/shard_use.h"
 
 #include "broker/store/engine/write_set.h"
+#include "broker/store/tables/codec.h"
+#include "broker/store/tables/meta.h"
 
 #define COMMITS_MAX      1000
 #define COMMIT_BYTES_MAX 16384
@@ -29,4 +31,32 @@ int shard_is_used(struct db *db, uint32_t shard, bool *ret)
         return error;
     return db_for_each_row(db, note_use, ret,
                            "SELECT epoch, number, body FROM muster.log WHERE shard = %u", shard);
+}
+
+struct id_search {
+    struct slice store_id;
+    bool found;
+};
+
+static int compare_store_id(void *user, uint64_t epoch, uint64_t number, struct slice changes)
+{
+    struct id_search *search = user;
+    struct slice key = slice_str(META_ID);
+    struct dec d;
+    (void)epoch;
+    (void)number;
+    search->found =
+        frame_open(TABLE_META, key, write_set_last_value(changes, TABLE_META, key), &d) &&
+        slice_eq(dec_raw(&d, search->store_id.len), search->store_id);
+    return 0;
+}
+
+int shard_began_as(struct db *db, uint32_t shard, struct slice store_id, bool *ret)
+{
+    struct id_search search = {.store_id = store_id};
+    int error = db_for_each_row(
+        db, compare_store_id, &search,
+        "SELECT epoch, number, body FROM muster.log WHERE shard = %u AND number = 1", shard);
+    *ret = search.found;
+    return error;
 }

@@ -74,6 +74,7 @@ class Slips(Moved):
     def test_another_database_or_shard(self) -> None:
         self.leave_a_job()
         other = self.another_database()
+        self.leave_an_unused_store(store=other, data=self.cluster.folder / "other")
         for _ in "before a reboot", "after it":
             self.assert_refused("check `store` and `shard`", store=other)
             self.assert_refused("no jobs of shard 1", shard=1)
