@@ -106,7 +106,15 @@ class Host:
         return [f"--{name}=tcp://{ADDRESSES[self.name]}:{ports.get(name, '*')}"
                 for name in ("frontend", "backend", "feed")]
 
+    def localize_copied_files(self) -> None:
+        """Settings that were copied from another host must name this host's files."""
+        any_host = re.escape(str(self.cluster.folder)) + r"/\w+(?=/etc/)"
+        for file in self.root.glob("etc/**/*"):
+            if file.suffix in (".yaml", ".conf"):
+                file.write_text(re.sub(any_host, str(self.root), file.read_text()))
+
     def start(self, unit: str) -> None:
+        self.localize_copied_files()
         flags = self.endpoint_flags() if unit == "musterd" else []
         command, state = UNITS[unit]
         user = USERS.get(unit, USERS["muster"])
