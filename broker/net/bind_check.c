@@ -58,7 +58,7 @@ int bind_check(const char *endpoint, struct addresses *ret, char *why, size_t wh
 {
     bool named;
     if (bind_addresses_find(endpoint, ret, &named, why, why_size))
-        return MUSTER_EBUSY;
+        return MUSTER_ENOTFOUND;
     const char *path = ipc_file_path(endpoint);
     if (path)
         return ipc_file_check(path, why, why_size);
@@ -66,7 +66,9 @@ int bind_check(const char *endpoint, struct addresses *ret, char *why, size_t wh
     if (!error)
         return 0;
     (void)snprintf(why, why_size, "cannot bind %s: %s", endpoint, strerror(error));
-    return error == EADDRINUSE || error == EADDRNOTAVAIL ? MUSTER_EBUSY : MUSTER_EIO;
+    if (error == EADDRNOTAVAIL)
+        return MUSTER_ENOTFOUND;
+    return error == EADDRINUSE ? MUSTER_EBUSY : MUSTER_EIO;
 }
 
 static bool host_includes(const char *host, const char *other)

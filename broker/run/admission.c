@@ -22,7 +22,7 @@ int admission_open(struct broker *b, void *context)
 {
     const struct config *c = b->config;
     char why[REASON_BYTES] = "";
-    b->serving.keys_digest = KEYS_NONE;
+    b->serving.keys_digest = DIGEST_NO_KEYS;
     if (!c->key)
         return EXIT_NOT_YET;
     if (curve_read(c->key, &b->identity, why, sizeof why))

@@ -1,11 +1,13 @@
-/* preflight.c: see preflight.h. An address that is taken or missing only gets a warning, since two
- * brokers on one host may share their ports, and a floating address arrives with the takeover. */
+/* preflight.c: see preflight.h. An address that is taken or missing is not fatal, since two
+ * brokers on one host may share their ports, and a floating address may arrive later. */
 #include "broker/run/preflight.h"
 
 #include <stdio.h>
 
 #include "broker/net/bind_check.h"
 #include "broker/run/broker.h"
+
+#define RECHECK_MS 1000
 
 static const char *const names[PREFLIGHT_ENDPOINTS] = {"frontend", "backend", "feed"};
 
@@ -24,8 +26,10 @@ int preflight_check(struct preflight *ret, const struct config *c)
     for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++) {
         char *why = ret->reasons[i];
         why[0] = '\0';
-        if (bind_check(endpoints[i], &found[i], why, PREFLIGHT_REASON_BYTES) == MUSTER_EIO)
+        int error = bind_check(endpoints[i], &found[i], why, PREFLIGHT_REASON_BYTES);
+        if (error == MUSTER_EIO)
             return fail(names[i], why);
+        ret->missing[i] = error == MUSTER_ENOTFOUND ? endpoints[i] : NULL;
         for (size_t earlier = 0; earlier < i; earlier++) {
             if (!bind_check_overlap(&found[earlier], &found[i]))
                 continue;
@@ -40,10 +44,31 @@ int preflight_check(struct preflight *ret, const struct config *c)
 
 void preflight_warn(const struct preflight *p)
 {
+    static const char missing[] = "this standby cannot take over until its host has this address";
+    static const char taken[] = "a takeover will fail unless this address is free by then; if the "
+                                "active broker is not the one using it, change the setting";
     for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++)
         if (p->reasons[i][0])
-            log_write(LEVEL_WARN,
-                      "a takeover will fail unless this address is available by then; if the "
-                      "active broker is not the one using it, change the setting",
+            log_write(LEVEL_WARN, p->missing[i] ? missing : taken,
                       LOG_FIELDS(log_text("setting", names[i]), log_text("reason", p->reasons[i])));
+}
+
+static bool is_missing(const char *endpoint)
+{
+    char why[PREFLIGHT_REASON_BYTES];
+    struct addresses found = {0};
+    return bind_check(endpoint, &found, why, sizeof why) == MUSTER_ENOTFOUND;
+}
+
+bool preflight_lacks_address(struct preflight *p)
+{
+    bool lacks = false, is_due = clock_ms() >= p->checked_ms + RECHECK_MS;
+    for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++) {
+        if (is_due && p->missing[i] && !is_missing(p->missing[i]))
+            p->missing[i] = NULL;
+        lacks = lacks || p->missing[i];
+    }
+    if (is_due)
+        p->checked_ms = clock_ms();
+    return lacks;
 }

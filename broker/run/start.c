@@ -119,7 +119,9 @@ static int status_of(int error)
 static void stand_by(void *user)
 {
     struct parts *p = user;
-    standby_keys_check(&p->standby_keys, &p->broker);
+    standby_keys_check(&p->standby_keys, p->broker.config);
+    p->broker.serving.keys_digest =
+        preflight_lacks_address(&p->preflight) ? DIGEST_MISCONFIGURED : p->standby_keys.digest;
     if (p->waited)
         return;
     p->waited = true;

@@ -21,13 +21,13 @@ enum serving_part { SERVING_BEAT, SERVING_COMMIT, SERVING_PARTS };
 #define STANDBY_LAGS_MS 3000
 
 /* Special values of the digest of a broker's keys. */
-#define KEYS_UNKNOWN 0u /* versions before 0.4.0 publish no digest */
-#define KEYS_INVALID 1u /* its key files cannot be used */
-#define KEYS_NONE    2u /* it runs without keys */
+#define DIGEST_UNKNOWN       0u /* versions before 0.4.0 publish no digest */
+#define DIGEST_MISCONFIGURED 1u /* it could not serve: a key file or an address is unusable */
+#define DIGEST_NO_KEYS       2u /* it runs without keys */
 
 static inline bool keys_digest_is_comparable(uint32_t digest)
 {
-    return digest != KEYS_UNKNOWN && digest != KEYS_INVALID;
+    return digest != DIGEST_UNKNOWN && digest != DIGEST_MISCONFIGURED;
 }
 
 /* The standby brokers, by host. */
@@ -43,7 +43,7 @@ struct standbys {
 
 static inline bool standby_is_ready(const struct standby_host *standby)
 {
-    return standby->lag_ms < STANDBY_LAGS_MS && standby->keys_digest != KEYS_INVALID;
+    return standby->lag_ms < STANDBY_LAGS_MS && standby->keys_digest != DIGEST_MISCONFIGURED;
 }
 
 /* Returns how many standbys are ready to take over. */

@@ -9,7 +9,7 @@ uint32_t key_files_digest(const struct curve_identity *identity, const struct ke
 {
     uint64_t own = hash_bytes(slice_of(identity->public_key, sizeof identity->public_key));
     uint64_t digest = (own + keyring_digest(keys)) >> 32;
-    return (uint32_t)max_u64(digest, KEYS_NONE + 1);
+    return (uint32_t)max_u64(digest, DIGEST_NO_KEYS + 1);
 }
 
 uint32_t key_files_check(const struct config *c, char *why, size_t why_size)
@@ -17,11 +17,11 @@ uint32_t key_files_check(const struct config *c, char *why, size_t why_size)
     struct curve_identity identity;
     struct keyring *keys = NULL;
     if (!c->key)
-        return KEYS_NONE;
+        return DIGEST_NO_KEYS;
     int error = curve_read(c->key, &identity, why, why_size);
     if (!error)
         error = keyring_read(c->keys, &keys, why, why_size);
-    uint32_t digest = error ? KEYS_INVALID : key_files_digest(&identity, keys);
+    uint32_t digest = error ? DIGEST_MISCONFIGURED : key_files_digest(&identity, keys);
     explicit_bzero(&identity, sizeof identity);
     keyring_free(&keys);
     return digest;

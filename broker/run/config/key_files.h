@@ -8,10 +8,10 @@
 #include "broker/store/serving_lease.h"
 #include "proto/conn/curve.h"
 
-/* The digest of keys that have been read. It is never one of the special KEYS_* values. */
+/* The digest of keys that have been read. It is never one of the special DIGEST_* values. */
 uint32_t key_files_digest(const struct curve_identity *identity, const struct keyring *keys);
-/* Reads both files, and returns their digest, or KEYS_NONE if none are set. Returns KEYS_INVALID,
- * with the reason in `why`, if one cannot be used. */
+/* Reads both files, and returns their digest, or DIGEST_NO_KEYS if none are set. Returns
+ * DIGEST_MISCONFIGURED, with the reason in `why`, if one cannot be used. */
 uint32_t key_files_check(const struct config *c, char *why, size_t why_size);
 
 #endif

@@ -148,7 +148,7 @@ static int gather(struct config *c, const struct flags *flags, const char *file)
 static int check_keys(const struct config *c)
 {
     char why[WHY_BYTES];
-    return key_files_check(c, why, sizeof why) == KEYS_INVALID ? complain(why) : 0;
+    return key_files_check(c, why, sizeof why) == DIGEST_MISCONFIGURED ? complain(why) : 0;
 }
 
 static int check_task(const struct config *c, const struct flags *flags)

@@ -16,23 +16,24 @@ static bool update_stamp(struct file_stamp *stamp, const char *path)
     return !file_stamp_eq(before, *stamp);
 }
 
-void standby_keys_check(struct standby_keys *s, struct broker *b)
+void standby_keys_check(struct standby_keys *s, const struct config *c)
 {
     char why[REASON_BYTES] = "";
     if (clock_ms() < s->checked_ms + CHECK_MS)
         return;
     s->checked_ms = clock_ms();
-    uint32_t before = b->serving.keys_digest;
-    bool key_changed = update_stamp(&s->key, b->config->key);
-    bool keys_changed = update_stamp(&s->keys, b->config->keys);
+    uint32_t before = s->digest;
+    bool key_changed = update_stamp(&s->key, c->key);
+    bool keys_changed = update_stamp(&s->keys, c->keys);
     if (!key_changed && !keys_changed && keys_digest_is_comparable(before))
         return;
-    uint32_t digest = key_files_check(b->config, why, sizeof why);
-    b->serving.keys_digest = digest;
-    if (digest == KEYS_INVALID && (before != KEYS_INVALID || key_changed || keys_changed))
+    uint32_t digest = key_files_check(c, why, sizeof why);
+    s->digest = digest;
+    if (digest == DIGEST_MISCONFIGURED &&
+        (before != DIGEST_MISCONFIGURED || key_changed || keys_changed))
         log_write(LEVEL_ERROR, "this standby cannot take over until its key files are fixed",
                   LOG_FIELDS(log_text("reason", why)));
-    else if (digest != before && before != KEYS_UNKNOWN)
+    else if (digest != before && before != DIGEST_UNKNOWN)
         log_write(LEVEL_INFO, "the key files have changed, and will be used at a takeover",
                   LOG_NO_FIELDS);
 }

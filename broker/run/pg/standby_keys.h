@@ -3,15 +3,16 @@
 #ifndef BROKER_RUN_PG_STANDBY_KEYS_H
 #define BROKER_RUN_PG_STANDBY_KEYS_H
 
-#include "broker/run/broker.h"
+#include "broker/run/config/config.h"
 #include "proto/base/os/file_stamp.h"
 
 struct standby_keys {
     struct file_stamp key, keys; /* of the files when they were last read */
     uint64_t checked_ms;
+    uint32_t digest; /* as from key_files_check() */
 };
 
-/* Sets b->serving.keys_digest from the files. Call repeatedly while standing by. */
-void standby_keys_check(struct standby_keys *s, struct broker *b);
+/* Sets s->digest from the files. Call repeatedly while standing by. */
+void standby_keys_check(struct standby_keys *s, const struct config *c);
 
 #endif

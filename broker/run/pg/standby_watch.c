@@ -13,9 +13,9 @@
 static const struct standby_watch_warning warnings[] = {
     [STANDBY_NO_ROOM] = {"standby_disk_low",
                          "the standby's own disk is nearly full: free space there"},
-    [STANDBY_KEYS_INVALID] =
-        {"standby_keys_invalid",
-         "the standby cannot take over, because it cannot use its key files: see its log"},
+    [STANDBY_MISCONFIGURED] =
+        {"standby_misconfigured",
+         "the standby cannot take over, because of its key files or addresses: see its log"},
     [STANDBY_LAGS] = {"standby_lags",
                       "the standby lags behind and cannot take over: check its host and its log"},
     [STANDBY_NONE] = {"no_standby",
@@ -29,8 +29,8 @@ static const struct standby_watch_warning keys_warning = {
 
 static enum standby_watch_state state_of(const struct standby_host *standby)
 {
-    if (standby->keys_digest == KEYS_INVALID)
-        return STANDBY_KEYS_INVALID;
+    if (standby->keys_digest == DIGEST_MISCONFIGURED)
+        return STANDBY_MISCONFIGURED;
     if (!standby_is_ready(standby))
         return STANDBY_LAGS;
     return standby->has_room ? STANDBY_READY : STANDBY_NO_ROOM;

@@ -11,7 +11,7 @@ struct broker;
 enum standby_watch_state {
     STANDBY_READY,
     STANDBY_NO_ROOM,
-    STANDBY_KEYS_INVALID,
+    STANDBY_MISCONFIGURED,
     STANDBY_LAGS,
     STANDBY_NONE
 };

@@ -54,7 +54,7 @@ int standby_state_read_all(struct db *db, uint32_t shard, struct standbys *ret)
         " WHERE datname = current_database()"
         " AND application_name LIKE ANY (ARRAY['" STANDBY_NAME "%%', '" NO_ROOM_NAME "%%'])"
         " GROUP BY 1 ORDER BY 1 LIMIT %d",
-        shard, KEYS_UNKNOWN, KEYS_LOCK_CLASS, shard, shard, STANDBYS_MAX);
+        shard, DIGEST_UNKNOWN, KEYS_LOCK_CLASS, shard, shard, STANDBYS_MAX);
     if (error)
         return error;
     *ret = (struct standbys){0};

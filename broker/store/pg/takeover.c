@@ -195,7 +195,7 @@ static int compete_for_shard(struct standby *s, uint64_t *ret_epoch)
     struct serving *serving = s->options->serving;
     bool is_locked;
     int error = poll_shard(s, &is_locked);
-    if (error || serving->keys_digest == KEYS_INVALID)
+    if (error || serving->keys_digest == DIGEST_MISCONFIGURED)
         return error;
     bool is_silent = s->silent_ms >= SILENCE_MS;
     if (is_locked) {
@@ -221,7 +221,7 @@ static void reconnect_until_success(struct standby *s)
     db_close(s->lock); /* it may hold the lock */
     while (db_reopen(s->log) || db_reopen(s->lock))
         poll(NULL, 0, RETRY_MS);
-    s->published_keys = KEYS_UNKNOWN;
+    s->published_keys = DIGEST_UNKNOWN;
     distrust_free_lock(s);
 }
 

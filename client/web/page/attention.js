@@ -62,7 +62,7 @@ const TITLES = /** @type {Record<string, string>} */ ({
   standby_lags: "The standby is lagging behind",
   standby_disk_low: "The standby's disk is nearly full",
   standby_keys_differ: "The brokers have different keys",
-  standby_keys_invalid: "The standby cannot load its keys",
+  standby_misconfigured: "The standby is misconfigured",
   took_over: "A standby has taken over",
   worker_returns_jobs: "A worker keeps returning jobs",
   worker_reconnects: "A worker keeps reconnecting",

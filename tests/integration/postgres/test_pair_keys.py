@@ -74,7 +74,7 @@ class PairKeys(Shared):
         standby = self.start_ready_standby()
         self.own_keys.write_text("admin admin\n")
         standby.signal(signal.SIGHUP)
-        self.wait_warnings("standby_keys_invalid")
+        self.wait_warnings("standby_misconfigured")
         self.assertIn("standby.keys:1", standby.log())
         self.assertEqual(self.json("stats")["standbys"], [])
         self.assertIn("key files", self.muster("brokers", "handover", status=3).err)

@@ -83,6 +83,12 @@ class StandbyStart(Shared):
         standby = self.cluster.start("standby", [*own_network, *command])
         standby.wait_ready(STANDBY)
         wait_for(lambda: "cannot bind tcp://[::1]:*" in standby.log(), "the warning")
+        wait_for(lambda: "standby_misconfigured" in self.muster("health").err, "the health")
+        self.muster("brokers", "handover", status=3)
+        self.cluster.broker.stop()
+        subprocess.run(["nsenter", "--net", f"--target={standby.pid}",
+                        "ip", "link", "set", "lo", "up"], check=True)
+        standby.wait_ready(READY)
 
     def test_shared_addresses_and_sighup(self) -> None:
         active = self.cluster.start_broker(frontend=f"ipc://{self.cluster.folder}/frontend")
