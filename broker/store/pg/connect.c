@@ -1,6 +1,9 @@
 /* connect.c: opens a PostgreSQL session that no other client shares, or explains why that fails. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "broker/store/pg/db.h"
 #include "proto/base/os/ca_file.h"
@@ -108,9 +111,42 @@ static enum refusal classify_refusal(const char *line, size_t len)
     return REFUSAL_UNREACHED;
 }
 
+static const char *find_option(const PQconninfoOption *options, const char *keyword)
+{
+    for (const PQconninfoOption *o = options; o && o->keyword; o++)
+        if (strcmp(o->keyword, keyword) == 0)
+            return o->val;
+    return NULL;
+}
+
+/* libpq skips a passfile that it cannot read, or that other users can. */
+static bool is_passfile_ignored(const char *path)
+{
+    struct stat file;
+    if (access(path, R_OK) != 0)
+        return errno == EACCES;
+    return stat(path, &file) == 0 && (file.st_mode & (S_IRWXG | S_IRWXO)) != 0;
+}
+
+static bool explain_ignored_passfile(struct db *db)
+{
+    PQconninfoOption *options = PQconninfo(db->conn);
+    const char *path = find_option(options, "passfile");
+    bool ignored = path && is_passfile_ignored(path);
+    if (ignored)
+        snprintf(db->error, sizeof db->error,
+                 "PostgreSQL needs a password, but %.100s cannot be used: it must belong to the "
+                 "broker's user (chown) and be private (chmod 600)",
+                 path);
+    PQconninfoFree(options);
+    return ignored;
+}
+
 /* libpq reports a line for each host, and indents its hints. Keeps the line that matters most. */
 static int explain_connect_failure(struct db *db)
 {
+    if (PQconnectionNeedsPassword(db->conn) && explain_ignored_passfile(db))
+        return MUSTER_EDENIED;
     const char *worst = NULL;
     enum refusal refusal = REFUSAL_READ_ONLY;
     for (const char *line = PQerrorMessage(db->conn); *line;) {
@@ -139,10 +175,8 @@ static int explain_connect_failure(struct db *db)
 
 static bool has_option(const PQconninfoOption *options, const char *keyword, const char *value)
 {
-    for (const PQconninfoOption *o = options; o && o->keyword; o++)
-        if (strcmp(o->keyword, keyword) == 0)
-            return o->val && strcmp(o->val, value) == 0;
-    return false;
+    const char *found = find_option(options, keyword);
+    return found && strcmp(found, value) == 0;
 }
 
 /* Returns the options that the address, a service file and the environment yield together. libpq

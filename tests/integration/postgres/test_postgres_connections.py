@@ -171,6 +171,17 @@ class SystemRoots(Connected):
 
 
 class Settings(Connected):
+    def test_a_passfile_that_libpq_ignores_is_named(self):
+        passfile = self.cluster.folder / "pgpass"
+        passfile.write_text("*:*:*:careless:winter\n")
+        passfile.chmod(0o644)
+        self.sql("CREATE ROLE careless SUPERUSER LOGIN PASSWORD 'winter'")
+        self.require_password("careless")
+        store = self.cluster.settings["store"].replace("muster@", "careless@")
+        status, _, err = self.musterd(store=f"{store}&passfile={passfile}")
+        self.assertEqual(status, 2)
+        self.assertIn(f"{passfile} cannot be used: it must belong to the broker's user", err)
+
     def test_a_changed_password_is_read_again(self):
         passfile = self.cluster.folder / "pgpass"
         passfile.touch(0o600)
