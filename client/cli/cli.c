@@ -171,7 +171,10 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
     if (error == MUSTER_ENOBROKER) {
         char absence[CLI_ABSENCE_BYTES], start[CLI_ABSENCE_BYTES] = "";
         cli_put_absence(cli, absent ? absent : cli->broker, absence);
-        if (!cli->broker_of_up)
+        if (!*why && client_reached_broker(cli->client))
+            (void)snprintf(start, sizeof start,
+                           "; if its store is slow, `muster health` will say so");
+        else if (!cli->broker_of_up)
             put_start(cli->broker, why, start, sizeof start);
         else if (strcmp(cli->broker_of_up, cli->broker) != 0)
             (void)snprintf(start, sizeof start, "; the muster up here %s%s",

@@ -135,13 +135,14 @@ class Health(Case):
 
     def test_a_stalled_disk_is_named_and_the_dispatcher_is_not_blamed(self):
         """A free worker waits for jobs for longer than dispatch_stalled allows."""
-        held = self.start_on_disk(commit_limit="8s", lease="60s")
+        held = self.start_on_disk(commit_limit="8s", heartbeat="20s", lease="60s")
         self.cluster.client().submit("k", [{}] * 10)
-        worker = self.cluster.raw_worker(slots=1, credit=0)
+        worker = self.cluster.raw_worker(slots=10)
         held.touch()
-        worker.credit(1)
+        worker.credit(10)
         self.assertRegex(self.muster("--timeout=60s", "health", status=1).out,
                          "^store_stalled: .* waiting for the broker's own disk\n$")
+        self.muster_soon("if its store is slow", "queues", status=4)
         log = self.cluster.broker.log
         wait_for(lambda: "the store is stalled" in log(), log)
         held.unlink()
