@@ -79,9 +79,10 @@ class Session:
 
 class Postgres:
     """A running server. With `primary`, it is a replica of that server. `parent` is the folder in
-    which its data directory is created."""
+    which its data directory is created. `environment` has additional variables for it."""
 
-    def __init__(self, parent=None, primary=None, **settings):
+    def __init__(self, parent=None, primary=None, environment=None, **settings):
+        self.environment = environment or {}
         self.folder = make_socket_folder("muster-pg-")
         self.home = (tempfile.mkdtemp(dir=accessible_folder_or_tmp(parent)) if parent
                      else self.folder)
@@ -132,8 +133,7 @@ class Postgres:
             self.process = subprocess.Popen(
                 [f"{BINARIES}/postgres", "-D", self.data, "-k", self.folder, *words],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/",
-                preexec_fn=die_with_parent,
-                **self.user)
+                env={**os.environ, **self.environment}, preexec_fn=die_with_parent, **self.user)
         until = time.monotonic() + 60
         while subprocess.run([f"{BINARIES}/pg_isready", "-q", "-h", self.folder],
                              check=False).returncode:

@@ -141,6 +141,8 @@ class Link:
         self.round_trip = round_trip
         self.connections = 0
         self._sockets: list[socket.socket] = []
+        self._hang_at: tuple[bytes, slice] | None = None
+        self._hung: set[socket.socket] = set()
         self._closed = False
         self._lock = threading.Lock()
 
@@ -150,6 +152,20 @@ class Link:
         listener = self._adopt(socket.create_server((host, 0)))
         start_thread(self._accept, listener, (host, int(port)))
         return f"tcp://{host}:{listener.getsockname()[1]}"
+
+    def to_unix_socket(self, path: str, host: str) -> int:
+        """Returns a new port of `host` that leads to a unix socket over the link."""
+        listener = self._adopt(socket.create_server((host, 0)))
+        start_thread(self._accept, listener, path)
+        return listener.getsockname()[1]
+
+    def hang_connection(self, marker: bytes, delivered: slice) -> None:
+        """Hangs the next connection that sends `marker`, as a broken proxy would. Of that chunk,
+        only the part `delivered` arrives. After it, neither bytes nor a close pass either way."""
+        self._hang_at = marker, delivered
+
+    def has_hung_connection(self) -> bool:
+        return bool(self._hung)
 
     def set_rate(self, mbit: float) -> None:
         self.up.mbit = self.down.mbit = mbit
@@ -173,21 +189,23 @@ class Link:
     def _adopt(self, end: socket.socket) -> socket.socket:
         """Configures a socket, and lets close() wake the threads that use it."""
         end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER_BYTES)
-        end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if end.family != socket.AF_UNIX:
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with self._lock:
             self._sockets.append(end)
             if self._closed:
                 shut_down(end)
         return end
 
-    def _accept(self, listener: socket.socket, target: tuple[str, int]) -> None:
+    def _accept(self, listener: socket.socket, target: tuple[str, int] | str) -> None:
         with listener, contextlib.suppress(OSError):
             while True:
                 start_thread(self._connect, self._adopt(listener.accept()[0]), target)
 
-    def _connect(self, near: socket.socket, target: tuple[str, int]) -> None:
+    def _connect(self, near: socket.socket, target: tuple[str, int] | str) -> None:
         self.up.wait_while_stalled()
-        with near, self._adopt(socket.socket()) as far:
+        family = socket.AF_UNIX if isinstance(target, str) else socket.AF_INET
+        with near, self._adopt(socket.socket(family)) as far:
             if self._closed or far.connect_ex(target):
                 return
             with self._lock:
@@ -202,10 +220,24 @@ class Link:
         delivery = start_thread(self._deliver, direction, chunks, sink)
         with contextlib.suppress(OSError):
             while chunk := direction.transmit(source):
-                chunks.put((time.monotonic() + self.round_trip / 2, chunk))
+                if chunk := self._cut_if_hung(chunk, source, sink):
+                    chunks.put((time.monotonic() + self.round_trip / 2, chunk))
         chunks.put((time.monotonic() + self.round_trip / 2, b""))
         delivery.join()
-        shut_down(source, sink)
+        if source not in self._hung:
+            shut_down(source, sink)
+
+    def _cut_if_hung(self, chunk: bytes, source: socket.socket, sink: socket.socket) -> bytes:
+        """Returns the part of a chunk that hang_connection() lets through."""
+        with self._lock:
+            if source in self._hung:
+                return b""
+            if not self._hang_at or self._hang_at[0] not in chunk:
+                return chunk
+            delivered = self._hang_at[1]
+            self._hang_at = None
+            self._hung |= {source, sink}
+            return chunk[delivered]
 
     def _deliver(self, direction: Direction, chunks: queue.Queue, sink: socket.socket) -> None:
         while True:
