@@ -3,9 +3,11 @@ told it that it was replaced."""
 import os
 import signal
 
-from stalls import LEASE_S, StallCase, main_side_by_side
+from stalls import LEASE_S, StallCase, main_side_by_side, stalled
+from test_postgres import WORK
 
 from lib import wire
+from lib.cluster import READY
 from lib.programs import wait_for
 
 JOBS = 500
@@ -147,6 +149,26 @@ class Promotion(FenceCase):
         self.add_synchronous_replica()
         self.promote_and_start_second()
         self.assert_first_is_fenced_when_second_serves()
+
+
+class TerminatedSession(StallCase):
+    def test_no_job_starts_twice_although_the_lease_outlives_the_lock(self) -> None:
+        """The one exception: if only the server's side of the session ends, the standby takes over
+        at once. The jobs that the old broker can still send are in doubt for the new one, which
+        keeps them from its own worker until the old broker's workers have reported."""
+        self.start_pair()
+        self.start_load()
+        self.cluster.endpoints = self.second.endpoints
+        self.cluster.start_worker(name="eager", wait=False, kinds={"work": WORK})
+        backlog = self.first.connect().submit("work", [{}] * 100)
+        self.load.acknowledged.extend(backlog)
+        self.wait_handled("start", wire.id_text(backlog[10]))
+        with stalled(self.first.link):
+            self.postgres.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+                              " WHERE application_name ~ '^musterd serving'")
+            self.second.broker.wait_ready(READY)
+            self.assert_each_job_ran_once()
+        self.assertEqual(self.first.broker.wait(), 1)
 
 
 if __name__ == "__main__":
