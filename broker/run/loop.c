@@ -300,7 +300,7 @@ static enum probe_state current_probe_state(const struct broker *b)
 }
 
 /* While the store has work, only its own progress counts for the watchdog. */
-static void give_signs_of_life(struct broker *b)
+static void report_liveness(struct broker *b)
 {
     probe_record_heartbeat(b->config->data, current_probe_state(b), b->now_ms);
     if (store_thread_in_flight(b->store) == 0)
@@ -342,7 +342,7 @@ static void turn(struct broker *b, zmq_pollitem_t items[POLL_COUNT])
         step_plain(b, EV_TURN);
     flush_feed(b);
     drops_report(b);
-    give_signs_of_life(b);
+    report_liveness(b);
     standby_watch_check(b);
     warn_if_inbox_late(b);
     if (!b->stopping && b->now_ms >= b->handover_ms)

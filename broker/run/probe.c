@@ -24,6 +24,7 @@ static const char *const state_names[PROBE_END] = {
     [PROBE_STANDBY] = "standby",
     [PROBE_SERVING] = "serving",
     [PROBE_WAITING] = "waiting for its database",
+    [PROBE_MISCONFIGURED] = "misconfigured",
 };
 
 static int open_directory(const char *data)

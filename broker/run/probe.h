@@ -11,6 +11,7 @@ enum probe_state {
     PROBE_SERVING,
     PROBE_WAITING,
     PROBE_HANGS,
+    PROBE_MISCONFIGURED,
     PROBE_END
 };
 

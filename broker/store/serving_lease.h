@@ -51,14 +51,14 @@ uint32_t standbys_count_ready(const struct standbys *all);
 
 /* Written by the store's threads, read by the loop. */
 struct serving {
-    _Atomic uint64_t until_ms; /* when the lease ends, by serving_clock_ms() */
-    const char *_Atomic over;  /* why this broker has to stop; NULL: it may go on */
-    atomic_bool stood_by;      /* this broker has had to wait for another one */
-    atomic_bool disk_full;     /* new jobs are refused because of this broker's own disk */
-    atomic_bool committing;    /* the store waits for PostgreSQL, not for its own disk */
-    atomic_bool hangs;         /* this broker is stuck, and the database is not the cause */
-    _Atomic uint64_t progress; /* see serving_note_progress() */
-    uint32_t keys_digest;      /* of this broker's keys; only for the main thread */
+    _Atomic uint64_t until_ms;    /* when the lease ends, by serving_clock_ms() */
+    const char *_Atomic over;     /* why this broker has to stop; NULL: it may go on */
+    atomic_bool stood_by;         /* this broker has had to wait for another one */
+    atomic_bool disk_full;        /* new jobs are refused because of this broker's own disk */
+    atomic_bool committing;       /* the store waits for PostgreSQL, not for its own disk */
+    atomic_bool hangs;            /* this broker is stuck, and the database is not the cause */
+    _Atomic uint64_t progress;    /* see serving_note_progress() */
+    _Atomic uint32_t keys_digest; /* of this broker's keys; written by the main thread */
     /* Written by the loop when this broker shuts down: from this time on (clock_ms()), the store no
      * longer waits for its database. 0: it is not shutting down. */
     _Atomic uint64_t ends_ms;

@@ -29,6 +29,8 @@ __attribute__((format(printf, 3, 4))) static void add_finding(struct findings *f
                                                               const char *format, ...)
 {
     va_list args;
+    if (f->count == FINDINGS_MAX)
+        return;
     va_start(args, format);
     (void)vsnprintf(f->list[f->count].text, sizeof f->list->text, format, args);
     va_end(args);

@@ -32,6 +32,8 @@ static enum probe_state current_probe_state(const struct broker *b)
 {
     if (outage_reason(b))
         return PROBE_WAITING;
+    if (b->serving.keys_digest == DIGEST_MISCONFIGURED)
+        return PROBE_MISCONFIGURED;
     return b->serving.stood_by && b->serving.until_ms == SERVING_ALWAYS ? PROBE_STANDBY
                                                                         : PROBE_STARTING;
 }

@@ -24,8 +24,8 @@ static const struct standby_watch_warning warnings[] = {
 };
 
 static const struct standby_watch_warning keys_warning = {
-    "standby_keys_differ", "the standby's keys differ from those in use: make the key and keys "
-                           "files the same on both hosts, then reload the active broker"};
+    "standby_keys_differ", "the standby's keys differ from those in use: use the same `key` and "
+                           "`keys` files on both hosts, then reload the active broker"};
 
 static enum standby_watch_state state_of(const struct standby_host *standby)
 {

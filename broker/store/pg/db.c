@@ -13,7 +13,7 @@
 
 /* How long a connection may stand still before that is reported as a problem. Commits get longer,
  * since they wait for syncs, and the beat shows sooner when the whole server is away. */
-static const uint64_t patience_ms[SERVING_PARTS] = {
+static const uint64_t answer_timeout_ms[SERVING_PARTS] = {
     [SERVING_BEAT] = 2000, [SERVING_COMMIT] = 10000};
 
 static void note_progress(struct db *db)
@@ -109,7 +109,8 @@ static bool should_stop_waiting(const struct db *db)
 
 static void report_if_unanswered(struct db *db, uint64_t moved_ms)
 {
-    if (db->serving && db->part < SERVING_PARTS && clock_ms() - moved_ms > patience_ms[db->part])
+    if (db->serving && db->part < SERVING_PARTS &&
+        clock_ms() - moved_ms > answer_timeout_ms[db->part])
         serving_set_problem(db->serving, db->part, "PostgreSQL does not answer");
 }
 

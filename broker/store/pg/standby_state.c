@@ -16,12 +16,14 @@ int standby_state_publish_room(struct db *db, uint32_t shard, bool has_room)
     return strcmp(name, db->name) == 0 ? 0 : db_set_application_name(db, name);
 }
 
-int standby_state_publish_keys(struct db *db, uint32_t digest)
+int standby_state_publish_keys(struct db *db, uint32_t previous, uint32_t digest)
 {
-    return db_run(db,
-                  "SELECT pg_advisory_unlock_all();"
-                  " SELECT pg_try_advisory_lock_shared(%d, %u::oid::int4)",
-                  KEYS_LOCK_CLASS, digest);
+    int error = db_run(db, "SELECT pg_try_advisory_lock_shared(%d, %u::oid::int4)", KEYS_LOCK_CLASS,
+                       digest);
+    if (error || previous == DIGEST_UNKNOWN)
+        return error;
+    return db_run(db, "SELECT pg_advisory_unlock_shared(%d, %u::oid::int4)", KEYS_LOCK_CLASS,
+                  previous);
 }
 
 static uint64_t number_at(const PGresult *rows, int row, enum column column)

@@ -15,8 +15,8 @@
 
 /* Renames the connection, which must have one of a standby's names. */
 int standby_state_publish_room(struct db *db, uint32_t shard, bool has_room) MUSTER_MUSTCHECK;
-/* Publishes a digest of keys. It replaces every advisory lock that the session holds. */
-int standby_state_publish_keys(struct db *db, uint32_t digest) MUSTER_MUSTCHECK;
+/* Publishes a digest of keys instead of the previous one, which may be DIGEST_UNKNOWN. */
+int standby_state_publish_keys(struct db *db, uint32_t previous, uint32_t digest) MUSTER_MUSTCHECK;
 /* Finds the brokers that are waiting to take over the shard. */
 int standby_state_read_all(struct db *db, uint32_t shard, struct standbys *ret) MUSTER_MUSTCHECK;
 

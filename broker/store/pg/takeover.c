@@ -33,6 +33,7 @@ struct standby {
      * more beats have been seen, a takeover needs the full silence. */
     uint32_t beats_until_trust;
     uint32_t published_keys;
+    bool warned_unserved;
     uint64_t schema_checked_ms;
 };
 
@@ -129,8 +130,9 @@ static int publish_state(struct standby *s)
                                            local_copy_has_disk_room(s->copy, DISK_ROOM_BYTES));
     if (error || keys == s->published_keys)
         return error;
+    error = standby_state_publish_keys(s->lock, s->published_keys, keys);
     s->published_keys = keys;
-    return standby_state_publish_keys(s->lock, keys);
+    return error;
 }
 
 /* A standby that could not take over has to exit now, so that the serving broker warns in time. */
@@ -189,15 +191,28 @@ static int try_to_take_over(struct standby *s, uint64_t *ret_epoch)
     return raise_epoch_unless_moved(s, ret_epoch);
 }
 
+static void warn_if_unserved(struct standby *s, bool is_unserved)
+{
+    if (is_unserved && !s->warned_unserved && s->options->warn)
+        s->options->warn(s->options->user,
+                         "no broker is serving, but this standby cannot take over: fix the key "
+                         "file or address that it reported earlier");
+    s->warned_unserved = is_unserved;
+}
+
 /* *ret_epoch stays 0 unless this broker has taken over. */
 static int compete_for_shard(struct standby *s, uint64_t *ret_epoch)
 {
     struct serving *serving = s->options->serving;
     bool is_locked;
     int error = poll_shard(s, &is_locked);
-    if (error || serving->keys_digest == DIGEST_MISCONFIGURED)
+    if (error)
         return error;
     bool is_silent = s->silent_ms >= SILENCE_MS;
+    if (serving->keys_digest == DIGEST_MISCONFIGURED) {
+        warn_if_unserved(s, is_silent);
+        return 0;
+    }
     if (is_locked) {
         serving->stood_by = true;
         return is_silent ? terminate_silent_broker(s) : 0;
