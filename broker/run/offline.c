@@ -304,10 +304,11 @@ static int refuse_repeated_move(const char *source, char *why)
         file_find(source, DATA_MOVED, why, REASON_BYTES) == 0 || folder_has_local_copy(source);
     if (!moved || folder_find_data(source, why, REASON_BYTES) != MUSTER_ENOTFOUND)
         return 0;
-    snprintf(why, REASON_BYTES,
-             "the jobs of %.300s were moved to PostgreSQL already, so there is nothing left to do: "
-             "start the broker",
-             source);
+    snprintf(
+        why, REASON_BYTES,
+        "the jobs of %.300s were moved to PostgreSQL already, or have always been there: start the "
+        "broker. If the database has lost them, see \"Going back in time\" in docs/postgres.md",
+        source);
     return MUSTER_ENOTFOUND;
 }
 

@@ -6,6 +6,7 @@
 
 #include "broker/net/bind_check.h"
 #include "broker/run/broker.h"
+#include "broker/store/engine/files.h"
 
 #define RECHECK_MS 1000
 
@@ -23,6 +24,9 @@ int preflight_check(struct preflight *ret, const struct config *c)
 {
     const char *const endpoints[PREFLIGHT_ENDPOINTS] = {c->frontend, c->backend, c->feed};
     struct addresses found[PREFLIGHT_ENDPOINTS] = {0};
+    /* ipc:// sockets may be in the data directory. Opening the store reports any error. */
+    char ignored[PREFLIGHT_REASON_BYTES];
+    (void)!folder_create(c->data, ignored, sizeof ignored);
     for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++) {
         char *why = ret->reasons[i];
         why[0] = '\0';

@@ -32,6 +32,7 @@
 #include "proto/base/os/clock.h"
 #include "proto/base/os/notify.h"
 #include "proto/conn/transport.h"
+#include "proto/settings/setting_name.h"
 
 #define REASON_BYTES 1024
 #define LINGER_MS    1000
@@ -115,6 +116,24 @@ static int status_of(int error)
     }
 }
 
+static void warn_of_other_store(const struct config *c)
+{
+    char why[REASON_BYTES];
+    const char *text = NULL;
+    if (c->new_store)
+        text =
+            "`new-store` lets a wrong setting hide your jobs; remove it once this store has jobs";
+    else if (c->store && folder_find_data(c->data, why, sizeof why) == 0)
+        text = "the data directory has a data file, which is not used with `store`: if it has jobs "
+               "that the database lacks, move them with musterd --restore; otherwise "
+               "delete " DATA_FILE;
+    else if (!c->store && folder_has_local_copy(c->data))
+        text = "the data directory has a local copy of a database, but `store` is not set: if the "
+               "database has your jobs, set it; otherwise delete the folder " COPY_FOLDER;
+    if (text)
+        log_write(LEVEL_WARN, text, LOG_FIELDS(log_text("data", c->data)));
+}
+
 /* Called while another broker serves. */
 static void stand_by(void *user)
 {
@@ -126,6 +145,7 @@ static void stand_by(void *user)
         return;
     p->waited = true;
     preflight_warn(&p->preflight);
+    warn_of_other_store(p->broker.config);
     printf("musterd: standby shard=%u\n", (unsigned)p->broker.config->shard);
     fflush(stdout);
     notify_state("READY=1\nSTATUS=standing by");
@@ -166,35 +186,16 @@ static int open_shared(struct parts *p, const struct config *c, const struct sto
 static int open_embedded(struct parts *p, const struct config *c,
                          const struct store_options *options, char *why, size_t why_size)
 {
-    int error =
-        c->new_store ? 0 : other_store_check_embedded(c->data, (uint32_t)c->shard, why, why_size);
+    int error = c->new_store ? 0 : other_store_check_embedded(c->data, why, why_size);
     return error ? error : store_open_lmdb(&p->store, options, why, why_size);
 }
 
 static int refuse_empty_store(const char *why)
 {
     char text[2 * REASON_BYTES];
-    snprintf(text, sizeof text,
-             "%s. To start without those jobs, set `new-store: true` (--new-store)", why);
+    snprintf(text, sizeof text, "%s. To start without those jobs, set %s", why,
+             flag_or_key("`new-store: true` (--new-store)", "`new-store: true` under `broker`"));
     return fail(EXIT_DATA, "refusing to serve an empty store", text);
-}
-
-static void warn_of_other_store(const struct config *c)
-{
-    char why[REASON_BYTES];
-    const char *text = NULL;
-    if (c->new_store)
-        text =
-            "`new-store` lets a wrong setting hide your jobs; remove it once this store has jobs";
-    else if (c->store && folder_find_data(c->data, why, sizeof why) == 0)
-        text = "the data directory has a data file, which is not used with `store`: if it has jobs "
-               "that the database lacks, move them with musterd --restore; otherwise "
-               "delete " DATA_FILE;
-    else if (!c->store && folder_has_local_copy(c->data))
-        text = "the data directory has a local copy of a database, but `store` is not set: if the "
-               "database has your jobs, set it; otherwise delete the folder " COPY_FOLDER;
-    if (text)
-        log_write(LEVEL_WARN, text, LOG_FIELDS(log_text("data", c->data)));
 }
 
 static int open_store(struct parts *p, const struct config *c)
@@ -228,7 +229,8 @@ static int open_store(struct parts *p, const struct config *c)
                     c->store ? "cannot open the store" : "cannot open the data directory", why);
     if (!c->store)
         warn_of_place(c->data);
-    warn_of_other_store(c);
+    if (!p->waited)
+        warn_of_other_store(c);
     return EXIT_NOT_YET;
 }
 

@@ -2,10 +2,7 @@
  * older versions. */
 #include "broker/store/backup/other_store.h"
 
-#include <dirent.h>
-#include <libgen.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "broker/store/backup/inspect.h"
@@ -64,69 +61,7 @@ int folder_remove_unused_store(const char *directory, char *why, size_t why_size
     return 0;
 }
 
-/* ---- the folders above and below ---- */
-
-/* A store that is being served, or that has another shard, belongs to another broker of this
- * host. The lock file tells our data files from those of other programs that use LMDB. */
-static bool has_unserved_jobs(const char *directory, uint32_t shard)
-{
-    char why[IGNORED_BYTES];
-    struct inspection found = {0};
-    if (!has_data_file(directory) || !has_file(directory, LOCK_FILE))
-        return false;
-    int error = inspect(&found, directory, why, sizeof why);
-    if (error)
-        return error != MUSTER_EINUSE;
-    uint64_t id = found.verify.id_high;
-    bool other_shard = id >> SHARD_BITS && (id & ((1u << SHARD_BITS) - 1)) != shard;
-    return may_be_used(&found.verify) && !other_shard;
-}
-
-static int check_neighbour(const char *directory, uint32_t shard, char *why, size_t why_size)
-{
-    char copy[FILE_PATH_BYTES];
-    bool has_jobs = has_unserved_jobs(directory, shard) ||
-                    (file_path(copy, directory, COPY_FOLDER, why, why_size) == 0 &&
-                     has_unserved_jobs(copy, shard));
-    if (!has_jobs)
-        return 0;
-    snprintf(why, why_size,
-             "the data directory has no jobs, but %.150s does: set `data` (--data) to that folder",
-             directory);
-    return MUSTER_ECONFLICT;
-}
-
-static int check_subfolders(const char *data, uint32_t shard, char *why, size_t why_size)
-{
-    char path[FILE_PATH_BYTES];
-    int error = 0;
-    DIR *folder = opendir(data);
-    if (!folder)
-        return 0; /* it is new, or opening the store will say what is wrong */
-    for (const struct dirent *entry; !error && (entry = readdir(folder)) != NULL;) {
-        bool is_child = strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
-        if (is_child && file_path(path, data, entry->d_name, why, why_size) == 0)
-            error = check_neighbour(path, shard, why, why_size);
-    }
-    closedir(folder);
-    return error;
-}
-
-/* Only for a folder's first store, since folders that are in use may well be nested. */
-static int check_neighbours(const char *data, uint32_t shard, char *why, size_t why_size)
-{
-    char path[FILE_PATH_BYTES];
-    if (has_data_file(data) || folder_has_local_copy(data))
-        return 0;
-    if (!realpath(data, path))
-        snprintf(path, sizeof path, "%s", data);
-    int error = check_neighbour(dirname(path), shard, why, why_size);
-    return error ? error : check_subfolders(data, shard, why, why_size);
-}
-
-/* ---- the checks ---- */
-
-int other_store_check_embedded(const char *data, uint32_t shard, char *why, size_t why_size)
+int other_store_check_embedded(const char *data, char *why, size_t why_size)
 {
     int error = lmdb_file_refuse_copies(data, why, why_size);
     if (error)
@@ -139,9 +74,9 @@ int other_store_check_embedded(const char *data, uint32_t shard, char *why, size
         return MUSTER_EINVAL;
     }
     if (!folder_has_local_copy(data) || folder_has_used_store(data))
-        return check_neighbours(data, shard, why, why_size);
+        return 0;
     snprintf(why, why_size,
-             "%.200s belongs to a broker whose jobs are in PostgreSQL: set `store`, or move them "
+             "%.200s was last used with PostgreSQL: set `store`, or move the jobs "
              "here with musterd --restore postgresql://USER@HOST/DATABASE --data %.200s",
              data, data);
     return MUSTER_ECONFLICT;
@@ -151,15 +86,15 @@ int other_store_check_database(const char *data, uint32_t shard, char *why, size
 {
     if (folder_has_used_store(data))
         snprintf(why, why_size,
-                 "the database has no jobs of shard %u, but %.120s has jobs: remove `store`, or "
+                 "the database has no jobs for shard %u, but %.120s has jobs: remove `store`, or "
                  "move them with musterd --restore",
                  shard, data);
     else if (has_file(data, DATA_MOVED) && !folder_has_local_copy(data))
         snprintf(why, why_size,
-                 "the jobs of %.120s were moved to PostgreSQL, but this database has no jobs of "
+                 "the jobs of %.120s were moved to PostgreSQL, but this database has no jobs for "
                  "shard %u: check `store` and `shard`",
                  data, shard);
     else
-        return check_neighbours(data, shard, why, why_size);
+        return 0;
     return MUSTER_ECONFLICT;
 }

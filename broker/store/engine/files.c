@@ -115,6 +115,29 @@ static int check_empty(const char *directory, const char *besides, char *why, si
     return error;
 }
 
+int folder_create(const char *directory, char *why, size_t why_size)
+{
+    char *path = strdup(directory);
+    if (!path) {
+        snprintf(why, why_size, "out of memory");
+        return MUSTER_ENOMEM;
+    }
+    int error = 0;
+    for (char *p = path + 1; !error; p++) {
+        char at = *p;
+        if (at != '/' && at != '\0')
+            continue;
+        *p = '\0';
+        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+            error = file_failed(why, why_size, "make the directory", path);
+        *p = at;
+        if (at == '\0')
+            break;
+    }
+    free(path);
+    return error;
+}
+
 int folder_for_new(const char *directory, const char *besides, bool *ret_made, char *why,
                    size_t why_size)
 {

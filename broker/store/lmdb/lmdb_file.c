@@ -41,30 +41,6 @@ static const char *network_filesystem(int fd)
     return NULL;
 }
 
-/* Like mkdir -p; new directories get mode 0700. */
-static int make_directory(const char *directory, char *why, size_t why_size)
-{
-    char *path = strdup(directory);
-    if (!path) {
-        snprintf(why, why_size, "out of memory");
-        return MUSTER_ENOMEM;
-    }
-    int error = 0;
-    for (char *p = path + 1; !error; p++) {
-        char at = *p;
-        if (at != '/' && at != '\0')
-            continue;
-        *p = '\0';
-        if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            error = file_failed(why, why_size, "make the directory", path);
-        *p = at;
-        if (at == '\0')
-            break;
-    }
-    free(path);
-    return error;
-}
-
 /* The files in a data directory. */
 static const char *const names[] = {DATA_FILE, WAL_FILE, LMDB_LOCK_FILE, LOCK_FILE};
 #define NAME_COUNT (sizeof(names) / sizeof(names[0]))
@@ -218,7 +194,7 @@ bool lmdb_file_takes_new_blocks(const char *directory)
 int lmdb_file_claim(const char *directory, enum claim_mode mode, int *ret_fd, char *why,
                     size_t why_size)
 {
-    int error = mode == CLAIM_READ ? 0 : make_directory(directory, why, why_size);
+    int error = mode == CLAIM_READ ? 0 : folder_create(directory, why, why_size);
     if (!error)
         error = check_all_access(directory, mode, why, why_size);
     if (error)

@@ -131,9 +131,10 @@ int pg_import_shard(const struct pg_move *m, char *why, size_t why_size)
     if (!error && !x.moved_to[0])
         error = shard_is_used(&x.s.db, m->shard, &used);
     if (!error && used)
-        error = fail_with_reason(&x, MUSTER_EINVAL,
-                                 "the database has jobs of it already: if they were moved there, "
-                                 "start the broker; otherwise restore into an empty database");
+        error = fail_with_reason(
+            &x, MUSTER_EINVAL,
+            "the database has jobs of it, or other data, so nothing was moved. Unless they come "
+            "from an interrupted move, restore into an empty database");
     if (!error)
         error = replace_shard_with_snapshot(&x, from);
     engine_destroy(from);

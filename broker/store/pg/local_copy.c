@@ -246,7 +246,7 @@ static int is_same_store(const struct local_copy *c, struct db *db, uint32_t sha
     *ret = false;
     if (inspect(&found, c->directory, why, sizeof why) || !v->has_store_id)
         return 0;
-    return shard_began_as(db, shard, slice_of(v->store_id, sizeof v->store_id), ret);
+    return shard_has_store_id(db, shard, slice_of(v->store_id, sizeof v->store_id), ret);
 }
 
 /* A database that has only gone back to a time before its first job is not a wrong setting. */
@@ -262,7 +262,7 @@ static int refuse_if_copy_has_the_jobs(struct local_copy *c, struct db *db, uint
     if (error || same || !folder_has_used_store(c->directory))
         return error;
     snprintf(c->why, sizeof c->why,
-             "the database has no jobs of shard %u, but the local copy in %.110s has jobs: check "
+             "the database has no jobs for shard %u, but the local copy in %.110s has jobs: check "
              "`store` and `shard`, or restore the database",
              shard, c->directory);
     return MUSTER_ECONFLICT;

@@ -51,7 +51,7 @@ static int compare_store_id(void *user, uint64_t epoch, uint64_t number, struct 
     return 0;
 }
 
-int shard_began_as(struct db *db, uint32_t shard, struct slice store_id, bool *ret)
+int shard_has_store_id(struct db *db, uint32_t shard, struct slice store_id, bool *ret)
 {
     struct id_search search = {.store_id = store_id};
     int error = db_for_each_row(

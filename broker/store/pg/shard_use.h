@@ -7,7 +7,7 @@
 /* A shard stays unused if brokers have only started and stopped on it. Errors as in db.h. */
 int shard_is_used(struct db *db, uint32_t shard, bool *ret) MUSTER_MUSTCHECK;
 /* Whether the shard's first commit is still in the log, and created the store with this ID. */
-int shard_began_as(struct db *db, uint32_t shard, struct slice store_id,
-                   bool *ret) MUSTER_MUSTCHECK;
+int shard_has_store_id(struct db *db, uint32_t shard, struct slice store_id,
+                       bool *ret) MUSTER_MUSTCHECK;
 
 #endif

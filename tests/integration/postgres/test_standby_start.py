@@ -34,6 +34,11 @@ class StandbyStart(Shared):
         self.assert_refused(4, "the backend uses it too", backend=f"tcp://*:{port}",
                             feed=f"tcp://{ADDRESS}:{port}", insecure="true")
 
+    def test_a_socket_in_a_new_data_directory(self) -> None:
+        data = self.cluster.folder / "new/data"
+        self.cluster.start_broker(data=data, frontend=f"ipc://{data}/frontend")
+        self.submit("work")
+
     def test_a_privileged_port(self) -> None:
         lowest = int(pathlib.Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").read_text())
         if lowest < 2:

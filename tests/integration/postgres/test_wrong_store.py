@@ -1,4 +1,4 @@
-"""No slip in the settings makes a broker serve an empty store in the folder of another store."""
+"""No wrong setting makes a broker serve an empty store in the folder of another store."""
 import signal
 
 from test_postgres_moves import Moved
@@ -8,7 +8,7 @@ from lib.main import main
 from lib.released import FIFTH, build_release
 
 
-class Slips(Moved):
+class WrongStore(Moved):
     def leave_a_job(self, **settings: object) -> None:
         broker = self.cluster.start_broker(**settings)
         self.job = self.submit("work")
@@ -40,14 +40,14 @@ class Slips(Moved):
 
     def test_store_removed(self) -> None:
         self.leave_a_job()
-        self.assert_refused("jobs are in PostgreSQL", store=None)
+        self.assert_refused("last used with PostgreSQL", store=None)
         self.assertIn("`new-store` lets", self.assert_serves([], store=None, new_store="true"))
         self.assert_serves([self.job])
 
     def test_store_removed_where_the_service_ran_after_its_installation(self) -> None:
         self.leave_an_unused_store(store=None)
         self.leave_a_job()
-        self.assert_refused("jobs are in PostgreSQL", store=None)
+        self.assert_refused("last used with PostgreSQL", store=None)
         self.restore(self.store)
         self.assert_serves([self.job], store=None)
 
@@ -77,7 +77,7 @@ class Slips(Moved):
         self.leave_an_unused_store(store=other, data=self.cluster.folder / "other")
         for _ in "before a reboot", "after it":
             self.assert_refused("check `store` and `shard`", store=other)
-            self.assert_refused("no jobs of shard 1", shard=1)
+            self.assert_refused("no jobs for shard 1", shard=1)
             (self.cluster.data / "postgresql/boot").write_text("another\n")
         self.assertNotIn("lacks commits", self.assert_serves([self.job]))
 
@@ -95,18 +95,20 @@ class Slips(Moved):
         self.restore_into_database(aside)
         self.assert_serves([self.job])
 
-    def test_the_parent_or_a_child_of_the_folder(self) -> None:
-        for name, store in ("embedded", None), ("shared", self.store):
-            real = self.cluster.folder / name / "real"
-            self.leave_a_job(data=real, store=store)
-            for slip in real.parent, real / "data", f"{real}/data/":
-                self.assert_refused(f"but {real} does", data=slip, store=None)
-        self.assertIn("only the local copy",
-                      self.capture_failed_start(data=real / "postgresql", store=None)[1])
+    def test_the_local_copy_as_data_directory(self) -> None:
+        self.leave_a_job()
+        _, said = self.capture_failed_start(data=self.cluster.data / "postgresql", store=None)
+        self.assertIn("only the local copy", said)
+
+    def test_a_standby_warns_of_jobs_that_were_not_moved(self) -> None:
+        self.leave_a_job(store=None, data=self.cluster.folder / "standby")
+        self.cluster.start_broker()
+        self.submit("work")
+        self.assertIn("move them with musterd --restore", self.start_standby().log())
 
     def test_other_brokers_may_use_subfolders(self) -> None:
         self.leave_a_job(store=None)
-        self.assert_serves([], store=None, data=self.cluster.data / "second", shard=1)
+        self.assert_serves([], store=None, data=self.cluster.data / "second")
         self.assert_serves([self.job], store=None)
 
     def test_after_a_move_to_the_database(self) -> None:
@@ -115,7 +117,7 @@ class Slips(Moved):
         self.assert_refused("were moved to PostgreSQL", store=self.another_database())
         for _ in "with the old data file", "without it":
             said = self.restore_into_database(self.cluster.data, status=2)
-            self.assertIn("nothing left to do: start the broker", said)
+            self.assertRegex(said, "moved to PostgreSQL already.*: start the broker")
             self.assertNotIn("`store`", said)
             self.assert_serves([self.job])
             (self.cluster.data / "data.mdb.moved").unlink(missing_ok=True)
@@ -130,7 +132,7 @@ class Slips(Moved):
         self.restore(self.store)
         self.assert_serves([self.job], store=None)
 
-    def test_a_folder_in_which_a_release_has_made_the_slip(self) -> None:
+    def test_a_folder_in_which_a_release_has_served_the_wrong_store(self) -> None:
         for store in self.store, None:
             flags = self.cluster.broker_command(store=store)[1:]
             old = self.cluster.start("old", [build_release(FIFTH) / "build/bin/musterd", *flags])
@@ -138,8 +140,8 @@ class Slips(Moved):
             if store:
                 self.job = self.submit("work")
             old.stop()
-        self.assert_refused("jobs are in PostgreSQL", store=None)
-        self.assert_refused("no jobs of shard 1", shard=1)
+        self.assert_refused("last used with PostgreSQL", store=None)
+        self.assert_refused("no jobs for shard 1", shard=1)
         self.restore(self.store)
         self.assert_serves([self.job], store=None)
 
