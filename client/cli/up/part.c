@@ -102,7 +102,7 @@ _Noreturn static void exec_check(struct up *up, enum part_id id)
  * the deploy before that. Returns 0 or the exit status. */
 static int check_settings(struct up *up)
 {
-    for (enum part_id id = 0; id < PART_COUNT && up->options->standby; id++) {
+    for (enum part_id id = 0; id < PART_COUNT; id++) {
         int status;
         pid_t pid = part_is_wanted(up, id) ? fork() : -1;
         if (pid == 0)
@@ -120,9 +120,24 @@ static int check_settings(struct up *up)
     return 0;
 }
 
+static bool has_unchecked_parts(const struct up *up)
+{
+    return !up->dev && !up->parts[PART_WEB].started_ms;
+}
+
+void part_recheck_standby(struct up *up)
+{
+    if (up->stood_by && has_unchecked_parts(up))
+        part_quit_on_error(up, check_settings(up));
+}
+
 void part_begin_standby(struct up *up)
 {
-    if (!up->stood_by && !up->dev && !up->parts[PART_WEB].started_ms) {
+    if (up->parts[PART_WORKER].pid)
+        dev_log(up, "warn",
+                "the broker is now a standby, and this worker cannot report to another one, so its "
+                "running jobs may run twice; for failover, run musterd and the workers separately");
+    if (!up->stood_by && has_unchecked_parts(up)) {
         int status = check_settings(up);
         part_quit_on_error(up, status ? status : address_listen_for_standby(up));
         address_publish_frontend("");

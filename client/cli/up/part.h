@@ -9,6 +9,8 @@ void part_start(struct up *up, enum part_id id);
 void part_quit_on_error(struct up *up, int status);
 /* Has PART_STANDBY answer health checks until web starts. Later calls do nothing. */
 void part_begin_standby(struct up *up);
+/* Makes a standby exit if its settings have become invalid, since it could not take over. */
+void part_recheck_standby(struct up *up);
 /* Passes on the part's output, and notices its ready line. */
 void part_relay_output(struct up *up, enum part_id id);
 /* Asks the part to stop, if it runs and was not asked yet. If it is still wanted, it starts again.

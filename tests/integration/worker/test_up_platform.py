@@ -78,6 +78,25 @@ class Standby(DeployCase):
         self.use_postgres()
         self.check_mistakes_fail_the_deploy()
 
+    def test_a_mistake_that_a_standby_reloads(self):
+        self.use_postgres()
+        self.save_file("muster.yaml", f"limits: {SETTINGS['limits']}\n")
+        self.wait_ready(self.launch())
+        standby = self.launch_until_healthy()
+        self.save_file("muster.yaml", "limits: {kinds: {work\n")
+        standby.signal(signal.SIGHUP)
+        self.assertEqual(standby.wait(), 2)
+        self.assertIn("muster.yaml:", standby.log())
+
+    def test_a_mistake_without_the_option(self):
+        self.use_postgres()
+        self.wait_ready(self.launch())
+        self.save_file("muster.yaml", "limits: {kinds: {work: {typo: 1}}}\n")
+        standby = self.cluster.start("plain", [bin_folder() / "muster", "up", "--data=plain",
+                                               f"--config={self.folder}/muster.yaml", *ANY_PORT])
+        self.assertEqual(standby.wait(), 2)
+        self.assertRegex(standby.log(), "muster.yaml:1:.*typo")
+
     def test_mistakes_on_a_shared_folder(self):
         self.check_mistakes_fail_the_deploy()
 
