@@ -172,6 +172,18 @@ static int report_handover_outcome(const struct cli *cli, const json_t *before, 
     return EXIT_DONE;
 }
 
+/* A key that was revoked only on the old broker is about to work again. */
+static void warn_if_keys_differ(const struct cli *cli, const json_t *stats)
+{
+    const json_t *warnings = json_object_get(json_object_get(stats, "health"), "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *code = json_string_value(json_object_get(json_array_get(warnings, i), "code"));
+        if (code && strcmp(code, "standby_keys_differ") == 0)
+            cli_remark(cli, "warning: the standby has different keys, so this handover changes who "
+                            "may connect");
+    }
+}
+
 static int run_handover(struct cli *cli, const void *values, char **args, int count)
 {
     json_t *before, *after = NULL;
@@ -183,8 +195,10 @@ static int run_handover(struct cli *cli, const void *values, char **args, int co
         return status;
     int error = fetch_stats(cli, 0, cli_timeout_ms(cli), &before);
     status = error ? cli_reply_error(cli, error, NULL, "") : request_handover(cli);
-    if (!status)
+    if (!status) {
+        warn_if_keys_differ(cli, before);
         status = await_new_epoch(cli, before, &after);
+    }
     if (!status)
         status = report_handover_outcome(cli, before, after);
     json_decref(before);

@@ -52,6 +52,12 @@ class PairKeys(Shared):
         self.cluster.environment.update(self.leaver.environment())
         self.assertNotEqual(self.cluster.muster("--timeout=1s", "queues").status, 0)
 
+    def test_a_handover_warns(self):
+        self.start_ready_standby()
+        self.keys.change(self.leaver)
+        self.wait_warnings(DIFFER)
+        self.assertIn("different keys", self.muster("brokers", "handover").err)
+
     def test_both_files_are_edited_but_the_reload_is_forgotten(self):
         self.start_ready_standby()
         self.keys.add("newcomer")
