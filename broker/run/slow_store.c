@@ -1,6 +1,8 @@
 /* slow_store.c: follows the core's health reasons about the store. */
 #include "broker/run/slow_store.h"
 
+#include <poll.h>
+
 #include "broker/run/broker.h"
 #include "broker/run/log.h"
 #include "proto/base/compare.h"
@@ -10,7 +12,10 @@
 
 const char *slow_store_cause(const struct broker *b)
 {
-    return b->serving.committing ? "PostgreSQL" : "the broker's own disk";
+    /* After a wait for the lease, the loop may not have seen yet that the commit has ended. */
+    struct pollfd finished = {.fd = store_thread_fd(b->store), .events = POLLIN};
+    bool has_ended = b->config->store && poll(&finished, 1, 0) > 0;
+    return b->serving.committing || has_ended ? "PostgreSQL" : "the broker's own disk";
 }
 
 static void warn(const struct broker *b, const struct health *health)

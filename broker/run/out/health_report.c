@@ -50,10 +50,10 @@ static void add_unhealthy_reasons(struct findings *f, const struct broker *b,
                     intake->stopped_ms / 1000, intake->why);
     for (uint32_t i = 0; i < health.count; i++) {
         const struct health_reason *reason = &health.reasons[i];
-        if (strcmp(reason->code, "store_stalled") == 0)
-            add_finding(f, reason->code, "%s, waiting for %s", reason->text, slow_store_cause(b));
-        else
+        if (strcmp(reason->code, "store_stalled") != 0)
             add_finding(f, reason->code, "%s", reason->text);
+        else if (serving_lease_is_valid(&b->serving)) /* otherwise the core's view is out of date */
+            add_finding(f, reason->code, "%s, waiting for %s", reason->text, slow_store_cause(b));
     }
 }
 

@@ -6,15 +6,24 @@
 
 #include "broker/run/broker.h"
 #include "broker/run/log.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 
 #define REPORT_AFTER_MS 1000 /* shorter interruptions are not reported */
 
+/* Slow answers can let the lease run out although no single statement reports a problem. */
+static uint64_t ms_since_lease_ran_out(const struct serving *s)
+{
+    uint64_t until_ms = s->until_ms, now_ms = serving_clock_ms();
+    return until_ms && until_ms < now_ms ? now_ms - until_ms : 0;
+}
+
 void outage_update_and_log(struct broker *b)
 {
     struct outage *outage = &b->outage;
-    char why[SERVING_WHY_BYTES] = "";
-    uint64_t ms = serving_oldest_problem_age(&b->serving, why);
+    char why[SERVING_WHY_BYTES] = SERVING_TOO_SLOW;
+    uint64_t ms =
+        max_u64(serving_oldest_problem_age(&b->serving, why), ms_since_lease_ran_out(&b->serving));
     bool is_down = ms >= REPORT_AFTER_MS;
     if (is_down)
         snprintf(outage->reason, sizeof outage->reason, "nothing can be stored for %llu s: %s",

@@ -164,10 +164,11 @@ static int explain_connect_failure(struct db *db)
                  "PostgreSQL is in recovery or read-only there: give the address of the primary, "
                  "or all hosts (postgresql://one,two/...)");
     else
-        format_redacted_error(db, "", worst, is_password_misparsed(db->address),
-                              memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
-                                  ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names"
-                                  : "");
+        format_redacted_error(
+            db, "", worst, is_password_misparsed(db->address),
+            memmem(worst, strcspn(worst, "\n"), "password", strlen("password"))
+                ? "; it belongs in ~/.pgpass or the file that PGPASSFILE names (or passfile=)"
+                : "");
     return refusal == REFUSAL_PERMANENT ? MUSTER_EDENIED : MUSTER_ECLOSED;
 }
 

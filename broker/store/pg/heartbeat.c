@@ -8,12 +8,13 @@
 
 #include "broker/store/pg/commit_log.h"
 #include "broker/store/pg/standby_state.h"
+#include "proto/base/compare.h"
 
 #define BEAT_MS         250
 #define RETRY_MS        50    /* between attempts to get the lock back */
+#define CHECK_MAX_MS    10000 /* between checks, however slow they are */
 #define UNSYNCED_MAX_MS 10000 /* how long after a synced write the beats may be unsynced */
 
-#define TOO_SLOW "PostgreSQL or its synchronous replica takes more than 2 s to confirm a write"
 #define REPLACED                                                                                   \
     "another broker has taken over, or the jobs were moved: this one ends, and can be "            \
     "started to stand by"
@@ -89,7 +90,7 @@ static int renew_lease(struct heartbeat *b, bool locked)
     if (!error)
         error = increment_stored_beat(b);
     b->serving->until_ms = error ? 0 : sent_ms + SERVING_LEASE_MS;
-    const char *problem = error ? b->db.error : TOO_SLOW;
+    const char *problem = error ? b->db.error : SERVING_TOO_SLOW;
     serving_set_problem(b->serving, SERVING_BEAT,
                         serving_lease_is_valid(b->serving) ? NULL : problem);
     return error;
@@ -134,6 +135,17 @@ static void check_for_hang(struct heartbeat *b)
         watchdog_replace_connection(&b->watchdog, &b->db);
 }
 
+/* Returns when the next checks are due. The lease runs down meanwhile, so on a slow link the beats
+ * get most of the time. */
+static uint64_t run_checks(struct heartbeat *b)
+{
+    uint64_t began_ms = clock_ms();
+    check_settings_and_standbys(b);
+    check_for_hang(b);
+    return began_ms +
+           max_u64(WATCHDOG_CHECK_MS, min_u64(3 * (clock_ms() - began_ms), CHECK_MAX_MS));
+}
+
 /* ---- the thread ---- */
 
 /* Waits up to `ms`, and returns true if the thread has to stop. If the server closes the connection
@@ -160,14 +172,10 @@ static void *heartbeat_thread(void *arg)
     bool locked = true;
     uint64_t beat_due_ms = clock_ms() + BEAT_MS, check_due_ms = 0;
     while (!b->serving->over && !wait_for_stop(b, locked ? ms_until(beat_due_ms) : RETRY_MS)) {
-        uint64_t now_ms = clock_ms();
-        beat_due_ms = now_ms + BEAT_MS;
+        beat_due_ms = clock_ms() + BEAT_MS;
         locked = renew_lease(b, locked) == 0;
-        if (locked && now_ms >= check_due_ms) {
-            check_due_ms = now_ms + WATCHDOG_CHECK_MS;
-            check_settings_and_standbys(b);
-            check_for_hang(b);
-        }
+        if (locked && clock_ms() >= check_due_ms)
+            check_due_ms = run_checks(b);
     }
     b->serving->until_ms = 0;
     return NULL;

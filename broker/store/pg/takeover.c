@@ -34,6 +34,7 @@ struct standby {
     uint32_t beats_until_trust;
     uint32_t published_keys;
     bool warned_unserved;
+    uint64_t terminated_pid; /* of the session that last held the lock in silence */
     uint64_t schema_checked_ms;
 };
 
@@ -103,6 +104,24 @@ static int poll_shard(struct standby *s, bool *ret_is_locked)
     return 0;
 }
 
+static void warn(const struct standby *s, const char *text)
+{
+    if (s->options->warn)
+        s->options->warn(s->options->user, text);
+}
+
+static void warn_of_termination(struct standby *s, uint64_t pid)
+{
+    char text[SERVING_WHY_BYTES];
+    snprintf(text, sizeof text,
+             "the active broker is silent; taking over as soon as its session has ended (process "
+             "%" PRIu64 " on the database server)",
+             pid);
+    if (pid != s->terminated_pid)
+        warn(s, text);
+    s->terminated_pid = pid;
+}
+
 /* Terminates the connections of a broker whose beat has stopped, because they may hold locks,
  * including the shard's. The same goes for a standby that got the lock and was cut off before it
  * could serve. A broker that is waiting for the server, or has just spoken to it, is spared. */
@@ -110,17 +129,21 @@ static int terminate_silent_broker(struct standby *s)
 {
     uint32_t shard = s->options->shard;
     s->silent_ms = SILENCE_MS - RETRY_MS;
-    return db_run(s->lock,
-                  "WITH holder AS (SELECT * FROM " LOCK_HOLDER ")"
-                  " SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-                  " WHERE datname = current_database() AND (application_name = '" SERVING_NAME "'"
-                  "  OR pid IN (SELECT pid FROM holder"
-                  "   WHERE application_name ~ '^(" STANDBY_NAME "|" NO_ROOM_NAME ")'))"
-                  " AND NOT EXISTS (SELECT FROM holder WHERE " DB_SESSION_IS_BUSY
-                  "  OR state_change > now() - interval '1s')"
-                  " AND NOT EXISTS (SELECT FROM muster.beat WHERE shard = %u AND beat <> %" PRIu64
-                  ")",
-                  LOCK_CLASS, shard, shard, shard, shard, shard, s->beat);
+    uint64_t holder;
+    int error = db_query_numbers(
+        s->lock, &holder, 1,
+        "WITH holder AS (SELECT * FROM " LOCK_HOLDER ")"
+        " SELECT (SELECT max(pid) FROM holder), pg_terminate_backend(pid) FROM pg_stat_activity"
+        " WHERE datname = current_database() AND (application_name = '" SERVING_NAME "'"
+        "  OR pid IN (SELECT pid FROM holder"
+        "   WHERE application_name ~ '^(" STANDBY_NAME "|" NO_ROOM_NAME ")'))"
+        " AND NOT EXISTS (SELECT FROM holder WHERE " DB_SESSION_IS_BUSY
+        "  OR state_change > now() - interval '1s')"
+        " AND NOT EXISTS (SELECT FROM muster.beat WHERE shard = %u AND beat <> %" PRIu64 ")",
+        LOCK_CLASS, shard, shard, shard, shard, shard, s->beat);
+    if (!error)
+        warn_of_termination(s, holder);
+    return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 static int publish_state(struct standby *s)
@@ -193,10 +216,9 @@ static int try_to_take_over(struct standby *s, uint64_t *ret_epoch)
 
 static void warn_if_unserved(struct standby *s, bool is_unserved)
 {
-    if (is_unserved && !s->warned_unserved && s->options->warn)
-        s->options->warn(s->options->user,
-                         "no broker is serving, but this standby cannot take over: fix the key "
-                         "file or address that it reported earlier");
+    if (is_unserved && !s->warned_unserved)
+        warn(s, "no broker is serving, but this standby cannot take over: fix the key "
+                "file or address that it reported earlier");
     s->warned_unserved = is_unserved;
 }
 

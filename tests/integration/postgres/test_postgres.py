@@ -95,6 +95,7 @@ class TakeOver(Shared):
         first.signal(signal.SIGSTOP)
         stopped = time.monotonic()
         second.wait_ready(READY)
+        self.assertRegex(second.log(), r"the active broker is silent.*process [1-9]\d* ")
         worker.nothing_but(within=0.2)
         worker.credit(20)
         client.send("STATS", 99)

@@ -68,6 +68,13 @@ class OneServer(LoadedCase):
             let_time_pass(0.5, "the standby is the first to reach the database again")
         self.assert_unharmed()
 
+    def test_round_trips_that_use_up_the_lease(self) -> None:
+        """No single statement takes long enough to count as unanswered."""
+        self.first.link.round_trip = self.second.link.round_trip = 1.7
+        self.wait_for_database_away()
+        self.first.link.round_trip = self.second.link.round_trip = 0
+        self.assert_unharmed()
+
     def test_a_lock_on_the_log(self) -> None:
         with self.locked("muster.log"):
             self.wait_for_commit_in_server()
