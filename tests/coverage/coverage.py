@@ -25,7 +25,8 @@ FILES_SHOWN = 12
 # Of the tests with real processes, only those that reach something that the others do not.
 INTEGRATION = ("backup", "bad_start", "batch_commands", "data_directory", "disk_full",
                "limit_messages", "pair", "postgres_away", "postgres_connections", "postgres_disk",
-               "postgres_moves", "sql_inbox", "sql_schema", "sql_views")
+               "postgres_moves", "sql_inbox", "sql_schema", "sql_views", "pair_keys",
+               "slow_storage", "hung_broker", "wrong_store")
 TESTS = "|".join((r"^core\.", r"^unit\.broker\.(core|store|run\.(in|out))\.",
                   r"^unit\.proto\.wire\.", r"^fuzz\.(files|store|wire)$",
                   rf"^integration\.({'|'.join(INTEGRATION)})$"))
