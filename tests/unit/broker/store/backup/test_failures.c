@@ -293,6 +293,7 @@ static int catch_up_local_copy(struct fixture *fx, uint32_t number)
     struct local_copy copy;
     struct store_options options = fx->options;
     options.directory = target;
+    options.new_store = true; /* otherwise an empty shard is refused */
     int error = local_copy_open_if_trusted(&copy, &options);
     if (!error)
         error = local_copy_catch_up(&copy, &db, number);
