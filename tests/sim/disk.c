@@ -175,6 +175,12 @@ int store_thread_error(struct store_thread *t, char *why, size_t why_size)
     return disk.error;
 }
 
+int store_thread_fd(const struct store_thread *t)
+{
+    (void)t;
+    return -1;
+}
+
 /* The simulated disk has no write-ahead log, so there is nothing to flush. */
 int store_thread_flush(struct store_thread *t, char *why, size_t why_size)
 {
