@@ -26,7 +26,8 @@ FILES_SHOWN = 12
 INTEGRATION = ("backup", "bad_start", "batch_commands", "data_directory", "disk_full",
                "limit_messages", "pair", "postgres_away", "postgres_connections", "postgres_disk",
                "postgres_moves", "sql_inbox", "sql_schema", "sql_views", "pair_keys",
-               "slow_storage", "hung_broker", "wrong_store")
+               "slow_storage", "hung_broker", "wrong_store",
+               "salvage", "salvage_headless", "salvage_seeded", "delete", "queue_delete")
 TESTS = "|".join((r"^core\.", r"^unit\.broker\.(core|store|run\.(in|out))\.",
                   r"^unit\.proto\.wire\.", r"^fuzz\.(files|store|wire)$",
                   rf"^integration\.({'|'.join(INTEGRATION)})$"))
