@@ -8,6 +8,7 @@ import signal
 
 from lib import wire
 from lib.cluster import Cluster
+from lib.programs import wait_for
 
 LIVE = ("ready", "running", "scheduled", "parked")
 
@@ -89,6 +90,8 @@ class Builder:
         self.submit_numbered_jobs(2 * unit, "index", options=lambda n: {"unique_key": f"page-{n}"})
         self.muster("cancel", *self.submit_numbered_jobs(unit, "regret"))
         self.submit_numbered_jobs(unit, "late", "--expires-in", "1ms")
+        # Otherwise they could expire between the copy and the reading of its contents.
+        wait_for(lambda: json.loads(self.muster("--json", "stats"))["expired"] == unit, "expiry")
 
     def add_groups(self) -> None:
         self.submit_numbered_jobs(14 * self.unit, "sync.pull", "--queue", "sync",
