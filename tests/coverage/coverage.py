@@ -70,7 +70,8 @@ def targets_needed_by_tests(tests: str) -> set[str]:
     for kind, name in re.findall(r"Test +#\d+: (\w+)\.(\S+)", listed):
         by_kind = {"unit": [f"test_{name}"], "fuzz": [f"fuzz_{name}"],
                    "core": ["simulate" if name.startswith("simulate") else "core_trace"]}
-        targets.update(by_kind.get(kind, ["programs", "hold_sync", "record_files", "wall_clock"]))
+        targets.update(by_kind.get(kind, ["programs", "hold_sync", "page_size", "record_files",
+                                          "wall_clock"]))
     return targets
 
 
