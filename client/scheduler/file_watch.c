@@ -9,12 +9,6 @@
 #include "proto/base/os/file.h"
 #include "proto/settings/yaml/yaml_tree.h"
 
-static struct file_stamp look(const char *path)
-{
-    struct stat st;
-    return stat(path, &st) ? (struct file_stamp){0} : file_stamp_from_stat(&st);
-}
-
 /* Pipes are not read. */
 static bool read_hash(const char *path, uint64_t *ret)
 {
@@ -38,13 +32,13 @@ static bool read_hash(const char *path, uint64_t *ret)
 void file_watch_begin(struct file_watch *w, const char *path)
 {
     *w = (struct file_watch){.path = path};
-    w->stamp = look(path);
+    w->stamp = file_stamp_of(path);
     w->there = read_hash(path, &w->hash);
 }
 
 bool file_watch_look(struct file_watch *w)
 {
-    struct file_stamp now = look(w->path);
+    struct file_stamp now = file_stamp_of(w->path);
     bool quiet = file_stamp_eq(now, w->stamp);
     w->stamp = now;
     if (!quiet || !w->unsettled) {

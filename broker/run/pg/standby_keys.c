@@ -10,9 +10,8 @@
 /* Returns whether the file has changed since the previous call. */
 static bool update_stamp(struct file_stamp *stamp, const char *path)
 {
-    struct stat file;
     struct file_stamp before = *stamp;
-    *stamp = path && stat(path, &file) == 0 ? file_stamp_from_stat(&file) : (struct file_stamp){0};
+    *stamp = path ? file_stamp_of(path) : (struct file_stamp){0};
     return !file_stamp_eq(before, *stamp);
 }
 

@@ -271,7 +271,7 @@ static uint64_t try_query_backend_pid(struct db *other)
     for (PGresult *r; db_await_result_ready(other, PROBE_WAIT_MS) && (r = PQgetResult(other->conn));
          PQclear(r))
         if (PQntuples(r))
-            pid = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+            pid = db_number_at(r, 0, 0);
     return pid;
 }
 

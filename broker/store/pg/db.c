@@ -190,6 +190,11 @@ int db_run(struct db *db, const char *format, ...)
     return db_run_script(db, sql);
 }
 
+uint64_t db_number_at(const PGresult *rows, int row, int column)
+{
+    return strtoull(PQgetvalue(rows, row, column), NULL, 10);
+}
+
 int db_query_numbers(struct db *db, uint64_t *ret, int count, const char *format, ...)
 {
     char sql[SQL_BYTES];
@@ -200,7 +205,7 @@ int db_query_numbers(struct db *db, uint64_t *ret, int count, const char *format
         return error;
     bool found = PQntuples(result) > 0;
     for (int i = 0; i < count; i++)
-        ret[i] = found ? strtoull(PQgetvalue(result, 0, i), NULL, 10) : 0;
+        ret[i] = found ? db_number_at(result, 0, i) : 0;
     PQclear(result);
     return found ? 0 : MUSTER_ENOTFOUND;
 }

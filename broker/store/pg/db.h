@@ -77,6 +77,8 @@ int db_run_with_bytes(struct db *db, struct slice bytes, const char *text, const
  * *ret with PQclear(). */
 int db_query_rows(struct db *db, PGresult **ret, const char *text, const char *format,
                   ...) MUSTER_MUSTCHECK __attribute__((format(printf, 4, 5)));
+/* Reads a number from such rows; NULL becomes 0. */
+uint64_t db_number_at(const PGresult *rows, int row, int column);
 
 /* Receives a row of two numbers and bytes, such as a commit of the log or a part of a snapshot. */
 typedef int db_row_fn(void *user, uint64_t epoch, uint64_t number, struct slice body);

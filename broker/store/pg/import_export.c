@@ -54,9 +54,9 @@ static int read_shard_state(struct moving *x)
         x->m->shard);
     if (error)
         return error;
-    x->last = strtoull(PQgetvalue(row, 0, 0), NULL, 10);
+    x->last = db_number_at(row, 0, 0);
     snprintf(x->moved_to, sizeof x->moved_to, "%s", PQgetvalue(row, 0, 1));
-    x->waiting = strtoull(PQgetvalue(row, 0, 2), NULL, 10);
+    x->waiting = db_number_at(row, 0, 2);
     PQclear(row);
     return 0;
 }

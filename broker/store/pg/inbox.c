@@ -111,11 +111,6 @@ static struct slice text_at(const PGresult *rows, int row, int column)
     return slice_of(PQgetvalue(rows, row, column), (size_t)PQgetlength(rows, row, column));
 }
 
-static uint64_t number_at(const PGresult *rows, int row, int column)
-{
-    return strtoull(PQgetvalue(rows, row, column), NULL, 10);
-}
-
 /* Jobs that were submitted before any broker existed go to the first broker that reads the inbox,
  * even if their transactions commit later. They get our transaction's number, so that they count as
  * new. */
@@ -151,12 +146,12 @@ static int visit_rows_and_advance(struct inbox *i, const PGresult *rows, inbox_r
 {
     int error = 0, count = PQntuples(rows);
     for (int n = 0; n < count && !error; n++) {
-        const struct inbox_row row = {.id = number_at(rows, n, 0),
+        const struct inbox_row row = {.id = db_number_at(rows, n, 0),
                                       .kind = text_at(rows, n, 2),
                                       .args = text_at(rows, n, 3),
                                       .key = text_at(rows, n, 4),
                                       .options = text_at(rows, n, 5),
-                                      .waited_ms = number_at(rows, n, 6),
+                                      .waited_ms = db_number_at(rows, n, 6),
                                       .fault =
                                           PQgetisnull(rows, n, 7) ? NULL : PQgetvalue(rows, n, 7),
                                       .group_key = text_at(rows, n, 8),
@@ -166,7 +161,7 @@ static int visit_rows_and_advance(struct inbox *i, const PGresult *rows, inbox_r
     }
     i->before = i->at;
     if (count) {
-        i->at.id = number_at(rows, count - 1, 0);
+        i->at.id = db_number_at(rows, count - 1, 0);
         snprintf(i->at.tx, sizeof i->at.tx, "%s", PQgetvalue(rows, count - 1, 1));
     } else {
         end_pass(i);
@@ -224,9 +219,9 @@ int inbox_purge_stored_and_count(struct inbox *i, bool skipped_too, struct inbox
             INBOX_COUNT_MAX);
     if (error)
         return error;
-    *ret = (struct inbox_counts){.waiting = number_at(rows, 0, 0),
-                                 .oldest_ms = number_at(rows, 0, 1),
-                                 .refused = number_at(rows, 0, 2)};
+    *ret = (struct inbox_counts){.waiting = db_number_at(rows, 0, 0),
+                                 .oldest_ms = db_number_at(rows, 0, 1),
+                                 .refused = db_number_at(rows, 0, 2)};
     PQclear(rows);
     return 0;
 }

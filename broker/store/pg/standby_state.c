@@ -2,7 +2,6 @@
 #include "broker/store/pg/standby_state.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define KEYS_LOCK_CLASS 1835754873 /* "mkey"; the lock's number is the digest */
 
@@ -26,16 +25,11 @@ int standby_state_publish_keys(struct db *db, uint32_t previous, uint32_t digest
                   previous);
 }
 
-static uint64_t number_at(const PGresult *rows, int row, enum column column)
-{
-    return strtoull(PQgetvalue(rows, row, (int)column), NULL, 10);
-}
-
 static struct standby_host standby_at(const PGresult *rows, int row)
 {
-    struct standby_host standby = {.lag_ms = number_at(rows, row, COLUMN_LAG),
-                                   .has_room = number_at(rows, row, COLUMN_HAS_ROOM),
-                                   .keys_digest = (uint32_t)number_at(rows, row, COLUMN_KEYS)};
+    struct standby_host standby = {.lag_ms = db_number_at(rows, row, COLUMN_LAG),
+                                   .has_room = db_number_at(rows, row, COLUMN_HAS_ROOM),
+                                   .keys_digest = (uint32_t)db_number_at(rows, row, COLUMN_KEYS)};
     (void)snprintf(standby.name, sizeof standby.name, "%s", PQgetvalue(rows, row, COLUMN_HOST));
     return standby;
 }

@@ -26,10 +26,9 @@ void watchdog_on_transaction(struct watchdog *w)
 static uint64_t copy_written_ns(const struct watchdog *w)
 {
     char path[FILE_PATH_BYTES], why[SERVING_WHY_BYTES];
-    struct stat file;
-    if (file_path(path, w->copy_directory, DATA_FILE, why, sizeof why) || stat(path, &file))
+    if (file_path(path, w->copy_directory, DATA_FILE, why, sizeof why))
         return 0;
-    return (uint64_t)file_stamp_from_stat(&file).modified_ns;
+    return (uint64_t)file_stamp_of(path).modified_ns;
 }
 
 static bool has_local_work_advanced(struct watchdog *w)

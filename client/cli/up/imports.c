@@ -15,12 +15,6 @@
 #define FILES_MAX   100000
 #define CONTENT_MAX (16u << 20)
 
-static struct file_stamp stat_file_stamp(const char *path)
-{
-    struct stat about;
-    return stat(path, &about) ? (struct file_stamp){0} : file_stamp_from_stat(&about);
-}
-
 static json_int_t hash_file_stamp(struct file_stamp stamp)
 {
     return (json_int_t)(hash_bytes(slice_of(&stamp, sizeof stamp)) >> 1);
@@ -31,7 +25,7 @@ static json_int_t hash_content(const char *path)
 {
     struct buf bytes;
     buf_init(&bytes, CONTENT_MAX);
-    json_int_t hash = file_read(path, &bytes) ? hash_file_stamp(stat_file_stamp(path))
+    json_int_t hash = file_read(path, &bytes) ? hash_file_stamp(file_stamp_of(path))
                                               : (json_int_t)(hash_bytes(buf_slice(&bytes)) >> 1);
     buf_fini(&bytes);
     return hash;
@@ -42,7 +36,7 @@ static json_int_t hash_content(const char *path)
 static bool refresh_and_detect_change(const char *path, json_t *known)
 {
     json_t *stamp = json_array_get(known, 0), *content = json_array_get(known, 1);
-    json_int_t stamp_now = hash_file_stamp(stat_file_stamp(path)),
+    json_int_t stamp_now = hash_file_stamp(file_stamp_of(path)),
                before = json_integer_value(content);
     if (stamp_now == json_integer_value(stamp))
         return false;
@@ -73,8 +67,8 @@ static void track_imported_file(struct imports *im, const char *path)
         return;
     json_int_t content = hash_content(path);
     /* The stamp is read second, so that it shows a save in between. */
-    struct file_stamp stamp = stat_file_stamp(path);
-    json_t *known = stamp.changed_ns < stat_file_stamp(im->list).modified_ns
+    struct file_stamp stamp = file_stamp_of(path);
+    json_t *known = stamp.changed_ns < file_stamp_of(im->list).modified_ns
                         ? json_pack("[II]", hash_file_stamp(stamp), content)
                         : json_pack("[ii]", -1, -1);
     (void)json_object_set_new_nocheck(im->files, path, known);

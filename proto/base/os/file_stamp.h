@@ -22,6 +22,12 @@ static inline struct file_stamp file_stamp_from_stat(const struct stat *st)
         .changed_ns = (int64_t)st->st_ctim.tv_sec * 1000000000 + st->st_ctim.tv_nsec};
 }
 
+static inline struct file_stamp file_stamp_of(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) ? (struct file_stamp){0} : file_stamp_from_stat(&st);
+}
+
 static inline bool file_stamp_eq(struct file_stamp a, struct file_stamp b)
 {
     return a.device == b.device && a.inode == b.inode && a.size == b.size &&
