@@ -8,8 +8,6 @@
 #include "broker/run/broker.h"
 #include "broker/store/engine/files.h"
 
-#define RECHECK_MS 1000
-
 static const char *const names[PREFLIGHT_ENDPOINTS] = {"frontend", "backend", "feed"};
 
 static int fail(const char *name, const char *why)
@@ -66,13 +64,11 @@ static bool is_missing(const char *endpoint)
 
 bool preflight_lacks_address(struct preflight *p)
 {
-    bool lacks = false, is_due = clock_ms() >= p->checked_ms + RECHECK_MS;
+    bool lacks = false;
     for (size_t i = 0; i < PREFLIGHT_ENDPOINTS; i++) {
-        if (is_due && p->missing[i] && !is_missing(p->missing[i]))
+        if (p->missing[i] && !is_missing(p->missing[i]))
             p->missing[i] = NULL;
         lacks = lacks || p->missing[i];
     }
-    if (is_due)
-        p->checked_ms = clock_ms();
     return lacks;
 }

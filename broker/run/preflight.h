@@ -12,14 +12,13 @@ struct preflight {
     /* Why each endpoint cannot be bound at the moment; empty if it can. */
     char reasons[PREFLIGHT_ENDPOINTS][PREFLIGHT_REASON_BYTES];
     const char *missing[PREFLIGHT_ENDPOINTS]; /* the endpoints that this host lacks; else NULL */
-    uint64_t checked_ms;
 };
 
 /* Returns EXIT_NOT_YET, or the exit status after logging why a takeover is certain to fail. */
 int preflight_check(struct preflight *ret, const struct config *c);
 /* Logs the problems that may go away with the active broker. */
 void preflight_warn(const struct preflight *p);
-/* Whether this host still lacks one of the addresses. Checks again at most once a second. */
+/* Whether this host still lacks one of the addresses. May wait for a name server. */
 bool preflight_lacks_address(struct preflight *p);
 
 #endif

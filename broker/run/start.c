@@ -36,6 +36,7 @@
 
 #define REASON_BYTES 1024
 #define LINGER_MS    1000
+#define RECHECK_MS   1000         /* between a standby's checks of its keys and addresses */
 #define UNSENT_MAX   (256u << 20) /* large frames that are being sent, per socket */
 
 /* Everything that start_broker opens and closes. */
@@ -46,6 +47,7 @@ struct parts {
     struct broker broker;
     struct preflight preflight;
     struct standby_keys standby_keys;
+    uint64_t rechecked_ms;
     bool waited; /* it was a standby */
 };
 
@@ -134,13 +136,21 @@ static void warn_of_other_store(const struct config *c)
         log_write(LEVEL_WARN, text, LOG_FIELDS(log_text("data", c->data)));
 }
 
+static void recheck_keys_and_addresses(struct parts *p)
+{
+    if (clock_ms() < p->rechecked_ms + RECHECK_MS)
+        return;
+    p->rechecked_ms = clock_ms();
+    standby_keys_check(&p->standby_keys, p->broker.config);
+    p->broker.serving.keys_digest =
+        preflight_lacks_address(&p->preflight) ? DIGEST_MISCONFIGURED : p->standby_keys.digest;
+}
+
 /* Called while another broker serves. */
 static void stand_by(void *user)
 {
     struct parts *p = user;
-    standby_keys_check(&p->standby_keys, p->broker.config);
-    p->broker.serving.keys_digest =
-        preflight_lacks_address(&p->preflight) ? DIGEST_MISCONFIGURED : p->standby_keys.digest;
+    recheck_keys_and_addresses(p);
     if (p->waited)
         return;
     p->waited = true;

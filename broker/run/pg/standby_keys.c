@@ -4,7 +4,6 @@
 #include "broker/run/config/key_files.h"
 #include "broker/run/log.h"
 
-#define CHECK_MS     1000
 #define REASON_BYTES 512
 
 /* Returns whether the file has changed since the previous call. */
@@ -18,9 +17,6 @@ static bool update_stamp(struct file_stamp *stamp, const char *path)
 void standby_keys_check(struct standby_keys *s, const struct config *c)
 {
     char why[REASON_BYTES] = "";
-    if (clock_ms() < s->checked_ms + CHECK_MS)
-        return;
-    s->checked_ms = clock_ms();
     uint32_t before = s->digest;
     bool key_changed = update_stamp(&s->key, c->key);
     bool keys_changed = update_stamp(&s->keys, c->keys);

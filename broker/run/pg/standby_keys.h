@@ -8,8 +8,7 @@
 
 struct standby_keys {
     struct file_stamp key, keys; /* of the files when they were last read */
-    uint64_t checked_ms;
-    uint32_t digest; /* as from key_files_check() */
+    uint32_t digest;             /* as from key_files_check() */
 };
 
 /* Sets s->digest from the files. Call repeatedly while standing by. */

@@ -75,7 +75,7 @@ static int check_write_privileges(struct db *db)
     return MUSTER_EDENIED;
 }
 
-int schema_check(struct db *db)
+int schema_check_version(struct db *db)
 {
     uint64_t version;
     int error = read_version(db, &version);
@@ -84,11 +84,17 @@ int schema_check(struct db *db)
     if (version > VERSION)
         return report_newer_schema(db, version);
     if (version >= VERSION_SERVED)
-        return check_write_privileges(db);
+        return 0;
     snprintf(db->error, sizeof db->error, "%s: run musterd --migrate with the same settings once",
              version ? "the database is as an older musterd needs it"
                      : "the database has nothing of muster yet");
     return MUSTER_ENOTFOUND;
+}
+
+int schema_check(struct db *db)
+{
+    int error = schema_check_version(db);
+    return error ? error : check_write_privileges(db);
 }
 
 /* ---- migrating ---- */

@@ -164,7 +164,7 @@ static bool has_schema_become_too_new(struct standby *s)
     if (clock_ms() - s->schema_checked_ms < SCHEMA_MS)
         return false;
     s->schema_checked_ms = clock_ms();
-    return schema_check(s->lock) == MUSTER_ENEWER;
+    return schema_check_version(s->lock) == MUSTER_ENEWER;
 }
 
 /* ---- taking over ---- */
