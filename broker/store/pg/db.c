@@ -11,8 +11,8 @@
 #define POLL_MS           100
 #define LONG_STATEMENT_MS 1000 /* after this time, a statement's bytes are watched */
 
-/* How long a connection may stand still before that is reported as a problem. Commits get longer,
- * since they wait for syncs, and the beat shows sooner when the whole server is away. */
+/* How long a connection may make no progress before a problem is reported. A commit has a longer
+ * limit because it waits for syncs. If the whole server is down, the beat's limit catches that. */
 static const uint64_t answer_timeout_ms[SERVING_PARTS] = {
     [SERVING_BEAT] = 2000, [SERVING_COMMIT] = 10000};
 

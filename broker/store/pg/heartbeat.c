@@ -98,7 +98,7 @@ static int renew_lease(struct heartbeat *b, bool locked)
 
 /* ---- checks between beats ---- */
 
-/* The findings are only reported, so errors are ignored. */
+/* After an error, the previous findings stay until the next check. */
 static void check_settings_and_standbys(struct heartbeat *b)
 {
     struct standbys found;
@@ -135,8 +135,8 @@ static void check_for_hang(struct heartbeat *b)
         watchdog_replace_connection(&b->watchdog, &b->db);
 }
 
-/* Returns when the next checks are due. The lease runs down meanwhile, so on a slow link the beats
- * get most of the time. */
+/* Returns the time at which the next checks are due. No beat is sent while they run, so slow checks
+ * are spaced further apart. */
 static uint64_t run_checks(struct heartbeat *b)
 {
     uint64_t began_ms = clock_ms();

@@ -137,8 +137,8 @@ static int create_version_table(struct db *db, struct buf *ret_text)
 }
 
 /* Returns MUSTER_EINUSE if a broker is connected. Brokers are recognized by their lock or their
- * connection's name (takeover.h). One that waits for our lock on muster.version is ignored: it is
- * starting, and will see the new version. */
+ * connection's name (standby_state.h). One that waits for our lock on muster.version is ignored: it
+ * is starting, and will see the new version. */
 static int check_no_brokers(struct db *db)
 {
     PGresult *row;

@@ -43,7 +43,7 @@ void admission_reload_tokens(struct web *w)
     struct tokens *newer;
     char why[700] = "out of memory";
     if (!w->options.tokens) {
-        log_line("info", "SIGHUP: there is no file of tokens to reload");
+        log_line("info", "SIGHUP: nothing to reload, because no tokens file is set");
         return;
     }
     if (tokens_load(w->options.tokens, &newer, why, sizeof why)) {
