@@ -1,4 +1,5 @@
 """A broker, workers and command lines in a temporary folder."""
+import contextlib
 import json
 import os
 import pathlib
@@ -16,6 +17,7 @@ from lib.programs import NotReady, Program, bin_folder, marked, wait_for
 
 READY = r"^musterd: ready frontend=(\S+) backend=(\S+) feed=(\S+)$"
 WORKER_READY = r"^muster-worker: ready name=(\S+) session=(\S+) slots=(\d+)$"
+CHILD_WORKER_FLAG = "--app-fd="
 # Each test uses its own address. After its broker has stopped, no other test can get the port and
 # receive messages from this test's clients.
 ADDRESS = f"127.{64 + (os.getpid() >> 16)}.{os.getpid() >> 8 & 255}.{os.getpid() & 255}"
@@ -171,23 +173,42 @@ class Cluster:
 
     # ---- the end ----
 
+    def kill_leftovers(self, command_part=""):
+        """Waits for the processes whose command contains this text to exit. Kills those that do
+        not, and returns them as problems."""
+        def leftovers():
+            return {pid: command for pid, command in marked(self.marker) if command_part in command}
+
+        wrong = []
+        try:
+            wait_for(lambda: not leftovers(), "", timeout=10)
+        except AssertionError:
+            for pid, command in leftovers().items():
+                wrong.append(f"left over: {pid} {command}")
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+        return wrong
+
+    def end_child_workers(self):
+        """Kills the applications that started their own worker, and returns leftover workers. The
+        broker must still be running, because such a worker delivers its replies before it exits."""
+        workers = {pid for pid, command in marked(self.marker) if CHILD_WORKER_FLAG in command}
+        if not workers:
+            return []
+        for program in self.programs:
+            if workers.intersection(program.tree()):
+                program.kill()
+        return self.kill_leftovers(CHILD_WORKER_FLAG)
+
     def close(self):
         """Ends everything, and returns problems: sanitizer reports and leftover processes."""
-        wrong = []
         for peer in self.peers:
             peer.close()
+        wrong = self.end_child_workers()
         for program in reversed(self.programs):
             program.signal(signal.SIGCONT)
             program.kill()
-        try:
-            wait_for(lambda: not marked(self.marker), "", timeout=10)
-        except AssertionError:
-            for pid, command in marked(self.marker):
-                wrong.append(f"left over: {pid} {command}")
-                try:
-                    os.kill(pid, signal.SIGKILL)
-                except ProcessLookupError:
-                    pass
+        wrong += self.kill_leftovers()
         for name in dict.fromkeys(program.name for program in self.programs):
             program = next(one for one in self.programs if one.name == name)
             report = program.sanitizer_report()

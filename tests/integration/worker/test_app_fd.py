@@ -1,16 +1,31 @@
-"""Tests --app-fd, where the worker serves its parent on an inherited socket. The test is the
-parent."""
+"""Tests --app-fd, where the worker serves its parent on an inherited socket."""
 import json
 import select
 import signal
 import socket
+import sys
 
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
 from lib.programs import bin_folder, let_time_pass, marked, wait_for
+from lib.relay import Link
+
+REPLY_ONCE = """
+import json, signal, socket, subprocess, sys
+ours, theirs = socket.socketpair()
+subprocess.Popen([*sys.argv[1:], f"--app-fd={theirs.fileno()}"], pass_fds=[theirs.fileno()])
+channel = ours.makefile("rw")
+print(json.dumps({"hello": 1, "kinds": ["a"]}), file=channel, flush=True)
+job = json.loads(channel.readline())
+print(json.dumps({"token": job["token"], "ok": 1}), file=channel, flush=True)
+print("replied", flush=True)
+signal.pause()
+"""
 
 
 class Parent(Case):
+    """The test itself is the worker's parent."""
+
     def launch(self, *flags):
         self.channel, theirs = socket.socketpair()
         self.addCleanup(self.channel.close)
@@ -184,6 +199,34 @@ class Parent(Case):
             self.launch(flag)
             self.assertEqual(self.worker.wait(), status)
             self.assertIn(text, self.worker.log())
+
+
+class ReplyInFlight(Case):
+    """A test of Celery or BullMQ can end while a reply is on its way to the broker."""
+
+    settings = {"lease": "30s"}
+
+    def setUp(self):
+        super().setUp()
+        link = Link(round_trip=0.4)
+        self.addCleanup(link.close)
+        self.job = self.submit("a")
+        self.application = self.cluster.start("application", [
+            sys.executable, "-c", REPLY_ONCE, bin_folder() / "muster-worker",
+            "--broker", link.to(self.cluster.endpoints["backend"])])
+        self.application.wait_ready("^replied$")
+
+    def assert_cluster_closes_cleanly(self):
+        self.assertEqual(self.cluster.close(), [])
+        self.cluster.start_broker()
+        self.assertEqual(self.show(self.job)["state"], "completed")
+
+    def test_the_application_is_still_running(self):
+        self.assert_cluster_closes_cleanly()
+
+    def test_the_application_was_just_killed(self):
+        self.application.kill()
+        self.assert_cluster_closes_cleanly()
 
 
 if __name__ == "__main__":
