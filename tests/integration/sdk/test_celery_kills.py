@@ -20,6 +20,15 @@ class Flows(Kills, CeleryCase):
     def await_rest(self):
         wait_for(lambda: not self.count("ready", "running", "scheduled"), "no task is left", 120)
 
+    def await_parked_step(self, step):
+        """On a busy machine, Celery can miss a child's exit until its next check, 5 s later. If the
+        next kill came first, the task would be lost with the whole worker instead."""
+        def parked_steps():
+            jobs = self.json("list", "--state=parked", "--limit=999")
+            return [job["args"]["args"][-2:] for job in jobs]
+
+        wait_for(lambda: step in parked_steps(), f"Celery reports the lost child of {step}")
+
     def kill(self, number, worker, child):
         """Returns the worker that runs afterwards."""
         if number % 5 == 0:
@@ -49,6 +58,8 @@ class Flows(Kills, CeleryCase):
             child = wait_for(lambda: [note[-1] for note in self.notes("step") if note[:2] == goal],
                              f"{goal} has begun", 90)[-1]
             worker = self.kill(number, worker, child)
+            if number % 5 == 1:
+                self.await_parked_step(goal)
         os.truncate(gate, FLOWS)
         self.await_rest()
         starts = collections.Counter(tuple(note[:3]) for note in self.notes("step") if not note[3])
