@@ -1,6 +1,7 @@
 """Our processes: each in its own process group, with deadlines for waiting, and always ended."""
 import contextlib
 import ctypes
+import glob
 import itertools
 import json
 import os
@@ -124,9 +125,10 @@ class Program:
         """Its process ID, and those of all its descendants."""
         pids = [self.pid]
         for pid in pids:
-            for file in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+            # Unlike Path.glob(), this does not raise if the process exits meanwhile.
+            for file in glob.glob(f"/proc/{pid}/task/*/children"):
                 with contextlib.suppress(OSError):
-                    pids += map(int, file.read_text().split())
+                    pids += map(int, pathlib.Path(file).read_text().split())
         return pids
 
     def signal_tree(self, number):
