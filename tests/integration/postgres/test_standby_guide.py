@@ -1,13 +1,12 @@
 """Follows the manual with the packaged settings and services: from three hosts to a pair of
 brokers, through nightly backups and an outage of the database, and back to a data directory."""
-import http.server
 import os
 import pathlib
 import re
-import threading
 import unittest
 import urllib.parse
 
+from lib.alerts import Alerts
 from lib.cluster import ADDRESS, Case
 from lib.hosts import NAMES, PROGRAMS, Host, install_programs
 from lib.main import main
@@ -25,16 +24,6 @@ def blocks(page: str, heading: str, language: str = "sh") -> list[str]:
     section = (TOP / "docs" / page).read_text().split(f"\n{heading}\n")[1].split(f"\n{level} ")[0]
     found = re.findall(r"^```(\w*)\n(.*?)^```$", section, re.M | re.S)
     return [code for name, code in found if name == language]
-
-
-class Slack(http.server.BaseHTTPRequestHandler):
-    messages: list[str] = []
-
-    def do_POST(self) -> None:
-        self.messages.append(self.rfile.read(int(self.headers["Content-Length"])).decode())
-        self.send_response_only(200)
-        self.end_headers()
-        self.wfile.write(b"ok")
 
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can run the services as their own users")
@@ -69,12 +58,10 @@ class Guide(Case):
             self.postgres.sql(statement.replace("CREATE ROLE", "ALTER ROLE"))
 
     def start_slack(self) -> str:
-        server = http.server.HTTPServer((ADDRESS, 0), Slack)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
+        alerts = Alerts(self.cluster)
+        self.slack = alerts.receiver
         self.cluster.environment["no_proxy"] = "*"
-        return f"http://{ADDRESS}:{server.server_port}"
+        return f"http://{ADDRESS}:{alerts.port}"
 
     def follow(self, heading: str) -> str:
         """Runs each block on the hosts that its first line names, and returns the output."""
@@ -105,8 +92,8 @@ class Guide(Case):
 
     def check_alert_for_an_outage(self) -> None:
         self.postgres.stop()
-        wait_for(lambda: "broker is unhealthy" in "".join(Slack.messages),
-                 lambda: f"an alert among {Slack.messages}")
+        wait_for(lambda: "broker is unhealthy" in self.slack.out(),
+                 lambda: f"an alert among {self.slack.out()}")
         self.postgres.start()
 
     def test_there_and_back(self) -> None:
