@@ -137,9 +137,9 @@ def prepare_subject(tree, language):
 class Mixed(Cluster):
     """A cluster of mixed versions: the programs named in `old` come from the release `commit`."""
 
-    def __init__(self, commit=FIRST):
+    def __init__(self, commit=FIRST, old=()):
         super().__init__()
-        self.commit, self.old = commit, frozenset()
+        self.commit, self.old = commit, frozenset(old)
 
     def placed(self, name, command):
         """Returns the command, with the release's binary if this program is to be an old one."""

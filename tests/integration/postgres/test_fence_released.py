@@ -10,9 +10,7 @@ class ReleasedStandby(StallCase):
     released = "second"
 
     def make_cluster(self) -> Mixed:
-        cluster = Mixed(FIFTH)
-        cluster.old = frozenset([self.released])
-        return cluster
+        return Mixed(FIFTH, old=[self.released])
 
     def test_stalls(self) -> None:
         self.start_pair()

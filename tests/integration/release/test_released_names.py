@@ -37,9 +37,7 @@ def list_keys(value: Any, path: str) -> Iterator[str]:
 
 class Names(WebCase):
     def make_cluster(self) -> Mixed:
-        cluster = Mixed(FIFTH)
-        cluster.old = frozenset(["musterd", "muster", "web", "worker"])
-        return cluster
+        return Mixed(FIFTH, old=["musterd", "muster", "web", "worker"])
 
     def test_commands_and_flags(self) -> None:
         released = set(list_flags(build_release(FIFTH) / "build/bin"))

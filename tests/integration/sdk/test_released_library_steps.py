@@ -23,9 +23,7 @@ class WithOld(RealCase):
     old = ""
 
     def make_cluster(self) -> Mixed:
-        cluster = Mixed(THIRD)
-        cluster.old = frozenset([self.old])
-        return cluster
+        return Mixed(THIRD, old=[self.old])
 
     def check_steps_demand_upgrade(self) -> None:
         for _, client in self.each_language():
@@ -84,9 +82,7 @@ class WithRelease(RealCase):
     commit = FOURTH
 
     def make_cluster(self) -> Mixed:
-        cluster = Mixed(self.commit)
-        cluster.old = frozenset(["musterd", "muster", "worker", "web"])
-        return cluster
+        return Mixed(self.commit, old=["musterd", "muster", "worker", "web"])
 
 
 class OldPrograms(WithRelease):

@@ -29,9 +29,7 @@ class LinkCase(Case):
     settings = {"heartbeat": "500ms", "lease": f"{LEASE_SECONDS}s"}
 
     def make_cluster(self) -> Mixed:
-        cluster = Mixed(FIFTH)
-        cluster.old = {"released"}
-        return cluster
+        return Mixed(FIFTH, old=["released"])
 
     def setUp(self) -> None:
         super().setUp()
