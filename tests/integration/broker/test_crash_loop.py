@@ -6,7 +6,6 @@ themselves off. In the end every job that was acknowledged has ended, once, and 
 cause.
 """
 import collections
-import os
 import random
 import threading
 import time
@@ -15,6 +14,7 @@ import unittest
 from lib import wire
 from lib.cluster import Case
 from lib.handler_log import read_log
+from lib.kills import choose_seed
 from lib.main import main
 from lib.oracle import Oracle
 from lib.programs import let_time_pass, wait_for
@@ -78,9 +78,7 @@ class CrashLoop(Case):
 
     def setUp(self):
         super().setUp()
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
-        self.random = random.Random(seed)
+        self.random = random.Random(choose_seed())
         self.oracle = Oracle()
         self.workers = []
         self.worker_count = 0

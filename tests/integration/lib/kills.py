@@ -10,6 +10,13 @@ KILLS = int(os.environ.get("MUSTER_KILLS") or 10)
 UNFINISHED = ("ready", "running", "scheduled", "blocked", "parked")
 
 
+def choose_seed() -> int:
+    """Returns MUSTER_SEED or a new seed, and prints it so that the run can be repeated."""
+    seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
+    print(f"MUSTER_SEED={seed}", flush=True)
+    return seed
+
+
 class Kills:
     """A mixin for a Case: it adds a seeded random generator, and kills and restarts the broker."""
 
@@ -17,9 +24,7 @@ class Kills:
 
     def setUp(self) -> None:
         super().setUp()
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
-        self.chance = random.Random(seed)
+        self.chance = random.Random(choose_seed())
         if not self.cluster.broker:
             self.cluster.start_broker()
         self.client = self.cluster.client()

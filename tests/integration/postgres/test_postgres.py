@@ -10,6 +10,7 @@ from broker.test_crash_loop import Submitter
 
 from lib import wire
 from lib.cluster import ANYWHERE, READY, Case
+from lib.kills import choose_seed
 from lib.main import main
 from lib.oracle import Oracle
 from lib.postgres import Postgres
@@ -312,8 +313,7 @@ class Kills(Shared):
             return None
 
     def test_kills(self):
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
+        seed = choose_seed()
         chance, oracle = random.Random(seed), Oracle()
         self.chance = chance
         self.brokers = {"musterd": self.cluster.start_broker(data=self.cluster.folder / "musterd")}

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from stalls import (HANG_S, LEASE_S, TAKEOVER_S, DiskCalls, Host, StallCase, main_side_by_side,
                     stalled)
 
+from lib.kills import choose_seed
 from lib.relay import Link
 
 STALLS = int(os.environ.get("MUSTER_STALLS") or 0)
@@ -93,9 +94,7 @@ class OneServer(StallCase):
                      self.count_broker_starts() - starts)
 
     def test_random_stalls(self) -> None:
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
-        chance = random.Random(seed)
+        chance = random.Random(choose_seed())
         self.start_pair()
         self.start_load()
         causes = self.list_causes()

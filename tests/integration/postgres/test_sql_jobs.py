@@ -12,6 +12,7 @@ from jobs.test_job_options import FLOW, OF_EACH_JOB, SAMPLES, TIMES, sample_flag
 from test_postgres import Shared
 
 from lib import wire
+from lib.kills import choose_seed
 from lib.main import main
 from lib.postgres import Session
 from lib.programs import quiet_time, wait_for
@@ -312,8 +313,7 @@ class Kills(FromSql):
                      " application_name LIKE 'musterd%' ORDER BY random() LIMIT 1")
 
     def test_each_job_is_there_once(self):
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
+        seed = choose_seed()
         chance = random.Random(seed)
         self.cluster.start_broker()
         applications = [Application(self.address, n * 1000000, seed + n) for n in range(2)]

@@ -16,6 +16,7 @@ import unittest
 
 from lib import ledger
 from lib.cluster import READY, Case
+from lib.kills import choose_seed
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from lib.wall_clock import Clock
@@ -78,9 +79,7 @@ class Kills(Case):
 
     def setUp(self):
         super().setUp()
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
-        self.random = random.Random(seed)
+        self.random = random.Random(choose_seed())
         self.file = ledger.write_file(self.cluster.folder / "team.yaml", **SCHEDULES)
         self.broker_environment = None
         self.now = time.time  # the broker's clock

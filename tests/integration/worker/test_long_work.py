@@ -14,6 +14,7 @@ import time
 import unittest
 
 from lib.cluster import HANDLERS, Case
+from lib.kills import choose_seed
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 
@@ -56,9 +57,7 @@ class LongWork(Case):
 
     def setUp(self):
         super().setUp()
-        seed = int(os.environ.get("MUSTER_SEED") or random.randrange(1000000))
-        print(f"MUSTER_SEED={seed}", flush=True)
-        self.random = random.Random(seed)
+        self.random = random.Random(choose_seed())
         self.workers, self.started = [], 0
         self.outages = []  # when the broker was killed
         self.hit = set()   # tokens of runs whose handler alone was killed
