@@ -140,6 +140,7 @@ struct action {
             bool more;
             bool whole; /* REPLY_STATS: the reader may see all queues, and so the workers */
             uint64_t after;
+            uint64_t counted; /* REPLY_COUNT */
         } reply;
         struct {
             uint32_t count, running; /* cancelled jobs, and how many of them were running */

@@ -44,6 +44,7 @@ struct event {
     route_t route;
     uint64_t request;            /* request number of the message */
     const struct access *access; /* rights of the sender; NULL: the broker itself */
+    uint32_t preview;            /* for requests that are answered with jobs, as in GET */
     union {
         struct { /* WORKER_HELLO: one part of it */
             const uint8_t *session;
@@ -142,6 +143,7 @@ struct event {
             struct slice queue, kind;
             uint64_t after, before; /* before 0: rising IDs; otherwise falling ones below it */
             uint32_t limit;
+            uint64_t count; /* only count the jobs, up to this many; 0: list them */
             struct job_search search;
         } list;
         struct {

@@ -12,6 +12,7 @@
 #include "broker/model/job_batch.h"
 #include "broker/model/job_keys.h"
 #include "broker/model/job_request.h"
+#include "broker/model/job_search.h"
 #include "broker/model/queue_info.h"
 #include "broker/model/step.h"
 #include "broker/model/verdict.h"
@@ -19,6 +20,8 @@
 
 /* Rows that one operation may examine to find a few; so also the cost of such a read. */
 #define LOOK_MAX 20000
+
+#define REPLY_MAX (64u << 20) /* bytes of one answer */
 
 enum op_type {
 #define OP(symbol, name, access, answer) OP_##symbol,
@@ -46,29 +49,10 @@ struct checkpoint {
     struct slice value;   /* one msgpack value */
 };
 
-/* Special states for OP_LIST: any; parked or waiting for another attempt after a failure;
- * scheduled, ready or running; parked or failing. */
-enum { LIST_ANY = -1, LIST_FAILED = -2, LIST_PENDING = -3, LIST_WITH_FAILURES = -4 };
-
-/* In the store, running jobs are ready; only the core knows better. */
-struct running_job {
-    uint64_t id; /* first, for compare_u64() */
-    struct slice worker;
-};
-
-/* More filters for OP_LIST. All 0: none. */
-struct job_search {
-    struct slice text; /* words, as for text_search_begin() */
-    bool no_values;    /* do not search args and results for them */
-    uint64_t end;      /* only IDs below this one; 0: no limit */
-    bool ended;        /* only jobs that ended or were parked from since_ms to before until_ms */
-    uint64_t since_ms, until_ms; /* until_ms 0: now */
-    uint32_t failing; /* only failing jobs with so many failures, the last one in that time */
-    const struct access *within; /* only these queues; NULL: all */
-    struct slice key; /* only the job of each queue that has this idempotency key; empty: any */
-    struct slice unique_key; /* only the job of the queue and kind that holds it; empty: any */
-    struct slice group;      /* only jobs of this group; empty: any */
-    struct slice batch;      /* as for job_batch_filter_matches() */
+/* What stands for a value that is larger than the reader's `preview`. */
+struct cut_value {
+    uint64_t bytes; /* of the whole value; 0: it was not cut */
+    struct slice start;
 };
 
 /* Everything about one job, for people. */
@@ -78,7 +62,9 @@ struct job_view {
     struct job_head head; /* head.state is the stored state */
     struct job_spec spec;
     struct slice queue, kind, args, checkpoint, result, code, message, worker;
-    uint64_t started_ms, finished_ms; /* 0: not known */
+    struct cut_value cut_args, cut_result; /* the value itself is then empty */
+    struct cut_value cut_checkpoint;       /* the core needs the whole one as well */
+    uint64_t started_ms, finished_ms;      /* 0: not known */
     struct attempt *attempts;
     uint32_t attempt_count;
     const struct group_view *group;       /* of a job in its line; otherwise NULL */
@@ -334,16 +320,23 @@ struct op {
             bool with_steps;        /* also read the steps of the jobs */
             bool after_order;       /* it answers an order, which may just have ended these jobs */
             struct slice step;      /* in the arena: the step whose value is read whole */
+            uint32_t preview;       /* larger values are cut; 0: none are */
+            bool may_wait;          /* as for OP_LIST */
+            bool too_large;         /* out: values are missing, since no reply could hold them */
             struct job_view *views; /* out: one per ID */
         } jobs;
         struct {
             int state; /* enum job_state, or a special one such as LIST_ANY */
             struct slice queue, kind;
-            const struct running_job *running; /* by ID; for JOB_READY, and to find workers */
+            const struct running_job *running; /* by ID; for states and workers */
             uint32_t running_count;
             uint64_t after, before; /* IDs between these; before 0: no upper limit */
             uint32_t limit;
             struct job_search search;
+            uint32_t preview; /* as for OP_JOBS */
+            bool only_counts; /* no views are made */
+            bool for_order;   /* the core will change the jobs */
+            bool may_wait; /* `result` is MUSTER_EBUSY if the commit's answers are large already */
             /* out, up to about 8 MiB, by rising ID, or with `before` by falling ID */
             struct job_view *views;
             uint32_t count;

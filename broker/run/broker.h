@@ -17,7 +17,6 @@
 #include "broker/store/serving_lease.h"
 #include "proto/conn/curve.h"
 
-#define REPLY_MAX           (64u << 20) /* bytes of one answer */
 #define HANDSHAKES_PER_TURN 64
 
 /* Number of refused frames by error; error numbers are -1, -2, ... */

@@ -4,6 +4,7 @@
 #ifndef BROKER_STORE_INNER_H
 #define BROKER_STORE_INNER_H
 
+#include "broker/store/ops/job_map.h"
 #include "broker/store/store.h"
 #include "broker/store/tables/history.h"
 #include "broker/store/tables/page.h"
@@ -30,6 +31,7 @@ struct lane {
     uint16_t priorities;
     uint64_t rows;
     struct history_name queue_in_history, kind_in_history;
+    const struct history_label *label; /* of its last finished job, or NULL */
 };
 
 /* A client session, as of this transaction. */
@@ -99,6 +101,7 @@ struct store {
     bool parked_share;     /* their limit is a share of the filesystem, and follows its size */
     uint32_t queues_with_parked;
     struct history history;
+    struct job_map job_map;
     struct deadlines deadlines;
     struct mixed_groups mixed;
 
@@ -114,7 +117,8 @@ struct store {
     uint32_t schedule_high_new;
     uint32_t keys_added;
     uint64_t trimmed_parked;
-    uint64_t evicted; /* finished jobs that were deleted to make room for it */
+    uint64_t view_bytes; /* of the jobs that were read for answers */
+    uint64_t evicted;    /* finished jobs that were deleted to make room for it */
     struct pointers dirty_lanes, dirty_queues;
     struct strmap clients; /* session -> struct client */
     struct flow flow;
@@ -189,6 +193,11 @@ int ready_put_inline(struct store *s, const struct job_head *head, const struct 
  * to a row by id (*ret_ref is true). */
 int ready_decode(struct store *s, struct slice key, struct slice value, struct record *ret,
                  bool *ret_ref) MUSTER_MUSTCHECK;
+/* Decodes a whole job in JOB or READY. A row above SKIM_BYTES is not compared with its checksum,
+ * which would mean reading all of its args, so nothing may be changed on account of it. */
+#define SKIM_BYTES 65536
+int job_skim(struct store *s, enum table table, struct slice key, struct slice value,
+             struct record *ret) MUSTER_MUSTCHECK;
 /* The whole job of a row in READY, or in DUE. MUSTER_EDAMAGED if it does not belong there. */
 int ready_job(struct store *s, struct slice key, struct slice value,
               struct record *ret) MUSTER_MUSTCHECK;

@@ -152,6 +152,7 @@ static int run_batch(struct store *s, struct batch *b)
 
 static int run_group(struct store *s, const struct group *g)
 {
+    s->view_bytes = 0;
     int error = tx_begin(s);
     for (size_t i = 0; i < g->count && !error; i++)
         error = run_batch(s, g->batches[i]);

@@ -22,6 +22,11 @@ static bool searches(const struct msg_list *list)
     return list->text.len || list->since || list->until || list->ended || list->queues.count;
 }
 
+static bool needs_list_count(const struct msg_list *list)
+{
+    return list->count || list->except_retain_for_ms || list->blocked;
+}
+
 /* Returns the capabilities for options that an older broker would store, but ignore. */
 static uint64_t schedules_need(const struct msg_schedule_put *put)
 {
@@ -66,7 +71,8 @@ static uint64_t needs(const struct msg *request)
                (slice_is(request->list.state, "failed") ? CAN_FAILING : 0) |
                (request->list.unique_key.len ? CAN_UNIQUE_KEY : 0) |
                (request->list.group_key.len ? CAN_FLOW : 0) |
-               (request->list.batch.len ? CAN_BATCHES : 0);
+               (request->list.batch.len ? CAN_BATCHES : 0) |
+               (needs_list_count(&request->list) ? CAN_LIST_COUNT : 0);
     case MSG_WORKERS:
         return request->workers.lost ? CAN_FAILING : 0;
     case MSG_CANCEL:

@@ -22,6 +22,7 @@
 #include "proto/base/err.h"
 #include "proto/base/os/handle.h"
 #include "proto/conn/conn.h"
+#include "proto/model/job_state.h"
 
 #define CLIENT_CALL_MAX_BYTES (128u << 20) /* maximum size of a request's frame */
 #define CLIENT_ROUTES_MAX     256          /* because a shard is one byte */
@@ -251,16 +252,19 @@ int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t co
 
 /* Further filters for a list; all 0: none. MUSTER_EUNKNOWN_TYPE: the broker is too old for them. */
 struct client_search {
-    const char *text;            /* only jobs that contain all of these words */
-    uint64_t since_ms, until_ms; /* submitted between these times; 0: any time */
-    bool ended;                  /* the times are those of the end */
-    uint32_t failing;            /* only jobs with so many failures that will be tried again */
-    bool no_values;              /* do not search args and results for `text` */
-    const struct access *within; /* only these queues; NULL: all */
-    const char *key;             /* only jobs with this idempotency key; NULL: any */
-    const char *unique_key;      /* with queue and kind: only the job that holds it; NULL: any */
-    const char *group_key;       /* only jobs of this group; NULL: any */
-    const char *batch;           /* only members of this batch, as for ask_only_batch() */
+    const char *text;              /* only jobs that contain all of these words */
+    uint64_t since_ms, until_ms;   /* submitted between these times; 0: any time */
+    bool ended;                    /* the times are those of the end */
+    uint32_t failing;              /* only jobs with so many failures that will be tried again */
+    bool no_values;                /* do not search args and results for `text` */
+    const struct access *within;   /* only these queues; NULL: all */
+    const char *key;               /* only jobs with this idempotency key; NULL: any */
+    const char *unique_key;        /* with queue and kind: only the job that holds it; NULL: any */
+    const char *group_key;         /* only jobs of this group; NULL: any */
+    const char *batch;             /* only members of this batch, as for ask_only_batch() */
+    uint64_t except_retain_for_ms; /* leave out the jobs with exactly this retain_for */
+    enum blocked_filter blocked;
+    uint32_t preview; /* as for ask_preview() */
 };
 /* Whether a text is within the limits of LIST, in bytes and words. */
 bool client_search_fits(const char *text);

@@ -123,6 +123,27 @@ int merge_first(const struct merge *how, muster_reply_t *const *replies, size_t 
     return error;
 }
 
+int merge_counts(const struct merge *how, muster_reply_t *const *replies, size_t count,
+                 muster_reply_t **ret)
+{
+    uint64_t sum = 0;
+    int error = merge_first(how, replies, count, ret);
+    if (error)
+        return error;
+    for (size_t i = 0; i < count; i++) {
+        sum += replies[i] ? field_number(buf_slice(&replies[i]->body), "count") : 0;
+        (*ret)->more |= !replies[i] || replies[i]->more;
+    }
+    buf_reset(&(*ret)->body);
+    struct map_writer map = wire_map_begin(&(*ret)->body);
+    put_number(&map, "count", sum);
+    wire_map_end(&map);
+    error = map.out->error;
+    if (error)
+        muster_reply_destroy(ret);
+    return error;
+}
+
 int merge_lists(const struct merge *how, muster_reply_t *const *replies, size_t count,
                 muster_reply_t **ret)
 {

@@ -31,6 +31,9 @@ struct merge {
  * smallest of theirs. */
 int merge_lists(const struct merge *how, muster_reply_t *const *replies, size_t count,
                 muster_reply_t **ret) MUSTER_MUSTCHECK;
+/* Adds up bodies of the form {count}. If any of them has more, so does the result. */
+int merge_counts(const struct merge *how, muster_reply_t *const *replies, size_t count,
+                 muster_reply_t **ret) MUSTER_MUSTCHECK;
 /* The answers contain no data, so the first one stands for all. */
 int merge_first(const struct merge *how, muster_reply_t *const *replies, size_t count,
                 muster_reply_t **ret) MUSTER_MUSTCHECK;

@@ -45,6 +45,13 @@ struct ask ask_steps(const struct msg *request, const struct access *within);
  * Otherwise they come newest first, from below that ID; UINT64_MAX means all. */
 struct ask ask_list(const struct muster_filter *filter, const struct client_search *search,
                     uint64_t before);
+/* Builds a LIST that counts the jobs, up to `most` at each broker. The reply's body is {count}.
+ * With `more`, a broker has stopped early. */
+struct ask ask_count(const struct muster_filter *filter, const struct client_search *search,
+                     uint64_t before, uint64_t most);
+/* Asks for only the start of values above `bytes` in the jobs of the reply; 0: for whole values,
+ * which older brokers send in any case. */
+void ask_preview(struct ask *a, uint32_t bytes);
 struct ask ask_parked_all(enum muster_parked_action action, const struct muster_filter *filter);
 /* Builds one step of a cancel by filter. `before` is the reply to the previous step, as for
  * muster_cancel_all(). ask_cancelled() notes in a step's reply where the next step continues. */

@@ -10,6 +10,7 @@
 #include "proto/wire/wire.h"
 
 #define WAIT_SLACK_MS   10000 /* beyond the hold, before an unanswered WAIT is doubted */
+#define COUNT_SLACK_MS  2000  /* the same for a count */
 #define FIRST_ANSWER_MS 1000  /* lists of a new handle wait so long for all brokers */
 
 /* ---- asking ---- */
@@ -58,6 +59,21 @@ int question_ask(muster_client_t *client, const struct ask *a, uint64_t timeout_
                  muster_reply_t **ret_reply)
 {
     return ask_until(client, a, client_deadline(timeout_ms), ret_reply);
+}
+
+void ask_preview(struct ask *a, uint32_t bytes)
+{
+    struct msg *m = &a->request;
+    if (m->type == MSG_GET)
+        m->get.preview = bytes;
+    else if (m->type == MSG_WAIT)
+        m->wait.preview = bytes;
+    else if (m->type == MSG_LIST)
+        m->list.preview = bytes;
+    else if (m->type == MSG_CANCEL)
+        m->cancel.preview = bytes;
+    else if (m->type == MSG_PARKED)
+        m->parked.preview = bytes;
 }
 
 /* ---- by ids ---- */
@@ -264,6 +280,9 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->key = slice_str(search->key);
         m->unique_key = slice_str(search->unique_key);
         m->group_key = slice_str(search->group_key);
+        m->except_retain_for_ms = search->except_retain_for_ms;
+        m->blocked = search->blocked;
+        m->preview = search->preview;
         ask_only_batch(&a, search->batch);
         m->queues = queues_of(search->within);
     }
@@ -271,6 +290,16 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
                            .sorted = true,
                            .newest = before,
                            .limit = f->limit ? f->limit : LIST_DEFAULT};
+    return a;
+}
+
+struct ask ask_count(const struct muster_filter *filter, const struct client_search *search,
+                     uint64_t before, uint64_t most)
+{
+    struct ask a = ask_list(filter, search, before);
+    a.request.list.count = most;
+    a.how = (struct merge){.by = merge_counts};
+    a.patience_ms = COUNT_MAX_MS + COUNT_SLACK_MS;
     return a;
 }
 

@@ -282,6 +282,7 @@ void routes_handle(struct request *r)
         if (!param_parse_path_id(r, &id))
             return;
         struct ask a = ask_get(&id, 1);
+        ask_preview(&a, PREVIEW_MIN);
         pending_ask(r, &a, dispatch_if_job_in_scope);
     } else if (limited && route_has_prefix(r, "/v1/schedules/") &&
                r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */

@@ -17,7 +17,7 @@ struct zmq_pollitem_t;
 
 /* Kinds of questions with large replies. Only a few of each kind may be in progress at once: see
  * pending.c. */
-enum { TURNS_PAGES, TURNS_JOBS, TURNS_KINDS };
+enum { TURNS_PAGES, TURNS_JOBS, TURNS_COUNTS, TURNS_KINDS };
 struct turns {
     struct list waiting;
     unsigned busy; /* questions in progress */

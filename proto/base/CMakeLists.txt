@@ -2,6 +2,7 @@
 add_library(
   muster_base STATIC
   blob.c buf.c commit.c crc32c.c err.c hash.c heap.c histogram.c idmap.c slice.c strmap.c
+  value_cut.c
   wire_read.c)
 target_link_libraries(muster_base PUBLIC muster_flags)
 add_subdirectory(text)

@@ -35,6 +35,9 @@
 #define IDS_PER_REQUEST        1000 /* GET, WAIT, CANCEL, PARKED */
 #define LIST_MAX               1000
 #define LIST_DEFAULT           100  /* jobs in the answer to a LIST without a limit */
+#define COUNT_MAX_MS           5000 /* then a count is answered with what it has found */
+#define PREVIEW_MIN            1    /* for a reader that needs no values at all */
+#define PREVIEW_MAX            1048576
 #define CLIENT_WINDOW_SUBMITS  4096 /* unconfirmed SUBMITs of a client session */
 #define CLIENT_WINDOW_BYTES    (8 << 20)
 #define RESULTS_WINDOW_BYTES   (64 << 20) /* unacknowledged RESULTS, shared by all sessions */

@@ -69,6 +69,9 @@ static inline bool parked_starts_over(enum parked_action action)
            parked_renews_keys(action);
 }
 
+/* LIST's `blocked`. */
+enum blocked_filter { BLOCKED_ANY, BLOCKED_ONLY, BLOCKED_NONE };
+
 /* Job states as stored, reported in DONE, and named in JSON. "In doubt" is not a stored state. */
 enum job_state {
     JOB_SCHEDULED,

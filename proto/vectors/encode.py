@@ -121,10 +121,10 @@ BUSY 18 1:number:NUM 2:reason:STR 3:retry_ms:NUM 4:text:STR
 DONE 19 1:number:NUM 2:count:NUM 3:ids:COL64 4:states:COL8 5:result_lengths:COL32 6:results:BIN
     7:detail_lengths:COL32 8:details:BIN
 DONE_ACK 20 1:number:NUM
-GET 24 1:ids:COL64 65:step:STR
+GET 24 1:ids:COL64 65:step:STR 73:preview:NUM
 WAIT 25 1:ids:COL64 2:hold_ms:NUM
 LIST 26 1:state:STR 2:queue:STR 3:kind:STR 4:after:NUM 5:limit:NUM 6:group_key:STR 7:batch:STR
-    8:failing:NUM
+    8:failing:NUM 9:count:NUM 10:except_retain_for_ms:NUM 11:blocked:NUM
 PARKED 27 1:action:NUM 2:ids:COL64 3:all:NUM 4:queue:STR 5:kind:STR 6:after:NUM 7:batch:STR
 PAUSE 28 1:queue:STR 2:paused:NUM
 QUEUES 29

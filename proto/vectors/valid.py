@@ -268,6 +268,8 @@ def make_client():
     good("get with the value of a step", "GET", 22, ids=[ID], step="charge")
     good("a log that is followed", "LOG", 24, id=ID, attempt=2, offset=70000, hold_ms=20000)
     good("a question for a worker", "LOG", 3, id=ID, run=4, offset=70000, hold_ms=20000)
+    good("get with a preview", "GET", 22, ids=[ID], preview=200)
+    good("count", "LIST", 24, count=1000, except_retain_for_ms=60000, blocked=2)
     good("wait", "WAIT", 23, ids=[ID], hold_ms=30000)
     good("list of everything", "LIST", 24)
     good(

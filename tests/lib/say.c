@@ -228,6 +228,13 @@ static void reply_defaults(struct buf *out, const struct namer *n, const struct 
         one_default(out, &a->defaults.rows[i]);
 }
 
+static void reply_count(struct buf *out, const struct namer *n, const struct action *a)
+{
+    (void)n;
+    buf_printf(out, " %llu", (unsigned long long)a->reply.counted);
+    number(out, "more", a->reply.more);
+}
+
 static void reply_cancelled(struct buf *out, const struct namer *n, const struct action *a)
 {
     (void)n;
@@ -329,6 +336,7 @@ void say_action(struct buf *out, const struct namer *n, const struct action *a)
         [ACT_CLIENT_ERROR] = {"ERROR", failure},
         [ACT_REPLY_CODE] = {"REPLY", reply_code},
         [ACT_REPLY_JOBS] = {"REPLY", reply_jobs},
+        [ACT_REPLY_COUNT] = {"COUNT", reply_count},
         [ACT_REPLY_CANCELLED] = {"CANCELLED", reply_cancelled},
         [ACT_REPLY_QUEUES] = {"QUEUES", reply_queues},
         [ACT_REPLY_WORKERS] = {"WORKERS", reply_workers},

@@ -26,6 +26,13 @@ bool request_require_session(struct core *core, const struct event *e)
     return true;
 }
 
+/* An order is answered with its second read. */
+static bool is_answered_with_values(const struct request *r)
+{
+    return !r->schedule && r->type != EV_LOG &&
+           (r->type == EV_GET || r->type == EV_WAIT || r->changed);
+}
+
 void request_read_jobs_from_store(struct core *core, struct request *r, const uint64_t *ids,
                                   uint32_t count)
 {
@@ -41,6 +48,8 @@ void request_read_jobs_from_store(struct core *core, struct request *r, const ui
     op->jobs.count = count;
     op->jobs.lane_probe = true;
     op->jobs.with_steps = (r->type == EV_GET || r->type == EV_WAIT) && r->route != 0;
+    op->jobs.may_wait = op->jobs.with_steps;
+    op->jobs.preview = is_answered_with_values(r) ? r->preview : PREVIEW_MIN;
     op->jobs.step = r->step;
     op->jobs.after_order = r->effects.len > 0;
     op->owner = r;
@@ -55,7 +64,6 @@ void request_reread_jobs(struct core *core, const struct request *like, bool cha
         *r = *like;
         r->changed = changed;
         r->effects = core_keep(core, like->effects);
-        r->text = core_keep(core, like->text);
         r->step = core_keep(core, like->step);
     }
     request_read_jobs_from_store(core, r, ids, count);

@@ -104,11 +104,11 @@ struct request {
     struct not_resident *not_resident; /* set if the jobs are read for a worker's message */
     uint32_t schedule;                 /* set if the runs of this schedule are read */
     struct slice effects; /* enum order_effect of each job, while an order is carried out */
-    struct slice text;    /* for a LIST of running jobs: the words to search for */
-    struct slice step;    /* for GET: the step whose value is wanted whole */
-    bool no_values;       /* that search leaves out args and results */
-    bool unless_running;  /* for CANCEL: jobs that a worker may have are left alone */
-    struct list asked;    /* for STATS: in core->stats_asked until it is answered */
+    uint32_t preview;     /* as in GET */
+    uint64_t counted, count_max, count_until_ms; /* for a LIST that counts */
+    struct slice step;                           /* for GET: the step whose value is wanted whole */
+    bool unless_running; /* for CANCEL: jobs that a worker may have are left alone */
+    struct list asked;   /* for STATS: in core->stats_asked until it is answered */
 };
 /* Allocates the request for an event in the open batch. Returns NULL if the core has failed. */
 struct request *request_new(struct core *core, const struct event *event);

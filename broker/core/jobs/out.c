@@ -342,6 +342,7 @@ struct request *request_new(struct core *core, const struct event *event)
     r->type = (uint8_t)event->type;
     r->route = event->route;
     r->request = event->request;
+    r->preview = event->preview;
     r->whole = access_is_whole(event->access);
     return r;
 }

@@ -5,7 +5,6 @@
 
 #include "broker/core/requests/inner.h"
 #include "proto/base/compare.h"
-#include "proto/base/text/search.h"
 
 #define PARKED_SLICE 500 /* jobs handled by one PARKED by filter */
 
@@ -96,7 +95,8 @@ static void name_running(struct core *core, struct op *op)
         LIST_FOREACH (ji, &s->jobs) {
             const struct job *job = CONTAINER_OF(ji, const struct job, link);
             if (job->place == PLACE_OUT && count < core->out)
-                jobs[count++] = (struct running_job){job->head.id, worker};
+                jobs[count++] =
+                    (struct running_job){job->head.id, job->head.lane, job->head.priority, worker};
         }
     }
     qsort(jobs, count, sizeof *jobs, compare_u64);
@@ -104,143 +104,94 @@ static void name_running(struct core *core, struct op *op)
     op->list.running_count = count;
 }
 
-static void ask_list(struct core *core, const struct event *e, int state, struct slice queue,
-                     struct slice kind, uint64_t after, uint32_t limit)
+static struct job_search keep_search(struct core *core, struct job_search search)
 {
-    struct request *r = request_new(core, e);
-    if (!r)
-        return;
-    if (e->type == EV_PARKED)
-        r->action = e->parked.action;
-    struct slice own_queue = core_keep(core, queue);
-    struct slice own_kind = core_keep(core, kind);
-    const struct access *access = access_for_store(core, e->access);
+    search.text = core_keep(core, search.text);
+    search.key = core_keep(core, search.key);
+    search.unique_key = core_keep(core, search.unique_key);
+    search.group = core_keep(core, search.group);
+    search.batch = core_keep(core, search.batch);
+    search.within = access_for_store(core, search.within);
+    return search;
+}
+
+/* Appends an OP_LIST with copies of the filters of `like`. */
+static void ask_list(struct core *core, struct request *r, const struct op *like)
+{
+    int state = like->list.state;
     struct op *op = core_op(core, OP_LIST);
+    op->owner = r;
+    op->access = access_for_store(core, like->access);
     op->list.state = state;
-    op->list.queue = own_queue;
-    op->list.kind = own_kind;
-    op->access = access;
-    op->list.after = after;
-    op->list.limit = limit;
-    if (e->type == EV_PARKED) {
-        op->list.search.group = core_keep(core, e->parked.group);
-        op->list.search.batch = core_keep(core, e->parked.batch);
-    }
-    if (e->type == EV_LIST) {
-        op->list.before = e->list.before;
-        op->list.search = e->list.search;
-        op->list.search.text = core_keep(core, e->list.search.text);
-        op->list.search.key = core_keep(core, e->list.search.key);
-        op->list.search.unique_key = core_keep(core, e->list.search.unique_key);
-        op->list.search.group = core_keep(core, e->list.search.group);
-        op->list.search.batch = core_keep(core, e->list.search.batch);
-        op->list.search.within = access_for_store(core, e->list.search.within);
-    }
+    op->list.queue = core_keep(core, like->list.queue);
+    op->list.kind = core_keep(core, like->list.kind);
+    op->list.after = like->list.after;
+    op->list.before = like->list.before;
+    op->list.limit =
+        r->count_max ? (uint32_t)min_u64(r->count_max - r->counted, LOOK_MAX) : like->list.limit;
+    op->list.search = keep_search(core, like->list.search);
+    op->list.preview = r->preview;
+    op->list.only_counts = r->count_max > 0;
+    op->list.for_order = r->type == EV_PARKED;
+    op->list.may_wait = !op->list.only_counts && !op->list.for_order;
     const struct job_search *search = &op->list.search;
     bool fields = search->text.len && memchr(search->text.data, ':', search->text.len);
     if (state == JOB_READY || state == JOB_RUNNING || fields)
         name_running(core, op);
-    op->owner = r;
     bool searches = search->text.len || search->ended || search->failing || search->group.len ||
                     search->batch.len || state == LIST_WITH_FAILURES;
-    core_add_read_cost(core, (searches ? LOOK_MAX : limit) + core->lane_count);
+    /* Only the first operation is charged, or a few long counts would keep out all clients. */
+    if (!like->owner)
+        core_add_read_cost(core, (searches ? LOOK_MAX : op->list.limit) + core->lane_count);
+}
+
+static void ask_list_again(struct core *core, const struct op *like)
+{
+    struct request *r = batch_alloc(core_batch(core), sizeof *r);
+    if (!r) {
+        core_fail(core, "out of memory for a request");
+        return;
+    }
+    *r = *(const struct request *)like->owner;
+    ask_list(core, r, like);
 }
 
 void core_on_parked(struct core *core, const struct event *e)
 {
     if (!request_require_session(core, e))
         return;
-    if (e->parked.all) {
-        ask_list(core, e, parked_runs_now(e->parked.action) ? LIST_FAILED : JOB_PARKED,
-                 e->parked.queue, e->parked.kind, e->parked.after, PARKED_SLICE);
+    struct request *r = e->parked.all ? request_new(core, e) : ask_by_ids(core, e, e->parked.ids);
+    if (!r)
         return;
-    }
-    struct request *r = ask_by_ids(core, e, e->parked.ids);
-    if (r)
-        r->action = e->parked.action;
-}
-
-static bool is_between(uint64_t id, const struct event *e)
-{
-    uint64_t end = e->list.search.end;
-    return id > e->list.after && (!e->list.before || id < e->list.before) && (!end || id < end);
-}
-
-/* In the store, running jobs are ready. All running jobs are in memory. */
-static void list_running(struct core *core, const struct event *e)
-{
-    uint32_t limit = e->list.limit, count = 0;
-    uint64_t *ids = core_memory(core, 0, (limit + 1) * sizeof *ids);
-    struct request *r = request_new(core, e);
-    if (!ids || !r)
-        return;
-    r->text = core_keep(core, e->list.search.text);
-    r->no_values = e->list.search.no_values;
-    LIST_FOREACH (si, &core->sessions) {
-        const struct session *s = CONTAINER_OF(si, const struct session, link);
-        LIST_FOREACH (ji, &s->jobs) {
-            const struct job *job = CONTAINER_OF(ji, const struct job, link);
-            const struct lane *lane = lane_at(core, job->head.lane);
-            if (job->place != PLACE_OUT || !is_between(job->head.id, e) ||
-                job->head.failures < e->list.search.failing ||
-                !group_filter_matches(e->list.search.group, job->spec->group_key) ||
-                !job_batch_filter_matches(e->list.search.batch, job->spec->batch) ||
-                !access_selects(e->access, e->list.queue, e->list.kind, lane->queue->name,
-                                lane->kind) ||
-                !access_covers(e->list.search.within, lane->queue->name))
-                continue;
-            uint32_t at = count; /* keeps the first ones, in order */
-            while (at > 0 && (ids[at - 1] > job->head.id) != (e->list.before != 0))
-                at--;
-            if (at == limit)
-                continue;
-            uint32_t move = (count < limit ? count : limit - 1) - at;
-            memmove(ids + at + 1, ids + at, move * sizeof *ids);
-            ids[at] = job->head.id;
-            if (count < limit)
-                count++;
-        }
-    }
-    r->more = count == limit;
-    r->after = count ? ids[count - 1] : 0;
-    request_read_jobs_from_store(core, r, ids, count);
+    r->action = e->parked.action;
+    const struct op slice = {
+        .access = e->access,
+        .list = {.state = parked_runs_now(e->parked.action) ? LIST_FAILED : JOB_PARKED,
+                 .queue = e->parked.queue,
+                 .kind = e->parked.kind,
+                 .after = e->parked.after,
+                 .limit = PARKED_SLICE,
+                 .search = {.group = e->parked.group, .batch = e->parked.batch}}};
+    if (e->parked.all)
+        ask_list(core, r, &slice);
 }
 
 void core_on_list(struct core *core, const struct event *e)
 {
-    if (!request_require_session(core, e))
+    struct request *r = request_require_session(core, e) ? request_new(core, e) : NULL;
+    if (!r)
         return;
-    bool by_key = e->list.search.key.len || e->list.search.unique_key.len; /* in the store */
-    if (e->list.state == JOB_RUNNING && !e->list.search.ended && !by_key)
-        list_running(core, e);
-    else
-        ask_list(core, e, e->list.state, e->list.queue, e->list.kind, e->list.after, e->list.limit);
-}
-
-/* Moves jobs that contain the words to the front, and returns their number. */
-static uint32_t find_words(const struct request *r, struct job_view *views, uint32_t count)
-{
-    struct text_search words;
-    uint32_t found = 0;
-    if (!r->text.len || !text_search_begin(&words, r->text))
-        return count;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct job_view *v = &views[i];
-        const struct text_search_job job = {.kind = v->kind,
-                                            .code = v->code,
-                                            .message = v->message,
-                                            .meta = v->spec.meta,
-                                            .worker = v->worker,
-                                            .schedule = v->spec.schedule,
-                                            .group = v->spec.group_key,
-                                            .batch = v->spec.batch,
-                                            .args = r->no_values ? SLICE_EMPTY : v->args,
-                                            .result = r->no_values ? SLICE_EMPTY : v->result};
-        text_search_reset(&words);
-        if (text_search_in_job(&words, &job))
-            views[found++] = *v;
-    }
-    return found;
+    r->count_max = e->list.count;
+    r->count_until_ms = core->now_ms + COUNT_MAX_MS;
+    const struct op page = {.access = e->access,
+                            .list = {.state = e->list.state,
+                                     .queue = e->list.queue,
+                                     .kind = e->list.kind,
+                                     .after = e->list.after,
+                                     .before = e->list.before,
+                                     .limit = e->list.limit,
+                                     .search = e->list.search}};
+    ask_list(core, r, &page);
 }
 
 static void reply_views(struct core *core, const struct request *r, struct job_view *views,
@@ -250,10 +201,8 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
         reply_with_stored_log(core, r, views);
         return;
     }
-    for (uint32_t i = 0; i < count; i++)
-        view_overlay(core, &views[i]);
-    count = find_words(r, views, count);
     for (uint32_t i = 0; i < count; i++) {
+        view_overlay(core, &views[i]);
         view_explain_wait(core, &views[i], r->whole);
         views[i].order = i < r->effects.len ? r->effects.data[i] : ORDER_NONE;
     }
@@ -329,6 +278,10 @@ void on_stored_jobs(struct core *core, struct op *op)
 {
     struct request *r = op->owner;
     work_for(core, r->type, r->route);
+    if (op->result == MUSTER_EBUSY) {
+        request_reread_jobs(core, r, r->changed, op->jobs.ids, op->jobs.count);
+        return;
+    }
     bool change = (r->type == EV_CANCEL || r->type == EV_PARKED) && !r->changed;
     if (!r->not_resident && !r->schedule)
         hide_forbidden_jobs(core, r, op->jobs.views, op->jobs.count);
@@ -338,6 +291,10 @@ void on_stored_jobs(struct core *core, struct op *op)
         fire_found(core, op);
     } else if (change) {
         order_jobs(core, r, op->jobs.views, op->jobs.ids, op->jobs.count);
+    } else if (op->jobs.too_large) {
+        struct action *a = core_emit(core, ACT_REPLY_CODE, r->route, r->request);
+        a->reply.error = MUSTER_ETOOBIG;
+        a->reply.text = "the answer is too large; ask for fewer jobs at a time";
     } else if (expire_seen(core, op->jobs.views, op->jobs.count) ||
                read_too_early(core, r, op->jobs.views, op->jobs.count)) {
         request_reread_jobs(core, r, r->changed, op->jobs.ids, op->jobs.count);
@@ -362,13 +319,34 @@ static void list_again(struct core *core, struct request *r, const struct op *op
         request_reread_jobs(core, r, true, ids, count);
 }
 
+/* A count takes as many operations as it needs, so that other work gets its turn in between. */
+static void continue_count(struct core *core, struct request *r, const struct op *op)
+{
+    r->counted += op->list.count;
+    if (r->more && r->counted < r->count_max && core->now_ms < r->count_until_ms) {
+        struct op rest = *op;
+        *(op->list.before ? &rest.list.before : &rest.list.after) = op->list.last;
+        ask_list_again(core, &rest);
+        return;
+    }
+    struct action *a = core_emit(core, ACT_REPLY_COUNT, r->route, r->request);
+    a->reply.counted = min_u64(r->counted, r->count_max);
+    a->reply.more = r->more || r->counted >= r->count_max;
+}
+
 void on_stored_list(struct core *core, struct op *op)
 {
     struct request *r = op->owner;
     work_for(core, r->type, r->route);
     r->more = op->list.more;
     r->after = op->list.more ? op->list.last : 0;
-    if (r->type == EV_PARKED || expire_seen(core, op->list.views, op->list.count))
+    if (op->result == MUSTER_EBUSY)
+        ask_list_again(core, op);
+    else if (op->list.only_counts)
+        continue_count(core, r, op);
+    else if (r->type == EV_PARKED || expire_seen(core, op->list.views, op->list.count) ||
+             (op->list.state == JOB_RUNNING &&
+              read_too_early(core, r, op->list.views, op->list.count)))
         list_again(core, r, op);
     else
         reply_views(core, r, op->list.views, op->list.count);

@@ -39,6 +39,7 @@ static struct not_resident *begin_lookup(struct core *core, struct session *s, u
     jobs->ids = ids;
     request->not_resident = jobs;
     struct op *op = core_op(core, OP_JOBS);
+    op->jobs.preview = PREVIEW_MIN;
     op->jobs.ids = ids;
     op->jobs.count = count;
     op->owner = request;

@@ -56,6 +56,7 @@ int take_get(struct translation *r)
 {
     r->event->ids.ids = r->msg->get.ids;
     r->event->ids.step = r->msg->get.step;
+    r->event->preview = (uint32_t)r->msg->get.preview;
     return 0;
 }
 
@@ -63,6 +64,7 @@ int take_wait(struct translation *r)
 {
     const struct msg_wait *wait = &r->msg->wait;
     r->event->ids.ids = wait->ids;
+    r->event->preview = (uint32_t)wait->preview;
     r->event->ids.hold_ms =
         wait->has & MSG_BIT(wait, hold_ms) ? (uint32_t)wait->hold_ms : REPLY_HOLD_MS;
     if (r->event->ids.hold_ms == 0)
@@ -107,6 +109,7 @@ int take_cancel(struct translation *r)
     if (cancel->all)
         return take_cancel_all(r);
     r->event->ids.ids = cancel->ids;
+    r->event->preview = (uint32_t)cancel->preview;
     r->event->ids.unless_running = cancel->unless_running != 0;
     return 0;
 }
@@ -166,7 +169,9 @@ static int take_search(struct translation *r, const struct msg_list *list)
                                   .key = list->key,
                                   .unique_key = list->unique_key,
                                   .group = list->group_key,
-                                  .batch = list->batch};
+                                  .batch = list->batch,
+                                  .except_retain_for_ms = list->except_retain_for_ms,
+                                  .blocked = (enum blocked_filter)list->blocked};
     if (list->unique_key.len && (!list->queue.len || !list->kind.len || list->key.len))
         return record_refusal(r, MUSTER_EINVAL,
                               "a unique key needs a queue and a kind, and no idempotency key");
@@ -190,6 +195,8 @@ int take_list(struct translation *r)
     r->event->list.kind = list->kind;
     r->event->list.after = list->after;
     r->event->list.before = list->before;
+    r->event->list.count = list->count;
+    r->event->preview = (uint32_t)list->preview;
     r->event->list.limit = list->limit ? (uint32_t)list->limit : LIST_DEFAULT;
     int error = take_search(r, list);
     error = error ? error : check_optional_name(r, "queue", list->queue);
@@ -223,6 +230,7 @@ int take_parked(struct translation *r)
     r->event->parked.group = parked->group_key;
     r->event->parked.batch = parked->batch;
     r->event->parked.after = parked->after;
+    r->event->preview = (uint32_t)parked->preview;
     int error = check_optional_name(r, "queue", parked->queue);
     error = error ? error : check_name_or_pattern(r, "batch", parked->batch);
     return error ? error : check_optional_name(r, "kind", parked->kind);

@@ -13,7 +13,7 @@
 #include "broker/run/pg/intake.h"
 #include "broker/run/pg/sql_views.h"
 #include "proto/base/text/text.h"
-#include "proto/wire/wire.h"
+#include "proto/wire/map_writer.h"
 
 #define SPREAD_LEAST_MS 100
 #define RESULTS_LEAST   (1u << 20)
@@ -328,6 +328,16 @@ void apply_reply_jobs(struct broker *b, const struct action *a)
     sql_views_record_order_changes(b->sql_views, a->reply.views, a->reply.count, b->wall_ms);
     buf_reset(&b->body);
     reply_jobs(&b->body, a->reply.views, a->reply.count);
+    reply(b, a, &msg);
+}
+
+void apply_reply_count(struct broker *b, const struct action *a)
+{
+    struct msg msg = {.type = MSG_REPLY, .reply.more = a->reply.more};
+    buf_reset(&b->body);
+    struct map_writer map = wire_map_begin(&b->body);
+    put_number(&map, "count", a->reply.counted);
+    wire_map_end(&map);
     reply(b, a, &msg);
 }
 

@@ -1,4 +1,4 @@
-/* reply.c: writes jobs, queues and workers as people see them. */
+/* reply.c: writes jobs and workers as people see them. */
 #include "broker/run/out/reply.h"
 
 #include <stdio.h>
@@ -252,6 +252,27 @@ static void put_changed(struct map_writer *map, const struct job_view *view)
         put_bool(map, "changed", view->order == ORDER_CHANGED);
 }
 
+static void put_cut_value(struct map_writer *map, const char *key, const struct cut_value *cut)
+{
+    if (!cut->bytes)
+        return;
+    struct map_writer inner = wire_map_begin(put_key(map, key));
+    put_number(&inner, "bytes", cut->bytes);
+    put_value(&inner, "start", cut->start);
+    wire_map_end(&inner);
+}
+
+static void put_cut_values(struct map_writer *map, const struct job_view *view)
+{
+    if (!view->cut_args.bytes && !view->cut_checkpoint.bytes && !view->cut_result.bytes)
+        return;
+    struct map_writer inner = wire_map_begin(put_key(map, "cut"));
+    put_cut_value(&inner, "args", &view->cut_args);
+    put_cut_value(&inner, "checkpoint", &view->cut_checkpoint);
+    put_cut_value(&inner, "result", &view->cut_result);
+    wire_map_end(&inner);
+}
+
 static void put_only_error(struct buf *out, const struct job_view *view)
 {
     struct map_writer map = wire_map_begin(out);
@@ -279,7 +300,7 @@ void reply_job(struct buf *out, const struct job_view *view)
     put_number(&map, "priority", head->priority);
     put_value(&map, "args", view->args);
     put_progress(&map, &view->progress);
-    put_value(&map, "checkpoint", view->checkpoint);
+    put_value(&map, "checkpoint", view->cut_checkpoint.bytes ? SLICE_EMPTY : view->checkpoint);
     put_times(&map, view);
     put_text(&map, "schedule", view->spec.schedule);
     put_time(&map, "nominal_time", view->spec.nominal_ms);
@@ -290,6 +311,7 @@ void reply_job(struct buf *out, const struct job_view *view)
     put_number(&map, "failures", head->failures);
     put_number(&map, "losses", head->losses);
     put_value(&map, "result", view->result);
+    put_cut_values(&map, view);
     put_error(&map, view->code, view->message);
     put_bool(&map, "blocked", head->flags & JOB_BLOCKED);
     put_waits(&map, view);
@@ -349,111 +371,6 @@ void reply_defaults(struct buf *out, const struct defaults *d)
     }
 #include "proto/model/job_options.def"
     wire_map_end(&map);
-}
-
-/* ---- queues ---- */
-
-static void put_quantiles(struct map_writer *map, const char *key, const struct quantiles *q)
-{
-    struct buf *out = put_key(map, key);
-    if (q->count == 0) {
-        wire_nil(out);
-        return;
-    }
-    struct map_writer inner = wire_map_begin(out);
-    put_float(&inner, "p50", (double)q->us_p50 / 1000);
-    put_float(&inner, "p95", (double)q->us_p95 / 1000);
-    put_float(&inner, "p99", (double)q->us_p99 / 1000);
-    wire_map_end(&inner);
-}
-
-/* Rounded to a thousandth; more digits would be meaningless. */
-static void put_rate(struct map_writer *map, const char *key, double value)
-{
-    put_float(map, key, (double)(uint64_t)(value * 1000 + 0.5) / 1000);
-}
-
-void reply_figures(struct map_writer *map, const struct figures *f)
-{
-    put_rate(map, "submitted_per_s", f->per_s[RATE_SUBMITTED]);
-    put_rate(map, "completed_per_s", f->per_s[RATE_COMPLETED]);
-    put_rate(map, "failed_per_s", f->per_s[RATE_FAILED]);
-    put_rate(map, "submitted_per_s_1m", f->per_s_1m[RATE_SUBMITTED]);
-    put_rate(map, "completed_per_s_1m", f->per_s_1m[RATE_COMPLETED]);
-    put_rate(map, "failed_per_s_1m", f->per_s_1m[RATE_FAILED]);
-    put_quantiles(map, "wait_ms", &f->latency[LATENCY_WAIT]);
-    put_quantiles(map, "run_ms", &f->latency[LATENCY_RUN]);
-    put_quantiles(map, "total_ms", &f->latency[LATENCY_TOTAL]);
-}
-
-/* Cumulative, as in Prometheus: how many took up to each bound. */
-static void put_span(struct map_writer *map, const char *key, const struct span *s)
-{
-    uint64_t count = 0;
-    struct buf *out = put_key(map, key);
-    struct map_writer inner = wire_map_begin(out);
-    wire_array(put_key(&inner, "buckets"), SPAN_BOUNDS);
-    for (size_t i = 0; i < SPAN_BOUNDS; i++) {
-        count += s->counts[i];
-        wire_array(out, 2);
-        wire_float(out, (double)span_bounds_ms[i] / 1000);
-        wire_uint(out, count);
-    }
-    put_number(&inner, "count", count + s->counts[SPAN_BOUNDS]);
-    put_float(&inner, "sum", (double)s->sum_us / 1e6);
-    wire_map_end(&inner);
-}
-
-static void put_metrics(struct map_writer *map, const struct queue_view *q)
-{
-    put_number(map, "submitted", q->info.counters.submitted);
-    put_number(map, "parked_ever", q->info.counters.parked_total);
-    put_number(map, "trimmed", q->info.counters.trimmed);
-    put_span(map, "wait_histogram", &q->spans->latency[LATENCY_WAIT]);
-    put_span(map, "run_histogram", &q->spans->latency[LATENCY_RUN]);
-    put_span(map, "total_histogram", &q->spans->latency[LATENCY_TOTAL]);
-    struct buf *out = put_key(map, "waiting");
-    wire_array(out, q->waiting_count);
-    for (uint32_t i = 0; i < q->waiting_count; i++) {
-        struct map_writer inner = wire_map_begin(out);
-        put_text(&inner, "kind", q->waiting[i].kind);
-        put_float(&inner, "oldest_waiting_s", (double)q->waiting[i].oldest_ms / 1000);
-        put_bool(&inner, "no_worker", q->waiting[i].no_worker);
-        wire_map_end(&inner);
-    }
-}
-
-static void put_queue(struct buf *out, const struct queue_view *q)
-{
-    const struct queue_counters *c = &q->info.counters;
-    struct map_writer map = wire_map_begin(out);
-    put_text(&map, "queue", q->info.name);
-    put_bool(&map, "paused", q->info.paused);
-    put_number(&map, "ready", c->ready);
-    put_number(&map, "running", q->running);
-    put_number(&map, "scheduled", c->scheduled);
-    put_number(&map, "blocked", c->blocked);
-    put_number(&map, "failing", c->failing);
-    put_number(&map, "parked", c->parked);
-    put_number(&map, "completed", c->completed);
-    put_number(&map, "failed", c->failed);
-    put_number(&map, "lost", c->lost);
-    put_number(&map, "cancelled", c->cancelled);
-    put_number(&map, "expired", c->expired);
-    put_float(&map, "oldest_ready_s", (double)q->oldest_ready_ms / 1000);
-    put_float(&map, "oldest_waiting_s", (double)q->oldest_waiting_ms / 1000);
-    put_number(&map, "holds", q->holds);
-    reply_figures(&map, &q->figures);
-    if (q->spans)
-        put_metrics(&map, q);
-    wire_map_end(&map);
-}
-
-void reply_queues(struct buf *out, const struct queue_view *queues, uint32_t count)
-{
-    wire_array(out, count);
-    for (uint32_t i = 0; i < count; i++)
-        put_queue(out, &queues[i]);
 }
 
 /* ---- workers ---- */

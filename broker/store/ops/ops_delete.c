@@ -89,6 +89,7 @@ int op_delete(struct store *s, struct batch *b, struct op *op)
     op->jobs.ids = ids;
     op->jobs.count = count;
     op->jobs.lane_probe = true;
+    op->jobs.preview = PREVIEW_MIN;
     int error = op_jobs(s, b, op);
     for (uint32_t i = 0; i < count && !error; i++) {
         struct job_view *view = &op->jobs.views[i];

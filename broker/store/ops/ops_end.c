@@ -22,6 +22,7 @@ static struct history_job history_of(const struct end_row *r, struct lane *lane)
                                 .started_ms = r->started_ms,
                                 .finished_ms = r->finished_ms,
                                 .lapse_ms = UINT64_MAX,
+                                .retain_for_ms = RETAIN_FOR_UNSET,
                                 .run = r->run,
                                 .failures = r->cause == CAUSE_FAILED,
                                 .losses = r->cause == CAUSE_LOST,
@@ -42,6 +43,7 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
         return 0;
     memcpy(x->notify, spec->notify, sizeof(x->notify));
     x->history.lapse_ms = history_lapse_ms(&x->history, spec);
+    x->history.retain_for_ms = spec->retain_for_ms;
     /* The answer to a cancel shows the job, however briefly it is kept. */
     x->unkept = x->history.lapse_ms == x->row->finished_ms && !x->row->by_hand;
     uint8_t *place = buf_reserve(&s->gather, spec_bound(spec));

@@ -133,6 +133,7 @@ static int add_members_in_state(struct store *s, struct op *op, struct page *pag
     found.list.state = state;
     found.list.search.batch = op->batches.name;
     found.list.limit = (uint32_t)min_u64(count, HOLDERS_MAX - op->batches.holder_count);
+    found.list.preview = PREVIEW_MIN;
     int error = found.list.limit ? op_list(s, NULL, &found) : 0;
     for (uint32_t i = 0; i < found.list.count && !error; i++) {
         const struct job_view *job = &found.list.views[i];

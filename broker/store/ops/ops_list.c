@@ -1,5 +1,5 @@
-/* ops_list.c: lists jobs by ascending or descending id. Merges three sources: rows by id, plain
- * jobs in each lane, and history.
+/* ops_list.c: lists or counts jobs by ascending or descending id. Merges three sources: rows by id,
+ * plain jobs in each lane, and history. Running jobs are those that the core has named.
  *
  * Each source is a stream of ids, and a heap orders the streams by their next id. A stream may only
  * know a bound for its next id, and continues its search when it reaches the top. So a call can
@@ -8,19 +8,19 @@
 
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/id_walk.h"
+#include "broker/store/ops/list_filter.h"
 #include "broker/store/ops/view.h"
-#include "proto/base/compare.h"
 #include "proto/base/heap.h"
 #include "proto/base/list.h"
-#include "proto/base/text/search.h"
 
-#define SEARCH_MAX    (1u << 20) /* bytes searched for words per call: takes some milliseconds */
-#define SEARCH_JOB    100        /* the cost of each job, in bytes */
-#define REFS_AT_ONCE  256        /* references that a stream skips before others get their turn */
-#define VIEW_BYTES    (8u << 20) /* per page */
-#define ROW_SPREAD_MS 10000      /* a history row's jobs may have ended this much after its time */
+#define SEARCH_MAX      (1u << 20) /* bytes searched for words per call: takes some milliseconds */
+#define LOOK_BYTES      32768 /* of a large row, which cost as much as looking at a small one */
+#define ENTRIES_AT_ONCE 512   /* skipping so many finished jobs does, too */
+#define REFS_AT_ONCE    256   /* references that a stream skips before others get their turn */
+#define VIEW_BYTES      (8u << 20) /* per page */
+#define ROW_SPREAD_MS   10000 /* a history row's jobs may have ended this much after its time */
 
-enum stream_kind { STREAM_LANE, STREAM_BY_ID, STREAM_HISTORY };
+enum stream_kind { STREAM_LANE, STREAM_BY_ID, STREAM_HISTORY, STREAM_RUNNING };
 
 struct stream {
     struct heap_node node;
@@ -29,7 +29,8 @@ struct stream {
     uint64_t id;       /* of its next job; if not exact, only a bound */
     struct lane *lane; /* STREAM_LANE */
     uint8_t priority;
-    struct history_entry entry; /* STREAM_HISTORY */
+    struct history_part part; /* STREAM_HISTORY */
+    size_t at;                /* index in `part`, or among the running jobs; wraps around below 0 */
 };
 
 struct listing {
@@ -45,8 +46,10 @@ struct listing {
     struct heap heap;
     uint32_t looks, view_cap;
     uint64_t failing_left; /* failing jobs that this call has not come across */
-    size_t searched;
-    struct text_search words;
+    size_t ordered_bytes;  /* of the rows that the core will rewrite */
+    bool *wanted_labels;   /* by number, for those that existed when the list began */
+    struct job_map_walk map;
+    struct list_filter filter;
 };
 
 static struct stream *stream_of(struct heap_node *node)
@@ -66,7 +69,7 @@ static bool later(const struct heap_node *a, const struct heap_node *b)
     return earlier(b, a);
 }
 
-/* The next and the previous id in list order. */
+/* The next and the previous id, or index, in list order. */
 static uint64_t id_behind(const struct listing *l, uint64_t id)
 {
     return l->falling ? id - 1 : id + 1;
@@ -75,152 +78,6 @@ static uint64_t id_behind(const struct listing *l, uint64_t id)
 static uint64_t id_ahead(const struct listing *l, uint64_t id)
 {
     return l->falling ? id + 1 : id - 1;
-}
-
-static bool has_ended(enum job_state state)
-{
-    return state != JOB_SCHEDULED && state != JOB_READY && state != JOB_RUNNING;
-}
-
-/* Failed jobs are scheduled or parked, and all of these have rows by id. */
-static bool wants_state(const struct op *op, enum job_state state)
-{
-    if (has_ended(state) ? op->list.search.failing : op->list.search.ended)
-        return false;
-    if (op->list.state == LIST_PENDING)
-        return !has_ended(state);
-    if (op->list.state == LIST_WITH_FAILURES)
-        return state == JOB_SCHEDULED || state == JOB_PARKED;
-    int wanted = op->list.state == LIST_FAILED ? JOB_SCHEDULED : op->list.state;
-    return wanted == LIST_ANY || wanted == (int)state;
-}
-
-/* Running jobs are stored as ready; only the core knows which ones are running. */
-static bool state_fits(const struct op *op, uint8_t state)
-{
-    return op->list.state == LIST_ANY || op->list.state == state ||
-           (op->list.state == JOB_RUNNING && state == JOB_READY);
-}
-
-static bool end_fits(const struct op *op, uint64_t ended_ms)
-{
-    const struct job_search *search = &op->list.search;
-    return !(search->ended || search->failing) ||
-           (ended_ms >= search->since_ms && (!search->until_ms || ended_ms < search->until_ms));
-}
-
-static bool head_fits(const struct op *op, const struct job_head *head)
-{
-    if (op->list.search.ended && (!has_ended(head->state) || !end_fits(op, head->due_ms)))
-        return false; /* parked since then */
-    if (op->list.state == LIST_WITH_FAILURES)
-        return head->state == JOB_PARKED || job_is_failing(head);
-    if (op->list.state == LIST_FAILED)
-        return job_has_failed(head);
-    return op->list.state == LIST_PENDING ? !has_ended(head->state) : state_fits(op, head->state);
-}
-
-static int failure_fits(struct listing *l, const struct job_head *head, bool *ret)
-{
-    struct key k;
-    struct dec d;
-    struct attempt last;
-    const struct job_search *search = &l->op->list.search;
-    *ret = !search->failing || (job_is_failing(head) && head->failures >= search->failing);
-    if (!*ret || !search->failing || !(search->since_ms || search->until_ms))
-        return 0;
-    struct slice key = key_pair(&k, head->id, head->attempts);
-    int error = row_get(l->s, TABLE_ATTEMPT, key, &d);
-    if (error)
-        return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!attempt_decode(&d, &last))
-        return store_damaged(l->s, TABLE_ATTEMPT, key);
-    *ret = end_fits(l->op, last.ended_ms);
-    return 0;
-}
-
-/* NULL: it does not run, or the core was not to tell. */
-static const struct running_job *running(const struct op *op, uint64_t id)
-{
-    if (!op->list.running_count)
-        return NULL;
-    return bsearch(&id, op->list.running, op->list.running_count, sizeof *op->list.running,
-                   compare_u64);
-}
-
-static bool names_fit(const struct op *op, struct slice queue, struct slice kind,
-                      struct slice group)
-{
-    return access_selects(op->access, op->list.queue, op->list.kind, queue, kind) &&
-           access_covers(op->list.search.within, queue) &&
-           group_filter_matches(op->list.search.group, group);
-}
-
-/* ---- words ---- */
-
-static void search_job(struct listing *l)
-{
-    l->searched += SEARCH_JOB;
-    text_search_reset(&l->words);
-}
-
-static bool in_job(struct listing *l, struct text_search_job job)
-{
-    if (l->op->list.search.no_values)
-        job.args = job.result = SLICE_EMPTY;
-    l->searched += job.kind.len + job.code.len + job.message.len + job.meta.len + job.args.len +
-                   job.result.len;
-    return text_search_in_job(&l->words, &job);
-}
-
-/* Includes the last attempt, which has the error that users see. */
-static int record_has_words(struct listing *l, const struct record *r, const struct lane *lane,
-                            bool *ret)
-{
-    struct key k;
-    struct dec d;
-    struct attempt last;
-    *ret = !l->words.count;
-    if (*ret)
-        return 0;
-    search_job(l);
-    const struct running_job *run = running(l->op, r->head.id);
-    *ret = in_job(l, (struct text_search_job){.kind = lane->kind,
-                                              .meta = r->spec.meta,
-                                              .worker = run ? run->worker : SLICE_EMPTY,
-                                              .schedule = r->spec.schedule,
-                                              .group = r->spec.group_key,
-                                              .batch = r->spec.batch,
-                                              .args = r->args});
-    if (*ret || !r->head.attempts)
-        return 0;
-    struct slice key = key_pair(&k, r->head.id, r->head.attempts);
-    int error = row_get(l->s, TABLE_ATTEMPT, key, &d);
-    if (error)
-        return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!attempt_decode(&d, &last))
-        return store_damaged(l->s, TABLE_ATTEMPT, key);
-    *ret = in_job(l, (struct text_search_job){.code = last.code,
-                                              .message = last.message,
-                                              .worker = run ? SLICE_EMPTY : last.worker});
-    return 0;
-}
-
-static bool history_has_words(struct listing *l, const struct history_peek *job)
-{
-    if (!l->words.count)
-        return true;
-    search_job(l);
-    return in_job(l, (struct text_search_job){.kind = job->kind,
-                                              .code = job->code,
-                                              .message = job->message,
-                                              .meta = job->meta,
-                                              .worker = job->worker,
-                                              .schedule = job->schedule,
-                                              .group = job->group,
-                                              .batch = job->batch,
-                                              .args = job->args,
-                                              .result = job->result});
 }
 
 /* ---- streams: each looks for its next id, starting with stream->id ---- */
@@ -254,20 +111,59 @@ static int seek_lane(struct listing *l, struct stream *x)
     return !error || error == MUSTER_ENOTFOUND ? 0 : store_failed(l->s, error);
 }
 
+static bool uses_job_map(const struct op *op)
+{
+    return op->list.queue.len || op->list.kind.len || op->access || op->list.search.within ||
+           op->list.search.blocked;
+}
+
 static int seek_by_id(struct listing *l, struct stream *x)
 {
     int error = id_walk_seek(&l->by_id, l->looks - l->op->list.count, &x->id);
+    uint64_t found = x->id;
+    if (!error && uses_job_map(l->op))
+        error = job_map_skip(&l->map, &x->id);
     x->over = error == MUSTER_ENOTFOUND;
-    x->exact = true;
+    x->exact = x->id == found;
     return x->over ? 0 : error;
+}
+
+static int seek_running(struct listing *l, struct stream *x)
+{
+    for (; x->at < l->op->list.running_count; x->at = id_behind(l, x->at)) {
+        const struct running_job *job = &l->op->list.running[x->at];
+        const struct lane *lane = lane_row_find(l->s, job->lane);
+        bool passed = l->falling ? job->id > x->id : job->id < x->id;
+        x->exact = !passed && lane && list_wants_names(l->op, lane->queue_name, lane->kind);
+        if (x->exact) {
+            x->id = job->id;
+            break;
+        }
+    }
+    x->over = !x->exact;
+    return 0;
+}
+
+/* As far as that is known without its row. */
+static bool may_want_entry(const struct listing *l, const struct history_entry *entry)
+{
+    const struct job_search *search = &l->op->list.search;
+    return l->wanted_labels[entry->label] &&
+           !history_row_gone(entry->row, (uint32_t)l->s->history.first_new) &&
+           (!search->ended ||
+            history_row_of(l->s, entry)->newest_ms + ROW_SPREAD_MS >= search->since_ms);
 }
 
 static int seek_history(struct listing *l, struct stream *x)
 {
-    x->exact = true;
-    x->over = !(l->falling ? history_before(l->s, x->id + 1, &x->entry)
-                           : history_after(l->s, x->id - 1, &x->entry));
-    x->id = x->over ? 0 : x->entry.id;
+    const struct history_part part = x->part;
+    size_t at = x->at, left = ENTRIES_AT_ONCE;
+    for (; left && at < part.count && !may_want_entry(l, &part.entries[at]); left--)
+        at = id_behind(l, at);
+    x->at = at;
+    x->over = at >= part.count;
+    x->exact = left > 0;
+    x->id = x->over ? 0 : part.entries[at].id;
     return 0;
 }
 
@@ -280,6 +176,8 @@ static int seek_any(struct listing *l, struct stream *x)
         return seek_by_id(l, x);
     case STREAM_HISTORY:
         return seek_history(l, x);
+    case STREAM_RUNNING:
+        return seek_running(l, x);
     }
     return 0;
 }
@@ -311,8 +209,7 @@ static int add_lanes(struct listing *l)
     int error = 0;
     size_t at = 0;
     for (struct lane *lane; !error && (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;) {
-        /* Plain jobs have no group. */
-        if (lane->dropped || !names_fit(l->op, lane->queue_name, lane->kind, SLICE_EMPTY))
+        if (lane->dropped || !list_wants_names(l->op, lane->queue_name, lane->kind))
             continue;
         for (uint8_t p = 0; p < PRIORITY_COUNT && !error; p++)
             if (lane->priorities & 1u << p)
@@ -328,9 +225,34 @@ static int add_by_id(struct listing *l, bool only_parked)
     return error ? error : add_stream(l, (struct stream){.kind = STREAM_BY_ID});
 }
 
+static int add_history(struct listing *l)
+{
+    struct history_part parts[HISTORY_PARTS];
+    const struct strmap *labels = &l->s->history.labels.by_key;
+    size_t at = 0;
+    int error = 0;
+    history_labels_recycle(l->s);
+    l->wanted_labels = calloc(labels->count + 1, sizeof *l->wanted_labels);
+    if (!l->wanted_labels)
+        return store_nomem(l->s);
+    l->wanted_labels[0] = true;
+    for (const struct history_label *label; (label = strmap_next(labels, &at)) != NULL;)
+        l->wanted_labels[label->number] = list_wants_label(l->op, label);
+    history_get_parts(l->s, parts);
+    for (size_t i = 0; i < HISTORY_PARTS && !error; i++) {
+        struct stream x = {.kind = STREAM_HISTORY, .part = parts[i]};
+        uint64_t last = l->op->list.last;
+        x.at = l->falling ? history_place(x.part.entries, x.part.count, last) - 1
+                          : history_place(x.part.entries, x.part.count, last + 1);
+        error = add_stream(l, x);
+    }
+    return error;
+}
+
 static int add_streams(struct listing *l)
 {
     const struct op *op = l->op;
+    const struct job_search *search = &op->list.search;
     int error = 0;
     size_t at = 0, lanes = 0;
     for (struct lane *lane; (lane = idmap_next(&l->s->lanes, &at, NULL)) != NULL;)
@@ -338,21 +260,24 @@ static int add_streams(struct listing *l)
     at = 0;
     for (const struct queue *queue; (queue = strmap_next(&l->s->queues, &at)) != NULL;)
         l->failing_left += queue->record.counters.failing;
-    l->stream_cap = lanes + 3;
+    l->stream_cap = lanes + 1 + HISTORY_PARTS;
     l->streams = calloc(l->stream_cap, sizeof(*l->streams));
     if (!l->streams)
         return store_nomem(l->s);
-    bool waiting = wants_state(op, JOB_READY) || wants_state(op, JOB_RUNNING);
-    if (waiting && !op->list.search.failing) /* plain jobs have never failed */
+    if (op->list.state == JOB_RUNNING) {
+        at = l->falling ? (size_t)op->list.running_count - 1 : 0;
+        return add_stream(l, (struct stream){.kind = STREAM_RUNNING, .at = at});
+    }
+    bool waiting = list_wants_state(op, JOB_READY);
+    /* Plain jobs have never failed, have no group, and are not blocked. */
+    if (waiting && !search->failing && !search->group.len && list_wants_blocked(op, false))
         error = add_lanes(l);
-    bool pending = waiting || wants_state(op, JOB_SCHEDULED);
-    if (!error && (pending || wants_state(op, JOB_PARKED)))
+    bool pending = waiting || list_wants_state(op, JOB_SCHEDULED);
+    if (!error && (pending || list_wants_state(op, JOB_PARKED)))
         error = add_by_id(l, !pending);
-    bool finished = wants_state(op, JOB_COMPLETED) || wants_state(op, JOB_CANCELLED) ||
-                    wants_state(op, JOB_EXPIRED);
-    if (!error && finished)
-        error = add_stream(l, (struct stream){.kind = STREAM_HISTORY});
-    return error;
+    bool finished = list_wants_state(op, JOB_COMPLETED) || list_wants_state(op, JOB_CANCELLED) ||
+                    list_wants_state(op, JOB_EXPIRED);
+    return !error && finished ? add_history(l) : error;
 }
 
 /* ---- the current job of a stream ---- */
@@ -374,93 +299,109 @@ static int place_for_view(struct listing *l, struct job_view **ret)
     return 0;
 }
 
-static int list_history(struct listing *l, const struct stream *x)
+/* Adds a job to the answer: the record `r`, or else the finished job `entry`. */
+static int add_job(struct listing *l, const struct record *r, const struct history_entry *entry)
 {
-    const struct op *op = l->op;
-    const struct job_search *search = &op->list.search;
     struct job_view *view;
+    uint32_t preview = l->op->list.preview;
+    int error = l->op->list.only_counts ? 0 : place_for_view(l, &view);
+    l->op->list.count += !error;
+    if (error || l->op->list.only_counts)
+        return error;
+    error = r ? view_of_record(l->s, r, preview, l->page, view)
+              : history_view(l->s, entry, preview, l->page, view);
+    for (uint32_t i = 0; !error && preview && i < view->attempt_count; i++)
+        view->attempts[i].log = log_tail(view->attempts[i].log, preview);
+    return error;
+}
+
+/* Applies the filters to a finished job's row, and labels the job. MUSTER_ENOTFOUND: not wanted. */
+static int examine_finished(struct listing *l, struct history_entry *entry)
+{
     struct history_peek job;
-    if (search->failing)
-        return 0;
-    if (search->ended && history_newest_ms(l->s, &x->entry) + ROW_SPREAD_MS < search->since_ms)
-        return 0;
-    int error = history_check_kept(l->s, &x->entry);
+    int error = history_learn_lapse(l->s, entry);
+    error = error ? error : history_peek(l->s, entry, &job);
+    if (error)
+        return error;
+    const struct history_label label = {.queue = job.queue,
+                                        .kind = job.kind,
+                                        .retain_for_ms = job.retain_for_ms,
+                                        .state = job.state};
+    if (!entry->label)
+        error = history_label_like(l->s, &label, &entry->label);
+    bool wanted = list_wants_label(l->op, &label) && list_wants_details(&l->filter, &job);
+    return error || wanted ? error : MUSTER_ENOTFOUND;
+}
+
+/* If the job has a label, the list wants that label. */
+static int list_history(struct listing *l, struct history_entry *entry)
+{
+    l->looks += history_row_of(l->s, entry)->bytes / LOOK_BYTES;
+    int error = !entry->label || list_needs_details(&l->filter) ? examine_finished(l, entry) : 0;
+    error = error ? error : history_check_kept(l->s, entry);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (op->list.state != LIST_ANY || op->list.queue.len || op->list.kind.len || op->access ||
-        search->within || search->ended || search->group.len || search->batch.len ||
-        l->words.count) {
-        error = history_peek(l->s, &x->entry, &job);
-        if (error || !state_fits(op, job.state) || !names_fit(op, job.queue, job.kind, job.group) ||
-            !job_batch_filter_matches(search->batch, job.batch) || !end_fits(op, job.finished_ms) ||
-            !history_has_words(l, &job))
-            return error;
-    }
-    error = place_for_view(l, &view);
-    if (!error)
-        error = history_view(l->s, &x->entry, l->page, view);
-    l->op->list.count += !error;
-    return error;
+    return add_job(l, NULL, entry);
 }
 
-static int list_record(struct listing *l, const struct record *r)
+/* Whether the checksum of a wanted job matters: all of its args are returned, or the core may
+ * change the job, as it does with those that it finds overdue. */
+static bool must_verify(const struct op *op, const struct record *r)
 {
-    struct key k;
-    struct lane *lane;
-    struct job_view *view;
-    bool wanted;
-    int error = lane_of_record(l->s, r->head.lane, TABLE_JOB, key_u64(&k, r->head.id), &lane);
-    l->failing_left -= l->failing_left && job_is_failing(&r->head);
-    if (error || !head_fits(l->op, &r->head) ||
-        (l->op->list.state == JOB_READY && running(l->op, r->head.id)) ||
-        !names_fit(l->op, lane->queue_name, lane->kind, r->spec.group_key) ||
-        !job_batch_filter_matches(l->op->list.search.batch, r->spec.batch))
-        return error;
-    error = failure_fits(l, &r->head, &wanted);
-    if (!error && wanted)
-        error = record_has_words(l, r, lane, &wanted);
-    if (error || !wanted)
-        return error;
-    error = place_for_view(l, &view);
-    if (!error)
-        error = view_of_record(l->s, r, l->page, view);
-    l->op->list.count += !error;
-    return error;
+    bool is_cut = op->list.preview && r->args.len > op->list.preview;
+    bool may_be_overdue =
+        r->spec.expires_ms || r->spec.total_timeout_ms || r->head.flags & JOB_UNWANTED;
+    return !op->list.only_counts && (!is_cut || op->list.for_order || may_be_overdue);
 }
 
-static int list_lane(struct listing *l, const struct stream *x)
+/* Lists the job in a row of JOB or READY. MUSTER_ENOTFOUND: there is no such row. */
+static int list_row(struct listing *l, enum table table, struct slice key)
 {
-    struct key k;
     struct slice value;
     struct record r;
-    bool ref;
-    struct slice key = key_ready(&k, x->lane->number, x->priority, x->id);
-    int error = engine_get(l->s->engine, TABLE_READY, key, &value);
+    struct dec d;
+    bool wanted;
+    int error = engine_get(l->s->engine, table, key, &value);
+    error = error ? error : job_skim(l->s, table, key, value, &r);
     if (error)
-        return store_failed(l->s, error);
-    error = ready_decode(l->s, key, value, &r, &ref);
-    return error ? error : list_record(l, &r);
+        return error;
+    l->looks += (uint32_t)(value.len / LOOK_BYTES);
+    l->failing_left -= l->failing_left && job_is_failing(&r.head);
+    error = list_wants_record(&l->filter, &r, &wanted);
+    if (error || !wanted)
+        return error;
+    if (value.len > SKIM_BYTES && must_verify(l->op, &r) && !frame_open(table, key, value, &d))
+        return store_damaged(l->s, table, key);
+    l->ordered_bytes += l->op->list.for_order ? value.len : 0;
+    return add_job(l, &r, NULL);
+}
+
+static int list_running(struct listing *l, const struct running_job *job)
+{
+    struct key k;
+    int error = list_row(l, TABLE_JOB, key_u64(&k, job->id));
+    if (error == MUSTER_ENOTFOUND)
+        error = list_row(l, TABLE_READY, key_ready(&k, job->lane, job->priority, job->id));
+    return error == MUSTER_ENOTFOUND ? 0 : error;
 }
 
 static int list_one(struct listing *l, const struct stream *x)
 {
-    struct record r;
+    struct key k;
     if (x->kind == STREAM_HISTORY)
-        return list_history(l, x);
+        return list_history(l, &x->part.entries[x->at]);
+    if (x->kind == STREAM_RUNNING)
+        return list_running(l, &l->op->list.running[x->at]);
     if (x->kind == STREAM_LANE)
-        return list_lane(l, x);
-    int error = job_get(l->s, x->id, &r);
-    if (error == MUSTER_ENOTFOUND) {
-        struct key k;
-        return store_damaged(l->s, TABLE_JOB, key_u64(&k, x->id));
-    }
-    return error ? error : list_record(l, &r);
+        return list_row(l, TABLE_READY, key_ready(&k, x->lane->number, x->priority, x->id));
+    int error = list_row(l, TABLE_JOB, key_u64(&k, x->id));
+    return error == MUSTER_ENOTFOUND ? store_damaged(l->s, TABLE_JOB, key_slice(&k)) : error;
 }
 
 static bool enough(const struct listing *l)
 {
     return l->op->list.count >= l->op->list.limit || l->looks >= LOOK_MAX ||
-           l->searched >= SEARCH_MAX || page_used(l->page) >= VIEW_BYTES;
+           l->filter.searched >= SEARCH_MAX || page_used(l->page) + l->ordered_bytes >= VIEW_BYTES;
 }
 
 /* Never moves backwards: a stream that only knows a bound may be behind. */
@@ -482,6 +423,7 @@ static int merge(struct listing *l)
             error = list_one(l, x);
             l->op->list.last = x->id;
             x->id = id_behind(l, x->id);
+            x->at = id_behind(l, x->at);
         }
         if (!error)
             error = stream_seek(l, x);
@@ -501,16 +443,16 @@ static int merge(struct listing *l)
 /* Lists the job that holds a key; 0: none. */
 static int list_holder(struct listing *l, uint64_t id)
 {
-    struct record r;
-    struct stream x = {.kind = STREAM_HISTORY};
+    struct key k;
+    struct history_entry entry;
     if (id <= l->op->list.after || id >= l->end || (l->falling && id >= l->op->list.before) ||
-        (l->op->list.state == JOB_RUNNING && !running(l->op, id)))
+        (l->op->list.state == JOB_RUNNING && !list_find_running(l->op, id)))
         return 0;
-    int error = job_get(l->s, id, &r);
-    if (!error)
-        return list_record(l, &r);
-    return error == MUSTER_ENOTFOUND && history_find(l->s, id, &x.entry) ? list_history(l, &x)
-                                                                         : error;
+    int error = list_row(l, TABLE_JOB, key_u64(&k, id));
+    if (error != MUSTER_ENOTFOUND || !history_find(l->s, id, &entry))
+        return error;
+    entry.label = 0; /* no stream has checked it */
+    return list_history(l, &entry);
 }
 
 /* Advances `queue` to the next name that has idempotency keys, which outlive a deleted queue. */
@@ -530,6 +472,8 @@ static int list_by_key(struct listing *l)
     int error = 0;
     for (struct key queue = {0}; !error && !(error = next_keyed_queue(l->s, &queue));) {
         uint64_t id;
+        if (l->op->list.queue.len && !slice_eq(l->op->list.queue, key_slice(&queue)))
+            continue;
         error = key_holder(l->s, key_slice(&queue), l->op->list.search.key, &id);
         error = error ? error : list_holder(l, id);
         error = error == MUSTER_ENOTFOUND ? 0 : error;
@@ -567,7 +511,7 @@ static int list(struct listing *l)
         l->op->list.last = l->end;
     if (error || l->op->list.after == UINT64_MAX)
         return error;
-    if (!text_search_begin(&l->words, l->op->list.search.text))
+    if (!text_search_begin(&l->filter.words, l->op->list.search.text))
         return store_misuse(l->s, "more to look for than there can be", 0);
     if (l->op->list.search.key.len)
         return list_by_key(l);
@@ -582,15 +526,25 @@ static int list(struct listing *l)
 int op_list(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct listing l = {.s = s, .op = op, .falling = op->list.before, .page = page_new()};
+    if (op->list.may_wait && view_put_off(s, op))
+        return 0;
+    struct listing l = {.s = s,
+                        .op = op,
+                        .falling = op->list.before,
+                        .page = page_new(),
+                        .filter = {.s = s, .op = op}};
     if (!l.page)
         return store_nomem(s);
     l.end = op->list.search.end ? op->list.search.end : UINT64_MAX;
+    l.map = (struct job_map_walk){.s = s, .op = op, .looks = &l.looks};
     heap_init(&l.heap, l.falling ? later : earlier);
     int error = list(&l);
     cursor_close(&l.ready);
     id_walk_close(&l.by_id);
     heap_fini(&l.heap);
     free(l.streams);
+    free(l.wanted_labels);
+    free(l.map.spare);
+    s->view_bytes += page_used(l.page);
     return page_answer(l.page, op, error ? store_failed(s, error) : 0);
 }

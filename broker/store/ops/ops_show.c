@@ -8,6 +8,13 @@
 
 #define SHOWN_VALUE_BYTES 1024       /* a step's value is left out of a view if it is larger */
 #define STEPS_PAGE_BYTES  (8u << 20) /* once an answer is this large, further jobs get no steps */
+#define COMMIT_VIEW_BYTES (16u << 20)
+
+bool view_put_off(const struct store *s, struct op *op)
+{
+    op->result = s->view_bytes >= COMMIT_VIEW_BYTES ? MUSTER_EBUSY : 0;
+    return op->result != 0;
+}
 
 /* The newest attempt has the reason why a job was parked or is retried. */
 static void tell_last_attempt(struct job_view *v)
@@ -25,7 +32,8 @@ static void tell_last_attempt(struct job_view *v)
     v->finished_ms = last->ended_ms;
 }
 
-int view_of_record(struct store *s, const struct record *r, struct page *page, struct job_view *ret)
+int view_of_record(struct store *s, const struct record *r, uint32_t preview, struct page *page,
+                   struct job_view *ret)
 {
     struct key k;
     struct lane *lane;
@@ -33,11 +41,13 @@ int view_of_record(struct store *s, const struct record *r, struct page *page, s
     if (error)
         return error;
     *ret = (struct job_view){.id = r->head.id, .head = r->head, .spec = r->spec};
-    ret->args = page_copy(page, r->args);
+    if (!page_cut(page, r->args, preview, &ret->cut_args))
+        ret->args = page_copy(page, r->args);
     ret->queue = page_copy(page, lane->queue_name);
     ret->kind = page_copy(page, lane->kind);
     page_spec(page, &ret->spec);
     error = checkpoint_copy_value(s, r->head.id, page, &ret->checkpoint);
+    (void)page_cut(page, ret->checkpoint, preview, &ret->cut_checkpoint);
     if (!error && r->head.flags & JOB_HAS_ROW)
         error = attempts_read(s, r->head.id, page, &ret->attempts, &ret->attempt_count);
     if (!error && r->head.flags & JOB_ASLEEP)
@@ -64,8 +74,15 @@ struct asking {
     struct wanted *wanted; /* each id once, in ascending order */
     uint32_t count;
     struct cursor cursor;
-    bool after_order;
+    bool after_order, too_large;
+    uint32_t preview;
 };
+
+static uint32_t next_preview(struct asking *a)
+{
+    a->too_large = a->preview != PREVIEW_MIN && page_used(a->page) > REPLY_MAX;
+    return a->too_large ? PREVIEW_MIN : a->preview;
+}
 
 /* Finds a job by id in its row or in history. If it is in neither, it may be a plain job in a
  * lane. */
@@ -75,7 +92,7 @@ static int find_kept(struct asking *a, uint64_t id, struct job_view *ret)
     struct history_entry entry;
     int error = job_get(a->s, id, &r);
     if (!error)
-        return view_of_record(a->s, &r, a->page, ret);
+        return view_of_record(a->s, &r, next_preview(a), a->page, ret);
     if (error != MUSTER_ENOTFOUND)
         return error;
     if (history_find(a->s, id, &entry)) {
@@ -83,7 +100,7 @@ static int find_kept(struct asking *a, uint64_t id, struct job_view *ret)
         error = just_ordered ? 0 : history_check_kept(a->s, &entry);
     }
     if (error != MUSTER_ENOTFOUND)
-        return error ? error : history_view(a->s, &entry, a->page, ret);
+        return error ? error : history_view(a->s, &entry, next_preview(a), a->page, ret);
     *ret = (struct job_view){.id = id};
     ret->error = id <= a->s->id_high_new ? MUSTER_EGONE : MUSTER_ENOTFOUND;
     return MUSTER_ENOTFOUND;
@@ -123,7 +140,7 @@ static int probe_band(struct asking *a, const struct lane *lane, uint8_t priorit
             continue;
         error = ready_decode(a->s, c->key, c->value, &r, &ref);
         if (!error && !ref && r.head.id == seq)
-            error = view_of_record(a->s, &r, a->page, &a->views[a->wanted[at].at]);
+            error = view_of_record(a->s, &r, next_preview(a), a->page, &a->views[a->wanted[at].at]);
         if (error)
             return error;
         at++;
@@ -208,7 +225,12 @@ static int add_steps(struct asking *a, struct job_view *view, struct slice whole
 int op_jobs(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    struct asking a = {.s = s, .page = page_new(), .after_order = op->jobs.after_order};
+    if (op->jobs.may_wait && view_put_off(s, op))
+        return 0;
+    struct asking a = {.s = s,
+                       .page = page_new(),
+                       .after_order = op->jobs.after_order,
+                       .preview = op->jobs.preview};
     if (a.page)
         a.views = page_alloc(a.page, ((size_t)op->jobs.count + 1) * sizeof(*a.views));
     int error = a.views ? history_flush(s) : store_nomem(s);
@@ -220,6 +242,8 @@ int op_jobs(struct store *s, struct batch *b, struct op *op)
     for (uint32_t i = 0; with_steps && i < op->jobs.count && !error; i++)
         error = add_steps(&a, &a.views[i], op->jobs.step);
     op->jobs.views = a.views;
+    op->jobs.too_large = a.too_large;
+    s->view_bytes += a.page ? page_used(a.page) : 0;
     return page_answer(a.page, op, error);
 }
 

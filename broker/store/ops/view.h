@@ -4,8 +4,11 @@
 
 #include "broker/store/inner.h"
 
+/* Returns true, and sets the result, if the read has to be repeated in a later commit. That limits
+ * the memory for answers, however many clients read at once. */
+bool view_put_off(const struct store *s, struct op *op);
 /* Copies what `r` borrows into `page`, and reads the attempts if the job has a row by id. */
-int view_of_record(struct store *s, const struct record *r, struct page *page,
+int view_of_record(struct store *s, const struct record *r, uint32_t preview, struct page *page,
                    struct job_view *ret) MUSTER_MUSTCHECK;
 /* Adds the group of a blocked job to its view. Call flow_flush() before reading the job. */
 int view_add_group(struct store *s, struct page *page, struct job_view *job) MUSTER_MUSTCHECK;

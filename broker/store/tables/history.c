@@ -32,6 +32,7 @@ void history_init(struct history *h)
 {
     *h = (struct history){.first = 1, .next = 1, .next_committed = 1, .first_new = 1};
     history_index_init(&h->index);
+    strmap_init(&h->labels.by_key);
     buf_init(&h->ids, BUF_MAX);
     buf_init(&h->offsets, BUF_MAX);
     buf_init(&h->names, BUF_MAX);
@@ -42,6 +43,7 @@ void history_init(struct history *h)
 void history_fini(struct history *h)
 {
     history_index_fini(&h->index);
+    history_labels_fini(&h->labels);
     buf_fini(&h->ids);
     buf_fini(&h->offsets);
     buf_fini(&h->names);
@@ -57,9 +59,9 @@ static struct history_row *info_of(struct history *h, uint64_t row)
     return &h->infos[row & (h->info_cap - 1)];
 }
 
-uint64_t history_newest_ms(struct store *s, const struct history_entry *entry)
+struct history_row *history_row_of(struct store *s, const struct history_entry *entry)
 {
-    return info_of(&s->history, entry->row)->newest_ms;
+    return info_of(&s->history, entry->row);
 }
 
 uint32_t history_row_bytes(struct store *s, uint64_t id)
@@ -225,7 +227,7 @@ static size_t row_size(const struct history *h)
     return h->ids.len + h->offsets.len + h->names.len + h->jobs_packed.len;
 }
 
-static int remember(struct store *s, uint64_t id)
+static int remember(struct store *s, const struct history_job *job)
 {
     struct history *h = &s->history;
     if (h->pending_count == h->pending_cap) {
@@ -236,11 +238,11 @@ static int remember(struct store *s, uint64_t id)
         h->pending = bigger;
         h->pending_cap = cap;
     }
-    uint32_t place = (uint32_t)(h->ids.len / 8);
-    h->pending[h->pending_count++] =
-        (struct history_entry){.id = id, .row = (uint32_t)h->next, .place = place};
+    uint16_t place = (uint16_t)(h->ids.len / 8);
+    struct history_entry *entry = &h->pending[h->pending_count++];
+    *entry = (struct history_entry){.id = job->id, .row = (uint32_t)h->next, .place = place};
     h->pending_sorted = false;
-    return 0;
+    return history_label_of_job(s, job, &entry->label);
 }
 
 int history_add(struct store *s, const struct history_job *job)
@@ -253,7 +255,7 @@ int history_add(struct store *s, const struct history_job *job)
     if (!error && h->ids.len && (full || job->log_follows))
         error = history_flush(s);
     if (!error)
-        error = remember(s, job->id);
+        error = remember(s, job);
     if (error)
         return error;
     if (!h->ids.len || job->lapse_ms < h->lapse_ms)

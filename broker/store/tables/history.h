@@ -10,6 +10,7 @@
 
 #include "broker/model/batch.h"
 #include "broker/store/tables/history_index.h"
+#include "broker/store/tables/history_labels.h"
 #include "broker/store/tables/page.h"
 #include "broker/store/tables/record.h"
 
@@ -28,7 +29,8 @@ struct history_name {
 /* A finished job to be added. */
 struct history_job {
     uint64_t id, created_ms, started_ms, finished_ms;
-    uint64_t lapse_ms; /* as history_lapse_ms() */
+    uint64_t lapse_ms;      /* as history_lapse_ms() */
+    uint64_t retain_for_ms; /* as in its spec */
     uint32_t run, failures, losses, attempts;
     uint8_t priority, state;
     struct lane *lane;
@@ -50,7 +52,7 @@ struct history_last {
 
 struct history_row { /* for trimming */
     uint64_t newest_ms;
-    uint64_t lapse_ms; /* none of its jobs lapses before; 0 until a loaded row has been swept */
+    uint64_t lapse_ms; /* none of its jobs lapses before; 0: not known yet */
     uint32_t jobs, bytes;
 };
 
@@ -63,6 +65,7 @@ struct history {
     uint64_t turned_ms; /* when a row that was less than a minute old was last trimmed */
     uint64_t sweep_at;  /* the row with which history_sweep() continues */
     struct history_index index;
+    struct history_labels labels;
 
     /* for the current transaction */
     uint64_t first_new; /* rows before it are deleted by this transaction */
@@ -138,22 +141,26 @@ void history_aborted(struct store *s);
 
 /* Whether a job is in the history, even if it has lapsed. Call history_flush() first. */
 bool history_find(struct store *s, uint64_t id, struct history_entry *ret);
-/* Finds the entry with the lowest id > after; false if there is none. */
-bool history_after(struct store *s, uint64_t after, struct history_entry *ret);
-/* Finds the entry with the highest id < before; false if there is none. */
-bool history_before(struct store *s, uint64_t before, struct history_entry *ret);
+/* The index consists of these arrays, each by rising ID. They are valid until the next write, and
+ * include entries whose row is gone. */
+#define HISTORY_PARTS 3
+struct history_part {
+    struct history_entry *entries;
+    size_t count;
+};
+void history_get_parts(struct store *s, struct history_part ret[HISTORY_PARTS]);
 /* Whether all jobs of a row, whose checksum was verified, can be decoded. *ret_ids gets its column
  * of ids, 8 bytes each. */
 bool history_row_good(struct dec content, struct slice *ret_ids);
 /* Whether a row may have this number if the one before it has `last`; 0: it is the first. */
 bool history_row_follows(uint64_t last, uint64_t number);
 /* Fills a view with strings in `page`. */
-int history_view(struct store *s, const struct history_entry *entry, struct page *page,
-                 struct job_view *ret) MUSTER_MUSTCHECK;
+int history_view(struct store *s, const struct history_entry *entry, uint32_t preview,
+                 struct page *page, struct job_view *ret) MUSTER_MUSTCHECK;
 /* The values that filters need; slices are valid until the next write. */
 struct history_peek {
     uint8_t state;
-    uint64_t finished_ms, lapse_ms;
+    uint64_t finished_ms, lapse_ms, retain_for_ms;
     struct slice queue, kind, args, result, code, message, meta, group, batch, schedule, worker;
     struct slice steps; /* for steps_unpack() */
 };
@@ -163,11 +170,13 @@ int history_peek(struct store *s, const struct history_entry *entry,
 int history_peek_id(struct store *s, uint64_t id, struct history_peek *ret) MUSTER_MUSTCHECK;
 /* MUSTER_ENOTFOUND: the job has lapsed. */
 int history_check_kept(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
+/* Finds out when the first job of this one's row lapses, unless that is known. */
+int history_learn_lapse(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
 /* Whether this transaction has added the job. */
 bool history_is_new(const struct history *h, const struct history_entry *entry);
 /* The size of the row that has the job; 0: none. */
 uint32_t history_row_bytes(struct store *s, uint64_t id);
-/* When the newest job of its row ended. */
-uint64_t history_newest_ms(struct store *s, const struct history_entry *entry);
+/* What is known about the job's row. */
+struct history_row *history_row_of(struct store *s, const struct history_entry *entry);
 
 #endif

@@ -154,10 +154,10 @@ void history_index_move(struct history_index *x, uint64_t id, uint32_t row)
     move(x->young, x->young_count, id, row);
 }
 
-static bool seek(const struct history_entry *entries, size_t count, uint64_t id, uint64_t last_id,
-                 uint32_t first, struct history_entry *ret)
+static bool find(const struct history_entry *entries, size_t count, uint64_t id, uint32_t first,
+                 struct history_entry *ret)
 {
-    for (size_t i = history_place(entries, count, id); i < count && entries[i].id <= last_id; i++) {
+    for (size_t i = history_place(entries, count, id); i < count && entries[i].id == id; i++) {
         if (!history_row_gone(entries[i].row, first)) {
             *ret = entries[i];
             return true;
@@ -166,38 +166,9 @@ static bool seek(const struct history_entry *entries, size_t count, uint64_t id,
     return false;
 }
 
-bool history_index_seek(const struct history_index *x, uint64_t id, uint64_t last_id,
-                        uint32_t first, struct history_entry *ret)
+bool history_index_find(const struct history_index *x, uint64_t id, uint32_t first,
+                        struct history_entry *ret)
 {
-    struct history_entry other;
-    bool found = seek(x->entries, x->count, id, last_id, first, ret);
-    if (!seek(x->young, x->young_count, id, last_id, first, &other))
-        return found;
-    if (!found || other.id < ret->id)
-        *ret = other;
-    return true;
-}
-
-static bool seek_before(const struct history_entry *entries, size_t count, uint64_t id,
-                        uint32_t first, struct history_entry *ret)
-{
-    for (size_t i = history_place(entries, count, id); i > 0; i--) {
-        if (!history_row_gone(entries[i - 1].row, first)) {
-            *ret = entries[i - 1];
-            return true;
-        }
-    }
-    return false;
-}
-
-bool history_index_before(const struct history_index *x, uint64_t id, uint32_t first,
-                          struct history_entry *ret)
-{
-    struct history_entry other;
-    bool found = seek_before(x->entries, x->count, id, first, ret);
-    if (!seek_before(x->young, x->young_count, id, first, &other))
-        return found;
-    if (!found || other.id > ret->id)
-        *ret = other;
-    return true;
+    return find(x->entries, x->count, id, first, ret) ||
+           find(x->young, x->young_count, id, first, ret);
 }

@@ -13,7 +13,8 @@
 struct history_entry {
     uint64_t id;
     uint32_t row;   /* lower half of its number */
-    uint32_t place; /* its index in the row, before any job of that row was erased */
+    uint16_t place; /* its index in the row before any job was erased; UINT16_MAX: or higher */
+    uint16_t label; /* see history_labels.h; 0: not known */
 };
 
 struct history_index {
@@ -37,12 +38,9 @@ int history_index_add(struct history_index *x, const struct history_entry *entri
 void history_index_trimmed(struct history_index *x, uint64_t jobs, uint32_t first);
 /* Changes the row of an entry. With one before `first`, the entry counts as deleted. */
 void history_index_move(struct history_index *x, uint64_t id, uint32_t row);
-/* Finds the first entry from `id` to `last_id` whose row still exists; false if there is none. */
-bool history_index_seek(const struct history_index *x, uint64_t id, uint64_t last_id,
-                        uint32_t first, struct history_entry *ret);
-/* Finds the entry with the highest id < `id` whose row still exists; false if there is none. */
-bool history_index_before(const struct history_index *x, uint64_t id, uint32_t first,
-                          struct history_entry *ret);
+/* Finds the entry of a job whose row still exists; false if there is none. */
+bool history_index_find(const struct history_index *x, uint64_t id, uint32_t first,
+                        struct history_entry *ret);
 void history_sort(struct history_entry *entries, size_t count);
 /* Returns the index of the first entry with an id >= `id`; entries are sorted. */
 size_t history_place(const struct history_entry *entries, size_t count, uint64_t id);

@@ -4,6 +4,7 @@
 #include "broker/store/inner.h"
 #include "broker/store/tables/history_row.h"
 #include "broker/store/tables/steps.h"
+#include "proto/base/compare.h"
 
 struct packed_row {
     uint32_t count;
@@ -127,7 +128,8 @@ static int job_open(struct store *s, const struct history_entry *entry, struct p
     if (error)
         return error;
     struct key k;
-    uint32_t end = entry->place < ret_row->count ? entry->place + 1 : ret_row->count;
+    uint32_t end =
+        entry->place < min_u64(ret_row->count, UINT16_MAX) ? entry->place + 1u : ret_row->count;
     while (end && slice_u64_at(ret_row->ids, end - 1) != entry->id)
         end--;
     if (!end || !job_parse(ret_row, end - 1, ret))
@@ -143,38 +145,24 @@ static void sort_pending(struct history *h)
 }
 
 /* Searches both committed rows and those written by this transaction. */
-static bool seek(struct store *s, uint64_t id, uint64_t last_id, struct history_entry *ret)
+bool history_find(struct store *s, uint64_t id, struct history_entry *ret)
 {
     struct history *h = &s->history;
-    bool found = history_index_seek(&h->index, id, last_id, (uint32_t)h->first_new, ret);
     sort_pending(h);
     size_t at = history_place(h->pending, h->pending_count, id);
-    if (at == h->pending_count || (found && ret->id < h->pending[at].id))
-        return found;
+    if (at == h->pending_count || h->pending[at].id != id)
+        return history_index_find(&h->index, id, (uint32_t)h->first_new, ret);
     *ret = h->pending[at];
     return true;
 }
 
-bool history_find(struct store *s, uint64_t id, struct history_entry *ret)
-{
-    return seek(s, id, id, ret) && ret->id == id;
-}
-
-bool history_after(struct store *s, uint64_t after, struct history_entry *ret)
-{
-    return after != UINT64_MAX && seek(s, after + 1, UINT64_MAX, ret);
-}
-
-bool history_before(struct store *s, uint64_t before, struct history_entry *ret)
+void history_get_parts(struct store *s, struct history_part ret[HISTORY_PARTS])
 {
     struct history *h = &s->history;
-    bool found = history_index_before(&h->index, before, (uint32_t)h->first_new, ret);
     sort_pending(h);
-    size_t at = history_place(h->pending, h->pending_count, before);
-    if (at == 0 || (found && ret->id > h->pending[at - 1].id))
-        return found;
-    *ret = h->pending[at - 1];
-    return true;
+    ret[0] = (struct history_part){h->index.entries, h->index.count};
+    ret[1] = (struct history_part){h->index.young, h->index.young_count};
+    ret[2] = (struct history_part){h->pending, h->pending_count};
 }
 
 static struct job_spec spec_of(const struct history_job *j)
@@ -198,6 +186,7 @@ int history_peek(struct store *s, const struct history_entry *entry, struct hist
     *ret = (struct history_peek){.state = j->state,
                                  .finished_ms = j->finished_ms,
                                  .lapse_ms = history_lapse_ms(j, &spec),
+                                 .retain_for_ms = spec.retain_for_ms,
                                  .queue = name_at(&row, p.queue),
                                  .kind = name_at(&row, p.kind),
                                  .args = j->args,
@@ -301,6 +290,22 @@ static int find_lapsed(struct store *s, uint64_t number, const struct packed_row
     return 0;
 }
 
+int history_learn_lapse(struct store *s, const struct history_entry *entry)
+{
+    struct history_row *info = history_row_of(s, entry);
+    struct packed_row row;
+    uint64_t number = number_of(s, entry), lapse_ms;
+    if (info->lapse_ms)
+        return 0;
+    buf_reset(&s->gather);
+    int error = row_open(s, number, &row);
+    if (!error)
+        error = find_lapsed(s, number, &row, &lapse_ms);
+    if (!error)
+        info->lapse_ms = s->gather.len ? 1 : lapse_ms; /* 1: some have lapsed already */
+    return error;
+}
+
 int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
                             uint64_t *ret_lapse_ms)
 {
@@ -366,8 +371,8 @@ static int view_attempts(struct store *s, struct page *page, const struct packed
     return 0;
 }
 
-int history_view(struct store *s, const struct history_entry *entry, struct page *page,
-                 struct job_view *ret)
+int history_view(struct store *s, const struct history_entry *entry, uint32_t preview,
+                 struct page *page, struct job_view *ret)
 {
     struct packed_row row;
     struct packed_job p;
@@ -395,8 +400,10 @@ int history_view(struct store *s, const struct history_entry *entry, struct page
         ret->worker = page_copy(page, name_at(&row, p.worker));
     ret->code = page_copy(page, j->code);
     ret->message = page_copy(page, j->message);
-    ret->result = page_copy(page, j->result);
-    ret->args = page_copy(page, j->args);
+    if (!page_cut(page, j->result, preview, &ret->cut_result))
+        ret->result = page_copy(page, j->result);
+    if (!page_cut(page, j->args, preview, &ret->cut_args))
+        ret->args = page_copy(page, j->args);
     error = view_attempts(s, page, &p, ret);
     if (!error && ret->attempt_count)
         ret->progress = ret->attempts[ret->attempt_count - 1].progress;
@@ -425,8 +432,9 @@ bool history_row_good(struct dec content, struct slice *ret_ids)
 static void take_ids(const struct packed_row *row, uint64_t number, struct history_entry *entries)
 {
     for (uint32_t i = 0; i < row->count; i++)
-        entries[i] = (struct history_entry){
-            .id = slice_u64_at(row->ids, i), .row = (uint32_t)number, .place = i};
+        entries[i] = (struct history_entry){.id = slice_u64_at(row->ids, i),
+                                            .row = (uint32_t)number,
+                                            .place = (uint16_t)min_u64(i, UINT16_MAX)};
 }
 
 #define GAP_MAX 1024 /* missing rows between two; each takes memory */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "proto/base/value_cut.h"
 
 #define CHUNK_BYTES 65536
 #define ALIGNMENT   16
@@ -83,6 +84,15 @@ struct slice page_copy(struct page *p, struct slice bytes)
 {
     void *place = bytes.len ? take(p, bytes.len) : NULL;
     return place ? slice_of(memcpy(place, bytes.data, bytes.len), bytes.len) : SLICE_EMPTY;
+}
+
+bool page_cut(struct page *p, struct slice value, uint32_t preview, struct cut_value *ret)
+{
+    if (!preview || value.len <= preview)
+        return false;
+    uint8_t *place = take(p, preview);
+    *ret = (struct cut_value){value.len, place ? value_cut(value, place, preview) : SLICE_EMPTY};
+    return true;
 }
 
 void page_spec(struct page *p, struct job_spec *spec)

@@ -12,6 +12,9 @@ struct page *page_new(void); /* NULL if out of memory */
 void *page_alloc(struct page *p, size_t size);
 /* Returns a copy; if out of memory, it is empty, and the page keeps the error. */
 struct slice page_copy(struct page *p, struct slice bytes);
+/* If a msgpack value has more than `preview` bytes, copies its start to *ret and returns true. With
+ * a `preview` of 0, nothing is cut. */
+bool page_cut(struct page *p, struct slice value, uint32_t preview, struct cut_value *ret);
 /* Copies the data of the spec's slices in the same way. */
 void page_spec(struct page *p, struct job_spec *spec);
 /* Returns the only reference to the caller. blob->bytes.len is the allocated size. */

@@ -81,6 +81,7 @@ int place_leave(struct store *s, struct lane *lane, const struct job_head *head)
     int error = queue_touch(s, lane->queue);
     if (error)
         return error;
+    job_map_forget(&s->job_map, head->id);
     uint64_t *gauge = gauge_of(lane->queue, head);
     uint64_t before = lane->queue->record.counters.parked;
     if (gauge)

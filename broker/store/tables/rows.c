@@ -198,6 +198,7 @@ int job_put(struct store *s, const struct job_head *head, const struct job_spec 
             struct slice args)
 {
     struct key k;
+    job_map_forget(&s->job_map, head->id);
     return put_whole(s, TABLE_JOB, key_u64(&k, head->id), PUT_SET, head, spec, args);
 }
 
@@ -241,6 +242,17 @@ int ready_job(struct store *s, struct slice key, struct slice value, struct reco
     error = job_get(s, ret->head.id, ret);
     bool wrong = error ? error == MUSTER_ENOTFOUND : !ready_key_is_of(key, &ret->head);
     return wrong ? store_damaged(s, TABLE_READY, key) : error;
+}
+
+int job_skim(struct store *s, enum table table, struct slice key, struct slice value,
+             struct record *ret)
+{
+    if (value.len > SKIM_BYTES && key.len >= sizeof ret->head.id) {
+        struct dec d = dec_of(slice_of(value.data + FRAME_OVERHEAD, value.len - FRAME_OVERHEAD));
+        if (job_read(&d, ret) && ret->head.id == key_u64_at(key, key.len - sizeof ret->head.id))
+            return 0;
+    }
+    return table == TABLE_JOB ? job_row_decode(s, key, value, ret) : ready_job(s, key, value, ret);
 }
 
 int due_job(struct store *s, struct slice key, struct record *ret)

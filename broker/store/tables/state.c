@@ -319,6 +319,7 @@ void state_clear(struct store *s)
     at = 0;
     for (struct queue *queue; (queue = strmap_next(&s->queues, &at)) != NULL;)
         free(queue);
+    job_map_clear(&s->job_map);
     idmap_fini(&s->lanes);
     strmap_fini(&s->queues);
     idmap_init(&s->lanes);

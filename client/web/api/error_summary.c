@@ -121,11 +121,13 @@ static bool parse_group_param(struct request *r, uint64_t *ret)
 void web_errors(struct request *r)
 {
     struct error_scan l = {.page = {.from = UINT64_MAX, .falling = true}, .left = SCAN_DEFAULT};
-    uint64_t group = 0;
+    uint64_t group = 0, preview = 0;
     if (!param_job_filter(r, &l.filter) || !param_time(r, "since", &l.search.since_ms) ||
         !parse_group_param(r, &group) || !param_number(r, "look", 1, SCAN_MAX, &l.left) ||
-        !param_parse_before(r, &l.page.from) || !param_failing_flag(r, &l.search.failing))
+        !param_parse_before(r, &l.page.from) || !param_failing_flag(r, &l.search.failing) ||
+        !param_number(r, "preview", PREVIEW_MIN, PREVIEW_MAX, &preview))
         return;
+    l.search.preview = group ? (uint32_t)preview : PREVIEW_MIN; /* only a group shows its jobs */
     l.page.examined = l.page.from;
     l.filter.state = l.search.failing ? NULL : "parked";
     /* `since` refers to the time of parking. */

@@ -50,7 +50,7 @@ void web_cancel(struct request *r)
         return;
     struct ask a = ask_cancel(&id, 1);
     a.request.cancel.unless_running = unless_running;
-    pending_ask(r, &a, on_cancel_reply);
+    pending_ask_with_preview(r, &a, on_cancel_reply);
 }
 
 /* Returns the bit set of states that mean success after a retry or run-now. The set is empty if the
@@ -73,7 +73,7 @@ void web_run_now(struct request *r)
     if (!param_parse_path_id(r, &id))
         return;
     struct ask a = ask_parked(MUSTER_PARKED_RUN_DELAYED, &id, 1);
-    pending_ask(r, &a, on_run_now_reply);
+    pending_ask_with_preview(r, &a, on_run_now_reply);
 }
 
 static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
@@ -110,7 +110,7 @@ void web_retry(struct request *r)
     if (!param_parse_path_id(r, &id) || !parse_retry_params(r, &action))
         return;
     struct ask a = ask_parked(action, &id, 1);
-    pending_ask(r, &a, on_retry_reply);
+    pending_ask_with_preview(r, &a, on_retry_reply);
 }
 
 /* The broker reports a job that it has deleted as missing, so a job that still exists means
@@ -151,6 +151,7 @@ void web_delete(struct request *r)
     if (!param_parse_path_id(r, &id))
         return;
     struct ask a = ask_get(&id, 1);
+    ask_preview(&a, PREVIEW_MIN);
     pending_ask(r, &a, delete_fetched_job);
 }
 
@@ -229,6 +230,7 @@ static void order_next_matching_jobs(struct request *r, const muster_reply_t *be
     if (o->action && r->skipped) /* do not wait for an absent broker again */
         o->slice.whom = ASK_CONNECTED;
     ask_only_batch(&o->slice, o->batch);
+    ask_preview(&o->slice, PREVIEW_MIN);
     pending_ask(r, &o->slice, on_slice_reply);
 }
 

@@ -213,6 +213,7 @@ static void send_order(struct request *r)
     struct id_order *c = r->state;
     struct ask a =
         c->action ? ask_parked(c->action, c->ids, c->count) : ask_cancel(c->ids, c->count);
+    ask_preview(&a, PREVIEW_MIN);
     if (c->count)
         pending_ask(r, &a, on_order_reply);
     else
@@ -279,6 +280,7 @@ bool try_order_by_ids(struct request *r, enum muster_parked_action action)
     if (!c)
         return true;
     struct ask a = ask_get(c->ids, c->count);
+    ask_preview(&a, PREVIEW_MIN);
     if (action == MUSTER_PARKED_DELETE || !grant_is_unrestricted(&r->grant))
         pending_ask(r, &a, filter_jobs_and_send_order);
     else

@@ -1,4 +1,4 @@
-/* jobs.c: returns a single job, or those that match a filter. */
+/* jobs.c: returns a single job, or lists or counts those that match a filter. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +8,7 @@
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
+#include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/search.h"
 #include "proto/base/text/text.h"
@@ -41,6 +42,15 @@ static void on_job_reply(struct request *r, int error, muster_reply_t *reply)
         answer_msgpack(r, 200, job);
 }
 
+/* A watch token always gets the whole result, since it must not see `cut`, which has the args. */
+static void ask_for_job(struct request *r, struct ask *a, pending_reply_fn *then)
+{
+    if (r->grant.job)
+        pending_ask(r, a, then);
+    else
+        pending_ask_with_preview(r, a, then);
+}
+
 /* A broker that restarts during a WAIT begins the wait anew, so our deadline may pass without a
  * reply. The client then gets the job's current state instead of a timeout. */
 static void answer_or_refetch_after_timeout(struct request *r, int error, muster_reply_t *reply)
@@ -51,7 +61,7 @@ static void answer_or_refetch_after_timeout(struct request *r, int error, muster
         return;
     }
     struct ask a = ask_get(&id, 1);
-    pending_ask(r, &a, on_job_reply);
+    ask_for_job(r, &a, on_job_reply);
 }
 
 /* With `wait`, answers when the job has ended or is parked, or when that time is over; otherwise at
@@ -72,7 +82,7 @@ void web_job(struct request *r)
         }
         a.request.get.step = step;
     }
-    pending_ask(r, &a, wait_ms ? answer_or_refetch_after_timeout : on_job_reply);
+    ask_for_job(r, &a, wait_ms ? answer_or_refetch_after_timeout : on_job_reply);
 }
 
 /* ---- the list of jobs ---- */
@@ -93,6 +103,12 @@ static bool parse_cursor_params(struct request *r, struct id_page *ret)
     return true;
 }
 
+static void put_searched_values(const struct request *r, struct map_writer *map)
+{
+    if (http_param(r, "text") && r->web->options.hide)
+        put_bool(map, "searched_values", false);
+}
+
 /* {"jobs": [...], "next": ID, "looked_to": TIME}: `next` continues the list as `before` or `after`,
  * or is null; `looked_to` is its time, up to which the jobs were examined. */
 static void answer_jobs_page(struct request *r, const muster_reply_t *reply, uint64_t cursor)
@@ -106,6 +122,7 @@ static void answer_jobs_page(struct request *r, const muster_reply_t *reply, uin
     token_scope_filter_list(r, reply_body(reply), put_key(&map, "jobs"));
     put_cstr(&map, "next", reply->more ? next : NULL);
     put_cstr(&map, "looked_to", reply->more ? time : NULL);
+    put_searched_values(r, &map);
     wire_map_end(&map);
     answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
@@ -132,6 +149,15 @@ static void on_list_reply(struct request *r, int error, muster_reply_t *reply)
         answer_jobs_page(r, reply, cursor);
 }
 
+static bool parse_blocked_param(struct request *r, enum blocked_filter *ret)
+{
+    bool blocked = false;
+    bool valid = param_flag(r, "blocked", &blocked);
+    if (http_param(r, "blocked"))
+        *ret = blocked ? BLOCKED_ONLY : BLOCKED_NONE;
+    return valid;
+}
+
 static bool parse_search_params(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
@@ -147,6 +173,8 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
     ret->no_values = r->web->options.hide != NULL; /* a search could reveal hidden values */
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
            param_flag(r, "ended", &ret->ended) && param_failing_flag(r, &ret->failing) &&
+           parse_blocked_param(r, &ret->blocked) &&
+           param_duration(r, "except_retain_for", DELAY_MAX_MS, &ret->except_retain_for_ms) &&
            param_batch_pattern(r, "batch", &ret->batch) &&
            param_parse_key_string(r, "group_key", &ret->group_key) &&
            param_parse_key_string(r, "unique_key", &ret->unique_key) &&
@@ -172,7 +200,7 @@ static void ask_jobs_page(struct request *r, uint64_t from, bool falling)
         return;
     filter.limit = (uint32_t)limit;
     struct ask a = ask_list(&filter, &search, falling ? from : 0);
-    pending_ask(r, &a, on_list_reply);
+    pending_ask_with_preview(r, &a, on_list_reply);
 }
 
 /* Lists jobs, newest first. With ?after=, lists them by ascending ID. */
@@ -181,4 +209,47 @@ void web_jobs(struct request *r)
     struct id_page page;
     if (parse_cursor_params(r, &page))
         ask_jobs_page(r, page.from, page.falling);
+}
+
+/* ---- the number of jobs ---- */
+
+static bool parse_count_limit(struct request *r, uint64_t *ret)
+{
+    *ret = INT64_MAX;
+    return param_number(r, "limit", 1, INT64_MAX, ret);
+}
+
+static void on_count_reply(struct request *r, int error, muster_reply_t *reply)
+{
+    struct buf out;
+    uint64_t limit;
+    if (error) {
+        answer_broker_error(r, error, reply, "");
+        return;
+    }
+    if (!parse_count_limit(r, &limit))
+        return;
+    uint64_t count = field_number(reply_body(reply), "count");
+    buf_init(&out, 128);
+    struct map_writer map = wire_map_begin(&out);
+    put_number(&map, "count", min_u64(count, limit));
+    put_bool(&map, "exact", count < limit && !reply->more && !r->missing_shards.len);
+    put_searched_values(r, &map);
+    wire_map_end(&map);
+    answer_msgpack(r, 200, buf_slice(&out));
+    buf_fini(&out);
+}
+
+void web_jobs_count(struct request *r)
+{
+    struct id_page range;
+    struct muster_filter filter = {0};
+    struct client_search search = {0};
+    uint64_t limit;
+    if (!parse_cursor_params(r, &range) || !parse_list_filter_params(r, &filter) ||
+        !parse_search_params(r, &search) || !parse_count_limit(r, &limit))
+        return;
+    filter.after = range.falling ? 0 : range.from;
+    struct ask a = ask_count(&filter, &search, range.falling ? range.from : 0, limit);
+    pending_ask(r, &a, on_count_reply);
 }

@@ -89,6 +89,7 @@ void follow_auth_wait_tick(struct events *e, uint64_t now_ms)
             continue;
         cancel_job_question(u);
         struct ask a = ask_get(&u->id, 1);
+        ask_preview(&a, PREVIEW_MIN);
         if (client_ask_async(e->web->client, &a, on_job_reply, u, &u->question))
             u->question = NULL;
         u->ask_ms = now_ms + (u->question ? e->web->options.timeout_ms : RETRY_MS);

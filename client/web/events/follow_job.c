@@ -313,6 +313,7 @@ static void send_state_queries(struct follows *all)
             return;
         collect_stale_jobs(all, l);
         struct ask a = ask_get(l->ids, l->count);
+        ask_preview(&a, STREAMED_VALUE_MAX);
         if (!l->count ||
             client_ask_async(all->events->web->client, &a, on_state_reply, l, &l->question)) {
             free(l); /* these jobs will be polled later */

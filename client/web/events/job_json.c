@@ -8,21 +8,20 @@
 #include "proto/model/job_state.h"
 #include "proto/wire/map_writer.h"
 
-#define RESULT_MAX 65536u /* larger values are omitted */
-
 /* Whether streams include this field of a job. They omit what was submitted, the attempts, the
  * checkpoint, the steps, and large values. */
 static bool is_streamed_field(struct slice key, struct slice value)
 {
-    static const char *const others[] = {"args",     "meta",       "set_by",
-                                         "attempts", "checkpoint", "steps"};
+    static const char *const others[] = {"args",       "meta",  "set_by", "attempts",
+                                         "checkpoint", "steps", "cut"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (slice_is(key, others[i]))
             return false;
-    return value.len <= RESULT_MAX;
+    return value.len <= STREAMED_VALUE_MAX;
 }
 
-static int format_streamed_job(struct slice job, bool some_queues, struct buf *out)
+static int format_streamed_job(struct slice job, struct slice cut, bool some_queues,
+                               struct buf *out)
 {
     struct field_list pairs = field_pairs_of(job);
     struct slice key, value;
@@ -30,7 +29,8 @@ static int format_streamed_job(struct slice job, bool some_queues, struct buf *o
     buf_init(&fields, JOB_JSON_MAX);
     struct map_writer map = wire_map_begin(&fields);
     while (field_pair_next(&pairs, &key, &value))
-        if (is_streamed_field(key, value))
+        if (is_streamed_field(key, value) &&
+            !(slice_is(key, "result") && field_value(cut, "result").len))
             put_raw_pair(&map, key, value);
     wire_map_end(&map);
     int error = fields.error ? fields.error
@@ -44,7 +44,7 @@ static int format_job_for_watch_token(struct slice job, struct buf *out)
     struct buf part;
     buf_init(&part, job.len + 256);
     token_scope_write_watch_fields(job, &part);
-    int error = format_streamed_job(buf_slice(&part), false, out);
+    int error = format_streamed_job(buf_slice(&part), field_value(job, "cut"), false, out);
     buf_fini(&part);
     return error;
 }
@@ -65,8 +65,9 @@ void job_texts_fini(struct job_texts *texts)
 
 int job_texts_format(struct slice job, struct job_texts *texts)
 {
-    int error = format_streamed_job(job, false, &texts->whole);
-    error = error ? error : format_streamed_job(job, true, &texts->limited);
+    struct slice cut = field_value(job, "cut");
+    int error = format_streamed_job(job, cut, false, &texts->whole);
+    error = error ? error : format_streamed_job(job, cut, true, &texts->limited);
     return error ? error : format_job_for_watch_token(job, &texts->watched);
 }
 

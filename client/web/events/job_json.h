@@ -5,7 +5,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
-#define JOB_JSON_MAX (4u << 20)
+#define STREAMED_VALUE_MAX 65536u /* larger values are omitted */
+#define JOB_JSON_MAX       (4u << 20)
 
 /* A job's JSON in three versions: for tokens that cover all queues, for those that cover some, and
  * for its watch token. */

@@ -11,7 +11,7 @@
 #include "proto/base/list.h"
 #include "proto/conn/listen.h"
 
-#define HTTP_PARAMS_MAX   16
+#define HTTP_PARAMS_MAX   20
 #define HTTP_USER_BYTES   257
 #define HTTP_UNKNOWN_SIZE UINT64_MAX /* a chunked body */
 #define HTTP_STREAM_END   (-1)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "client/lib/brokers_status.h"
+#include "client/web/http/params.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/redact.h"
 #include "client/web/web.h"
@@ -66,9 +67,9 @@ void pending_end_revoked(struct web *w)
 
 /* ---- questions ---- */
 
-/* Pages of jobs take 8 MiB and more, a job up to 1 MiB and its steps 4 MiB, so only this many are
- * requested at once, while others wait for their turn. */
-static const unsigned most_at_once[] = {[TURNS_PAGES] = 4, [TURNS_JOBS] = 64};
+/* Pages of jobs take 8 MiB and more, a job and its steps 4 MiB each, and counts take time, so only
+ * this many are requested at once, while others wait for their turn. */
+static const unsigned most_at_once[] = {[TURNS_PAGES] = 4, [TURNS_JOBS] = 16, [TURNS_COUNTS] = 4};
 
 struct pending_question {
     struct pending pending;
@@ -93,6 +94,8 @@ static bool is_order_message(unsigned type)
 static struct turns *concurrency_limiter_for(struct web *w, const struct ask *a)
 {
     enum msg_type type = a->request.type;
+    if (type == MSG_LIST && a->request.list.count)
+        return &w->turns[TURNS_COUNTS];
     if (type == MSG_LIST || type == MSG_BATCH_RESULTS)
         return &w->turns[TURNS_PAGES];
     bool one_job = type == MSG_STEPS || (type == MSG_GET && a->id_count == 1);
@@ -213,6 +216,15 @@ void pending_ask(struct request *r, const struct ask *question, pending_reply_fn
         list_push_back(&a->turns->waiting, &a->link);
     }
     pending_start_timeout(&a->pending, r, question->patience_ms);
+}
+
+void pending_ask_with_preview(struct request *r, struct ask *question, pending_reply_fn *then)
+{
+    uint64_t preview = 0;
+    if (!param_number(r, "preview", PREVIEW_MIN, PREVIEW_MAX, &preview))
+        return;
+    ask_preview(question, (uint32_t)preview);
+    pending_ask(r, question, then);
 }
 
 /* ---- answers ---- */

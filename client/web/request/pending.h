@@ -43,6 +43,8 @@ void pending_end_revoked(struct web *w);
  * stay valid until the reply, since the question may have to wait. */
 typedef void pending_reply_fn(struct request *r, int error, muster_reply_t *reply);
 void pending_ask(struct request *r, const struct ask *question, pending_reply_fn *then);
+/* The same for jobs that the client gets: they are cut as the parameter `preview` says. */
+void pending_ask_with_preview(struct request *r, struct ask *question, pending_reply_fn *then);
 /* Records the shards that are unreachable now for the header Muster-Missing-Shards, unless some are
  * recorded already. */
 void pending_set_missing_shards_header(struct request *r);

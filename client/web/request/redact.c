@@ -70,6 +70,28 @@ static int copy_waits_without_holder_id(struct copy *c)
     return 0;
 }
 
+/* Copies a job's `cut` without the start of each value. */
+static int copy_sizes_of_cut_values(struct copy *c)
+{
+    struct slice cut;
+    if (wire_skip(&c->from, &cut))
+        return MUSTER_EPROTO;
+    struct field_list pairs = field_pairs_of(cut);
+    if (!pairs.count) { /* a name such as that of a queue, with a number */
+        wire_raw(c->to, cut);
+        return 0;
+    }
+    wire_map(c->to, pairs.count);
+    for (struct slice key, value; field_pair_next(&pairs, &key, &value);) {
+        wire_str(c->to, key);
+        struct map_writer map = wire_map_begin(c->to);
+        put_number(&map, "bytes", field_number(value, "bytes"));
+        put_cstr(&map, "start", NULL);
+        wire_map_end(&map);
+    }
+    return 0;
+}
+
 static int copy_redacted_value(struct copy *c, bool in_user_data);
 
 static int copy_redacted_pair(struct copy *c, bool in_user_data)
@@ -84,6 +106,8 @@ static int copy_redacted_pair(struct copy *c, bool in_user_data)
         return copy_redacted_value(c, in_user_data);
     if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
         return copy_waits_without_holder_id(c);
+    if (hidden_keys && !in_user_data && slice_is(key.bytes, "cut"))
+        return copy_sizes_of_cut_values(c);
     if (!in_user_data || !is_hidden_key(key.bytes))
         return copy_redacted_value(c, in_user_data || is_user_data_key(key.bytes));
     wire_cstr(c->to, REDACT_TEXT);

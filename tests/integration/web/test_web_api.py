@@ -136,6 +136,8 @@ class Api(WebCase):
         bad = self.call_and_validate("submit", 201, body={"kind": "bad", "max_attempts": 1})["id"]
         self.assertEqual(self.call_and_validate("job", 200, ID=bad, query="?wait=30s")["state"],
                          "parked")
+        self.call_and_validate("jobs_count", 200, query="?text=bad")
+        self.call_and_validate("jobs", 200, query="?preview=1")
         group = self.call_and_validate("errors", 200)["groups"][0]["group"]
         self.assertEqual(len(
             self.call_and_validate("errors", 200, query=f"?group={group}")["groups"]), 1)

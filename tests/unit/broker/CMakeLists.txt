@@ -18,7 +18,7 @@ target_link_libraries(store_fixture PUBLIC store_mem sweep_store muster_core Pkg
 muster_unit(
   store_fixture
   store/backup/backup store/backup/damaged_steps store/backup/verify_flow store/batch store/crash
-  store/engine/engine
+  store/engine/engine store/ops/one_queue
   store/flow/gate store/flow/job_batches store/full store/life
   store/lmdb/damage store/lmdb/diskfull store/lmdb/guard store/open store/ops/defaults
   store/ops/find store/ops/list store/ops/match store/ops/submit store/random store/retain

@@ -1,5 +1,5 @@
 muster_unit("muster_proto;sweep" json/json json/json_direct wire/vectors)
-muster_unit(muster_proto base/text/utf8 base/wire_read wire/msg wire/wire)
+muster_unit(muster_proto base/text/utf8 base/value_cut base/wire_read wire/msg wire/wire)
 muster_unit(
   muster_base
   base/blob base/buf base/crc32c base/err base/heap base/histogram base/map base/os/log_line

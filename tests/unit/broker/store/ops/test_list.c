@@ -67,7 +67,7 @@ static void everything_is_listed_by_id(void **state)
     fx_reopen(fx);
     expect(fx, -1, NULL, NULL, (uint64_t *)&m, 7);
     expect(fx, JOB_READY, NULL, NULL, (uint64_t[]){m.plain, m.low, m.other, m.retried}, 4);
-    expect(fx, JOB_RUNNING, NULL, NULL, (uint64_t[]){m.plain, m.low, m.other, m.retried}, 4);
+    expect(fx, JOB_RUNNING, NULL, NULL, NULL, 0); /* the core has named none */
     expect(fx, JOB_SCHEDULED, NULL, NULL, &m.scheduled, 1);
     expect(fx, JOB_PARKED, NULL, NULL, &m.parked, 1);
     expect(fx, JOB_COMPLETED, NULL, NULL, &m.done, 1);
@@ -159,6 +159,7 @@ static void work_is_bounded(void **state)
     for (int newest = 0; newest < 2; newest++) {
         uint64_t place = newest ? UINT64_MAX : 0, found = 0;
         int calls = 0;
+        fx_reopen(fx); /* so that the jobs have no labels, and must be read */
         for (bool more = true; more; calls++) {
             struct op op = newest ? fx_newest(fx, -1, "default", "rare", 0, place, 10)
                                   : fx_list(fx, -1, "default", "rare", place, 10);

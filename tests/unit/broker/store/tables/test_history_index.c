@@ -20,7 +20,7 @@ static void add_row(struct model *m, size_t count, uint64_t base, uint64_t sprea
     struct history_entry entries[600];
     for (size_t i = 0; i < count; i++) {
         uint64_t id = base + i * 256 + rng_below(&m->rng, spread) * 256 * 600;
-        entries[i] = (struct history_entry){.id = id, .row = m->next, .place = (uint32_t)i};
+        entries[i] = (struct history_entry){.id = id, .row = m->next, .place = (uint16_t)i};
     }
     history_sort(entries, count);
     assert_int_equal(history_index_add(&m->index, entries, count, m->first), 0);
@@ -43,24 +43,15 @@ static void trim_row(struct model *m)
     history_index_trimmed(&m->index, jobs, m->first);
 }
 
-static void check_seek(struct model *m, uint64_t id)
+static void check_find(struct model *m, uint64_t id)
 {
     struct history_entry found;
-    const struct history_entry *best = NULL, *before = NULL;
-    for (size_t i = 0; i < m->count; i++) {
-        if (m->all[i].id >= id && (!best || m->all[i].id < best->id))
-            best = &m->all[i];
-        if (m->all[i].id < id && (!before || m->all[i].id > before->id))
-            before = &m->all[i];
-    }
-    assert_int_equal(history_index_seek(&m->index, id, id, m->first, &found),
-                     best && best->id == id);
-    assert_int_equal(history_index_seek(&m->index, id, UINT64_MAX, m->first, &found), best != NULL);
-    if (best)
-        assert_int_equal(found.id, best->id);
-    assert_int_equal(history_index_before(&m->index, id, m->first, &found), before != NULL);
-    if (before)
-        assert_int_equal(found.id, before->id);
+    bool exists = false;
+    for (size_t i = 0; i < m->count; i++)
+        exists = exists || m->all[i].id == id;
+    assert_int_equal(history_index_find(&m->index, id, m->first, &found), exists);
+    if (exists)
+        assert_int_equal(found.id, id);
 }
 
 static void run(uint64_t spread, uint32_t first_row)
@@ -73,13 +64,13 @@ static void run(uint64_t spread, uint32_t first_row)
         if (round > 150)
             trim_row(&m);
         for (int n = 0; n < 3; n++)
-            check_seek(&m, rng_below(&m.rng, (uint64_t)(round + 2) * 256 * 600));
+            check_find(&m, rng_below(&m.rng, (uint64_t)(round + 2) * 256 * 600));
     }
     assert_int_equal(m.index.live, m.count);
     while (m.first != m.next)
         trim_row(&m);
-    check_seek(&m, 0);
-    check_seek(&m, UINT64_MAX);
+    check_find(&m, 0);
+    check_find(&m, UINT64_MAX);
     history_index_fini(&m.index);
     free(m.all);
 }
