@@ -4,7 +4,7 @@
 #ifndef BROKER_STORE_INNER_H
 #define BROKER_STORE_INNER_H
 
-#include "broker/store/ops/job_map.h"
+#include "broker/store/job_map.h"
 #include "broker/store/store.h"
 #include "broker/store/tables/history.h"
 #include "broker/store/tables/page.h"

@@ -8,6 +8,7 @@
 
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/id_walk.h"
+#include "broker/store/ops/job_map_walk.h"
 #include "broker/store/ops/list_filter.h"
 #include "broker/store/ops/view.h"
 #include "proto/base/heap.h"

@@ -103,9 +103,14 @@ static bool parse_cursor_params(struct request *r, struct id_page *ret)
     return true;
 }
 
+static bool is_search_limited_by_hide(const struct request *r)
+{
+    return http_param(r, "text") && r->web->options.hide;
+}
+
 static void put_searched_values(const struct request *r, struct map_writer *map)
 {
-    if (http_param(r, "text") && r->web->options.hide)
+    if (is_search_limited_by_hide(r))
         put_bool(map, "searched_values", false);
 }
 
@@ -233,7 +238,9 @@ static void on_count_reply(struct request *r, int error, muster_reply_t *reply)
     buf_init(&out, 128);
     struct map_writer map = wire_map_begin(&out);
     put_number(&map, "count", min_u64(count, limit));
-    put_bool(&map, "exact", count < limit && !reply->more && !r->missing_shards.len);
+    put_bool(&map, "exact",
+             count < limit && !reply->more && !r->missing_shards.len &&
+                 !is_search_limited_by_hide(r));
     put_searched_values(r, &map);
     wire_map_end(&map);
     answer_msgpack(r, 200, buf_slice(&out));
