@@ -4,16 +4,12 @@ import shutil
 
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import Program, bin_folder, preloaded, wait_for
+from lib.programs import Program, preload, wait_for
 from lib.relay import Link
 
 LINES = 100
 WAITING = "no answer from the broker for 5 s; waiting up to 60 s"
 NO_BROKER, REFUSED, TIMEOUT = 4, 5, 6
-
-
-def preload(name: str, **variables: str) -> dict[str, str]:
-    return preloaded(str(bin_folder().parent / "tests" / f"lib{name}.so"), **variables)
 
 
 class SlowCommits(Case):

@@ -86,6 +86,11 @@ def preloaded(library, **more):
     return {"LD_PRELOAD": name, "LD_LIBRARY_PATH": folder, "ASAN_OPTIONS": options, **more}
 
 
+def preload(name: str, **variables: str) -> dict[str, str]:
+    """The same for a library that is built from tests/lib/NAME.c."""
+    return preloaded(str(bin_folder().parent / "tests" / f"lib{name}.so"), **variables)
+
+
 def die_with_us():
     """Runs in the child: it ends when the test process ends, for whatever reason."""
     LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)

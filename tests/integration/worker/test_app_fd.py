@@ -4,10 +4,11 @@ import select
 import signal
 import socket
 import sys
+from unittest import mock
 
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
-from lib.programs import bin_folder, let_time_pass, marked, wait_for
+from lib.programs import bin_folder, let_time_pass, marked, preload, wait_for
 from lib.relay import Link
 
 REPLY_ONCE = """
@@ -59,6 +60,28 @@ class Parent(Case):
 
     def outcomes(self, job):
         return [attempt["outcome"] for attempt in self.show(job)["attempts"]]
+
+    def test_the_next_job_does_not_wait_until_a_result_is_on_disk(self) -> None:
+        hold = self.cluster.folder / "hold"
+        self.cluster.broker.stop()
+        with mock.patch.dict(self.cluster.environment,
+                             preload("hold_sync", HOLD_SYNC_FILE=str(hold))):
+            self.cluster.start_broker()
+        # Free slots let the broker's mark cover all jobs, so that starting one needs no write.
+        self.cluster.start_worker(kinds={"other": "true"}, slots=400)
+        for slots in 1, 100:
+            queue = f"slots{slots}"
+            self.start(slots=slots, queues=[queue])
+            self.cluster.client().submit("a", [None] * (slots + 200), queue=queue)
+            running = [self.receive() for _ in range(slots)]
+            hold.touch()
+            for _ in range(200):
+                self.send(token=running.pop(0)["token"], ok=1)
+                running.append(self.receive())
+            hold.unlink()
+            for job in running:
+                self.send(token=job["token"], ok=1)
+            self.wait_state(running[-1]["id"], "completed")
 
     def test_it_ignores_signals_and_drains_when_the_parent_asks(self):
         self.start()

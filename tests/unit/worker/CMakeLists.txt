@@ -3,8 +3,8 @@ muster_unit(
   lib/session/report_sender SOURCES lib/session/core_rig.c WRAP pool_reported)
 muster_unit(
   muster_worker
-  lib/session/log_requests lib/session/slow_link lib/session/worker_connect lib/session/worker_core
-  SOURCES lib/session/core_rig.c)
+  lib/session/log_requests lib/session/results_pace lib/session/slow_link lib/session/worker_connect
+  lib/session/worker_core SOURCES lib/session/core_rig.c)
 muster_unit(muster_exec process/reaper SOURCES exec_rig.c WRAP kill poll)
 muster_unit(
   muster_exec

@@ -456,9 +456,13 @@ uint32_t held_credit(const struct worker_core *c)
     return mine < room ? (uint32_t)mine : room;
 }
 
-bool held_eager(const struct worker_core *c)
+enum results_pace held_results_pace(const struct worker_core *c)
 {
-    return c->run_ns >= EAGER_RUN_NS && c->held_jobs < c->who->slots;
+    if (!prefetch(c))
+        return RESULTS_IMMEDIATE;
+    if (c->run_ns >= EAGER_RUN_NS && c->held_jobs < c->who->slots)
+        return RESULTS_EAGER;
+    return RESULTS_BATCHED;
 }
 
 /* ---- the list in HELLO ---- */

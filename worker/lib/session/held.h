@@ -31,9 +31,9 @@ void held_cancel(struct worker_core *c, const struct msg_cancel *m);
 void held_abandon(struct worker_core *c, const struct msg_abandon *m);
 /* Returns the credit that the session should have now. */
 uint32_t held_credit(const struct worker_core *c);
-/* Whether results should be sent at once instead of collecting them, because slots are free and
- * jobs take long. */
-bool held_eager(const struct worker_core *c);
+/* Without prefetch, only a result brings the next job, so results must not wait for the broker's
+ * disk. With prefetch they are batched, unless slots are free and jobs take long. */
+enum results_pace held_results_pace(const struct worker_core *c);
 
 /* Everything that HELLO must list: jobs that are held, and results that are not acknowledged. The
  * arrays are in one allocation, freed by free(ret->ids). MUSTER_ENOMEM. */

@@ -13,6 +13,9 @@
 #define FRAME_MAX    (64u << 20) /* maximum size of a frame's payload columns */
 #define EAGER_FRAMES 8u
 #define NOTE_ROOM    2048u /* size of a DETAIL without its log */
+/* Bounds what piles up while the broker's disk hangs: each frame takes 13 KB here, and its
+ * acknowledgement takes a place in the broker's send queue. */
+#define IMMEDIATE_FRAMES 1024u
 
 /* Columns ready to be sent. Frames are reused, so that a typical result needs no allocation. */
 struct result_frame {
@@ -255,18 +258,20 @@ static struct result_frame *first_unsent(const struct results *o)
 
 /* The broker may delay the acknowledgement of completions. A retry, a failure handler or a sleep
  * must not wait behind those, and its frame makes the broker commit at once. */
-static uint32_t unacked_frames_max(const struct result_frame *open, bool eager)
+static uint32_t unacked_frames_max(const struct result_frame *open, enum results_pace pace)
 {
+    uint32_t frames = pace == RESULTS_IMMEDIATE ? IMMEDIATE_FRAMES : EAGER_FRAMES;
+
     if (open->any_code)
-        return EAGER_FRAMES + 1;
-    return eager ? EAGER_FRAMES : 1;
+        return frames + 1;
+    return pace == RESULTS_BATCHED ? 1 : frames;
 }
 
-bool results_next(struct results *o, bool eager, struct msg_results *ret)
+bool results_next(struct results *o, enum results_pace pace, struct msg_results *ret)
 {
     struct result_frame *f = first_unsent(o);
 
-    if (!f && o->open && o->unacked_frames < unacked_frames_max(o->open, eager)) {
+    if (!f && o->open && o->unacked_frames < unacked_frames_max(o->open, pace)) {
         f = o->open;
         close_open(o);
     }

@@ -17,6 +17,13 @@ struct result_entry {
     const struct job_note *note; /* or NULL */
 };
 
+/* When a frame that is not full is sent. */
+enum results_pace {
+    RESULTS_BATCHED,   /* when all earlier frames are acknowledged */
+    RESULTS_EAGER,     /* when only a few are not */
+    RESULTS_IMMEDIATE, /* right away, unless the broker has stalled */
+};
+
 struct results {
     struct list frames;        /* closed frames by rising number, with sent ones first */
     struct result_frame *open; /* being filled; NULL or not empty */
@@ -45,10 +52,9 @@ void results_fini(struct results *o);
 int results_add(struct results *o, const struct result_entry *entry) MUSTER_MUSTCHECK;
 
 /* Returns the next frame to send now and marks it as sent, or returns false. Full frames are sent
- * as far as the window allows. Others are sent if nothing is unacknowledged or, if the sender is
- * `eager` or a job did not complete, if few frames are. `ret` is borrowed until the frame is
- * acknowledged. */
-bool results_next(struct results *o, bool eager, struct msg_results *ret);
+ * as far as the window allows. Others follow `pace`, but are at least eager if a job did not
+ * complete. `ret` is borrowed until the frame is acknowledged. */
+bool results_next(struct results *o, enum results_pace pace, struct msg_results *ret);
 
 /* All sent frames up to `number` are durable. */
 void results_ack(struct results *o, uint64_t number);

@@ -423,7 +423,7 @@ static void send_results(struct worker_core *c)
     assert(c->state == LINK_SERVING);
     if (c->results.cut)
         tell_cut(c);
-    while (results_next(&c->results, held_eager(c), &m.results)) {
+    while (results_next(&c->results, held_results_pace(c), &m.results)) {
         m.results.hello = c->hello;
         c->ops->send(c->ctx, &m);
     }

@@ -39,7 +39,7 @@ static struct msg sent(struct buf *frame)
     struct msg m = {.type = MSG_RESULTS}, back;
     char why[160] = "";
 
-    assert_true(results_next(&box, false, &m.results));
+    assert_true(results_next(&box, RESULTS_BATCHED, &m.results));
     buf_init(frame, 1 << 24);
     assert_int_equal(wire_encode(frame, &m), 0);
     assert_int_equal(wire_decode(buf_slice(frame), &back, why, sizeof why), 0);
@@ -140,7 +140,7 @@ static void a_result_that_is_now_too_large_is_left_out(void **state)
     add(1 << 8, 1, OUTCOME_COMPLETED, small, NULL);
     add(2 << 8, 1, OUTCOME_COMPLETED, large, NULL);
     add(3 << 8, 1, OUTCOME_COMPLETED, small, NULL);
-    assert_true(results_next(&box, false, &first));
+    assert_true(results_next(&box, RESULTS_BATCHED, &first));
     add(4 << 8, 1, OUTCOME_COMPLETED, large, NULL);
     box.payload_max = 1024;
     results_rewind(&box, 1);
@@ -170,14 +170,14 @@ static void frames_close_at_their_target(void **state)
     for (uint64_t i = 1; i <= 20; i++)
         add(i << 8, 1, OUTCOME_COMPLETED, slice_of(value, sizeof value), NULL);
     box.window = 1 << 20;
-    assert_true(results_next(&box, false, &m));
+    assert_true(results_next(&box, RESULTS_BATCHED, &m));
     assert_int_equal(m.count, 6);
-    assert_true(results_next(&box, false, &m));
-    assert_true(results_next(&box, false, &m));
+    assert_true(results_next(&box, RESULTS_BATCHED, &m));
+    assert_true(results_next(&box, RESULTS_BATCHED, &m));
     assert_int_equal(m.number, 3);
-    assert_false(
-        results_next(&box, false, &m));        /* two jobs: not full, and something is on its way */
-    assert_true(results_next(&box, true, &m)); /* but for the eager */
+    /* two jobs: not full, and something is on its way */
+    assert_false(results_next(&box, RESULTS_BATCHED, &m));
+    assert_true(results_next(&box, RESULTS_EAGER, &m));
     assert_int_equal(m.count, 2);
     results_ack(&box, 99);
     assert_true(results_empty(&box));
@@ -194,11 +194,11 @@ static void a_failure_does_not_wait_behind_completions(void **state)
     (void)state;
     do
         add(++id << 8, 1, OUTCOME_COMPLETED, SLICE_EMPTY, NULL);
-    while (results_next(&box, true, &m));
+    while (results_next(&box, RESULTS_EAGER, &m));
     add(++id << 8, 1, OUTCOME_FAILED, SLICE_EMPTY, NULL);
-    assert_true(results_next(&box, false, &m));
+    assert_true(results_next(&box, RESULTS_BATCHED, &m));
     add(++id << 8, 1, OUTCOME_FAILED, SLICE_EMPTY, NULL);
-    assert_false(results_next(&box, false, &m)); /* the first one has started a commit */
+    assert_false(results_next(&box, RESULTS_BATCHED, &m)); /* the first one has started a commit */
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
