@@ -29,6 +29,11 @@ endif()
 
 add_subdirectory(flow_load)
 add_subdirectory(links)
+add_subdirectory(relay)
+
+include(../lib/preload.cmake)
+muster_preload(slow_sync EXCLUDE_FROM_ALL)
+add_dependencies(bench_programs slow_sync)
 
 muster_bench_program(schedule_bench schedule_bench.c)
 target_link_libraries(schedule_bench PRIVATE muster_scheduler)
@@ -65,9 +70,11 @@ if(MUSTER_TESTS)
                                                                 SKIP_RETURN_CODE 77)
 endif()
 
-# Few jobs, no peers, no network. Exit 77: the build folder is on tmpfs.
+# Few jobs and no network. Exit 77: the build folder is on tmpfs.
 if(MUSTER_TESTS)
   add_test(NAME bench.smoke COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py
                                     ${CMAKE_BINARY_DIR})
-  set_tests_properties(bench.smoke PROPERTIES LABELS bench SKIP_RETURN_CODE 77)
+  add_test(NAME bench.cloud COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cloud.py
+                                    ${CMAKE_BINARY_DIR})
+  set_tests_properties(bench.smoke bench.cloud PROPERTIES LABELS bench SKIP_RETURN_CODE 77)
 endif()

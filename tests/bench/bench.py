@@ -10,6 +10,7 @@ import pathlib
 import signal
 import sys
 
+import cloud
 import on_library
 import packages
 import report
@@ -48,6 +49,9 @@ def options():
                        help="measure durable steps; --jobs counts those of one job")
     group.add_argument("--spool", action="store_const", const="spool",
                        help="measure the delivery of a spool; --jobs counts its files")
+    parser.add_argument("--cloud", action="store_true", help=(
+        f"with --language: simulate syncs of {cloud.SYNC_US / 1000:g} ms and round trips of "
+        f"{cloud.ROUND_TRIP_US / 1000:g} ms, for muster and Redis alike"))
     parser.add_argument("--older", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
                         help="build/bin of another checkout, to compare with: plain jobs for "
                         "--flow, and its programs with its library for --language")
@@ -58,8 +62,11 @@ def options():
     args = parser.parse_args()
     args.group = (args.store or args.language or args.flow or args.imports or args.steps
                   or args.spool)
+    if args.cloud and not args.language:
+        parser.error("--cloud needs --language")
     try:
-        args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group)
+        args.runs = runs.chosen([word for word in args.only.split(",") if word], args.group,
+                                args.cloud)
     except ValueError as why:
         parser.error(str(why))
     if not os.path.isdir(args.data):

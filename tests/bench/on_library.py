@@ -29,6 +29,7 @@ from typing import Any
 import on_postgres
 import packages
 import servers
+from cloud import Cloud
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "integration"))
@@ -59,6 +60,7 @@ class Load:
     spool: bool = False  # each job has `spool: "always"`
     unchanged: bool = False  # muster runs the peer's own jobs and worker
     backlog: bool = False  # the time starts when all jobs wait
+    cloud: bool = False  # with a slow disk and a distant server
 
     def settings(self, jobs: int, payload: int) -> dict[str, Any]:
         """What the language's script is told."""
@@ -129,7 +131,19 @@ class Stage(contextlib.ExitStack):
         self.bench, self.folder, self.settings = bench, folder, settings
         self.programs, self.sdk = programs, sdk
         self.environment: dict[str, str] = {}
-        self.pids: dict[str, list[int]] = {}  # by a name in PROCESSES
+        self.pids: dict[str, list[int]] = {}  # by a name in PROCESSES, or "relay"
+        self.cloud: Cloud | None = None
+
+    def server_environment(self, environment: dict[str, str]) -> dict[str, str]:
+        return self.cloud.slow_disk(environment) if self.cloud else environment
+
+    def expose(self, *ports: int) -> list[int]:
+        """Returns the ports at which the application reaches these ports of the server."""
+        if not self.cloud:
+            return list(ports)
+        relayed = self.cloud.connect(*ports)
+        self.pids["relay"] = [self.cloud.relay_pid]
+        return relayed
 
     def start(self, name: str, *command: Any, **environment: str) -> Program:
         program = Program(name, command, self.folder, {**self.environment, **environment})
@@ -245,11 +259,15 @@ def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
         stage.environment["MUSTERD_STORE"] = server.address
         on_postgres.migrate(programs, server.address, stage.folder / "data")
     broker = stage.start("broker", programs / "musterd", "--data=data", *(
-        f"--{socket}=tcp://127.0.0.1:*" for socket in ("frontend", "backend", "feed")))
-    frontend, backend = broker.wait_ready(r"ready frontend=(\S+) backend=(\S+)").groups()
+        f"--{socket}=tcp://127.0.0.1:*" for socket in ("frontend", "backend", "feed")),
+        **stage.server_environment({}))
+    frontend, backend = broker.wait_ready(r"ready frontend=(\S+) backend=\S+:(\d+)").groups()
     web = stage.start("web", programs / "muster-web", "--listen=127.0.0.1:*",
                       f"--broker={frontend}")
-    stage.environment["MUSTER_URL"] = web.wait_ready(r"ready url=(\S+)")[1]
+    web_port, backend_port = stage.expose(int(web.wait_ready(r"ready url=\S+:(\d+)")[1]),
+                                          int(backend))
+    stage.environment["MUSTER_URL"] = f"http://127.0.0.1:{web_port}"
+    backend = f"tcp://127.0.0.1:{backend_port}"
     work = language.command("work", stage)
     if language.peer == "bullmq" and stage.settings.get("unchanged"):  # it starts its own worker
         stage.environment |= {"MUSTER_BIN": str(programs), "MUSTER_BACKEND": backend}
@@ -263,9 +281,10 @@ def start_broker_web_and_worker(stage: Stage, language: Language) -> None:
 
 
 def start_redis_and_worker(stage: Stage, language: Language) -> None:
-    stage.settings["redis"] = stage.enter_context(
+    port = stage.enter_context(
         servers.serving(stage.bench.packages, "redis-server", stage.folder,
-                        stage.settings["appendfsync"]))
+                        stage.settings["appendfsync"], adapt_environment=stage.server_environment))
+    [stage.settings["redis"]] = stage.expose(port)
     stage.start_worker(*language.command("work", stage))
     stage.pids["handler"] += stage.pids.pop("worker")
 
@@ -291,7 +310,9 @@ def run_submitter_and_measure_cpu(stage: Stage, language: Language) -> tuple[str
         os.write(caller.stdin.fileno(), b"\n")
         return line, spent
 
-    (_, before), (result, after) = read_line_and_cpu_times(), read_line_and_cpu_times()
+    _, before = read_line_and_cpu_times()
+    with stage.cloud.measuring() if stage.cloud else contextlib.nullcontext():
+        result, after = read_line_and_cpu_times()
     if caller.wait():
         raise servers.Failed(f"the caller ended with {caller.wait()}: {log.read_text()[-500:]}")
     return result, {name: after[name] - before[name] for name in after}
@@ -307,6 +328,8 @@ def measure_figure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib
     sdk = find_sdk_folder(programs) if programs == bench.older else SDK
     try:
         with Stage(bench, folder, load.settings(jobs, payload), programs, sdk) as stage:
+            if load.cloud:
+                stage.cloud = stage.enter_context(Cloud(bench.programs.parent))
             language.prepare(stage)
             (start_broker_web_and_worker if load.system == "muster"
              else start_redis_and_worker)(stage, language)
@@ -324,6 +347,10 @@ def measure_figure(bench: Any, programs: pathlib.Path, run: Any, folder: pathlib
     if (load.system == "muster" or load.unchanged) and run.unit != "MB":
         bench.processor_us[run.name].append(
             {name: spent[name] / 1000 / jobs for name in PROCESSES if name in spent})
+    if stage.cloud:
+        achieved = {**stage.cloud.achieved(jobs), "relay_us": spent["relay"] / 1000 / jobs}
+        for key, value in achieved.items():
+            bench.details[run.name][key].append(value)
     if load.pause_ms:
         blocked = sorted(json.loads(printed)["blocked_us"])
         bench.details[run.name]["p90_us"].append(blocked[len(blocked) * 9 // 10])

@@ -117,7 +117,6 @@ def time_jobs_to_completion(system: Any, numbers: range) -> dict[str, Any]:
 
 
 def time_backlog(system: Any, numbers: range) -> dict[str, Any]:
-    system.submit(numbers)
     began = time.perf_counter()
     pathlib.Path(SETTINGS["gate"]).touch()
     wait_until_done(system, numbers.stop)
@@ -136,11 +135,14 @@ def time_submits_after_pauses(system: Any, numbers: range) -> dict[str, Any]:
 
 def warm_up_and_measure(system: Any) -> None:
     submit_and_wait(system, range(WARM_UP))
+    numbers = range(WARM_UP, WARM_UP + JOBS)
+    if SETTINGS["backlog"]:
+        system.submit(numbers)
     print_and_await_reply("warm")
     measure = time_backlog if SETTINGS["backlog"] else time_jobs_to_completion
     if SETTINGS["pauseMs"]:
         measure = time_submits_after_pauses
-    print_and_await_reply(json.dumps(measure(system, range(WARM_UP, WARM_UP + JOBS))))
+    print_and_await_reply(json.dumps(measure(system, numbers)))
     wait_until_done(system, WARM_UP + JOBS)
 
 

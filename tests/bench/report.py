@@ -7,6 +7,7 @@ import re
 import statistics
 import subprocess
 
+import cloud
 import on_library
 import runs
 
@@ -211,12 +212,27 @@ def pauses_table(results, language):
     return ["Microseconds that a submit blocks:", "", *markdown([head, *rows]), ""] if rows else []
 
 
+def cloud_table(results, language):
+    columns = {"sync_us": "sync, median", "sync_mean_us": "mean",
+               "round_trip_us": "round trip, median", "round_trip_mean_us": "mean",
+               "relay_us": "relay's CPU a job"}
+    rows = [[*library_run(one, language)[1],
+             *(f"{one[key]:,.0f}" if key in one else "" for key in columns),
+             f"{one['syncs_per_job']:.2f}"] for one in results if "round_trip_us" in one]
+    if not rows:
+        return []
+    return [f"The simulated cloud aims at syncs of {cloud.SYNC_US:,} µs and round trips of "
+            f"{cloud.ROUND_TRIP_US} µs. Microseconds during the runs:", "",
+            *markdown([["work", "system", *columns.values(), "syncs a job"], *rows]), ""]
+
+
 def library_table(report, language):
     rows = [["work", "system", "median", "min to max", "x default", "x always", "x older",
              "of the ideal"],
             *(library_row(result, language) for result in report["results"])]
     return "\n".join([*heading(report, f"Jobs other than orders have {runs.PAYLOAD} bytes"),
                       *markdown(rows), "", *pauses_table(report["results"], language),
+                      *cloud_table(report["results"], language),
                       *processor_table(report["results"], language),
                       "The peer's Redis has its default settings, or appendfsync always.",
                       "A ratio is the median of the rounds' ratios.",

@@ -188,6 +188,33 @@ LIBRARY_RUNS = {
               1, 1000, 4, order_bytes=1000, unchanged=True, backlog=True),
     ),
 }
+# The workloads of --cloud, by the beginning of their names. Each has jobs for about two seconds on
+# muster, on Redis at its defaults, and on Redis with appendfsync always.
+CLOUD_JOBS = {
+    "node": {"order-1kb": (20_000, 5_000, 4_000),
+             "callers": (10_000, 6_000, 4_000),
+             "lone": (400, 1_000, 300),
+             "unchanged-bulk": (8_000, 8_000, 5_000),
+             "unchanged-orders": (6_000, 5_000, 4_000),
+             "unchanged-one-slot": (400, 1_000, 400)},
+    "ruby": {"order-1kb": (12_000, 8_000, 3_000),
+             "lone": (400, 1_500, 400),
+             "unchanged-backlog": (10_000, 10_000, 4_000),
+             "unchanged-orders": (8_000, 10_000, 4_000)},
+    "python": {"order-1kb": (12_000, 400, 150),
+               "lone": (400, 400, 150),
+               "unchanged-lone": (400, 400, 150),
+               "unchanged-backlog": (1_000, 400, 150)},
+}
+
+
+def cloud_runs(language):
+    def in_cloud(run, jobs):
+        load = dataclasses.replace(run.on_library, cloud=True)
+        column = 0 if load.system == "muster" else 2 if load.appendfsync else 1
+        return dataclasses.replace(run, jobs=jobs[column], on_library=load)
+    return tuple(in_cloud(run, jobs) for name, jobs in CLOUD_JOBS[language].items()
+                 for run in LIBRARY_RUNS[language] if run.name.startswith(name))
 
 
 def flow_run(name, jobs, what, workload, beside="", unit="jobs/s", **more):
@@ -275,9 +302,9 @@ GROUPS = {None: RUNS, "postgres": POSTGRES_RUNS, **LIBRARY_RUNS, "flow": FLOW_RU
           "import": IMPORT_RUNS, "steps": STEP_RUNS, "spool": SPOOL_RUNS}
 
 
-def chosen(words, group=None):
+def chosen(words, group=None, cloud=False):
     """The runs that --only names: a name, or the beginning of some."""
-    runs = GROUPS[group]
+    runs = cloud_runs(group) if cloud else GROUPS[group]
     if not words:
         return runs
     for word in words:

@@ -104,14 +104,14 @@ def version(packages, name):
 
 
 @contextlib.contextmanager
-def serving(packages, name, folder, *options):
+def serving(packages, name, folder, *options, adapt_environment=dict):
     """Starts the server on a free port, gives the port, and ends the server."""
     path = find(packages, name)
     with open(folder / "output", "wb") as log:
         for _ in range(TRIES):
             port = free_port()
             server = start([path, *PROGRAMS[name][1](folder, port, *options)], log,
-                           packages.environment())
+                           adapt_environment(packages.environment()))
             try:
                 if wait_for(server, port):
                     yield port

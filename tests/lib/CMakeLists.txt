@@ -17,12 +17,9 @@ foreach(name batch_alloc batch_op batch_copy batch_hold page_alloc)
   target_link_options(sweep_store INTERFACE LINKER:--wrap=${name},--undefined=__wrap_${name})
 endforeach()
 
-# Loaded into other programs, which may have no sanitizer: so without our flags.
-foreach(name count_malloc hold_sync page_size sleep_clock slow_sync wall_clock)
-  add_library(${name} MODULE ${name}.c)
-  target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
-  target_compile_options(${name} PRIVATE -Wall -Wextra -fno-builtin)
-  set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+include(preload.cmake)
+foreach(name count_malloc hold_sync page_size sleep_clock wall_clock)
+  muster_preload(${name})
 endforeach()
 
 add_test(NAME run.summary COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)

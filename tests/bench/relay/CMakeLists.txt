@@ -1,0 +1,2 @@
+# The network of ./run bench --cloud.
+muster_bench_program(delay_relay delay_relay.c ../tally.c)
