@@ -96,6 +96,8 @@ static void check_final_stored_job(struct oracle *o, const struct job_view *v)
     bool own = mark_failed_job_handled(o, v->spec.meta) || v->spec.nominal_ms;
     j->needs_handler = state == JOB_PARKED ? v->spec.on_failure.len > 0
                                            : state != JOB_COMPLETED && surely_handles_cancel(j);
+    /* A handler inherits retain_for, so one that is cancelled unseen may be gone before its job. */
+    j->needs_handler &= v->spec.retain_for_ms == RETAIN_FOR_UNSET;
     if (!j->origin && !own && !claim_unacked_origin(o, v))
         fail_promise(o, PROMISE_ORIGIN, j->id, "is in the store, and nobody has submitted it");
     if (j->in_store)
