@@ -13,6 +13,7 @@
 static void init_containers(struct core *core)
 {
     list_init(&core->pool.free);
+    list_init(&core->windows);
     list_init(&core->apart);
     list_init(&core->doubt);
     list_init(&core->touched);
@@ -272,6 +273,7 @@ void core_on_turn(struct core *core, const struct event *event)
     (void)event;
     slide_granted(core);
     dispatch(core);
+    windows_trim(core);
     marks_advance(core);
     unblock_add_op(core);
     core_seal(core);
@@ -302,7 +304,7 @@ uint64_t core_next_deadline(const struct core *core)
         next = sooner(next, core_seal_ms(core));
     if (core->grace_until)
         next = sooner(next, core->awaited ? core->grace_until + core->skipped_ms : core->now_ms);
-    else if (core->doubt_count > 0)
+    else if (core->doubt_count > 0 && core->rewritten.doubt < SLICE_ARGS_BYTES)
         next = core->now_ms;
     bool busy = core->out > 0 || core->session_count > 0 || core->client_count > 0;
     if (busy)
@@ -319,5 +321,6 @@ bool core_frontend_open(const struct core *core)
 
 bool core_wants_turn(const struct core *core)
 {
-    return core->dispatch_wanted || core_sealable(core) || unblock_is_needed(core);
+    return core->dispatch_wanted || core_sealable(core) || unblock_is_needed(core) ||
+           windows_need_trim(core);
 }

@@ -89,7 +89,7 @@ void core_on_stored(struct core *core, const struct event *event)
         take_answer(core, &b->ops[at]);
     if (b->flow)
         unblock_on_store_report(core, b->flow);
-    send_regrants(core, b);
+    send_unsent_jobs(core, b);
     release_held(core, b);
     for (; at < b->op_count && !core->failed; at++)
         take_answer(core, &b->ops[at]);

@@ -69,8 +69,10 @@ void on_stored_update(struct core *core, struct op *op)
 {
     struct job *job = op->update.job;
     const struct record *r = op->update.record;
-    if (r && op->update.starts)
+    if (r && op->update.need)
         job_set_args(job, op->memory, r->args, r->checkpoint);
+    if (op->update.need) /* see waits_for_reads() */
+        core->dispatch_wanted = true;
     if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
         (void)job_leave(core, job); /* the store has postponed or blocked this start */
     count_down_pending_change(core, job, job->head.lane, op->update.ran);
@@ -80,6 +82,11 @@ void on_stored_update(struct core *core, struct op *op)
         else
             place_or_forget_stored_job(core, job, op);
     }
+}
+
+void on_stored_args(struct core *core, struct op *op)
+{
+    on_stored_update(core, op);
 }
 
 static void count_and_publish_end(struct core *core, const struct end_row *row,

@@ -68,6 +68,9 @@ struct core {
     bool open_urgent;    /* somebody waits for it */
     bool open_asks;      /* it contains questions about the figures of queues */
     uint64_t open_since_ms;
+    struct rewritten { /* bytes of args that it rewrites to make jobs ready: see SLICE_ARGS_BYTES */
+        uint64_t due, due_at, doubt;
+    } rewritten;
     uint64_t ends_due_ms; /* when the open batch is sealed for its ends; 0: it has none that wait */
     struct batch *spare;  /* free, to be reused */
     struct batch *stored; /* the one that is STORED in this step; reset when the next one begins */
@@ -84,7 +87,10 @@ struct core {
     struct idmap jobs; /* by id */
     struct job_pool pool;
     struct job_spec *default_spec;
-    uint64_t window_bytes; /* of waiting jobs */
+    uint64_t window_bytes; /* of the jobs in windows, and of the blobs that they keep alive */
+    uint64_t paging_bytes; /* of the pages that are being read */
+    uint64_t unsent_bytes; /* of the granted jobs that wait for the store */
+    struct list windows;   /* bands that can be trimmed, least recently filled first */
     uint32_t bands_active; /* bands with jobs in memory */
     uint32_t bands_ready;  /* bands whose first job may be handed out if a worker is free */
     struct list apart;     /* suspects that no session admits */

@@ -1,6 +1,6 @@
 /* batch.h: what the core asks the store to do, and how the store answers.
  *
- * A batch is a list of operations that one transaction carries out in order, either all or none.
+ * A batch is a list of operations that are carried out in order: see store_commit().
  * The core fills it and hands it over; the store thread adds the answers and returns it (STORED).
  * Meanwhile nobody else touches it. Slices refer to the batch's arena, or to blobs that it
  * holds. */
@@ -20,6 +20,9 @@
 
 /* Rows that one operation may examine to find a few; so also the cost of such a read. */
 #define LOOK_MAX 20000
+/* Changing a job rewrites its args. Work on many jobs pauses after this many bytes of them, until
+ * the next commit, so that other work does not have to wait long. */
+#define SLICE_ARGS_BYTES (4u << 20)
 
 #define REPLY_MAX (64u << 20) /* bytes of one answer */
 
@@ -36,9 +39,9 @@ enum op_type {
 /* A row as read for the window, without attempts. */
 struct record {
     struct job_head head;
-    struct job_spec spec; /* meta lies in the page's blob */
-    /* in the page's blob; empty if not requested */
-    struct slice args, checkpoint;
+    struct job_spec spec;          /* meta lies in the page's blob */
+    struct slice args, checkpoint; /* in the page's blob */
+    bool has_args; /* in an answer: those two were copied; otherwise they are empty */
 };
 
 /* A checkpoint reported by a run. */
@@ -183,9 +186,9 @@ struct op {
             uint32_t run_count;
             struct record *records; /* out: jobs that are unwanted, or ready with rising seq */
             uint32_t count;
-            uint32_t with_args; /* out: so many of the first ones have their args */
-            bool more;          /* out: it has left work on the agenda */
-            bool unsettled;     /* out: and runs to settle */
+            bool bands_left; /* out: large jobs have kept it from serving all bands */
+            bool more;       /* out: it has left work on the agenda */
+            bool unsettled;  /* out: and runs to settle */
         } unblock;
         struct {
             uint32_t lane;
@@ -253,13 +256,14 @@ struct op {
             bool never_expires;            /* it has no expiry, or a person removed it */
             bool from_start;               /* delete its checkpoint and steps */
             bool new_keys;                 /* with from_start: its next steps get new keys */
-            bool want;                     /* return the record with args, unless it is blocked */
+            bool want;                     /* return the record with args, if there is room */
+            bool need;                     /* the same in any case, unless it is blocked */
             bool starts;                   /* it is handed out, if it is stored as ready */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
             uint8_t batches;               /* as in end_row */
             const struct attempt *attempt; /* to record, or NULL */
             struct job_head stored;        /* out, if the store may have changed it; else ID 0 */
-            struct record *record;         /* out with want */
+            struct record *record;         /* out, for want or need; may be NULL */
             uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
             void *job;                     /* for the core's own use, */
             bool ran;                      /* and so is this: it ended a run */
@@ -293,9 +297,10 @@ struct op {
         struct {
             uint32_t lane;
             uint8_t priority;
-            uint64_t after;               /* seq */
-            uint32_t max_rows, max_bytes; /* at least one row is returned, whatever its size */
-            struct record *records;       /* out */
+            uint64_t after;         /* seq */
+            uint32_t max_rows;      /* at least one row is returned */
+            uint32_t max_bytes;     /* a job that exceeds this by itself comes without its args */
+            struct record *records; /* out */
             uint32_t count;
             bool end;      /* out: there are no more rows */
             uint64_t last; /* out: seq of the last row examined */
@@ -482,7 +487,8 @@ struct batch {
     uint64_t read_cost;         /* for the core's own use: cost of the clients' questions in it */
     struct batch *next;         /* for its current owner */
     /* out */
-    uint64_t commit_us; /* duration of the transaction, which may contain other batches */
+    uint32_t ops_committed; /* so many operations are durable: all, unless the store has failed */
+    uint64_t commit_us;     /* duration of the transaction, which may contain other batches */
     uint64_t disk_used, disk_free;
     int refuse;              /* why new jobs are refused for lack of space; 0: they are not */
     uint64_t trimmed_parked; /* parked jobs deleted to save space in this transaction */

@@ -50,12 +50,13 @@ struct job_head {
     uint64_t begun_ms;   /* Unix ms: its first start, if it has a total_timeout; 0: none yet */
     uint64_t delay_ms;   /* the requested delay for due_ms; 0: none, or JOB_AT */
     uint32_t lane;
-    uint32_t run;      /* fencing number, 1 for the first */
-    uint32_t failures; /* counted against max_attempts */
-    uint32_t losses;   /* counted against MAX_LOSSES */
-    uint32_t forgiven; /* failures and losses that no longer count, because it made progress */
-    uint32_t attempts; /* attempts recorded, of any outcome */
-    uint32_t flags;    /* enum job_flag */
+    uint32_t run;        /* fencing number, 1 for the first */
+    uint32_t failures;   /* counted against max_attempts */
+    uint32_t losses;     /* counted against MAX_LOSSES */
+    uint32_t forgiven;   /* failures and losses that no longer count, because it made progress */
+    uint32_t attempts;   /* attempts recorded, of any outcome */
+    uint32_t flags;      /* enum job_flag */
+    uint32_t args_bytes; /* the size of its args when they were last seen; not stored */
     uint8_t priority;
     uint8_t state; /* enum job_state; a running job is stored as ready */
 };

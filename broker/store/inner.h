@@ -116,6 +116,8 @@ struct store {
     uint64_t id_high_new;
     uint32_t schedule_high_new;
     uint32_t keys_added;
+    uint64_t written_bytes;  /* of rows */
+    uint64_t returned_bytes; /* of the args that the current batch's updates return */
     uint64_t trimmed_parked;
     uint64_t view_bytes; /* of the jobs that were read for answers */
     uint64_t evicted;    /* finished jobs that were deleted to make room for it */
@@ -182,6 +184,9 @@ int job_put(struct store *s, const struct job_head *head, const struct job_spec 
             struct slice args) MUSTER_MUSTCHECK;
 /* Copies the record's slices to s->gather, so that they outlast writes. */
 int job_hold(struct store *s, struct record *r) MUSTER_MUSTCHECK;
+/* Copies a job for an answer. Its args and checkpoint are left out if they exceed `max_bytes`. */
+int job_copy_with_args(struct store *s, const struct record *job, uint64_t max_bytes,
+                       struct page *page, struct record *ret) MUSTER_MUSTCHECK;
 /* Reads and holds a job by its ID or, if it has no row by ID (*ret_row), by its lane, priority and
  * seq. Returns 0, MUSTER_ENOTFOUND, or a fatal error. */
 int job_fetch(struct store *s, const struct job_head *h, struct record *ret,

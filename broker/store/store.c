@@ -13,9 +13,10 @@
 #include "broker/store/wal/wal.h"
 #include "proto/base/os/clock.h"
 
-#define RECORD_MAX (1u << 30) /* protects against impossible lengths */
-#define EDITED_MAX 1024       /* batches of jobs in memory between two operations */
-#define DISK_LEAST (1u << 30) /* the limit for parked jobs treats smaller disks as this large */
+#define RECORD_MAX        (1u << 30) /* protects against impossible lengths */
+#define EDITED_MAX        1024       /* batches of jobs in memory between two operations */
+#define TRANSACTION_BYTES (8u << 20)
+#define DISK_LEAST        (1u << 30) /* the limit for parked jobs treats smaller disks as this large */
 
 static int (*const operations[OP_TYPE_COUNT])(struct store *, struct batch *, struct op *) = {
 #define OP(symbol, name, access, answer) [OP_##symbol] = op_##name,
@@ -33,6 +34,7 @@ static int tx_begin(struct store *s)
     s->id_high_new = s->id_high;
     s->schedule_high_new = s->schedule_high;
     s->keys_added = 0;
+    s->written_bytes = 0;
     s->trimmed_parked = 0;
     return 0;
 }
@@ -94,6 +96,8 @@ static int tx_commit(struct store *s, struct batch *last)
     s->schedule_high = s->schedule_high_new;
     clients_forget(s);
     flow_discard_edits(s);
+    if (last)
+        flow_index_forget_changes(s);
     history_committed(s);
     return 0;
 }
@@ -108,9 +112,11 @@ static void share_disk(struct store *s, const struct room *room)
 
 /* ---- a group ---- */
 
-struct group { /* batches in one transaction */
+struct group { /* batches that are committed together */
     struct batch **batches;
     size_t count;
+    size_t committed; /* so many of them are durable */
+    uint64_t trimmed_parked;
     struct room room;
 };
 
@@ -125,11 +131,27 @@ static void op_unanswer(struct op *op)
 static void group_unanswer(const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++)
-        for (uint32_t o = 0; o < g->batches[i]->op_count; o++)
+        for (uint32_t o = g->batches[i]->ops_committed; o < g->batches[i]->op_count; o++)
             op_unanswer(&g->batches[i]->ops[o]);
 }
 
-static int run_batch(struct store *s, struct batch *b)
+static bool op_changes_jobs(const struct op *op)
+{
+    return op->type == OP_UPDATE || op->type == OP_END;
+}
+
+/* Whether a crash between these operations would do no harm: the first completes the change of a
+ * job, and the second does not belong to it. A failure handler comes before its job's change. */
+static bool are_independent(const struct op *first, const struct op *second)
+{
+    bool is_handler = second->type == OP_SUBMIT && second->submit.failed.id;
+    return op_changes_jobs(first) &&
+           (op_changes_jobs(second) || is_handler || second->type == OP_MARK || !op_writes(second));
+}
+
+/* Runs the operations that are not committed yet, and sets *ret_end to the first one that has to
+ * wait for another transaction. */
+static int run_batch(struct store *s, struct batch *b, uint32_t *ret_end)
 {
     retain_time(s, b->wall_ms);
     s->smooth_ms = (uint64_t)((int64_t)b->wall_ms + b->smooth_ahead_ms);
@@ -138,25 +160,56 @@ static int run_batch(struct store *s, struct batch *b)
         return store_misuse(s, "the highest id went back", b->id_high);
     if (b->id_high)
         s->id_high_new = b->id_high;
+    if (b->ops_committed == 0)
+        s->returned_bytes = 0;
     int error = 0;
-    for (uint32_t o = 0; o < b->op_count && !error; o++) {
+    uint32_t o = b->ops_committed;
+    for (; o < b->op_count && !error; o++) {
         struct op *op = &b->ops[o];
         if (op->type >= OP_TYPE_COUNT)
             return store_misuse(s, "there is no such operation", op->type);
+        if (s->written_bytes >= s->options.transaction_bytes && o > 0 &&
+            are_independent(op - 1, op))
+            break;
         error = operations[op->type](s, b, op);
         if (!error && s->flow.batches.count > EDITED_MAX)
             error = flow_flush(s);
     }
+    *ret_end = o;
     return error;
 }
 
-static int run_group(struct store *s, const struct group *g)
+/* Commits as much of the rest of the group as fits into one transaction. */
+static int run_transaction(struct store *s, struct group *g)
 {
-    s->view_bytes = 0;
+    size_t at = g->committed;
+    uint32_t end = 0;
     int error = tx_begin(s);
-    for (size_t i = 0; i < g->count && !error; i++)
-        error = run_batch(s, g->batches[i]);
-    return error ? error : tx_commit(s, g->count ? g->batches[g->count - 1] : NULL);
+    for (; at < g->count && !error; at++) {
+        error = run_batch(s, g->batches[at], &end);
+        if (end < g->batches[at]->op_count)
+            break;
+    }
+    if (!error)
+        error = tx_commit(s, at > 0 && at == g->count ? g->batches[at - 1] : NULL);
+    if (error)
+        return error;
+    g->trimmed_parked += s->trimmed_parked;
+    for (; g->committed < at; g->committed++)
+        g->batches[g->committed]->ops_committed = g->batches[g->committed]->op_count;
+    if (at < g->count)
+        g->batches[at]->ops_committed = end;
+    return 0;
+}
+
+static int run_group(struct store *s, struct group *g)
+{
+    int error;
+    s->view_bytes = 0;
+    do
+        error = run_transaction(s, g);
+    while (!error && g->committed < g->count);
+    return error;
 }
 
 /* If the disk is full, commits the group without its submits: ends and updates free space, and may
@@ -194,7 +247,7 @@ static void tell_batches(const struct store *s, const struct group *g, uint64_t 
         b->disk_free = g->room.free;
         b->refuse = s->refuse;
         b->overdue_ms = s->deadlines.due_ms;
-        b->trimmed_parked = i == 0 ? s->trimmed_parked : 0;
+        b->trimmed_parked = i == 0 ? g->trimmed_parked : 0;
         b->evicted = i == 0 ? s->evicted : 0;
     }
 }
@@ -224,6 +277,8 @@ int store_guarded(struct store *s, int (*work)(struct store *, void *), void *ar
 int store_commit(struct store *s, struct batch **batches, size_t count, char *why, size_t why_size)
 {
     struct group group = {.batches = batches, .count = count};
+    for (size_t i = 0; i < count; i++)
+        batches[i]->ops_committed = 0;
     s->why[0] = '\0';
     if (s->dead) {
         snprintf(why, why_size, "the store has failed before: start again");
@@ -333,6 +388,8 @@ int store_open_engine(struct store **ret, struct engine *engine,
     }
     s->engine = engine;
     s->options = *options;
+    if (!s->options.transaction_bytes)
+        s->options.transaction_bytes = TRANSACTION_BYTES;
     s->parked_share = options->parked_bytes == 0;
     buf_init(&s->scratch, RECORD_MAX);
     buf_init(&s->gather, RECORD_MAX);
@@ -395,6 +452,7 @@ struct engine *store_detach(struct store **store)
     strmap_fini(&s->clients);
     strmap_fini(&s->flow.edited);
     strmap_fini(&s->flow.batches);
+    idmap_fini(&s->flow.bands);
     free(s->dirty_lanes.items);
     free(s->dirty_queues.items);
     buf_fini(&s->scratch);

@@ -31,11 +31,13 @@ bool store_shard(const struct store *s, uint8_t *ret);
 int store_boot(struct store *s, struct boot *ret, char *why, size_t why_size) MUSTER_MUSTCHECK;
 void boot_free(struct boot *boot);
 
-/* Carries out the batches in order, as one transaction. Returns 0 if everything is durable and all
- * answers are set. An OP_SUBMIT that found no space has the result MUSTER_ENOSPACE,
- * MUSTER_EDISK_RESERVE or MUSTER_EPARKED_FULL, and none of its jobs were stored. All other return
- * values are fatal (MUSTER_EIO, MUSTER_EDAMAGED, MUSTER_ENOSPACE): nothing was stored, and the
- * store can no longer be used. */
+/* Carries out the batches in order, normally as one transaction. A transaction is held in memory,
+ * so once it has written `transaction_bytes`, it is committed between the changes of two jobs.
+ *
+ * Returns 0 if everything is durable and all answers are set. An OP_SUBMIT that found no space has
+ * the result MUSTER_ENOSPACE, MUSTER_EDISK_RESERVE or MUSTER_EPARKED_FULL, and none of its jobs
+ * were stored. All other return values are fatal (MUSTER_EIO, MUSTER_EDAMAGED, MUSTER_ENOSPACE):
+ * only each batch's `ops_committed` were stored, and the store can no longer be used. */
 int store_commit(struct store *s, struct batch **batches, size_t count, char *why,
                  size_t why_size) MUSTER_MUSTCHECK;
 

@@ -7,6 +7,7 @@
 
 struct blob {
     uint32_t refs;
+    uint32_t cached; /* how many of them a cache holds, so that it can count the bytes once */
     struct slice bytes;
     void (*release)(struct blob *); /* frees the blob itself and what bytes point to */
 };

@@ -18,7 +18,8 @@
     } while (0)
 
 struct totals {
-    uint64_t out, running, doubt, due, waiting, cost;
+    uint64_t out, running, doubt, due, waiting, cost, unsent_bytes;
+    double blob_bytes; /* each job adds its part of its blob */
     uint32_t bands_active;
 };
 
@@ -48,7 +49,7 @@ static uint32_t ops_on(const struct batch *b, const struct job *job)
     uint32_t n = 0;
     for (uint32_t i = 0; b && i < b->op_count; i++) {
         const struct op *op = &b->ops[i];
-        if (op->type == OP_UPDATE)
+        if (op->type == OP_UPDATE || op->type == OP_ARGS)
             n += op->update.job == job;
         for (uint32_t r = 0; op->type == OP_END && r < op->end.count; r++)
             n += op->end.rows[r].job == job;
@@ -105,15 +106,18 @@ static bool job_check(const struct core *core, const struct job *job, struct tot
          "job %llu: place %u and the heap disagree", id, job->place);
     MUST(job->place != PLACE_APART || job_is_suspect(job), "job %llu is apart for nothing", id);
     MUST(out || !job->suspect, "job %llu counts as a suspect at no session", id);
-    MUST(!waits || job->blob, "job %llu waits without its args", id);
+    MUST(waits || changes > 0 || !job->blob, "job %llu keeps its args outside a window", id);
     MUST(!out || job->unsent || !job->blob, "job %llu is out and keeps its args", id);
     t->out += out;
     t->running += job->place == PLACE_OUT;
     t->doubt += job->place == PLACE_DOUBT;
     t->due += job->place == PLACE_DUE;
     t->waiting += waits;
+    t->unsent_bytes += job->unsent ? job->flight_reserved : 0;
     if (waits)
-        t->cost += job_cost(job);
+        t->cost += job->window_bytes;
+    if (waits && job->blob)
+        t->blob_bytes += (double)job->blob->bytes.len / job->blob->cached;
     return true;
 }
 
@@ -131,6 +135,9 @@ static bool jobs_check(const struct core *core, struct totals *t, char *why)
          "%llu jobs are in doubt, not %llu", ull(t->doubt), ull(core->doubt_count));
     MUST(t->due == core->due.count + core->due_at.count, "%llu jobs are due, not %zu", ull(t->due),
          core->due.count + core->due_at.count);
+    MUST(t->unsent_bytes == core->unsent_bytes, "%llu bytes are unsent, not %llu",
+         ull(t->unsent_bytes), ull(core->unsent_bytes));
+    t->cost += (uint64_t)(2 * t->blob_bytes + 1) / 2;
     MUST(t->cost == core->window_bytes, "the windows hold %llu bytes, not %llu", ull(t->cost),
          ull(core->window_bytes));
     return true;
@@ -181,6 +188,10 @@ static bool band_check(const struct core *core, const struct band *band, struct 
          p);
     MUST(lane_is_open(band->lane) || resident == 0, "lane %u is closed and has %u in its window", n,
          resident);
+    MUST(in_list(&band->window_link) || resident == 0 || (resident == 1 && !band_head(band)->blob),
+         "lane %u priority %u: its window would never be trimmed", n, p);
+    MUST(resident > 0 || band->complete || band->loading || !lane_is_open(band->lane),
+         "lane %u priority %u: its backlog would never be read", n, p);
     t->bands_active += resident > 0;
     return true;
 }

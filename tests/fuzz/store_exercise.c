@@ -43,6 +43,7 @@ static void add_various_read_ops(struct batch *b)
     op->page.lane = 1;
     op->page.priority = PRIORITY_DEFAULT;
     op->page.max_rows = ROWS;
+    op->page.max_bytes = UINT32_MAX;
     op = add_op(b, OP_MATCH);
     op->match.upto = UINT64_MAX;
     op->match.limit = ROWS;

@@ -514,6 +514,11 @@ static void op_jobs(struct buf *out, const struct namer *n, const struct op *op)
         job(out, n, op->jobs.ids[i], 0);
 }
 
+static void op_args(struct buf *out, const struct namer *n, const struct op *op)
+{
+    job(out, n, op->update.head.id, 0);
+}
+
 static void op_stopped(struct buf *out, const struct namer *n, const struct op *op)
 {
     job(out, n, op->stopped.id, 0);
@@ -551,6 +556,7 @@ void say_op(struct buf *out, const struct namer *n, const struct op *op)
         [OP_STEPS] = op_step,
         [OP_DONE_TAKEN] = op_done_taken,
         [OP_PAGE] = op_page,
+        [OP_ARGS] = op_args,
         [OP_JOBS] = op_jobs,
         [OP_CLIENT] = op_client,
         [OP_DONE] = op_client,

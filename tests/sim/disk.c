@@ -50,17 +50,46 @@ static bool should_crash_after_signal(struct batch *const *batches, uint32_t cou
     return wakes && !world.calm && world.plan.faults >> FAULT_broker_crash & 1 && chance(20);
 }
 
+/* Random faults would seldom hit a commit between its transactions. */
+static bool should_fail_midway(void)
+{
+    return world.plan.transaction_bytes && !world.calm &&
+           world.plan.faults >> FAULT_broker_crash & 1 && chance(5);
+}
+
+/* A commit of several transactions has failed. The model learns of those that were stored. */
+static void report_partial_commit(struct batch *const *batches)
+{
+    struct batch parts[DISK_BATCHES], *pointers[DISK_BATCHES];
+    uint32_t count = 0;
+    for (; count < disk.committing && batches[count]->ops_committed > 0; count++) {
+        parts[count] = *batches[count];
+        parts[count].op_count = parts[count].ops_committed;
+        parts[count].refuse = disk.store->refuse;
+        pointers[count] = &parts[count];
+        trace_batch(&disk.process, &parts[count]);
+    }
+    if (count > 0)
+        MODEL(apply_and_check_commit, pointers, count, engine, broker_time());
+}
+
 static void commit_batches_maybe_failing(void)
 {
     struct batch **batches = disk.batches + disk.durable;
     enum mishap mishap = world.calm ? MISHAP_NONE : disk.mishap;
     disk.mishap = MISHAP_NONE;
     arm_engine_fault(mishap);
+    if (mishap == MISHAP_NONE && should_fail_midway()) {
+        engine_fault(engine, FAULT_COMMIT, 2 + random_index(2), 1, MUSTER_EIO);
+        mishap = MISHAP_IO_ERROR;
+    }
     disk.error = store_commit(disk.store, batches, disk.committing, disk.why, sizeof disk.why);
     memset(engine->faults, 0, sizeof engine->faults);
     if (disk.error && mishap != MISHAP_IO_ERROR && mishap != MISHAP_NO_SPACE)
         fail_seed("broker", "%s", disk.why);
-    if (!disk.error) {
+    if (disk.error) {
+        report_partial_commit(batches);
+    } else {
         if (should_crash_after_signal(batches, disk.committing))
             mishap = MISHAP_CRASH;
         for (uint32_t i = 0; i < disk.committing; i++)
@@ -130,6 +159,7 @@ void disk_open(struct boot *ret)
     struct store_options options = STORE_OPTIONS_DEFAULT;
     options.now_ms = process_wall_ms(world.broker);
     options.retain_jobs = world.plan.forgets ? FEW_JOBS : options.retain_jobs;
+    options.transaction_bytes = world.plan.transaction_bytes;
     if (disk.store)
         (void)store_detach(&disk.store);
     disk.count = disk.durable = disk.committing = 0;

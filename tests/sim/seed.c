@@ -73,8 +73,8 @@ static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
     p->clients = 1 + random_index(CLIENTS);
     p->names = 1 + random_index(NAMES);
     if (chance(50))
-        p->window_bytes = 1000; /* every window has its minimum size, so jobs are paged in often */
-    if (chance(15)) {           /* a backlog in one lane, a few jobs a page */
+        p->window_bytes = 100u << random_index(10); /* windows are trimmed, and read again */
+    if (chance(15)) {                               /* a backlog in one lane, a few jobs a page */
         p->names = 1;
         p->padding = PADDING_BYTES;
         p->window_bytes = 20000;
@@ -85,6 +85,8 @@ static void choose_cluster_and_buffer_sizes(struct seed_plan *p)
         p->due_resident = 1 + random_index(4);
     if (chance(20))
         p->uncommitted_max = 500;
+    if (chance(30)) /* commits are split wherever that is allowed */
+        p->transaction_bytes = 1;
 }
 
 /* Few seeds have slow links, since large jobs take long to simulate. A long heartbeat would need

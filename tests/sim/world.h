@@ -77,6 +77,7 @@ struct seed_plan {
     uint64_t lease_ms, restart_grace_ms;
     uint64_t max_silence_ms;                /* the broker's setting; 0: the lease */
     uint64_t window_bytes, uncommitted_max; /* as in core_options; 0: the default */
+    uint64_t transaction_bytes;             /* as in store_options */
     uint32_t out_max, due_resident;         /* as in core_options; 0: the default */
     uint64_t bytes_per_pace;                /* the bandwidth of the slowest link */
     uint32_t large_args, large_results;     /* extra bytes in some jobs, if links are slow */

@@ -321,6 +321,7 @@ static struct job_head head_of(const struct op *op, uint32_t at)
         .lane = op->submit.lane,
         .run = 1,
         .flags = flags | (op->submit.stored_flags ? op->submit.stored_flags[at] : 0),
+        .args_bytes = slice_u32_at(op->submit.arg_lengths, at),
         .priority = op->submit.priority,
         .state = op->submit.state,
     };

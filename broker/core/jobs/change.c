@@ -72,8 +72,7 @@ static struct op *update(struct core *core, struct job *job, uint64_t old_seq, b
 /* Whether the store should return the args, because the job can be handed out soon. */
 static bool wants_args(const struct core *core, const struct job *job)
 {
-    return lane_is_open(lane_at(core, job->head.lane)) &&
-           core->window_bytes < core->options.window_bytes;
+    return lane_is_open(lane_at(core, job->head.lane));
 }
 
 /* Not beyond the end of its total_timeout, when it is parked. */
@@ -467,7 +466,8 @@ void change_regrant(struct core *core, struct job *job)
     mark_raise(core, band, job->head.seq);
     struct op *op = update(core, job, job->head.seq, false);
     op->update.starts = job->head.flags & JOB_GROUPED;
-    op->update.want = job_begins_flow(job) && job->spec->unique_key.len; /* they may be newer */
+    bool may_have_newer_args = job_begins_flow(job) && job->spec->unique_key.len;
+    op->update.need = !job->blob || may_have_newer_args;
     job_note_start(&job->head, job->spec);
 }
 

@@ -5,6 +5,8 @@
 
 /* How many bands one pick may pass over because the session does not handle their kinds. */
 #define ASIDE_MAX 256
+/* Beyond this many bytes of unsent jobs, no more args are read. */
+#define UNSENT_BYTES_MAX (16u << 20)
 
 void take_slot(struct core *core, struct job *job, struct session *s)
 {
@@ -43,9 +45,25 @@ void grant_stopping(struct core *core, struct job *job)
     job->place = PLACE_STOPPING;
 }
 
+/* Grants a job that is sent when the open batch returns from the store. */
+static void grant_unsent(struct core *core, struct job *job, struct session *s)
+{
+    grant(core, job, s);
+    job->unsent = true;
+    job->flight_reserved = flight_job_bytes(job);
+    s->flight.reserved += job->flight_reserved;
+    core->unsent_bytes += job->flight_reserved;
+    if (!job->blob)
+        s->args_batch = core->batch_last;
+    lane_at(core, job->head.lane)->queue->uncommitted_ends--;
+}
+
 static void end_unsent(struct core *core, struct job *job, enum limited_step step)
 {
     const struct lane *lane = lane_at(core, job->head.lane);
+    if (core->unsent_bytes >= UNSENT_BYTES_MAX)
+        core->dispatch_wanted = true;
+    core->unsent_bytes -= job->flight_reserved;
     job->unsent = false;
     lane->queue->uncommitted_ends++;
     lane_update_limiter_usage(core, lane, step);
@@ -123,13 +141,23 @@ static struct band *pick_band(struct core *core, struct queue *q, struct session
     return found;
 }
 
+/* A job without its args waits until there is room to read them. One that has its args must not
+ * overtake the session's earlier jobs. */
+static bool waits_for_reads(const struct core *core, const struct session *s, const struct job *job)
+{
+    return job->blob ? s->args_batch > core->batch_stored : core->unsent_bytes >= UNSENT_BYTES_MAX;
+}
+
 /* If not, later jobs wait, too. Otherwise they would be prefetched again and again, and a job under
- * a rate, or a unique one, would never find a free slot. */
-static bool goes_now(const struct band *band, bool prefetch)
+ * a rate, a unique one or a large one would never find a free slot. */
+static bool goes_now(const struct core *core, const struct session *s, const struct band *band,
+                     bool prefetch)
 {
     if (!band->ready)
         return false;
-    return !prefetch || !(lane_has_rate(band->lane) || job_begins_flow(band_head(band)));
+    const struct job *job = band_head(band);
+    return !waits_for_reads(core, s, job) &&
+           (!prefetch || !(lane_has_rate(band->lane) || job_begins_flow(job)));
 }
 
 /* Smooth weighted round robin, as in nginx. If it is a queue's turn, and its next job waits for a
@@ -148,7 +176,7 @@ static struct band *pick_by_weight(struct core *core, struct session *s, bool pr
         if (!winner || sq->current > winner->current)
             winner = sq;
     }
-    if (winner && goes_now(winner->candidate, prefetch)) {
+    if (winner && goes_now(core, s, winner->candidate, prefetch)) {
         winner->current -= total;
         return winner->candidate;
     }
@@ -164,7 +192,7 @@ static struct band *pick_in_order(struct core *core, struct session *s, bool pre
     for (uint32_t i = 0; i < s->queue_count; i++) {
         struct band *band = pick_band(core, s->queues[i].queue, s, prefetch);
         if (band)
-            return goes_now(band, prefetch) ? band : NULL;
+            return goes_now(core, s, band, prefetch) ? band : NULL;
     }
     return NULL;
 }
@@ -195,6 +223,7 @@ static void flush(struct core *core, struct session *s)
 static void gather(struct core *core, struct session *s, struct job *job)
 {
     size_t bytes = flight_job_bytes(job);
+    CORE_CHECK(core, job->blob, "a job was to be sent without its args");
     if (s->grant_count > 0 && s->grant_bytes + bytes > BATCH_BYTES_TARGET)
         flush(core, s);
     if (!s->grants)
@@ -207,6 +236,21 @@ static void gather(struct core *core, struct session *s, struct job *job)
     job->flight_offset = s->flight.sent;
     if (s->grant_count == BATCH_JOBS_MAX)
         flush(core, s);
+}
+
+static void send_or_read_args(struct core *core, struct session *s, struct job *job)
+{
+    if (job->blob) {
+        grant(core, job, s);
+        gather(core, s, job);
+        return;
+    }
+    struct op *op = core_op(core, OP_ARGS);
+    op->update.head = job->head;
+    op->update.job = job;
+    op->update.need = true;
+    job->changes++;
+    grant_unsent(core, job, s);
 }
 
 /* Hands the first job of the band to the session. */
@@ -224,16 +268,11 @@ static void hand_out(struct core *core, struct session *s, struct band *band)
         change_regrant(core, job);
         if (keeps_slot)
             s->start_batch = job->batch;
-        grant(core, job, s);
-        job->unsent = true;
-        job->flight_reserved = flight_job_bytes(job);
-        s->flight.reserved += job->flight_reserved;
-        lane_at(core, job->head.lane)->queue->uncommitted_ends--;
+        grant_unsent(core, job, s);
     } else {
         if (job->head.seq > band->mark_stored) /* after a crash, its run would be granted again */
             core_fail(core, BUG_TEXT("a job was to be handed out beyond its durable mark"));
-        grant(core, job, s);
-        gather(core, s, job);
+        send_or_read_args(core, s, job);
     }
     if (job->place == PLACE_OUT) {
         lane_update_limiter_usage(core, band->lane,
@@ -299,6 +338,8 @@ void dispatch(struct core *core)
         struct session *s = CONTAINER_OF(core->granting.next, struct session, granting);
         list_remove(&s->granting);
         flush(core, s);
+        if (s->args_batch > core->batch_stored) /* the others get to read args first next time */
+            list_remove(&s->hungry);
         session_refresh(core, s);
     }
     core->free_credit = core->offered;
@@ -315,11 +356,15 @@ static void begin_now(struct core *core, struct job *job)
     run_clock_add(core, job);
 }
 
-void send_regrants(struct core *core, struct batch *batch)
+static struct job *job_of(const struct op *op)
+{
+    return op->type == OP_UPDATE || op->type == OP_ARGS ? op->update.job : NULL;
+}
+
+void send_unsent_jobs(struct core *core, struct batch *batch)
 {
     for (uint32_t i = 0; i < batch->op_count; i++) {
-        struct op *op = &batch->ops[i];
-        struct job *job = op->type == OP_UPDATE ? op->update.job : NULL;
+        struct job *job = job_of(&batch->ops[i]);
         if (!job || !job->unsent || job->place != PLACE_OUT || job->changes > 0)
             continue;
         struct session *s = job->session;
@@ -336,8 +381,7 @@ void send_regrants(struct core *core, struct batch *batch)
         }
     }
     for (uint32_t i = 0; i < batch->op_count; i++) {
-        struct op *op = &batch->ops[i];
-        struct job *job = op->type == OP_UPDATE ? op->update.job : NULL;
+        struct job *job = job_of(&batch->ops[i]);
         if (job && job->place == PLACE_OUT)
             flush(core, job->session);
     }

@@ -148,9 +148,12 @@ void on_stored_due(struct core *core, struct op *op)
     fill(core);
 }
 
-static uint64_t wait_of(const struct job *job, uint64_t clock_ms)
+/* Returns the time until the heap's first job can become ready; UINT64_MAX: there is none, or the
+ * open batch has to be sealed first. */
+static uint64_t wait_of(const struct heap *heap, uint64_t clock_ms, uint64_t rewritten)
 {
-    if (!job)
+    const struct job *job = top_of(heap);
+    if (!job || rewritten >= SLICE_ARGS_BYTES)
         return UINT64_MAX;
     return job->head.due_ms > clock_ms ? job->head.due_ms - clock_ms : 0;
 }
@@ -170,16 +173,18 @@ void due_early(struct core *core, struct job *job)
     time_has_come(core, job);
 }
 
-static void ready_now(struct core *core, struct heap *heap, uint64_t clock_ms)
+static void ready_now(struct core *core, struct heap *heap, uint64_t clock_ms, uint64_t *rewritten)
 {
-    for (uint32_t i = 0; i < DUE_SLICE && wait_of(top_of(heap), clock_ms) == 0; i++)
+    for (uint32_t i = 0; i < DUE_SLICE && wait_of(heap, clock_ms, *rewritten) == 0; i++) {
+        *rewritten += top_of(heap)->head.args_bytes;
         time_has_come(core, top_of(heap));
+    }
 }
 
 void due_tick(struct core *core)
 {
-    ready_now(core, &core->due, core_smooth_ms(core));
-    ready_now(core, &core->due_at, core->wall_ms);
+    ready_now(core, &core->due, core_smooth_ms(core), &core->rewritten.due);
+    ready_now(core, &core->due_at, core->wall_ms, &core->rewritten.due_at);
     fill(core);
 }
 
@@ -193,8 +198,8 @@ uint64_t due_deadline(const struct core *core)
 {
     if (needs_fill(core)) /* jobs have left before their time */
         return core->now_ms;
-    uint64_t delay = wait_of(top_of(&core->due), core_smooth_ms(core));
-    uint64_t at = wait_of(top_of(&core->due_at), core->wall_ms);
+    uint64_t delay = wait_of(&core->due, core_smooth_ms(core), core->rewritten.due);
+    uint64_t at = wait_of(&core->due_at, core->wall_ms, core->rewritten.due_at);
     if (at != UINT64_MAX && at > CLOCK_MS)
         at = CLOCK_MS;
     uint64_t wait = delay < at ? delay : at;

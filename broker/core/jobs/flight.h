@@ -19,7 +19,7 @@ struct flight_probe {
 
 struct flight {
     uint64_t sent, confirmed; /* offsets */
-    uint64_t reserved;        /* bytes of granted jobs that wait for a commit */
+    uint64_t reserved;        /* bytes of granted jobs that wait for the store */
     uint64_t limit;           /* bytes; UINT64_MAX: the worker cannot answer probes */
     uint64_t delay_ms;        /* how long the latest probe took */
     uint64_t base_delay_ms;   /* the shortest delay, including that of the jobs before the probe */
@@ -38,7 +38,7 @@ static inline uint32_t flight_job_bytes(const struct job *job)
 {
     const struct job_spec *spec = job->spec;
     const size_t columns = 16;
-    return (uint32_t)(columns + job->args.len + job->checkpoint.len + spec->meta.len +
+    return (uint32_t)(columns + job->head.args_bytes + job->checkpoint.len + spec->meta.len +
                       spec->traceparent.len + spec->group_key.len + spec->batch.len +
                       spec->after.len);
 }

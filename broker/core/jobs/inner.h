@@ -220,8 +220,8 @@ void ungrant(struct core *core, struct job *job);
 void take_slot(struct core *core, struct job *job, struct session *s);
 /* Moves a cancelled job from OUT to STOPPING, where it keeps its slot. */
 void grant_stopping(struct core *core, struct job *job);
-/* Sends the jobs whose start waited for the commit of this batch. */
-void send_regrants(struct core *core, struct batch *batch);
+/* Sends the jobs that waited for this batch. */
+void send_unsent_jobs(struct core *core, struct batch *batch);
 
 /* ---- idle.c ---- */
 void idle_tick(struct core *core);

@@ -123,8 +123,10 @@ void job_set_args(struct job *job, struct blob *blob, struct slice args, struct 
     job->blob = blob_ref(blob);
     job->args = args;
     job->checkpoint = checkpoint;
-    if (blob)
+    if (blob) {
+        job->head.args_bytes = (uint32_t)args.len;
         job_set_baseline(job, checkpoint);
+    }
     blob_unref(old);
 }
 
@@ -133,35 +135,12 @@ void job_drop_args(struct job *job)
     job_set_args(job, NULL, SLICE_EMPTY, SLICE_EMPTY);
 }
 
-static void leave_band(struct core *core, struct job *job)
-{
-    struct band *band = lane_at(core, job->head.lane)->bands[job->head.priority];
-    if (job->place == PLACE_WAITING) {
-        if (band->unmarked == job)
-            band->unmarked = job->link.next == &band->waiting
-                                 ? NULL
-                                 : CONTAINER_OF(job->link.next, struct job, link);
-        list_remove(&job->link);
-    } else {
-        heap_remove(&band->returned, &job->node);
-    }
-    CORE_CHECK(core, band->resident > 0, "a band has counted fewer jobs than it has");
-    CORE_CHECK(core, core->window_bytes >= job_cost(job),
-               "the windows have counted fewer bytes than they hold");
-    mark_leave(band, job);
-    core->window_bytes -= job_cost(job);
-    if (--band->resident == 0)
-        core->bands_active--;
-    job->place = PLACE_NONE;
-    band_refresh(core, band);
-}
-
 void job_unplace(struct core *core, struct job *job)
 {
     switch (job->place) {
     case PLACE_WAITING:
     case PLACE_RETURNED:
-        leave_band(core, job);
+        window_remove(core, job);
         break;
     case PLACE_APART:
         list_remove(&job->link);

@@ -40,13 +40,14 @@ struct job {
     uint64_t granted_ms;       /* serving clock */
     uint32_t limit_ms;         /* time limit of its run, from then on */
     uint32_t flight_reserved;  /* while `unsent`: its part of the session's reserved bytes */
+    uint32_t window_bytes;     /* in a window: its memory, not counting its blob */
     uint64_t started_wall_ms;
     uint64_t listed;        /* number of the last HELLO that listed it */
     uint64_t flight_offset; /* where it ends among the bytes sent to its session; 0: not sent */
     uint32_t changes;       /* number of operations on it that are being stored */
     uint8_t place;          /* enum place */
     bool prefetched;        /* granted in addition to the free slots; its loss does not count */
-    bool unsent;            /* granted, but JOBS waits for the commit of its run number */
+    bool unsent;            /* granted, but JOBS waits for a commit or for its args */
     bool marked;            /* included in its band's `marked` */
     bool suspect;           /* included in its session's `suspects` */
 };
@@ -105,11 +106,6 @@ void job_drop_args(struct job *job);
 /* Remembers the stored checkpoint, so that a run which ends with the same one has not advanced. */
 void job_set_baseline(struct job *job, struct slice checkpoint);
 void progress_forget(struct job *job);
-/* How much it adds to core->window_bytes while it waits. */
-static inline size_t job_cost(const struct job *job)
-{
-    return sizeof *job + job->args.len + job->checkpoint.len;
-}
 /* Moves it from its place to PLACE_NONE. */
 void job_unplace(struct core *core, struct job *job);
 /* A STOPPING job has stopped, as `end` says, or nobody will ever know (NULL). It leaves memory when

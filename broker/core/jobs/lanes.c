@@ -220,6 +220,7 @@ struct band *band_get(struct core *core, struct lane *lane, uint8_t priority)
     band->priority = priority;
     band->complete = !(lane->stored & 1u << priority);
     list_init(&band->waiting);
+    list_init(&band->window_link);
     list_init(&band->touched_link);
     list_init(&band->hunger_link);
     heap_init(&band->returned, job_less);

@@ -33,22 +33,24 @@ struct queue {
 struct band {
     struct lane *lane;
     uint8_t priority;
-    struct heap_node node;  /* in queue->open */
-    struct list waiting;    /* by seq */
-    struct heap returned;   /* by seq: jobs that came back */
-    struct job *unmarked;   /* first job in `waiting` after `mark`, or NULL */
-    uint32_t resident;      /* number of jobs in `waiting` and `returned` */
-    uint32_t marked;        /* how many of them are at or below `mark` */
-    uint32_t marked_coming; /* jobs at or below `mark` that are being stored */
-    uint64_t mark;          /* the latest one requested */
-    uint64_t mark_stored;   /* the durable one; nothing after it is handed out */
-    uint64_t mark_batch;    /* the batch that has the operation for `mark`, */
-    uint32_t mark_op;       /* and its index there */
-    uint64_t edge;          /* seq up to which rows are in memory, handed out or gone */
-    bool complete;          /* there are no rows after the edge */
-    bool loading;           /* a page is being read */
-    bool ready;             /* included in core->bands_ready */
-    bool touched;           /* in core->touched: its mark is checked when the batch is sealed */
+    struct heap_node node;   /* in queue->open */
+    struct list waiting;     /* by seq */
+    struct heap returned;    /* by seq: jobs that came back */
+    struct job *unmarked;    /* first job in `waiting` after `mark`, or NULL */
+    uint32_t resident;       /* number of jobs in `waiting` and `returned` */
+    uint64_t bytes;          /* their size with args, even if those are not in memory */
+    struct list window_link; /* in core->windows */
+    uint32_t marked;         /* how many of them are at or below `mark` */
+    uint32_t marked_coming;  /* jobs at or below `mark` that are being stored */
+    uint64_t mark;           /* the latest one requested */
+    uint64_t mark_stored;    /* the durable one; nothing after it is handed out */
+    uint64_t mark_batch;     /* the batch that has the operation for `mark`, */
+    uint32_t mark_op;        /* and its index there */
+    uint64_t edge;           /* seq up to which rows are in memory, handed out or gone */
+    bool complete;           /* there are no rows after the edge */
+    bool loading;            /* a page is being read */
+    bool ready;              /* included in core->bands_ready */
+    bool touched;            /* in core->touched: its mark is checked when the batch is sealed */
     struct list touched_link;
     /* unblock.c */
     bool turns;              /* blocked jobs in the store wait only for room here */
@@ -120,10 +122,16 @@ void window_place(struct core *core, struct job *job);
 bool window_takes(const struct core *core, const struct band *band);
 /* Drops all jobs that are only waiting. */
 void window_evict(struct core *core, struct band *band);
-/* Requests a page if there is room and something to load. */
+/* Requests a page if the band has less than its share, and there is something to load. */
 void window_fill(struct core *core, struct band *band);
 /* Moves a job from its place to PLACE_NONE. If it was in a window, that is filled up again. */
 void window_leave(struct core *core, struct job *job);
+/* For job_unplace(): takes the job out of its window. */
+void window_remove(struct core *core, struct job *job);
+/* Whether the windows exceed their memory, and windows_trim() can do something about it. */
+bool windows_need_trim(const struct core *core);
+/* Cuts windows down to their first job, without its args, until the others fit. */
+void windows_trim(struct core *core);
 
 /* marks.c */
 /* Counts a job that begins or stops waiting in the band at or below its mark. */

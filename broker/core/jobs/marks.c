@@ -33,7 +33,7 @@ void mark_leave(struct band *band, struct job *job)
     job->marked = false;
 }
 
-/* A batch is stored as a whole, so one operation is enough, however often the mark moves. */
+/* One operation in a batch is enough, however often the mark moves. */
 static struct op *mark_op(struct core *core, struct band *band)
 {
     struct batch *b = core_batch(core);

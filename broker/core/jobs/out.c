@@ -249,6 +249,7 @@ void core_seal(struct core *core)
         core->health.answered_ms = core_serving_ms(core);
     core->in_flight[core->in_flight_count++] = b;
     core->open = NULL;
+    core->rewritten = (struct rewritten){0};
     core->ends_due_ms = 0;
     core->stats.batches++;
     core_emit(core, ACT_STORE, 0, 0)->batch = b;

@@ -85,6 +85,7 @@ struct session {
     uint64_t results_told; /* the same, as known to the worker at its last HELLO */
     uint64_t batch;        /* the last batch that changed it or took its results */
     uint64_t start_batch;  /* nothing is prefetched before this is stored: see hand_out() */
+    uint64_t args_batch;   /* the last batch that reads the args of a job that it was granted */
     uint32_t lookups;      /* pending reads that its next RESULTS_ACK has to wait for */
     struct session_queue *queues;
     uint32_t queue_count;

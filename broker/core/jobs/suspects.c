@@ -54,6 +54,7 @@ void suspects_remove_from_session(struct job *job)
 void suspects_set_aside(struct core *core, struct job *job)
 {
     window_leave(core, job);
+    job_drop_args(job);
     job->place = PLACE_APART;
     list_push_back(&core->apart, &job->link);
     core->apart_serial++;

@@ -202,6 +202,18 @@ void unblock_add_op(struct core *core)
     u->unsettled = u->unsettled && !settle;
 }
 
+/* Otherwise one band with large jobs could use up every commit. */
+static void serve_empty_bands_first(struct core *core, const struct op *op)
+{
+    for (uint32_t i = op->unblock.band_count; i-- > 0;) {
+        struct band *band = band_of_hungry_entry(core, &op->unblock.bands[i]);
+        if (band->resident > 0)
+            continue;
+        list_remove(&band->hunger_link);
+        list_push_front(&core->unblock.bands, &band->hunger_link);
+    }
+}
+
 void on_stored_unblock(struct core *core, struct op *op)
 {
     CORE_CHECK(core, core->unblock.asking > 0, "the store has unblocked jobs unasked");
@@ -227,9 +239,11 @@ void on_stored_unblock(struct core *core, struct op *op)
             due_place(core, job);
             continue;
         }
-        if (i < op->unblock.with_args)
+        if (r->has_args)
             job_set_args(job, op->memory, r->args, r->checkpoint);
         window_place(core, job);
     }
+    if (op->unblock.bands_left)
+        serve_empty_bands_first(core, op);
     core->dispatch_wanted = true;
 }

@@ -38,6 +38,17 @@ static void doubt_over(struct core *core)
     core->restored = core->may_have_run = false;
 }
 
+static void release_some_jobs(struct core *core)
+{
+    for (uint32_t i = 0; i < DOUBT_SLICE && !list_empty(&core->doubt); i++) {
+        if (core->rewritten.doubt >= SLICE_ARGS_BYTES)
+            return;
+        struct job *job = CONTAINER_OF(core->doubt.next, struct job, link);
+        core->rewritten.doubt += job->head.args_bytes;
+        change_lapse(core, job, LOSS_UNCOUNTED);
+    }
+}
+
 void doubt_tick(struct core *core)
 {
     if (core->grace_until && (core->awaited == 0 || core_serving_ms(core) >= core->grace_until)) {
@@ -46,8 +57,7 @@ void doubt_tick(struct core *core)
     }
     if (core->grace_until)
         return;
-    for (uint32_t i = 0; i < DOUBT_SLICE && !list_empty(&core->doubt); i++)
-        change_lapse(core, CONTAINER_OF(core->doubt.next, struct job, link), LOSS_UNCOUNTED);
+    release_some_jobs(core);
     if (list_empty(&core->doubt))
         doubt_over(core);
 }

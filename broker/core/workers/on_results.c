@@ -9,6 +9,7 @@ struct results { /* a RESULTS that is being processed */
     const struct event *e;
     struct end_row *rows;
     uint32_t row_count;
+    uint64_t args_bytes; /* of those rows' jobs */
     struct slice worker;
     uint32_t *missing; /* indexes of jobs that are not in memory */
     uint32_t missing_count;
@@ -175,6 +176,16 @@ static void hold_frame(struct core *core, struct results *r)
         core_fail(core, "out of memory for results");
 }
 
+static void store_rows(struct core *core, struct results *r)
+{
+    struct op *op = r->awaited ? core_op(core, OP_END) : core_op_delayed_end(core);
+    op->end.rows = r->rows;
+    op->end.count = r->row_count;
+    r->rows += r->row_count;
+    r->row_count = 0;
+    r->args_bytes = 0;
+}
+
 /* For most completions, there is nothing to record except the result, the worker and the times. */
 static void completed(struct core *core, struct results *r, struct job *job, uint32_t at,
                       struct slice result)
@@ -192,6 +203,10 @@ static void completed(struct core *core, struct results *r, struct job *job, uin
         change_complete_row(core, job, row, result, NULL);
     }
     row->worker = r->worker;
+    /* The history may get a copy of the args, and the store cannot split one operation. */
+    r->args_bytes += job->head.args_bytes;
+    if (r->args_bytes >= SLICE_ARGS_BYTES)
+        store_rows(core, r);
 }
 
 /* Call this before the job changes its place. */
@@ -260,11 +275,8 @@ static bool prepare(struct core *core, struct results *r)
 static void finish(struct core *core, struct results *r)
 {
     struct session *s = r->s;
-    if (r->row_count > 0) {
-        struct op *op = r->awaited ? core_op(core, OP_END) : core_op_delayed_end(core);
-        op->end.rows = r->rows;
-        op->end.count = r->row_count;
-    }
+    if (r->row_count > 0)
+        store_rows(core, r);
     if (r->missing_count > 0)
         not_resident_look_up_results(core, s, r->e, r->missing, r->missing_count);
     session_after_open(core, s);

@@ -15,10 +15,11 @@ struct store_options {
     /* Then jobs with retain_for keep all args, and others none while history_turns_over(). */
     bool retain_args_is_default;
     uint64_t parked_age_ms;
-    uint64_t parked_bytes; /* 0: a quarter of the filesystem */
-    uint64_t disk_reserve; /* bytes kept free for completions */
-    uint64_t key_age_ms;   /* how long idempotency keys and client sessions are kept */
-    uint64_t map_bytes;    /* address space to map; 0: as much as possible */
+    uint64_t parked_bytes;      /* 0: a quarter of the filesystem */
+    uint64_t disk_reserve;      /* bytes kept free for completions */
+    uint64_t key_age_ms;        /* how long idempotency keys and client sessions are kept */
+    uint64_t map_bytes;         /* address space to map; 0: as much as possible */
+    uint64_t transaction_bytes; /* see store_commit(); 0: 8 MiB */
     bool copy;      /* the data is also stored elsewhere, so it is never synced (pg/local_copy.h) */
     bool new_store; /* skip the checks of backup/other_store.h */
     void (*warn)(const char *text); /* called if opening may have lost data; may be NULL */

@@ -141,6 +141,8 @@ int flow_index_waiting_since(struct store *s, uint32_t lane, uint8_t priority,
 /* Sets b->flow, which tells the core what blocked jobs wait for. Call at the end of a transaction,
  * after flow_flush(). */
 int flow_index_report(struct store *s, struct batch *b) MUSTER_MUSTCHECK;
+/* Call once that report is committed. */
+void flow_index_forget_changes(struct store *s);
 /* Sets boot->flow and boot->stopping, for a core that is starting. */
 int flow_index_boot(struct store *s, struct page *page, struct boot *boot) MUSTER_MUSTCHECK;
 

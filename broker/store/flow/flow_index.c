@@ -228,6 +228,12 @@ int flow_index_report(struct store *s, struct batch *b)
     return report_agenda_and_changed_bands(s, r);
 }
 
+void flow_index_forget_changes(struct store *s)
+{
+    idmap_fini(&s->flow.bands);
+    idmap_init(&s->flow.bands);
+}
+
 /* Skips from band to band, so that the time does not depend on the number of groups. */
 static int mark_indexed_bands_changed(struct store *s)
 {
@@ -261,5 +267,6 @@ int flow_index_boot(struct store *s, struct page *page, struct boot *boot)
     boot->flow.bands = page_alloc(page, s->flow.bands.count * sizeof(*boot->flow.bands));
     error = boot->flow.bands ? report_agenda_and_changed_bands(s, &boot->flow) : store_nomem(s);
     flow_discard_edits(s);
+    flow_index_forget_changes(s);
     return error;
 }

@@ -139,8 +139,6 @@ void flow_discard_edits(struct store *s)
     job_batches_discard_edits(s);
     while (s->flow.first)
         free_first_group_edit(&s->flow);
-    idmap_fini(&s->flow.bands);
-    idmap_init(&s->flow.bands);
 }
 
 int op_limit(struct store *s, struct batch *b, struct op *op)

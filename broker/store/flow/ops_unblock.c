@@ -6,7 +6,6 @@
 #include "broker/store/flow/inner.h"
 #include "proto/base/compare.h"
 
-#define ARGS_BYTES (4u << 20) /* args in one answer; the core reads the rest like any backlog */
 /* Reindexing a group costs as much as unblocking a job. So a band that wants many jobs gets several
  * from each group, but only 1/SHARES of what it wants, which keeps the groups' numbers of active
  * jobs close together. */
@@ -16,9 +15,26 @@ struct unblocking {
     struct store *s;
     struct op *op;
     struct page *page;
-    uint32_t steps_left; /* each step examines one job, and may unblock it */
-    uint32_t reads_left; /* rows of lines that may still be read to find the jobs of sublines */
+    uint32_t steps_left;  /* each step examines one job, and may unblock it */
+    uint32_t reads_left;  /* rows of lines that may still be read to find the jobs of sublines */
+    uint64_t write_limit; /* the current phase ends when s->written_bytes reaches this */
 };
+
+/* Each phase may rewrite its own share of args, so that large jobs in one cannot starve another. */
+static void begin_phase(struct unblocking *u)
+{
+    u->write_limit = u->s->written_bytes + SLICE_ARGS_BYTES;
+}
+
+static bool has_written_enough(const struct unblocking *u)
+{
+    return u->s->written_bytes >= u->write_limit;
+}
+
+static bool can_take_step(const struct unblocking *u)
+{
+    return u->steps_left > 0 && !has_written_enough(u);
+}
 
 /* Copies the job into the answer, before a write invalidates its slices. */
 static int add_job_to_answer(struct unblocking *u, const struct record *job)
@@ -27,15 +43,9 @@ static int add_job_to_answer(struct unblocking *u, const struct record *job)
     if (op->unblock.count >= op->unblock.most)
         return store_misuse(u->s, "more jobs were unblocked than the core asked for",
                             op->unblock.most);
-    bool with_args = page_used(u->page) < ARGS_BYTES;
-    struct record *r = &op->unblock.records[op->unblock.count++];
-    *r = (struct record){.head = job->head, .spec = job->spec};
-    page_spec(u->page, &r->spec);
-    if (!with_args)
-        return 0;
-    op->unblock.with_args++;
-    r->args = page_copy(u->page, job->args);
-    return checkpoint_copy_value(u->s, job->head.id, u->page, &r->checkpoint);
+    uint64_t max_bytes = page_used(u->page) < SLICE_ARGS_BYTES ? UINT64_MAX : 0;
+    return job_copy_with_args(u->s, job, max_bytes, u->page,
+                              &op->unblock.records[op->unblock.count++]);
 }
 
 static const struct record *last_unblocked_record(const struct unblocking *u)
@@ -91,7 +101,7 @@ static int recheck_batch_waiters(struct unblocking *u, struct slice name)
         return store_damaged(u->s, TABLE_BATCH, name);
     while (!error && (error = job_batch_waiter_next(u->s, &e->record, &id)) == 0) {
         e->record.sweep_from = id;
-        if (u->steps_left <= steps_kept) {
+        if (u->steps_left <= steps_kept || has_written_enough(u)) {
             u->op->unblock.more = true;
             break;
         }
@@ -108,12 +118,13 @@ static int recheck_due_batch_waiters(struct unblocking *u)
     struct key from, k;
     struct dec d;
     int error = 0;
+    begin_phase(u);
     key_agenda(&from, AGENDA_WAITERS_MS, SLICE_EMPTY);
     for (uint32_t n = 0; !error; n++) {
         error = row_first(u->s, TABLE_TURN, key_slice(&from), KEY_AGENDA_BYTES, &k, &d);
         if (error)
             break;
-        if (u->steps_left == 0 || n == u->op->unblock.most) {
+        if (!can_take_step(u) || n == u->op->unblock.most) {
             u->op->unblock.more = true;
             break;
         }
@@ -183,7 +194,7 @@ static int unblock_jobs_of_group(struct unblocking *u, const struct key *row, st
     int error = group_open_for_edit(u->s, key, &g);
     if (!error && !slice_eq(group_current_index_key(&k, &g->record, g->key), key_slice(row)))
         return store_damaged(u->s, TABLE_TURN, key_slice(row));
-    for (; !error && share > 0 && u->steps_left > 0; share--) {
+    for (; !error && share > 0 && can_take_step(u); share--) {
         u->steps_left--;
         error = line_first(u->s, &g->record, &first);
         if (error || !may_unblock(u->s, row, g, &first))
@@ -202,7 +213,7 @@ static int unblock_subline(struct unblocking *u, struct subline *sub, struct sli
     struct line_record next;
     int error = group_open_for_edit(u->s, key, &g);
     while (!error && (error = subline_seek(u->s, g, sub, &u->reads_left, &next)) == 0) {
-        if (share == 0 || u->steps_left == 0 ||
+        if (share == 0 || !can_take_step(u) ||
             group_verdict(u->s, g, next.id, false).obstacle != GROUP_FREE)
             break;
         share--;
@@ -217,11 +228,12 @@ static int unblock_due_and_delete_expired(struct unblocking *u)
     struct key k;
     struct dec d;
     int error = 0;
+    begin_phase(u);
     while (!error) {
         error = agenda_seek(u->s, AGENDA_WAITERS_MS + 1, &k, &d);
         if (error || agenda_key_time_ms(key_slice(&k)) > u->s->smooth_ms)
             break;
-        if (u->steps_left == 0) {
+        if (!can_take_step(u)) {
             u->op->unblock.more = true;
             break;
         }
@@ -273,7 +285,7 @@ static int unblock_band(struct unblocking *u, const struct hungry_band *band, ui
             head->priority == band->priority)
             got++;
     }
-    while (!error && got < band->want && u->steps_left > 0) {
+    while (!error && got < band->want && can_take_step(u)) {
         uint32_t before = op->unblock.count, share = 1 + (band->want - got) / SHARES;
         error = find_next_group(u, band, &upcoming);
         if (!error)
@@ -323,8 +335,10 @@ static int unblock_bands(struct unblocking *u)
     }
     if (!error && compete)
         qsort(all, count, sizeof *all, compare_priority_then_first_id);
+    begin_phase(u);
     for (uint32_t i = 0; i < count && !error; i++)
         error = unblock_band(u, all[i].band, early);
+    u->op->unblock.bands_left = has_written_enough(u);
     return error;
 }
 
@@ -383,7 +397,7 @@ int op_unblock(struct store *s, struct batch *b, struct op *op)
 {
     struct unblocking u = {.s = s, .op = op, .page = page_new(), .steps_left = op->unblock.most};
     u.reads_left = LOOK_MAX;
-    op->unblock.count = op->unblock.with_args = 0;
+    op->unblock.count = 0;
     op->unblock.more = op->unblock.unsettled = false;
     op->unblock.records = batch_alloc(b, op->unblock.most * sizeof(struct record));
     return page_answer(u.page, op,

@@ -38,13 +38,9 @@ static int add(struct matching *m, const struct record *r)
         op->match.records = page_alloc(m->page, op->match.limit * sizeof(*r));
     if (!op->match.records)
         return store_nomem(m->s);
-    /* A failure handler gets a copy of the args, and commits must stay small. */
-    if (r->spec.handle_cancelled)
-        m->looks += (uint32_t)(r->args.len / 1024);
-    struct record *to = &op->match.records[op->match.count++];
-    *to = *r;
-    to->args = SLICE_EMPTY;
-    page_spec(m->page, &to->spec);
+    /* A failure handler or the history may get a copy of the args, and commits must stay small. */
+    m->looks += (uint32_t)(r->args.len / 1024);
+    op->match.records[op->match.count++] = page_record(m->page, r);
     return 0;
 }
 

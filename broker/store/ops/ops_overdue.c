@@ -178,9 +178,7 @@ static void collect_row_if_overdue(struct search *x, const struct cursor *c, str
     if (ms == UINT64_MAX || !lane_row_find(x->s, r.head.lane))
         return;
     if (ms <= now_ms) {
-        struct record *to = &x->op->overdue.records[x->op->overdue.count++];
-        *to = (struct record){.head = r.head, .spec = r.spec};
-        page_spec(x->page, &to->spec);
+        x->op->overdue.records[x->op->overdue.count++] = page_record(x->page, &r);
         ms = now_ms + 1 + (now_ms - ms);
     }
     if (piece->due_ms == UINT64_MAX)

@@ -1,21 +1,25 @@
 /* ops_page.c: reads data that the core caches: the next rows of a lane, and what is due next. */
 #include "broker/store/flow/flow.h"
 
-#define ROWS_FIRST 64
+#define ROWS_FIRST 1
+/* Args that are left out still have to be read, for their checksum. */
+#define PAGE_SKIPPED_MAX (1u << 20)
+#define DUE_SKIPPED_MAX  (32u << 20)
 
-/* A growing array of records, which is moved into the page at the end. */
+/* A growing array of records. It lies in the batch, because the core keeps the page. */
 struct rows {
+    struct batch *batch;
     struct record *items;
     uint32_t count, cap;
-    size_t bytes;
+    size_t bytes;         /* that were copied to the page */
+    size_t skipped_bytes; /* of the args that were left out */
 };
 
-static int rows_add(struct store *s, struct rows *rows, struct page *page, const struct record *r,
-                    bool args)
+static int rows_add(struct store *s, struct rows *rows, const struct record *copy)
 {
     if (rows->count == rows->cap) {
         uint32_t cap = rows->cap ? rows->cap * 2 : ROWS_FIRST;
-        struct record *bigger = page_alloc(page, cap * sizeof(*bigger));
+        struct record *bigger = batch_alloc(rows->batch, cap * sizeof(*bigger));
         if (!bigger)
             return store_nomem(s);
         if (rows->count)
@@ -23,15 +27,9 @@ static int rows_add(struct store *s, struct rows *rows, struct page *page, const
         rows->items = bigger;
         rows->cap = cap;
     }
-    struct record *to = &rows->items[rows->count];
-    *to = *r;
-    to->args = args ? page_copy(page, r->args) : SLICE_EMPTY;
-    int error = args ? checkpoint_copy_value(s, r->head.id, page, &to->checkpoint) : 0;
-    if (error)
-        return error;
-    page_spec(page, &to->spec);
-    rows->count++;
-    rows->bytes += to->args.len + to->checkpoint.len + job_spec_slices_length(&to->spec);
+    rows->items[rows->count++] = *copy;
+    rows->bytes += copy->args.len + copy->checkpoint.len + job_spec_slices_length(&copy->spec);
+    rows->skipped_bytes += copy->head.args_bytes - copy->args.len;
     return 0;
 }
 
@@ -44,7 +42,7 @@ static int read_lane(struct store *s, struct op *op, struct cursor *c, struct pa
                      struct rows *rows)
 {
     struct key k;
-    struct record r;
+    struct record r, copy;
     op->page.last = op->page.after;
     op->page.end = true;
     if (op->page.after == UINT64_MAX)
@@ -52,15 +50,17 @@ static int read_lane(struct store *s, struct op *op, struct cursor *c, struct pa
     int error = cursor_seek(c, key_ready(&k, op->page.lane, op->page.priority, op->page.after + 1));
     while (!error && in_lane(c, &k)) {
         uint64_t seq = key_u64_at(c->key, 5);
-        bool full = rows->count >= op->page.max_rows ||
-                    (op->page.max_bytes && rows->bytes >= op->page.max_bytes);
+        bool full = rows->count >= op->page.max_rows || rows->bytes >= op->page.max_bytes ||
+                    rows->skipped_bytes >= PAGE_SKIPPED_MAX;
         if (rows->count && full) {
             op->page.end = false;
             return 0;
         }
         error = ready_job(s, c->key, c->value, &r);
         if (!error)
-            error = rows_add(s, rows, page, &r, true);
+            error = job_copy_with_args(s, &r, op->page.max_bytes, page, &copy);
+        if (!error)
+            error = rows_add(s, rows, &copy);
         if (error)
             return error;
         op->page.last = seq;
@@ -80,14 +80,15 @@ static int read_due(struct store *s, struct op *op, struct cursor *c, struct pag
     if (!error && slice_eq(c->key, key_slice(&k)))
         error = cursor_next(c);
     while (!error) {
-        if (rows->count >= op->due.max_rows) {
+        if (rows->count >= op->due.max_rows || rows->skipped_bytes >= DUE_SKIPPED_MAX) {
             op->due.end = false;
             return 0;
         }
         error = due_job(s, c->key, &r);
         if (error)
             return error;
-        error = rows_add(s, rows, page, &r, false);
+        struct record copy = page_record(page, &r);
+        error = rows_add(s, rows, &copy);
         if (!error)
             error = cursor_next(c);
     }
@@ -114,8 +115,7 @@ static int read_table(struct store *s, struct op *op, enum table table, read_row
 
 int op_page(struct store *s, struct batch *b, struct op *op)
 {
-    (void)b;
-    struct rows rows = {0};
+    struct rows rows = {.batch = b};
     int error = read_table(s, op, TABLE_READY, read_lane, &rows);
     if (error)
         return error;
@@ -126,8 +126,7 @@ int op_page(struct store *s, struct batch *b, struct op *op)
 
 int op_due(struct store *s, struct batch *b, struct op *op)
 {
-    (void)b;
-    struct rows rows = {0};
+    struct rows rows = {.batch = b};
     int error = read_table(s, op, TABLE_DUE, read_due, &rows);
     if (error)
         return error;
@@ -146,7 +145,7 @@ static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *la
         return 0;
     int error = cursor_seek(c, key_ready(&k, lane->lane, priority, lane->after[priority] + 1));
     for (uint32_t i = 0; !error && in_lane(c, &k) && i < lane->max_rows; i++) {
-        error = ready_job(s, c->key, c->value, &r);
+        error = job_skim(s, TABLE_READY, c->key, c->value, &r);
         if (error)
             return error;
         lane->rows[lane->row_count++] =

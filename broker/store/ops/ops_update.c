@@ -1,5 +1,5 @@
 /* ops_update.c: updates a job's head. The job gets a row by id, if it has none, and moves to the
- * index of its new state. */
+ * index of its new state. Also returns the args that the core needs to hand a job out. */
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/job_steps.h"
 #include "broker/store/tables/steps.h"
@@ -25,20 +25,26 @@ int job_fetch(struct store *s, const struct job_head *h, struct record *ret, boo
     return job_hold(s, ret);
 }
 
-static int give_back(struct store *s, struct op *op, const struct job_head *head,
-                     const struct record *present)
+static int return_job(struct store *s, struct batch *b, struct op *op, const struct record *job)
 {
-    struct page *page = page_new();
-    struct record *r = page ? page_alloc(page, sizeof(*r)) : NULL;
-    if (!r) {
-        page_free(page);
+    struct record *copy = batch_alloc(b, sizeof(*copy));
+    struct page *page = copy ? page_new() : NULL;
+    if (!page)
         return store_nomem(s);
-    }
-    *r = (struct record){.head = *head, .spec = present->spec};
-    r->args = page_copy(page, present->args);
-    op->update.record = r;
-    page_spec(page, &r->spec);
-    return page_answer(page, op, checkpoint_copy_value(s, head->id, page, &r->checkpoint));
+    op->update.record = copy;
+    int error = job_copy_with_args(s, job, UINT64_MAX, page, copy);
+    s->returned_bytes += page_used(page);
+    return page_answer(page, op, error);
+}
+
+int op_args(struct store *s, struct batch *b, struct op *op)
+{
+    struct record job;
+    bool has_row;
+    int error = job_fetch(s, &op->update.head, &job, &has_row);
+    if (error == MUSTER_ENOTFOUND)
+        return store_misuse(s, "a job that was handed out is not there", op->update.head.id);
+    return error ? error : return_job(s, b, op, &job);
 }
 
 static void count_cause(struct queue *queue, const struct op *op, const struct job_head *old,
@@ -108,7 +114,6 @@ static int update_gated(struct store *s, const struct lane *lane, struct op *op,
 
 int op_update(struct store *s, struct batch *b, struct op *op)
 {
-    (void)b;
     struct record present;
     struct lane *lane;
     struct key k;
@@ -160,5 +165,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
     if (error)
         return error;
     count_cause(lane->queue, op, &present.head, &head);
-    return op->update.want && !(head.flags & JOB_BLOCKED) ? give_back(s, op, &head, &present) : 0;
+    present.head = head;
+    bool returns = op->update.need || (op->update.want && s->returned_bytes < SLICE_ARGS_BYTES);
+    return returns && !(head.flags & JOB_BLOCKED) ? return_job(s, b, op, &present) : 0;
 }

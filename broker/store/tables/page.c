@@ -3,11 +3,13 @@
 
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/err.h"
 #include "proto/base/value_cut.h"
 
-#define CHUNK_BYTES 65536
-#define ALIGNMENT   16
+#define CHUNK_BYTES_MIN 512
+#define CHUNK_BYTES_MAX 65536
+#define ALIGNMENT       16
 
 struct chunk {
     struct chunk *next;
@@ -40,9 +42,11 @@ struct page *page_new(void)
     return p;
 }
 
+/* Chunks grow with the page, since the core may keep very many small pages. */
 static struct chunk *chunk_add(struct page *p, size_t size)
 {
-    size_t cap = size > CHUNK_BYTES / 4 ? size : CHUNK_BYTES;
+    size_t usual = min_u64(max_u64(p->used, CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
+    size_t cap = size > usual / 4 ? size : usual;
     struct chunk *c = malloc(sizeof(*c) + cap);
     if (!c)
         return NULL;
@@ -50,7 +54,7 @@ static struct chunk *chunk_add(struct page *p, size_t size)
     c->cap = cap;
     p->blob.bytes.len += sizeof(*c) + cap;
     /* A piece with its own chunk goes after the first one, which still has space. */
-    struct chunk **place = p->chunks && cap != CHUNK_BYTES ? &p->chunks->next : &p->chunks;
+    struct chunk **place = p->chunks && cap == size ? &p->chunks->next : &p->chunks;
     c->next = *place;
     *place = c;
     return c;
@@ -101,6 +105,13 @@ void page_spec(struct page *p, struct job_spec *spec)
     job_spec_slice_pointers(spec, slices);
     for (size_t i = 0; i < JOB_SPEC_SLICES; i++)
         *slices[i] = page_copy(p, *slices[i]);
+}
+
+struct record page_record(struct page *p, const struct record *job)
+{
+    struct record copy = {.head = job->head, .spec = job->spec};
+    page_spec(p, &copy.spec);
+    return copy;
 }
 
 struct blob *page_blob(struct page *p)

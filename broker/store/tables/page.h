@@ -17,6 +17,8 @@ struct slice page_copy(struct page *p, struct slice bytes);
 bool page_cut(struct page *p, struct slice value, uint32_t preview, struct cut_value *ret);
 /* Copies the data of the spec's slices in the same way. */
 void page_spec(struct page *p, struct job_spec *spec);
+/* Copies a job without its args. */
+struct record page_record(struct page *p, const struct record *job);
 /* Returns the only reference to the caller. blob->bytes.len is the allocated size. */
 struct blob *page_blob(struct page *p);
 /* Bytes used so far. */

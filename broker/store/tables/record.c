@@ -157,6 +157,7 @@ bool job_decode(struct dec *d, struct record *ret)
 #undef FIELD
     spec_decode(d, &ret->spec);
     ret->args = dec_rest(d);
+    h->args_bytes = (uint32_t)ret->args.len;
     return !d->bad && (kind == ROW_JOB || kind == ROW_JOB_SPEC) && h->priority < PRIORITY_COUNT &&
            h->state < JOB_STATE_COUNT;
 }

@@ -53,6 +53,7 @@ int row_begin(struct store *s, size_t bound, struct enc *ret)
 static int put(struct store *s, enum table table, struct slice key, enum put_mode mode)
 {
     s->wrote = true;
+    s->written_bytes += s->scratch.len;
     int error = engine_put(s->engine, table, key, buf_slice(&s->scratch), mode);
     if (error == MUSTER_EINVAL)
         return store_misuse(s, "a row is there already",
@@ -179,6 +180,19 @@ int job_hold(struct store *s, struct record *r)
     for (size_t i = 0; i < count; at += slices[i]->len, i++)
         slices[i]->data = slices[i]->len ? s->gather.data + at : NULL;
     return 0;
+}
+
+int job_copy_with_args(struct store *s, const struct record *job, uint64_t max_bytes,
+                       struct page *page, struct record *ret)
+{
+    uint64_t checkpoint;
+    *ret = page_record(page, job);
+    int error = checkpoint_bytes(s, job->head.id, &checkpoint);
+    if (error || job->args.len + checkpoint > max_bytes)
+        return error;
+    ret->has_args = true;
+    ret->args = page_copy(page, job->args);
+    return checkpoint ? checkpoint_copy_value(s, job->head.id, page, &ret->checkpoint) : 0;
 }
 
 /* Stores a complete job; the key depends on the table. */

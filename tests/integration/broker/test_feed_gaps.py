@@ -19,12 +19,6 @@ QUEUES = [f"q{number:03}" for number in range(300)]
 KEEP = {"keep": 'exec sh "$HANDLERS/gate.sh" gate'}
 
 
-def anonymous(program):
-    """Bytes of memory that no file backs."""
-    with open(f"/proc/{program.pid}/status", encoding="ascii") as status:
-        return 1024 * int(re.search(r"RssAnon:\s*(\d+)", status.read())[1])
-
-
 @contextlib.contextmanager
 def held(throttle, monitor):
     """The monitor is stopped meanwhile, so however long that takes, it notices no silence."""
@@ -262,13 +256,13 @@ class FeedGaps(Case):
         self.addCleanup(os.environ.update, MUSTER_BIN=sanitized)
         self.cluster.start_broker(name="plain")
         monitor = self.monitor()
-        before = anonymous(self.cluster.broker)
+        before = self.cluster.broker.anonymous_bytes()
         os.kill(monitor.pid, signal.SIGSTOP)
         load = Load(self.cluster)
         most = 0
         for _ in range(20):
             load.submit(100, jobs_a_frame=512)
-            most = max(most, anonymous(self.cluster.broker))
+            most = max(most, self.cluster.broker.anonymous_bytes())
         self.assertGreaterEqual(load.jobs, 1000000)
         print(f"RssAnon {before >> 20} MiB before, {most >> 20} MiB at most", flush=True)
         # The window of jobs has 64 MiB, the subscriber's queue as much.

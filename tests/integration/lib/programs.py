@@ -152,6 +152,13 @@ class Program:
             self.signal(signal.SIGKILL)
         return self.wait()
 
+    def anonymous_bytes(self):
+        """Returns the memory that no file backs; 0 if the program has ended."""
+        with contextlib.suppress(OSError):
+            status = pathlib.Path(f"/proc/{self.pid}/status").read_text(encoding="ascii")
+            return 1024 * sum(map(int, re.findall(r"RssAnon:\s*(\d+)", status)))
+        return 0
+
     def own_time(self):
         """A clock in seconds that stops while this process's main thread waits for a CPU."""
         waited = 0

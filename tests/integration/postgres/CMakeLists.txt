@@ -8,6 +8,6 @@ muster_integration(key_args_sql pair pair_health postgres postgres_away postgres
 if(MUSTER_WEB)
   muster_integration(option_rules postgres_web sql_cleanups sql_lifetime standby_guide)
 endif()
-muster_integration(standby_start wrong_store)
+muster_integration(postgres_memory standby_start wrong_store)
 muster_integration(fence fence_released hung_broker random_stalls slow_storage)
 set_tests_properties(integration.random_stalls PROPERTIES TIMEOUT 3600) # for MUSTER_STALLS=50

@@ -413,7 +413,11 @@ struct op fx_page(struct fixture *fx, uint32_t lane, uint8_t priority, uint64_t 
     op->page.priority = priority;
     op->page.after = after;
     op->page.max_rows = max_rows;
+    op->page.max_bytes = UINT32_MAX;
     fx_commit(fx);
+    size_t size = op->page.count * sizeof *op->page.records; /* they lie in the batch */
+    if (size > 0)
+        op->page.records = memcpy(page_alloc((void *)op->memory, size), op->page.records, size);
     return fx_take(op);
 }
 

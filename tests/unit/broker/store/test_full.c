@@ -27,6 +27,7 @@ static void mixed_group(struct fixture *fx, uint64_t done, uint64_t retried)
     op->page.lane = 1;
     op->page.priority = PRIORITY_DEFAULT;
     op->page.max_rows = 10;
+    op->page.max_bytes = UINT32_MAX;
     op = fx_op(fx, OP_LIST);
     op->list.state = -1;
     op->list.limit = 10;
@@ -293,12 +294,44 @@ static void a_reader_does_not_cost_all_finished_jobs(void **state)
         assert_int_equal(run_large(fx, &evicted), 0);
 }
 
+static void full_between_the_transactions_of_a_commit(void **state)
+{
+    struct fixture *fx = *state;
+    struct store_options options = fx->options;
+    options.transaction_bytes = 1;
+    fx_reopen_with(fx, &options);
+    fx_lane(fx, 1, "default", "mail");
+    uint64_t first = fx_submit(fx, 1, 3, "a")->submit.first_id;
+    fx_commit(fx);
+    fx_submit(fx, 1, 1, "early");
+    for (uint64_t i = 0; i < 3; i++) {
+        struct job_head head = fx_failed_head(fx, first + i * ID_STEP, JOB_SCHEDULED);
+        struct op *op = fx_update(fx, &head);
+        op->update.want = true;
+        op->update.cause = CAUSE_FAILED;
+    }
+    fx_submit(fx, 1, 1, "late");
+    engine_fault(fx->engine, FAULT_COMMIT, 2, 1, MUSTER_ENOSPACE);
+    fx_commit(fx);
+    const struct op *ops = fx->b->ops;
+    assert_int_equal(ops[0].result, 0);
+    assert_true(text_is(ops[1].update.record->args, "a0"));
+    assert_true(text_is(ops[2].update.record->args, "a1"));
+    assert_int_equal(ops[4].result, MUSTER_ENOSPACE);
+    fx_reopen(fx);
+    struct queue_counters c = fx_counters(fx, "default");
+    assert_int_equal(c.submitted, 4);
+    assert_int_equal(c.failed, 3);
+    fx_verify(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(full_in_a_commit),
         BOTH(full_in_the_first_write),
         BOTH(full_in_a_later_write),
+        BOTH(full_between_the_transactions_of_a_commit),
         BOTH(full_for_good_is_fatal),
         BOTH(a_failed_write_is_fatal),
         BOTH(below_the_reserve_ends_go_on),

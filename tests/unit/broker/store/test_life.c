@@ -36,10 +36,12 @@ static void a_page_shows_what_stands_before_it(void **state)
     struct job_head head = one_job(fx);
     fx_submit(fx, 1, 1, "b");
     struct op *op = fx_op(fx, OP_PAGE);
-    op->page = (__typeof__(op->page)){.lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10};
+    op->page = (__typeof__(op->page)){
+        .lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10, .max_bytes = 1000};
     fx_end(fx, head.id, 1, JOB_CANCELLED);
     op = fx_op(fx, OP_PAGE);
-    op->page = (__typeof__(op->page)){.lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10};
+    op->page = (__typeof__(op->page)){
+        .lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10, .max_bytes = 1000};
     fx_submit(fx, 1, 1, "c");
     fx_commit(fx);
     const struct op *ops = fx->b->ops;
@@ -56,7 +58,8 @@ static void a_group_is_carried_out_in_order(void **state)
     struct job_head head = one_job(fx);
     struct batch *group[2] = {batch_new(), batch_new()};
     struct op *op = batch_op(group[0], OP_PAGE);
-    op->page = (__typeof__(op->page)){.lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10};
+    op->page = (__typeof__(op->page)){
+        .lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10, .max_bytes = 1000};
     struct end_row row = {.id = head.id,
                           .seq = head.id,
                           .lane = 1,
@@ -67,7 +70,8 @@ static void a_group_is_carried_out_in_order(void **state)
     op->end.rows = &row;
     op->end.count = 1;
     op = batch_op(group[1], OP_PAGE);
-    op->page = (__typeof__(op->page)){.lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10};
+    op->page = (__typeof__(op->page)){
+        .lane = 1, .priority = PRIORITY_DEFAULT, .max_rows = 10, .max_bytes = 1000};
     for (int i = 0; i < 2; i++) {
         group[i]->wall_ms = fx->wall_ms;
         group[i]->id_high = fx->id;

@@ -274,6 +274,7 @@ static void large_args_come_back(void **state)
     page->page.lane = 1;
     page->page.priority = PRIORITY_DEFAULT;
     page->page.max_rows = 1;
+    page->page.max_bytes = UINT32_MAX;
     fx_commit(fx);
     assert_int_equal(page->page.records[0].args.len, MAX_PAYLOAD_DEFAULT);
     assert_int_equal(page->page.records[0].args.data[1000], (uint8_t)(1000 * 31));
