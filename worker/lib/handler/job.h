@@ -96,6 +96,7 @@ struct job_bundle {
     _Atomic uint64_t lease_ends_us; /* by clock_boot_us() */
     uint32_t count;
     uint32_t out; /* jobs that are still at the handler threads */
+    size_t args_bytes;
 
     uint32_t lane_count;
     struct job_lane *lanes;

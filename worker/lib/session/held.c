@@ -16,7 +16,8 @@
 #define ROUND_TRIP_MAX_US 150000u   /* and the round trip; together less than RELEASE_AFTER_MS */
 #define JOB_OVERHEAD_NS   2000u     /* overhead of a job, whatever its handler does */
 #define PREFETCH_MAX      (PREFETCH_NS / JOB_OVERHEAD_NS)
-#define BACKLOG_BYTES_MAX (8u << 20) /* results beyond the window that stop new jobs */
+#define ARGS_BYTES_MAX    (16u << 20) /* no prefetch while the jobs here have more */
+#define BACKLOG_BYTES_MAX (8u << 20)  /* results beyond the window that stop new jobs */
 #define BACKLOG_JOBS_MAX  65536u
 #define EAGER_RUN_NS      1000000u
 #define DEFER_MAX_MS      10000u /* well within the grace that the broker adds to time limits */
@@ -96,6 +97,8 @@ bool held_take(struct worker_core *c, const struct msg_jobs *m, uint64_t now)
     b->out = b->count;
     atomic_init(&b->lease_ends_us, c->lease_ends_us);
     c->held_jobs += b->count;
+    b->args_bytes = m->args.len;
+    c->args_bytes += b->args_bytes;
     list_push_back(&c->fresh, &b->link);
     c->ops->keep_frame(c->ctx, b);
     start_or_defer(c, b, now);
@@ -403,6 +406,7 @@ static void finished_run(struct worker_core *c, struct job *job)
 static void free_bundle(struct worker_core *c, struct job_bundle *b)
 {
     assert(!list_empty(&b->link));
+    c->args_bytes -= b->args_bytes;
     job_bundle_free(b);
     if (list_empty(&c->fresh) && list_empty(&c->old))
         assert(c->held_jobs == 0 && c->abandoned == 0);
@@ -428,7 +432,8 @@ static uint64_t prefetch(const struct worker_core *c)
     uint64_t covered_ns = PREFETCH_NS + min_u64(c->round_trip_us, ROUND_TRIP_MAX_US) * 1000;
     uint64_t jobs;
 
-    if (!c->measured || c->gave_back || c->who->queue_slots || c->who->no_prefetch)
+    if (!c->measured || c->gave_back || c->who->queue_slots || c->who->no_prefetch ||
+        c->args_bytes > ARGS_BYTES_MAX)
         return 0;
     jobs = c->who->slots * covered_ns / max_u64(c->run_ns, 1);
     /* Quick jobs with large results would pile up hours of work for a slow link. */

@@ -97,6 +97,7 @@ struct worker_core {
     struct list old;            /* older ones, whose unstarted jobs were returned */
     uint64_t deferred_until_ms; /* fresh bundles wait for a lease until then; 0: none does */
     uint64_t deferred_since_us; /* by lease_clock_us() */
+    uint64_t args_bytes;        /* of all bundles */
     uint32_t held_jobs;         /* number of jobs to be reported */
     uint32_t abandoned;         /* number of running jobs that will not be reported */
     uint32_t abandoned_now;     /* of these, those stopped by the latest ABANDON */

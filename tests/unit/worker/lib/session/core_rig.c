@@ -273,12 +273,13 @@ void rig_jobs_of(struct rig *r, uint64_t epoch, uint64_t hello, uint64_t first, 
 {
     static const struct slice queue = {(const uint8_t *)"default", 7};
     static const struct slice kind = {(const uint8_t *)"k", 1};
-    static const uint8_t args[BATCH_JOBS_MAX] = {0x80};
+    static uint8_t args[4 << 20];
+    uint32_t bytes = r->args_bytes ? r->args_bytes : 1;
     static uint32_t lengths[BATCH_JOBS_MAX];
     struct msg m = {.type = MSG_JOBS};
 
     for (uint32_t i = 0; i < count; i++)
-        lengths[i] = 1;
+        lengths[i] = bytes;
     m.jobs.epoch = epoch;
     m.jobs.hello = hello;
     m.jobs.count = count;
@@ -286,7 +287,7 @@ void rig_jobs_of(struct rig *r, uint64_t epoch, uint64_t hello, uint64_t first, 
     m.jobs.queues = (struct strs){.items = &queue, .count = 1};
     m.jobs.kinds = (struct strs){.items = &kind, .count = 1};
     m.jobs.arg_lengths = slice_of(lengths, count * 4u);
-    m.jobs.args = slice_of(args, count);
+    m.jobs.args = slice_of(args, (size_t)count * bytes);
     receive(r, &m);
 }
 

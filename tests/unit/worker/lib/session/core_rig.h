@@ -19,6 +19,7 @@ struct rig {
     uint64_t last_hello, hello_ms;
     uint64_t capabilities; /* that WELCOME tells */
     uint32_t max_payload;  /* likewise; 0: the usual one */
+    uint32_t args_bytes;   /* of each job that is sent; 0: one byte */
     const char *log;       /* of each job that runs; NULL: it shows none */
 };
 

@@ -141,10 +141,26 @@ static void large_results_limit_prefetch(void **state)
     (void)state;
     rig_serve(&rig);
     rig_jobs(&rig, 1, 1);
-    rig.jobs[0]->result = calloc(1, MAX_PAYLOAD_DEFAULT);
-    rig.jobs[0]->result_len = MAX_PAYLOAD_DEFAULT;
+    rig.jobs[0]->result = calloc(1, 256 << 10);
+    rig.jobs[0]->result_len = 256 << 10;
     rig_do(&rig, 1, 1, 1);
     assert_int_equal(held_credit(&rig.core), RIG_SLOTS + 32);
+}
+
+static void large_args_pause_prefetch(void **state)
+{
+    (void)state;
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 1);
+    rig_do(&rig, 1, 1, 1);
+    rig.args_bytes = 4 << 20;
+    for (uint64_t id = 2; id <= 6; id++) {
+        assert_true(held_credit(&rig.core) > 1000);
+        rig_jobs(&rig, id, 1);
+    }
+    assert_int_equal(held_credit(&rig.core), RIG_SLOTS);
+    rig_do(&rig, 2, 1, 1);
+    assert_true(held_credit(&rig.core) > 1000);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
@@ -161,6 +177,7 @@ int main(void)
         TEST(welcome_may_wait_behind_a_large_message),
         TEST(prefetch_covers_the_shortest_round_trip),
         TEST(large_results_limit_prefetch),
+        TEST(large_args_pause_prefetch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
