@@ -20,17 +20,32 @@ export async function fetchMaxPayload({ background = false } = {}): Promise<numb
   }
 }
 
-/** A lower bound for the value's size in msgpack, so that no job that fits is refused. */
-function minPackedSize(value: unknown): number {
-  if (typeof value === "string") return 1 + new TextEncoder().encode(value).length;
-  if (typeof value === "number") return Number.isInteger(value) && Math.abs(value) < 65_536 ? 1 : 5;
+/** The bytes of a msgpack header with this number. It fits the first byte if below `fixed`. */
+function headerSize(number: number, fixed: number, widths = [1, 2, 4]): number {
+  return number < fixed ? 1 : 1 + (widths.find((width) => number < 256 ** width) ?? 8);
+}
+
+function numberSize(value: number): number {
+  if (!Number.isInteger(value)) return 9;
+  // A sign takes one bit, so -128 needs as many bytes as 255.
+  return value < 0 ? headerSize(-2 * value - 1, 64) : headerSize(value, 128);
+}
+
+/** The bytes of parsed JSON as msgpack, which is what max-payload counts. */
+function packedSize(value: unknown): number {
+  if (typeof value === "string") {
+    const bytes = new TextEncoder().encode(value).length;
+    return headerSize(bytes, 32) + bytes;
+  }
+  if (typeof value === "number" || typeof value === "bigint") return numberSize(Number(value));
   if (typeof value !== "object" || !value) return 1;
   const parts: unknown[] = Array.isArray(value) ? value : Object.entries(value).flat();
-  return parts.reduce<number>((sum, part) => sum + minPackedSize(part), 1);
+  const count = Array.isArray(value) ? parts.length : parts.length / 2;
+  return parts.reduce<number>((sum, part) => sum + packedSize(part), headerSize(count, 16, [2, 4]));
 }
 
 function exceeds(json: string, limit: number): boolean {
-  return 3 * json.length > limit && minPackedSize(decode(json)) > limit;
+  return 3 * json.length > limit && packedSize(decode(json)) > limit;
 }
 
 export function checkPayloadSize(kind: string, json: string, limit: number): void {
