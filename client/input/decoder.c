@@ -30,6 +30,7 @@
  * what follows the gzip data. */
 struct unpacker {
     int fd;
+    FILE *copy;
     bool gzip;
     bool inside; /* within a gzip member, of which a file may have several */
     bool eof;
@@ -184,6 +185,8 @@ static int refill_raw_input(struct decoder *d)
         ssize_t got = read(u->fd, u->bytes + u->z.avail_in, sizeof u->bytes - u->z.avail_in);
         if (got < 0 && errno != EINTR)
             return decoder_fail(d, MUSTER_EIO, "%s", strerror(errno));
+        if (got > 0 && u->copy)
+            (void)fwrite(u->bytes + u->z.avail_in, 1, (size_t)got, u->copy);
         u->z.avail_in += got > 0 ? (uInt)got : 0;
         u->eof = got == 0;
     }
@@ -315,7 +318,7 @@ static int detect_and_strip_bom(struct decoder *d, const char **encoding)
     return other ? decoder_fail(d, MUSTER_EIO, "it is %s", other) : 0;
 }
 
-int decoder_open(struct decoder *d, int fd, const char *encoding)
+int decoder_open(struct decoder *d, int fd, FILE *copy, const char *encoding)
 {
     *d = (struct decoder){.file = calloc(1, sizeof *d->file)};
     buf_init(&d->raw, INT32_MAX);
@@ -323,6 +326,7 @@ int decoder_open(struct decoder *d, int fd, const char *encoding)
     if (!d->file || inflateInit2(&d->file->z, GZIP_WINDOW) != Z_OK)
         return decoder_fail(d, MUSTER_ENOMEM, "out of memory");
     d->file->fd = fd;
+    d->file->copy = copy;
     d->file->z.next_in = d->file->bytes;
     int error = refill_raw_input(d);
     d->file->gzip = has_gzip_magic(&d->file->z);

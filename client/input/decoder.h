@@ -4,6 +4,7 @@
 #define CLIENT_INPUT_DECODER_H
 
 #include <iconv.h>
+#include <stdio.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
@@ -25,9 +26,10 @@ struct decoder {
 };
 
 /* Reads the beginning of the file. A byte-order mark is removed, and overrides `encoding`, which
- * may be NULL. `fd` is borrowed. Errors are explained in `why`. Call decoder_close() in any
+ * may be NULL. `fd` is borrowed. All that is read from it is also written to `copy`, unless that is
+ * NULL; the caller checks it for errors. Errors are explained in `why`. Call decoder_close() in any
  * case. */
-int decoder_open(struct decoder *d, int fd, const char *encoding) MUSTER_MUSTCHECK;
+int decoder_open(struct decoder *d, int fd, FILE *copy, const char *encoding) MUSTER_MUSTCHECK;
 void decoder_close(struct decoder *d);
 /* Appends the next chunk to the text, and sets `end` after the last. Earlier slices of the text
  * become invalid. */

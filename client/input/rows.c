@@ -371,7 +371,7 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
     buf_init(&r->value, SIZE_MAX);
     buf_init(&r->scratch, SIZE_MAX);
     buf_init(&r->names, SIZE_MAX);
-    int error = decoder_open(&r->in, fd, options->encoding);
+    int error = decoder_open(&r->in, fd, options->copy, options->encoding);
     while (!error && r->line <= options->skip)
         error = read_line(r, &skipped);
     if (!error && options->skip && !r->in.end)

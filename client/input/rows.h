@@ -16,6 +16,7 @@ struct rows_options {
     bool skips; /* whether `skip` is given; if not, lines before the header are guessed */
     uint64_t skip;
     size_t max_bytes; /* the largest row, as msgpack */
+    FILE *copy;       /* receives the bytes of the file as they are read; may be NULL */
     /* Is called with each remark for the user, such as what was guessed about the file. */
     void (*say)(void *user, const char *text);
     void *user;

@@ -236,6 +236,9 @@ int client_submit(muster_client_t *handle, const struct new_job *job) MUSTER_MUS
 int client_check_shard(muster_client_t *handle, const struct new_job *job) MUSTER_MUSTCHECK;
 /* Returns when the unacknowledged jobs last made progress; 0: never. */
 uint64_t client_submit_progress_ms(muster_client_t *handle);
+/* The largest args that can be submitted, which is the smallest max-payload of the brokers. Returns
+ * 0 until one has answered. */
+uint32_t client_max_payload(muster_client_t *handle);
 /* Withdraws the job with this callback and `user`, if no part of it was sent. Then it is never
  * stored, and the callback does not run. */
 bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void *user);

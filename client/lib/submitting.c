@@ -219,6 +219,16 @@ uint64_t client_submit_progress_ms(muster_client_t *handle)
     return progress_ms;
 }
 
+uint32_t client_max_payload(muster_client_t *handle)
+{
+    struct client *c;
+    if (client_enter(handle, &c))
+        return 0;
+    uint32_t max_payload = c->max_payload;
+    client_unlock(c);
+    return max_payload;
+}
+
 int muster_submit(muster_client_t *client, const struct muster_job *job)
 {
     struct new_job own;

@@ -11,8 +11,6 @@
 #include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/submit/bulk_timeout.h"
 
-#define NAME_PART_BYTES 48 /* the most that the kind and the file each add to a batch's name */
-
 #define ROW(name, kind, argument, help, field, ...)                                                \
     {                                                                                              \
         name, kind, argument, help, offsetof(struct import_values, field), __VA_ARGS__             \
@@ -100,23 +98,24 @@ static int check_and_apply_options(struct import *im)
                : 0;
 }
 
-static void choose_batch_name(struct import *im, const char *path)
+/* Reads the input again from the offset `start`, or else its copy. */
+static int reread_input(struct import *im, int fd, off_t start, uint32_t max_payload)
 {
-    char file[NAME_PART_BYTES + 1];
-    const char *slash = strrchr(path, '/'), *asked = im->values->submit.asked[JOB_OPTION_batch];
-    (void)snprintf(file, sizeof file, "%s", slash ? slash + 1 : path);
-    for (char *at = file; *at; at++)
-        if (!name_valid(slice_of((char[]){'a', *at}, 2)))
-            *at = '_';
-    if (asked)
-        (void)snprintf(im->batch, sizeof im->batch, "%s", asked);
-    else
-        (void)snprintf(im->batch, sizeof im->batch, "%.*s/%s/%012" PRIx64, NAME_PART_BYTES,
-                       im->job.kind, file, im->content >> 16);
+    FILE *copy = im->copy.file;
+    if (copy && (fflush(copy) || ferror(copy)))
+        return import_report_spool_error(im);
+    fd = copy ? fileno(copy) : fd;
+    if (lseek(fd, copy ? 0 : start, SEEK_SET) < 0)
+        return cli_error(im->cli, MUSTER_EIO, "cannot read %s again: %s", im->name,
+                         strerror(errno));
+    im->rereading = true;
+    int status = import_close_rejected(im);
+    return status ? status : import_read_into_spool(im, fd, max_payload);
 }
 
-/* Asks the broker for its max-payload, which limits the size of a slice of rows. */
-static int fetch_max_payload(struct import *im)
+/* Reads the input under the broker's max-payload. Only then can its batch be found, which may turn
+ * out to need another limit. */
+static int read_input_for_broker(struct import *im, int fd)
 {
     struct muster_broker_info broker;
     int status = cli_open(im->cli);
@@ -125,8 +124,20 @@ static int fetch_max_payload(struct import *im)
     int error = bulk_await_broker(im->cli, &broker);
     if (error)
         return cli_reply_error(im->cli, error, NULL, "");
-    im->max_payload = broker.max_payload;
-    return 0;
+    off_t start = lseek(fd, 0, SEEK_CUR);
+    if (start < 0 && !spool_open(&im->copy))
+        return import_report_spool_error(im);
+
+    const struct rows_options asked = im->reading;
+    uint32_t max_payload = broker.max_payload;
+    im->reading.copy = im->copy.file;
+    status = import_read_into_spool(im, fd, max_payload);
+    if (!status && im->jobs)
+        status = import_choose_max_payload(im, &max_payload);
+    if (status || max_payload == broker.max_payload)
+        return status;
+    im->reading = asked;
+    return reread_input(im, fd, start, max_payload);
 }
 
 static const char *plural_suffix(uint64_t count)
@@ -153,13 +164,14 @@ static void print_summary(const struct import *im)
     fprintf(out, "%s%s\n", batch ? "; batch " : "", batch ? im->batch : "");
 }
 
-static int import_file(struct import *im, int fd, const char *path)
+static int import_file(struct import *im, int fd)
 {
-    int status = im->values->dry_run ? 0 : fetch_max_payload(im);
-    status = status ? status : import_read_into_spool(im, fd);
+    int status = im->values->dry_run ? import_read_into_spool(im, fd, MAX_PAYLOAD_DEFAULT)
+                                     : read_input_for_broker(im, fd);
+    spool_close(&im->copy);
     if (status)
         return status;
-    choose_batch_name(im, path);
+    import_name_batch(im, &im->slicing);
     if (!im->jobs && !im->values->submit.then)
         cli_remark(im->cli, "%s has no rows, so nothing was submitted", im->name);
     else
@@ -195,10 +207,8 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
     const struct import_values *v = values;
     bool input = strcmp(args[0], "-") == 0;
     const char *path = input ? "stdin" : args[0];
-    struct import im = {.cli = cli,
-                        .values = v,
-                        .name = input ? "standard input" : path,
-                        .max_payload = MAX_PAYLOAD_DEFAULT};
+    struct import im = {
+        .cli = cli, .values = v, .name = input ? "standard input" : path, .path = path};
     int status = check_and_apply_options(&im);
     if (status)
         return status;
@@ -211,7 +221,7 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
     im.keeps_rejected = v->dry_run && !stat(im.rejected_path, &old) && old.st_size;
     status = is_fd_same_regular_file(fd, im.rejected_path)
                  ? cli_usage(cli, "import", "--rejected would overwrite the input")
-                 : import_file(&im, fd, path);
+                 : import_file(&im, fd);
     (void)close(fd);
     spool_close(&im.args);
     spool_close(&im.texts);

@@ -84,7 +84,9 @@ void import_delete_old_rejected(struct import *im)
 
 int import_close_rejected(struct import *im)
 {
-    return im->rejected_file && fclose(im->rejected_file) ? report_write_error(im) : 0;
+    FILE *file = im->rejected_file;
+    im->rejected_file = NULL;
+    return file && fclose(file) ? report_write_error(im) : 0;
 }
 
 /* ---- what handlers reject ---- */

@@ -7,13 +7,16 @@
 #include "client/cli/import/import.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/submit/bulk_timeout.h"
+#include "client/lib/brokers_status.h"
 #include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/wire/map_writer.h"
 
 #define CHECK_INTERVAL_MS 100
 #define JOBS_PER_CHECK    64
+#define NAME_PART_BYTES   48 /* the most that the kind and the file each add to a batch's name */
 
 /* The client's thread writes these counts. They are static because callbacks can run until main()
  * destroys the client. */
@@ -37,7 +40,23 @@ struct job_batch_info {
     uint64_t position;
 };
 
-static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
+void import_name_batch(struct import *im, const struct slicing *slicing)
+{
+    char file[NAME_PART_BYTES + 1];
+    const char *slash = strrchr(im->path, '/'), *asked = im->values->submit.asked[JOB_OPTION_batch];
+    (void)snprintf(file, sizeof file, "%s", slash ? slash + 1 : im->path);
+    for (char *at = file; *at; at++)
+        if (!name_valid(slice_of((char[]){'a', *at}, 2)))
+            *at = '_';
+    if (asked)
+        (void)snprintf(im->batch, sizeof im->batch, "%s", asked);
+    else
+        (void)snprintf(im->batch, sizeof im->batch, "%.*s/%s/%012" PRIx64, NAME_PART_BYTES,
+                       im->job.kind, file, slicing->content >> 16);
+}
+
+static int fetch_batch_info(const struct import *im, const struct slicing *slicing,
+                            struct job_batch_info *ret)
 {
     char source[17];
     muster_reply_t *reply;
@@ -50,7 +69,7 @@ static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
     else if (error && error != MUSTER_ENOTFOUND)
         status = cli_reply_error(im->cli, error, reply, "");
     struct slice batch = field_first_entry(reply);
-    (void)snprintf(source, sizeof source, "%016" PRIx64, im->source);
+    (void)snprintf(source, sizeof source, "%016" PRIx64, slicing->source);
     *ret = (struct job_batch_info){.exists = !error,
                                    .same = slice_is(field_text(batch, "source"), source),
                                    .closed = field_text(batch, "sealed_at").len > 0,
@@ -60,19 +79,48 @@ static int fetch_batch_info(const struct import *im, struct job_batch_info *ret)
     return status;
 }
 
-/* Chooses the batch, and sets *ret_had to the number of jobs that it already has. With --again, it
- * is the first of NAME, NAME/2 and so on that is new, or that this import has left unfinished. */
-static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
+/* Names the batch for this slicing, and looks it up. With --again, it is the first of NAME, NAME/2
+ * and so on that is new, or that this import has left unfinished. */
+static int find_batch(struct import *im, const struct slicing *slicing, struct job_batch_info *ret)
 {
     char first[sizeof im->batch];
-    struct job_batch_info batch;
+    import_name_batch(im, slicing);
     memcpy(first, im->batch, sizeof first);
-    int status = fetch_batch_info(im, &batch);
-    for (unsigned n = 2;
-         !status && im->values->again && batch.exists && (!batch.same || batch.closed); n++) {
+    int status = fetch_batch_info(im, slicing, ret);
+    for (unsigned n = 2; !status && im->values->again && ret->exists && (!ret->same || ret->closed);
+         n++) {
         (void)snprintf(im->batch, sizeof im->batch, "%.116s/%u", first, n);
-        status = fetch_batch_info(im, &batch);
+        status = fetch_batch_info(im, slicing, ret);
     }
+    return status;
+}
+
+int import_choose_max_payload(struct import *im, uint32_t *ret)
+{
+    struct job_batch_info batch;
+    *ret = im->slicing.max_payload;
+    int status = find_batch(im, &im->slicing, &batch);
+    if (status || batch.same)
+        return status;
+    (void)brokers_await_and_count_configured(im->cli->client, UINT64_MAX);
+    *ret = (uint32_t)min_u64(*ret, client_max_payload(im->cli->client));
+    if (*ret <= im->former.max_payload || im->former.source == im->slicing.source)
+        return 0;
+    status = find_batch(im, &im->former, &batch);
+    if (status || !batch.same)
+        return status;
+    *ret = im->former.max_payload;
+    cli_remark(im->cli,
+               "batch %s began under a max-payload of %" PRIu32 " bytes, and keeps that limit",
+               im->batch, *ret);
+    return 0;
+}
+
+/* Chooses the batch, and sets *ret_had to the number of jobs that it already has. */
+static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
+{
+    struct job_batch_info batch;
+    int status = find_batch(im, &im->slicing, &batch);
     *ret_had = batch.position;
     if (!status && batch.exists && !batch.same)
         return cli_error(im->cli, MUSTER_EBATCH_CONFLICT,
@@ -164,7 +212,7 @@ static int show_progress_and_check_acks(struct sender *s)
 static int send_job(struct sender *s, struct new_job *job)
 {
     int status = job->source.position % JOBS_PER_CHECK ? 0 : show_progress_and_check_acks(s);
-    job->source.hash = s->im->source;
+    job->source.hash = s->im->slicing.source;
     job->nonblocking = true;
     job->on_ack = on_ack;
     while (!status) {

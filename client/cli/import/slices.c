@@ -9,16 +9,15 @@
 #include "proto/base/os/clock.h"
 #include "proto/wire/wire.h"
 
-#define ROWS_DEFAULT    1000
-#define SLICE_BYTES     32 /* what {"rows": [], "line": N} adds to the rows, at most */
-#define ROWS_PER_REDRAW 4096
+#define ROWS_DEFAULT       1000
+#define SLICE_BYTES        32 /* what {"rows": [], "line": N} adds to the rows, at most */
+#define ROWS_PER_REDRAW    4096
+#define FORMER_MAX_PAYLOAD (256u << 10)
 
 struct slicer {
     struct import *im;
     struct rows reader;
     struct buf rows, args; /* of the current slice */
-    uint32_t count;
-    uint64_t line;
 };
 
 /* Brokers store these hashes, so the function must never change. */
@@ -30,6 +29,53 @@ static uint64_t hash_combine(uint64_t hash, uint64_t more)
     return hash_bytes(slice_of(both, sizeof both));
 }
 
+static size_t max_row_bytes(const struct slicing *slicing)
+{
+    return slicing->max_payload > SLICE_BYTES ? slicing->max_payload - SLICE_BYTES : 1;
+}
+
+static bool is_slice_full(const struct import *im, const struct slicing *slicing,
+                          const struct row *next)
+{
+    const struct option_number *asked = &im->values->rows;
+    return slicing->open.rows == (asked->given ? asked->value : ROWS_DEFAULT) ||
+           SLICE_BYTES + slicing->open.bytes + next->value.len > slicing->max_payload / 2;
+}
+
+static void close_slice(struct slicing *slicing)
+{
+    if (slicing->open.rows)
+        slicing->source =
+            hash_combine(hash_combine(slicing->source, slicing->open.line), slicing->open.rows);
+    slicing->open.rows = 0;
+    slicing->open.bytes = 0;
+}
+
+static void count_row(const struct import *im, struct slicing *slicing, const struct row *row,
+                      uint64_t row_hash)
+{
+    if (row->value.len > max_row_bytes(slicing))
+        return;
+    slicing->content = hash_combine(slicing->content, row_hash);
+    if (im->values->each)
+        return;
+    if (is_slice_full(im, slicing, row))
+        close_slice(slicing);
+    if (!slicing->open.rows)
+        slicing->open.line = row->line;
+    slicing->open.rows++;
+    slicing->open.bytes += row->value.len;
+}
+
+static void finish_source_hash(const struct import *im, struct slicing *slicing)
+{
+    struct slice queue = job_option_text(&im->job.options, JOB_OPTION_queue);
+    close_slice(slicing);
+    uint64_t hash = hash_combine(slicing->source, slicing->content);
+    hash = hash_combine(hash, hash_bytes(slice_str(im->job.kind)));
+    slicing->source = hash_combine(hash, hash_bytes(queue.len ? queue : slice_str("default"))) | 1;
+}
+
 int import_report_spool_error(const struct import *im)
 {
     return cli_error(im->cli, MUSTER_EIO,
@@ -39,49 +85,46 @@ int import_report_spool_error(const struct import *im)
 
 static bool spool_slice_as_job(struct slicer *s)
 {
-    if (!s->count)
+    const struct slicing *slicing = &s->im->slicing;
+    if (!slicing->open.rows)
         return true;
     buf_reset(&s->args);
     wire_map(&s->args, 2);
     wire_cstr(&s->args, "rows");
-    wire_array(&s->args, s->count);
+    wire_array(&s->args, slicing->open.rows);
     wire_raw(&s->args, buf_slice(&s->rows));
     wire_cstr(&s->args, "line");
-    wire_uint(&s->args, s->line);
-    s->im->source = hash_combine(hash_combine(s->im->source, s->line), s->count);
-    s->count = 0;
+    wire_uint(&s->args, slicing->open.line);
     s->rows.len = 0;
     return !s->args.error && !s->rows.error &&
            spool_append(&s->im->args, s->im->jobs++, buf_slice(&s->args));
 }
 
-/* Spools the row's text and real line number. The key is the slice's first line plus the row's
- * index, because that is all that a handler can count. */
+/* Spools the latest row's text and real line number. The key is the slice's first line plus the
+ * row's index, because that is all that a handler can count. */
 static bool spool_row_text(struct slicer *s, const struct row *row)
 {
+    const struct slicing *slicing = &s->im->slicing;
     buf_reset(&s->args);
     (void)buf_u64(&s->args, row->line);
     return !buf_append(&s->args, row->text.data, row->text.len) &&
-           spool_append(&s->im->texts, s->line + s->count, buf_slice(&s->args));
+           spool_append(&s->im->texts, slicing->open.line + slicing->open.rows - 1,
+                        buf_slice(&s->args));
 }
 
 static bool add_row_to_slice(struct slicer *s, const struct row *row)
 {
     struct import *im = s->im;
-    const struct option_number *asked = &im->values->rows;
+    uint64_t row_hash = hash_bytes(row->value);
+    if (is_slice_full(im, &im->slicing, row) && !spool_slice_as_job(s))
+        return false;
     im->rows++;
-    im->content = hash_combine(im->content, hash_bytes(row->value));
+    count_row(im, &im->slicing, row, row_hash);
+    count_row(im, &im->former, row, row_hash);
     if (im->values->each)
         return spool_append(&im->args, im->jobs++, row->value);
-    bool full = s->count == (asked->given ? asked->value : ROWS_DEFAULT) ||
-                SLICE_BYTES + s->rows.len + row->value.len > im->max_payload / 2;
-    if (full && !spool_slice_as_job(s))
-        return false;
-    if (!s->count)
-        s->line = row->line;
     if (im->texts.file && !spool_row_text(s, row))
         return false;
-    s->count++;
     return !buf_append(&s->rows, row->value.data, row->value.len);
 }
 
@@ -131,17 +174,28 @@ static int spool_all_rows(struct slicer *s, int fd)
 static void print_reader_remark(void *user, const char *text)
 {
     const struct import *im = user;
-    cli_remark(im->cli, "%s: %s", im->name, text);
+    if (!im->rereading)
+        cli_remark(im->cli, "%s: %s", im->name, text);
 }
 
-int import_read_into_spool(struct import *im, int fd)
+static bool start_with_empty_spools(struct import *im, uint32_t max_payload)
+{
+    im->rows = im->jobs = im->rejected = 0;
+    im->slicing = (struct slicing){.max_payload = max_payload};
+    im->former = (struct slicing){.max_payload = FORMER_MAX_PAYLOAD};
+    spool_close(&im->args);
+    spool_close(&im->texts);
+    bool needs_texts = im->values->submit.wait && !im->values->each;
+    return spool_open(&im->args) && (!needs_texts || spool_open(&im->texts));
+}
+
+int import_read_into_spool(struct import *im, int fd, uint32_t max_payload)
 {
     struct stat about;
     struct slicer s = {.im = im};
-    if (!spool_open(&im->args) ||
-        (im->values->submit.wait && !im->values->each && !spool_open(&im->texts)))
+    if (!start_with_empty_spools(im, max_payload))
         return import_report_spool_error(im);
-    im->reading.max_bytes = im->max_payload > SLICE_BYTES ? im->max_payload - SLICE_BYTES : 1;
+    im->reading.max_bytes = max_row_bytes(&im->slicing);
     im->reading.say = print_reader_remark;
     im->reading.user = im;
     buf_init(&s.rows, SIZE_MAX);
@@ -155,10 +209,7 @@ int import_read_into_spool(struct import *im, int fd)
     rows_close(&s.reader);
     buf_fini(&s.rows);
     buf_fini(&s.args);
-
-    struct slice queue = job_option_text(&im->job.options, JOB_OPTION_queue);
-    im->source = hash_combine(im->source, im->content);
-    im->source = hash_combine(im->source, hash_bytes(slice_str(im->job.kind)));
-    im->source = hash_combine(im->source, hash_bytes(queue.len ? queue : slice_str("default"))) | 1;
+    finish_source_hash(im, &im->slicing);
+    finish_source_hash(im, &im->former);
     return status ? status : spool_rewind(&im->args) ? 0 : import_report_spool_error(im);
 }

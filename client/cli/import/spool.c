@@ -46,5 +46,6 @@ void spool_close(struct spool *s)
 {
     if (s->file)
         (void)fclose(s->file);
+    s->file = NULL;
     buf_fini(&s->bytes);
 }

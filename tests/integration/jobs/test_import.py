@@ -1,15 +1,13 @@
 """muster import with real processes, and its example. MUSTER_KILLS sets the number of kills."""
-import csv
 import gzip
 import os
 import pathlib
 import random
-import select
 import shutil
-import socket
 
 from lib import import_encodings
 from lib.cluster import Case
+from lib.imports import ImportCase
 from lib.main import main
 from lib.programs import bin_folder, wait_for
 
@@ -22,20 +20,8 @@ def make_csv(count: int) -> str:
     return "n,name\n" + "".join(f"{n},user {n}\n" for n in range(count))
 
 
-class Import(Case):
+class Import(ImportCase):
     settings = {"max-payload": "4KiB"}
-
-    def write_input_file(self, content: str | bytes, name: str = "a.csv") -> str:
-        data = content if isinstance(content, bytes) else content.encode()
-        (self.cluster.folder / name).write_bytes(data)
-        return name
-
-    def jobs_of_kind(self, kind: str = "work") -> list[dict]:
-        return [job for job in self.cluster.client().all_jobs() if job["kind"] == kind]
-
-    def read_rejected_rows(self, name: str, delimiter: str = ",") -> list[list[str]]:
-        with open(self.cluster.folder / name, encoding="utf-8-sig", newline="") as file:
-            return list(csv.reader(file, delimiter=delimiter))[1:]
 
     def test_what_follows_gzip_data(self) -> None:
         first, second = gzip.compress(make_csv(2).encode()), gzip.compress(b"2,third\n")
@@ -180,23 +166,6 @@ class Import(Case):
         self.assertEqual(self.json("submit", "--file", "-", stdin=lines)["submitted"], 3)
         self.assertEqual([(job["args"], job["state"], job["batch"]) for job in self.jobs_of_kind()],
                          [({"a": 1}, "scheduled", "b"), ({"a": [2]}, "scheduled", "b")])
-
-    def kill_import_after_bytes(self, count: int, words: tuple[str, ...]) -> None:
-        """Forwards `count` bytes from `muster import` to the broker, and then kills the import."""
-        host, port = self.cluster.endpoints["frontend"].removeprefix("tcp://").split(":")
-        with socket.create_server((host, 0)) as listener:
-            listener.settimeout(30)
-            program = self.cluster.start_muster("import", *words, "--broker",
-                                                f"tcp://{host}:{listener.getsockname()[1]}")
-            client = listener.accept()[0]
-            with client, socket.create_connection((host, int(port))) as broker:
-                while count > 0:
-                    source = select.select([client, broker], [], [], 30)[0][0]
-                    data = source.recv(count)
-                    self.assertTrue(data, "the import has ended early")
-                    (broker if source is client else client).sendall(data)
-                    count -= len(data) if source is client else 0
-                program.kill()
 
     def test_through_kills(self) -> None:
         """The import is killed at a random byte, with answers in flight. Sometimes the broker is
