@@ -7,6 +7,7 @@
 
 #include "client/cron/zone/zones.h"
 #include "client/web/request/admission.h"
+#include "client/web/request/body_limit.h"
 #include "client/web/request/redact.h"
 #include "client/web/routes.h"
 #include "client/web/standby.h"
@@ -56,9 +57,9 @@ static int open_http_server(struct web *w, char *why, size_t why_size)
         .listen = w->options.listen,
         .listen_fd = (int)w->options.listen_fd,
         .web = w,
-        .max_body = w->options.max_body,
         .max_connections = w->options.max_connections,
         .idle_ms = w->options.idle_ms,
+        .check_body_size = body_limit_check,
         .begin = routes_on_headers,
         .handle = routes_handle,
         .refuse = routes_answer_error,
@@ -88,7 +89,7 @@ int main(int argc, char **argv)
     list_init(&web.queued);
     for (size_t i = 0; i < TURNS_KINDS; i++)
         list_init(&web.turns[i].waiting);
-    ndjson_init(&web.line, web.options.max_body);
+    ndjson_init(&web.line, body_limit_ceiling(&web));
     web.line.only = true;
     (void)signal(SIGPIPE, SIG_IGN);
     int signal_fd = signals_open_fd(); /* before there are other threads */

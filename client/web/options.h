@@ -17,7 +17,8 @@ struct options {
     char *base_path;           /* "/muster"; NULL: none */
     char *data;                /* NULL: $STATE_DIRECTORY, if there is one */
     uint64_t watch_ms, listen_fd, standby;
-    uint64_t timeout_ms, max_body, max_connections, idle_ms, events_bytes;
+    uint64_t max_body; /* 0: see body_limit.h */
+    uint64_t timeout_ms, max_connections, idle_ms, events_bytes;
 };
 
 /* Reads the settings from flags, the environment, the file and the defaults, in this order of

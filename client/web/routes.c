@@ -15,6 +15,7 @@
 #include "client/web/page.h"
 #include "client/web/request/admission.h"
 #include "client/web/request/audit.h"
+#include "client/web/request/body_limit.h"
 #include "client/web/web.h"
 #include "proto/base/text/nearest.h"
 #include "proto/base/text/utf8.h"
@@ -303,8 +304,11 @@ void routes_on_request_end(struct request *r)
 void routes_answer_error(struct request *r, int error)
 {
     if (error == MUSTER_ETOOBIG)
-        answer_problem(r, error, "the body may have %llu bytes (max-body)",
-                       (unsigned long long)r->web->options.max_body);
+        answer_problem(r, error, "the body may have %llu bytes (max-body%s)",
+                       (unsigned long long)body_limit(r->web),
+                       r->web->options.max_body ? "" : ", which follows the broker's max-payload");
+    else if (error == MUSTER_ENOBROKER)
+        answer_broker_error(r, error, NULL, "a body of this size needs the broker's max-payload");
     else if (error == MUSTER_EINVAL)
         answer_problem(r, error,
                        "the address cannot be read: a %% needs two hexadecimal digits, and "

@@ -16,6 +16,7 @@
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"
+#include "client/web/request/body_limit.h"
 #include "client/web/request/job_batch_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/submit_queue.h"
@@ -71,7 +72,8 @@ struct bulk {
     uint64_t progress_ms;                   /* when the upload last made progress */
     bool closed;                            /* no more jobs are submitted */
     struct entry timeout_result;            /* if set, the result of all unacknowledged jobs */
-    bool long_line, lowest_away;
+    int line_error;                         /* why the current line is not being buffered, or 0 */
+    bool lowest_away;
     bool complete, answering; /* the body is complete; the answer has started */
     struct buf line;          /* an incomplete line, or a whole one that waits for room */
     struct buf texts;         /* error texts, each with its NUL; the first is empty */
@@ -311,10 +313,12 @@ static bool process_line(struct bulk *b, struct slice text)
 {
     int error = 0;
     b->line_number++;
-    if (b->long_line && !b->closed) {
+    if (b->line_error == MUSTER_ETOOBIG && !b->closed) {
         struct entry *e = append_line_result(b);
         if (e)
             set_line_error(b, e, MUSTER_ETOOBIG, "the line is longer than max-body");
+    } else if (b->line_error) {
+        refuse_remaining_lines(b, b->line_error, problem_text(b->line_error));
     } else if (b->closed || ndjson_is_blank(text)) {
         return true;
     } else if (b->count >= LINES_MAX) {
@@ -341,16 +345,18 @@ static bool process_buffered_line(struct bulk *b)
         return false;
     }
     buf_reset(&b->line);
-    b->long_line = false;
+    b->line_error = 0;
     return true;
 }
 
 static void buffer_line_part(struct bulk *b, struct slice part)
 {
-    if (!b->long_line && buf_append(&b->line, part.data, part.len)) {
+    if (b->line_error)
+        return;
+    int error = body_limit_check(b->web, b->line.len + part.len);
+    b->line_error = error ? error : buf_append(&b->line, part.data, part.len);
+    if (b->line_error)
         buf_reset(&b->line);
-        b->long_line = true;
-    }
 }
 
 static bool is_waiting_for_room(const struct bulk *b)
@@ -368,7 +374,7 @@ static size_t process_lines(struct bulk *b, struct slice part)
         const uint8_t *begin = part.data + at, *end = memchr(begin, '\n', part.len - at);
         struct slice line = slice_of(begin, end ? (size_t)(end - begin) : part.len - at);
         at += end ? line.len + 1 : line.len;
-        if (end && !b->line.len && !b->long_line && process_line(b, line))
+        if (end && !b->line.len && !b->line_error && process_line(b, line))
             continue;
         buffer_line_part(b, line);
         if (end)
@@ -382,7 +388,7 @@ static size_t process_lines(struct bulk *b, struct slice part)
 /* Processes the last line, which may lack a newline, and starts the answer. */
 static void finish_upload_and_answer(struct bulk *b)
 {
-    if ((b->line.len || b->long_line) && !process_buffered_line(b))
+    if ((b->line.len || b->line_error) && !process_buffered_line(b))
         return;
     b->answering = true;
     http_answer_stream(b->request, "application/x-ndjson", stream_result_lines);
@@ -416,7 +422,7 @@ static size_t on_body(struct request *r, struct slice part)
         finish_upload_and_answer(b);
         return 0;
     }
-    if (!b->line_number && !b->line.len && !b->long_line && refuse_if_not_ndjson(r, part))
+    if (!b->line_number && !b->line.len && !b->line_error && refuse_if_not_ndjson(r, part))
         return part.len;
     return process_lines(b, part);
 }
@@ -465,7 +471,7 @@ static void extend_or_time_out_upload(struct pending *p, int error)
     set_line_error(b, &b->timeout_result, MUSTER_ETIMEOUT, why);
     list_remove(&b->queued.link);
     buf_reset(&b->line);
-    b->long_line = false;
+    b->line_error = 0;
     resume_upload(b);
 }
 
@@ -516,7 +522,7 @@ void web_bulk(struct request *r)
     b->pending.late = extend_or_time_out_upload;
     b->queued.again = retry_buffered_line;
     list_init(&b->queued.link);
-    buf_init(&b->line, r->web->options.max_body);
+    buf_init(&b->line, body_limit_ceiling(r->web));
     buf_init(&b->batches, LINES_MAX * sizeof(uint64_t));
     buf_init(&b->texts, TEXTS_BYTES);
     (void)buf_append(&b->texts, "", 1);

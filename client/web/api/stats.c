@@ -1,4 +1,5 @@
 /* stats.c: the state of the broker and of this server. */
+#include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "client/web/http/params.h"
 #include "client/web/request/pending.h"
@@ -26,16 +27,16 @@ void web_readyz(struct request *r)
         answer_broker_error(r, error ? error : MUSTER_ENOBROKER, NULL, "");
 }
 
-/* Answers with the broker's payload limit, or null if no broker is connected. It never waits, since
- * libraries call it inside a user's transaction. */
+/* Answers with the limit of a job's args, or null until a broker has answered. It never waits,
+ * since libraries call it inside a user's transaction. */
 void web_info(struct request *r)
 {
-    struct muster_broker_info broker;
+    uint32_t max_payload = client_max_payload(r->web->client);
     struct buf out;
     buf_init(&out, INFO_BYTES);
     struct map_writer map = wire_map_begin(&out);
-    if (muster_client_ready(r->web->client, 0, &broker) == 0)
-        put_number(&map, "max_payload", broker.max_payload);
+    if (max_payload)
+        put_number(&map, "max_payload", max_payload);
     else
         put_cstr(&map, "max_payload", NULL);
     wire_map_end(&map);

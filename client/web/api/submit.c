@@ -112,16 +112,17 @@ static void on_timeout(struct pending *p, int error)
 
 int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size)
 {
-    struct muster_broker_info broker;
     struct muster_client_status status;
     int error = muster_client_status(w->client, &status);
     if (error)
         return error;
     job->nonblocking = true;
     error = status.connected ? client_submit(w->client, job) : MUSTER_EFULL;
-    if (error == MUSTER_ETOOBIG && !muster_client_ready(w->client, 0, &broker) &&
-        job->args.len > broker.max_payload)
-        (void)snprintf(why, why_size, "args: " ARGS_TOO_BIG, job->args.len, broker.max_payload);
+    if (error != MUSTER_ETOOBIG)
+        return error;
+    uint32_t max_payload = client_max_payload(w->client);
+    if (job->args.len > max_payload)
+        (void)snprintf(why, why_size, "args: " ARGS_TOO_BIG, job->args.len, max_payload);
     return error;
 }
 

@@ -116,7 +116,6 @@ static void *on_request_line(void *user, const char *uri, struct MHD_Connection 
     e->text = text;
     e->request.web = h->options.web;
     e->request.name = "";
-    buf_init(&e->body, h->options.max_body);
     list_push_back(&h->exchanges, &e->link);
     return e;
 }
@@ -338,13 +337,16 @@ static enum MHD_Result on_headers(struct exchange *e, const char *method)
     r->method = method;
     (void)MHD_get_connection_values(e->connection, MHD_HEADER_KIND, trim_header_value, NULL);
     r->body_size = announced_body_size(e);
+    buf_init(&e->body, r->body_size);
     if (query_parse_path_and_params(query_split_host(e->text, &e->host), r))
         refuse_request(e, MUSTER_EINVAL);
     else
         e->http->options.begin(r);
-    if (!e->status && !r->on_body && r->body_size != HTTP_UNKNOWN_SIZE &&
-        r->body_size > e->http->options.max_body)
-        refuse_request(e, MUSTER_ETOOBIG);
+    if (!e->status && !r->on_body && r->body_size != HTTP_UNKNOWN_SIZE) {
+        int error = e->http->options.check_body_size(r->web, r->body_size);
+        if (error)
+            refuse_request(e, error);
+    }
     connection_set_phase(&e->http->peers, e->peer, CONNECTION_SENDS);
     e->peer->unread = must_answer_before_body(e);
     return e->peer->unread ? send_answer(e) : MHD_YES;
@@ -356,9 +358,10 @@ static int buffer_body_part(struct exchange *e, struct slice part)
     size_t before = e->body.cap;
     if (h->bodies + part.len > BODIES_BYTES)
         return MUSTER_EBUSY;
-    int error = buf_append(&e->body, part.data, part.len);
+    int error = h->options.check_body_size(e->request.web, e->body.len + part.len);
+    error = error ? error : buf_append(&e->body, part.data, part.len);
     h->bodies += e->body.cap - before;
-    return error == MUSTER_EFULL ? MUSTER_ETOOBIG : error;
+    return error;
 }
 
 static enum MHD_Result on_body_part(struct exchange *e, const char *data, size_t *size)

@@ -55,7 +55,9 @@ struct http_options {
     int listen_fd;      /* a socket that already listens at `listen`, or 0 */
     const char *listen; /* HOST:PORT; with port *, any free one */
     struct web *web;
-    uint64_t max_body, max_connections, idle_ms;
+    uint64_t max_connections, idle_ms;
+    /* Returns 0 if a body may have this size, or else the error for `refuse`. */
+    int (*check_body_size)(const struct web *w, uint64_t bytes);
     /* The headers have arrived. May answer; otherwise, the body is read and `handle` called. */
     void (*begin)(struct request *r);
     void (*handle)(struct request *r);

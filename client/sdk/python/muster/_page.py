@@ -10,7 +10,7 @@ from ._values import to_json
 
 Reply = tuple[int, dict[str, str], bytes]
 
-_BODY_MAX = 2 << 20
+_BODY_MAX = 16 << 20  # muster web's default
 _READ_METHODS = "GET", "HEAD"
 _VIEW_WITH_SLASH = re.compile("/(?!metrics|healthz|readyz)([a-z]+)/")
 _TO_MUSTER = "accept", "accept-encoding", "content-type", "idempotency-key", "last-event-id"
@@ -66,7 +66,7 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
         return 302, {"location": f"../?{urlencode([('view', view[1]), *parameters])}"}, b""
     body = read(_BODY_MAX + 1)
     if len(body) > _BODY_MAX:
-        return _problem_reply(413, "too_big", "the body is larger than 2 MiB")
+        return _problem_reply(413, "too_big", "the body is larger than 16 MiB")
     if re.search("/v1/jobs/[^/]+/events$", route):
         parameters.append(("brief", "true"))
     path = path.removesuffix("/") or "/"

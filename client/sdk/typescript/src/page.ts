@@ -14,7 +14,7 @@ export interface PageOptions<In extends Request = Request> {
   token?: string | undefined;
 }
 
-const BODY_MAX_BYTES = 2 << 20;
+const BODY_MAX_BYTES = 16 << 20; // muster web's default
 const ANSWER_MS = 65_000; // muster web gives up after a minute at most
 const REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "last-event-id"];
 const RESPONSE_HEADERS =
@@ -93,7 +93,7 @@ async function fetchWithFailover(path: string, init: RequestInit): Promise<Respo
 
 async function forward(request: Request, path: string, own: object): Promise<Response> {
   const body = await readBody(request);
-  if (!body) return problemResponse(413, "too_big", "the body is larger than 2 MiB");
+  if (!body) return problemResponse(413, "too_big", "the body is larger than 16 MiB");
   const sent = [...request.headers].filter(([name]) => REQUEST_HEADERS.includes(name));
   const reply = await fetchWithFailover(path, {
     method: request.method,

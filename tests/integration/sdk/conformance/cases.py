@@ -385,5 +385,5 @@ PAGE = {
     **{path: {"method": "POST", "path": path, "headers": OWN, "status": 403}
        for route in ("/v1/session", f"{JOB}/replay", f"{JOB}/steps") for path in spellings(route)},
     "a large body": {"method": "POST", "path": "/v1/jobs", "headers": OWN,
-                     "body": "x" * (2**21 + 1), "status": 413},
+                     "body": "x" * (2**24 + 1), "status": 413},
 }

@@ -6,7 +6,7 @@ module Muster
   #
   #   mount Muster::Page.new(user: ->(env) { env["warden"].user(:admin)&.email }) => "/admin/jobs"
   class Page
-    MAX_BODY = 2 << 20
+    MAX_BODY = 16 << 20 # muster web's default
     TIMEOUT = 30 # seconds
     REQUEST_HEADERS = { "Content-Type" => "CONTENT_TYPE", "Last-Event-ID" => "HTTP_LAST_EVENT_ID",
                         "Idempotency-Key" => "HTTP_IDEMPOTENCY_KEY",

@@ -26,8 +26,9 @@
 
 # How long to wait for a broker to respond.
 #timeout: 5s
-# Maximum size of a request body. This does not apply to bulk submits.
-#max-body: 4MiB
+# Maximum size of a request body, or of one line of a bulk submit. By default, it is four times the
+# broker's max-payload, from 4MiB to 128MiB.
+#max-body: 16MiB
 # Maximum number of connections, and how long a connection may be idle.
 #max-connections: 10000
 #idle-timeout: 60s

@@ -29,7 +29,7 @@ module Muster
           [400, "invalid", "the mounted page passes on neither wait= nor bulk submits"]
         elsif route.end_with?("/v1/session") && verb != "GET"
           [403, "denied", "sign in and out in the application"]
-        elsif body.to_s.bytesize > MAX_BODY then [413, "too_big", "the body is larger than 2 MiB"]
+        elsif body.to_s.bytesize > MAX_BODY then [413, "too_big", "the body is larger than 16 MiB"]
         end
       end
 
