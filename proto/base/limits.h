@@ -7,11 +7,11 @@
 #define SESSION_ID_BYTES       16
 #define PRIORITY_COUNT         10
 #define PRIORITY_DEFAULT       5
-#define BATCH_JOBS_MAX         512    /* maximum number of jobs in one SUBMIT, JOBS or RESULTS */
-#define BATCH_BYTES_TARGET     65536  /* a sender closes a batch at about this size */
-#define FRAME_OVERHEAD_BYTES   65536  /* a frame may exceed the payload limit by this much */
-#define MAX_PAYLOAD_DEFAULT    262144 /* args or result of one job */
-#define VALUE_DEPTH_MAX        32     /* nesting of arrays and maps in args and results */
+#define BATCH_JOBS_MAX         512     /* maximum number of jobs in one SUBMIT, JOBS or RESULTS */
+#define BATCH_BYTES_TARGET     65536   /* a sender closes a batch at about this size */
+#define FRAME_OVERHEAD_BYTES   65536   /* a frame may exceed the payload limit by this much */
+#define MAX_PAYLOAD_DEFAULT    4194304 /* args or result of one job */
+#define VALUE_DEPTH_MAX        32      /* nesting of arrays and maps in args and results */
 #define META_MAX_BYTES         1024
 #define KEY_MAX_BYTES          256 /* idempotency key */
 #define TRACEPARENT_BYTES      55

@@ -7,7 +7,7 @@ import socket
 import msgpack
 
 from lib import wire
-from lib.cluster import Case
+from lib.cluster import SMALL_PAYLOAD, Case
 from lib.main import main
 from lib.programs import wait_for
 
@@ -18,7 +18,7 @@ def vectors(name):
 
 
 class Frames(Case):
-    settings = {"lease": "1m"}  # the worker sends no heartbeats meanwhile
+    settings = {"lease": "1m", **SMALL_PAYLOAD}  # the worker sends no heartbeats meanwhile
 
     def setUp(self):
         super().setUp()

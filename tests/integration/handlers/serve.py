@@ -85,7 +85,7 @@ def half_then_more(job):
 
 
 def too_long(job):
-    write(b'{"ok":"' + b"x" * 17000000 + b"\n")
+    write(b'{"ok":"' + b"x" * 26000000 + b"\n")
 
 
 def endless(job):

@@ -5,7 +5,7 @@ import os
 import re
 import signal
 
-from lib.cluster import Case
+from lib.cluster import SMALL_PAYLOAD, Case
 from lib.main import main
 from lib.programs import bin_folder, quiet_time, wait_for
 from lib.relay import Link
@@ -15,6 +15,8 @@ LARGE = 1400  # lines, too much for a client: 16 MB may be under way, and the re
 
 
 class Bulk(Case):
+    settings = SMALL_PAYLOAD
+
     def file(self, lines, name="jobs.ndjson"):
         path = self.cluster.folder / name
         path.write_text("".join(line if isinstance(line, str) else json.dumps(line) + "\n"

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 from lib import wire
-from lib.cluster import Case
+from lib.cluster import SMALL_PAYLOAD, Case
 from lib.main import main
 from lib.programs import bin_folder, marked, wait_for
 from lib.terminal import run_in_terminal
@@ -33,6 +33,8 @@ TIME = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
 
 
 class Names(Case):
+    settings = SMALL_PAYLOAD
+
     def test_submit_show_wait(self):
         answer = self.json("submit", "work", '{"a": [1, 2.5, null, "x"]}', "--queue", "mail",
                            "--priority", "2", "--max-attempts", "7")

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 import zlib
 
-from lib.cluster import Case
+from lib.cluster import LARGEST_TEXT, Case
 from lib.main import main
 from lib.programs import bin_folder
 
@@ -162,6 +162,14 @@ class Installed(Case):
         job = self.wait_state(self.submit("steps", "--max-attempts=2"), "completed", "parked")
         self.assertEqual((job["result"], len(job["attempts"])), (3, 3), job)
         self.assertEqual([one["progress"]["done"] for one in job["attempts"]], [1, 2, 3])
+
+    def test_the_largest_args_and_result(self):
+        program = self.compile("large", *self.pkg_config("--libs"), source="large.c")
+        self.cluster.start_broker(lease="60s")
+        ends = self.cluster.endpoints
+        call(program, ends["frontend"], ends["backend"], env=self.environment)
+        [job] = self.json("list")
+        self.assertTrue(job["result"] == LARGEST_TEXT)
 
     def test_find_package(self):
         build = self.folder / "cmake"

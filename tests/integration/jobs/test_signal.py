@@ -4,7 +4,7 @@ import re
 import msgpack
 
 from lib import wire
-from lib.cluster import Case
+from lib.cluster import SMALL_PAYLOAD, Case
 from lib.main import main
 from lib.terminal import run_in_terminal
 
@@ -14,7 +14,7 @@ HOUR_MS = 3600000
 
 
 class Signal(Case):
-    settings = {"heartbeat": "5s", "lease": "60s"}  # Raw peers send no heartbeats.
+    settings = {"heartbeat": "5s", "lease": "60s", **SMALL_PAYLOAD}  # Raw peers send no heartbeats.
 
     def setUp(self):
         super().setUp()

@@ -25,6 +25,10 @@ ANYWHERE = dict.fromkeys(("frontend", "backend", "feed"), f"tcp://{ADDRESS}:*")
 # A short lease makes tests quick, but it must survive scheduling delays on a busy machine. So must
 # the health check: other processes may occupy the disk for a while.
 QUICK = {"heartbeat": "200ms", "lease": "2s", "restart-grace": "3s", "commit-limit": "20s"}
+MAX_PAYLOAD = 4 << 20  # the broker's default
+LARGEST_TEXT = "x" * (MAX_PAYLOAD - 5)  # msgpack adds a header
+# For tests of what happens beyond the limit, which then need less data.
+SMALL_PAYLOAD = {"max-payload": "256KiB"}
 HANDLERS = pathlib.Path(__file__).resolve().parents[1] / "handlers"
 
 

@@ -119,6 +119,11 @@ class Program:
     def log(self):
         return self.log_path.read_text(errors="replace")[self.log_start:]
 
+    def peak_memory(self):
+        """The most bytes that the process has had in memory."""
+        status = pathlib.Path(f"/proc/{self.pid}/status").read_text(encoding="utf-8")
+        return int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]) << 10
+
     def alive(self):
         return self.process.poll() is None
 

@@ -2,6 +2,7 @@
 broker logs about them."""
 from test_sql_jobs import FromSql
 
+from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.postgres import Postgres
 from lib.programs import wait_for
@@ -61,6 +62,16 @@ class Wrong(Rows):
                  "SELECT muster.submit('k', to_jsonb(array_fill(false, '{1021}')))")
         self.cluster.start_broker(max_payload=1024)
         self.assert_only_bad_refused(cases)
+
+    def test_the_default_limit_with_the_least_memory(self):
+        cases = [("args", f"to_jsonb(repeat('x', {len(LARGEST_TEXT) + 1}))",
+                  f"{MAX_PAYLOAD} .max-payload")]
+        self.insert_bad_and_good_rows(cases)
+        self.sql(f"SELECT muster.submit('large', to_jsonb(repeat('x', {len(LARGEST_TEXT)})))")
+        self.cluster.start_broker(max_memory="512MiB")
+        self.assert_only_bad_refused(cases)
+        [job] = self.cluster.client().all_jobs(kind="large")
+        self.assertTrue(job["args"] == LARGEST_TEXT)
 
     def test_args_within_max_payload_do_not_exhaust_the_memory(self):
         cases = [("args", "'[' || repeat('{}, ', 3000000) || '1]'", "values.*max-memory"),

@@ -1,2 +1,2 @@
 muster_integration(archive package publish released released_data released_flow released_names
-                   released_steps)
+                   released_import released_steps)

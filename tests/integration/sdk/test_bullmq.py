@@ -3,6 +3,7 @@ import os
 import signal
 
 from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import alive, let_time_pass, wait_for
 
@@ -54,7 +55,7 @@ WAIT_AGAIN = """const events = new QueueEvents("shop", { connection, autorun: fa
 
 
 class Backend(BullmqCase):
-    settings = {"lease": "1s", "heartbeat": "200ms", "restart-grace": "1s"}
+    settings = {"lease": "1s", "heartbeat": "200ms", "restart-grace": "1s", **SMALL_PAYLOAD}
 
     def messages(self, calls, before="", **more):
         return self.evaluate(before + MESSAGES % ", ".join(f"() => {c}" for c in calls), **more)

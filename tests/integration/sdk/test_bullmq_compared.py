@@ -5,6 +5,7 @@ import re
 import signal
 
 from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import alive, wait_for
 from lib.sdk import TOP
@@ -21,6 +22,8 @@ def read_notes(folder):
 
 
 class Compared(BullmqCase):
+    settings = SMALL_PAYLOAD
+
     def start_on_both(self, script, bullmq="bullmq"):
         """Returns a folder and a process for Redis, and the same for muster."""
         redis, muster = (self.make_project(name, bullmq) for name in ("redis", "muster"))

@@ -6,6 +6,7 @@ import signal
 import textwrap
 
 from lib.celery import INSTALLED, CeleryCase
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import alive, bin_folder, wait_for
 
@@ -151,6 +152,8 @@ class Workers(Shop):
 
 
 class Tasks(Shop):
+    settings = SMALL_PAYLOAD
+
     def await_live_log(self):
         """Returns the ID of the job that waits for the gate "never"."""
         self.await_notes("start")

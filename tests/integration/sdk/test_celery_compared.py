@@ -5,6 +5,7 @@ import json
 import re
 
 from lib.celery import APPLICATIONS, INSTALLED, MUSTER, CeleryCase
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.sdk import TOP
 
@@ -16,6 +17,8 @@ def documented_differences():
 
 
 class Newest(CeleryCase):
+    settings = SMALL_PAYLOAD
+
     def start_side(self, name, broker, results):
         self.folder = self.cluster.folder / name
         self.folder.mkdir()

@@ -4,6 +4,7 @@ import signal
 import subprocess
 
 from lib.celery import INSTALLED, CeleryCase
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import wait_for
 
@@ -35,6 +36,8 @@ muster.cli.main()
 
 
 class Newest(CeleryCase):
+    settings = SMALL_PAYLOAD
+
     def move(self, direction, status=0, **more):
         mover = self.start(self.python, "-c", MOVE, "celery", "move", direction, self.redis,
                            "-A", "shop", **more)

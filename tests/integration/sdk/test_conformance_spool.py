@@ -14,6 +14,7 @@ from conformance import cases, peers
 from conformance.cases import Has
 from conformance.outage import App, OutageCase, Process, in_each_language
 from conformance.outage import load_tests  # noqa: F401
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
 from test_conformance import setUpModule  # noqa: F401
@@ -43,6 +44,8 @@ def unix_time(text: str) -> float:
 
 
 class Submits(OutageCase):
+    settings = SMALL_PAYLOAD
+
     @in_each_language
     def test_an_outage_from_beginning_to_end(self, app: App) -> None:
         process, began = app.start(), time.time()

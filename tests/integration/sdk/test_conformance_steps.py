@@ -15,7 +15,7 @@ from conformance.scripts import (PARK, THROW, Action, expected_attempts, await_f
                                  call_many,
                                  completed, first_times, misuse_outcome, nap, run, together, value,
                                  wait)
-from lib.cluster import Case
+from lib.cluster import SMALL_PAYLOAD, Case
 from lib.kills import KILLS, Kills
 from lib.main import main
 from lib.programs import Program, free_ports, marked, wait_for
@@ -197,6 +197,8 @@ class RealCase(StepChecks, WebCase):
 
 
 class Real(RealCase):
+    settings = SMALL_PAYLOAD
+
     def test_cases(self) -> None:
         for _, client in self.each_language():
             self.check_cases(client, scripts.CASES | scripts.REAL_CASES)

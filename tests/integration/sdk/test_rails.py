@@ -67,7 +67,8 @@ class Rails(Case):
         self.app = rails.copy_application(self.cluster.folder / "app")
         self.dev = dev = self.cluster.start(
             "dev", [rails.LIBRARY / "exe/muster", "dev", "--listen=127.0.0.1:0", "--slots=6"],
-            environment | {"SENTRY_DSN": start_fake_sentry(self, self.append_sentry_event)},
+            environment | {"SENTRY_DSN": start_fake_sentry(self, self.append_sentry_event),
+                           "MUSTERD_MAX_PAYLOAD": "256KiB"},
             cwd=self.app)
         self.url = dev.wait_ready(r"ready url=(\S+)")[1]
         cases = self.cluster.start("cases", ["ruby", "cases.rb"], {

@@ -50,8 +50,10 @@ class Conformance(unittest.TestCase):
 
 class OldLibraries(Conformance):
     def test_old_libraries_with_new_programs(self) -> None:
+        """Some of these cases exceed the max-payload that was the default then."""
         self.run_released_suites({THIRD: JOBS, FOURTH: [*JOBS, STEPS],
-                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL]}, todays_libraries=False)
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL]}, todays_libraries=False,
+                                 MUSTERD_MAX_PAYLOAD="256KiB")
 
     def test_old_libraries_under_new_supervision(self) -> None:
         """These cases wait for the end of a job that ignores a stop while another job runs. The

@@ -8,6 +8,7 @@ import time
 import urllib.request
 
 from lib import rails
+from lib.cluster import SMALL_PAYLOAD
 from lib.kills import KILLS
 from lib.main import main
 from lib.pages import FENCED
@@ -43,6 +44,8 @@ def find_block(part: str) -> str:
 
 
 class Leaving(SidekiqCase):
+    settings = SMALL_PAYLOAD
+
     def fill_retry_and_dead_sets(self) -> None:
         self.run_to_end("ruby", JOBS, "failing")
         sidekiq = self.start(*SIDEKIQ, "-r", JOBS)

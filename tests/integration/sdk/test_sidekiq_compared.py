@@ -5,6 +5,7 @@ import json
 import re
 
 from lib import rails
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.sidekiq import APPLICATIONS, SIDEKIQ, SidekiqCase
 
@@ -25,6 +26,8 @@ def documented_differences():
 
 
 class Compared(SidekiqCase):
+    settings = SMALL_PAYLOAD
+
     def start_in(self, name, start_server, **more):
         self.folder = self.cluster.folder / name
         self.write_file("sidekiq.yml", SETTINGS)

@@ -3,6 +3,7 @@ import collections
 import os
 import signal
 
+from lib.cluster import SMALL_PAYLOAD
 from lib.kills import KILLS, UNFINISHED, Kills
 from lib.main import main
 from lib.programs import wait_for
@@ -15,6 +16,8 @@ JOBS = max(600, 40 * KILLS)  # more than a move takes at once
 
 
 class Counted(Kills, SidekiqCase):
+    settings = {**Kills.settings, **SMALL_PAYLOAD}
+
     def run_ruby(self, code, **more):
         return self.run_to_end("ruby", *FLAGS, "-e", code, **more)
 

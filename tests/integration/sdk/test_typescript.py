@@ -8,6 +8,7 @@ import signal
 import tempfile
 
 from lib import page, sdk
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.pages import FENCED
 from lib.programs import marked, wait_for
@@ -35,7 +36,7 @@ process.once("SIGTERM", (signal) => setTimeout(() => {
 class Library(WebCase):
     broker_first = False  # This test starts no worker with --exec.
     # A browser can keep the processors busy for a while.
-    settings = {"heartbeat": "5s", "lease": "60s"}
+    settings = {"heartbeat": "5s", "lease": "60s", **SMALL_PAYLOAD}
 
     @classmethod
     def setUpClass(cls):

@@ -3,6 +3,7 @@ protocol, key or identity is tried, and whenever it is."""
 import contextlib
 import ctypes
 import select
+import socket
 import struct
 import threading
 import time
@@ -10,7 +11,7 @@ import time
 import zmq
 
 from lib import wire, zmtp
-from lib.cluster import READY
+from lib.cluster import MAX_PAYLOAD, READY
 from lib.feed import Subscriber
 from lib.keys import KeyCase
 from lib.main import main
@@ -63,6 +64,15 @@ class Handshakes(Case):
                         answer = stranger.rest()
                         self.assertLessEqual(len(answer), 64, answer)
         self.assertEqual(self.admin.stats()["clients"], 1)
+
+    def test_an_oversized_command_is_not_buffered(self):
+        """The connection ends at the frame's header, so the rest cannot be sent."""
+        size = MAX_PAYLOAD + (320 << 10) + 1
+        for side in SIDES:
+            stranger = self.plain(side)
+            stranger.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 256 << 10)
+            unfinished = zmtp.frame(bytes(size), zmtp.COMMAND)[:-1]
+            self.assertFalse(stranger.send(zmtp.greeting(b"CURVE") + unfinished), side)
 
     def test_unknown_key(self):
         """Refused on each socket, and the log says from where, and which key."""

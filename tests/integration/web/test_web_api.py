@@ -211,7 +211,7 @@ class Api(WebCase):
         self.call_and_validate("workers_history", 200)
         self.call_and_validate("stats", 200)
         self.assertEqual(len(self.call_and_validate("stats", 200, query="?all=true")), 1)
-        self.assertEqual(self.call_and_validate("info", 200), {"max_payload": 262144})
+        self.assertEqual(self.call_and_validate("info", 200), {"max_payload": 4 << 20})
         self.call_and_validate("orders", 200, query="?limit=3")
         self.call_and_validate("openapi", 200)
         self.assertEqual(self.call_and_validate("session", 200)["role"], "operate")

@@ -5,7 +5,6 @@ import contextlib
 import http.client
 import json
 import os
-import pathlib
 import re
 import shutil
 import signal
@@ -393,8 +392,7 @@ class Large(WebCase):
             statuses = set(pool.map(get_jobs_status, range(60)))
         self.assertIn(200, statuses)
         self.assertLessEqual(statuses, {200, 503, 504})
-        status = pathlib.Path(f"/proc/{self.web.pid}/status").read_text()
-        self.assertLess(int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]), 300_000)
+        self.assertLess(self.web.peak_memory() >> 10, 300_000)
 
     def test_answers_that_nobody_reads(self):
         """Unread answers use only their share of memory. Another large request has to wait, and all

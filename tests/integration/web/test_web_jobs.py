@@ -3,6 +3,7 @@ or duplicated."""
 import json
 import signal
 
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import wait_for
 from lib.schedule_broker import ScheduleBroker
@@ -10,6 +11,7 @@ from lib.web import WebCase
 
 
 class Submit(WebCase):
+    settings = SMALL_PAYLOAD
     flags = ("--max-body=1MiB",)
     kinds = {**WebCase.kinds, "trace": 'echo "${TRACEPARENT:+\\"$TRACEPARENT\\"}"'}
 

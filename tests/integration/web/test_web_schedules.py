@@ -4,6 +4,7 @@ import signal
 import time
 import urllib.request
 
+from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import wait_for
 from lib.shards import ShardsCase
@@ -27,6 +28,7 @@ class Changes:
 
 
 class Schedules(Changes, WebCase):
+    settings = SMALL_PAYLOAD
     kinds = {"good": "cat >> args; echo >> args"}
 
     def test_one(self):

@@ -6,6 +6,7 @@ import signal
 import msgpack
 
 from lib import wire
+from lib.cluster import SMALL_PAYLOAD
 from lib.events import Reader
 from lib.main import main
 from lib.programs import wait_for
@@ -30,7 +31,7 @@ for job in (line for line in map(json.loads, channel) if "kind" in line):
 
 
 class StepsCase(TokenCase):
-    settings = SILENT
+    settings = {**SILENT, **SMALL_PAYLOAD}
     flags = ("--hide=password",)
 
     def setUp(self):

@@ -7,7 +7,7 @@ import shlex
 import signal
 import socket
 
-from lib.cluster import HANDLERS, WORKER_READY, Case
+from lib.cluster import HANDLERS, SMALL_PAYLOAD, WORKER_READY, Case
 from lib.main import main
 from lib.programs import bin_folder, marked, wait_for
 
@@ -57,6 +57,8 @@ class App(Case):
 
 
 class Jobs(App):
+    settings = SMALL_PAYLOAD
+
     def test_lines(self):
         worker = self.start_app_worker(hello={"queues": ["default", "mail"]},
                                        environment={"MUSTER_TOKEN": "for submits"})
@@ -213,6 +215,8 @@ class Queues(App):
 
 
 class Trouble(App):
+    settings = SMALL_PAYLOAD
+
     def test_a_job_that_blocks_its_process(self):
         """A job blocks its process for longer than the lease, and longer than another job's time
         limit."""

@@ -46,7 +46,7 @@
 #restart-grace: 30s
 
 # Maximum size of a job's args or result.
-#max-payload: 256KiB
+#max-payload: 4MiB
 
 # Retention limits for finished jobs. The oldest jobs are deleted when any limit is reached.
 #retain-age: 7d

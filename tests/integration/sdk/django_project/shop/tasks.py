@@ -101,7 +101,7 @@ def unstorable(what):
     circle = []
     circle.append(circle)
     return {"circle": circle, "set": {1}, "nan": float("nan"), "lazy": range(10**15),
-            "long": "x" * 300_000}[what]
+            "long": "x" * 2**22}[what]
 
 
 @task(takes_context=True, priority=10)

@@ -324,8 +324,8 @@ class Tasks(TransactionTestCase):
         mixed = [numbers, 0.5, None, True, *("é" * n for n in (15, 16, 127, 128, 2**15)),
                  [0] * 15, [0] * 16, [0] * 2**16, dict.fromkeys("abcdefghijklmnop")]
         with self.assertRaises(muster.SubmitError) as raised:
-            tasks.echo.enqueue([mixed, "x" * 2**18])
-        fitting = 2**19 - int(re.search(r"(\d+) bytes", str(raised.exception))[1])
+            tasks.echo.enqueue([mixed, "x" * 2**22])
+        fitting = 2**23 - int(re.search(r"(\d+) bytes", str(raised.exception))[1])
         for length in fitting, fitting + 1:
             self.assertEqual(self.check_refused_before_the_commit(
                 lambda: tasks.echo.enqueue([mixed, "x" * length])), length > fitting)
@@ -338,7 +338,7 @@ class Tasks(TransactionTestCase):
     def test_an_unknown_limit_refuses_nothing(self):
         with mock.patch.dict(os.environ, MUSTER_URL=f"{os.environ['MUSTER_URL']}/nowhere"):
             with transaction.atomic():
-                self.assertEqual(tasks.echo.enqueue("x" * 300_000).status, "READY")
+                self.assertEqual(tasks.echo.enqueue("x" * 2**22).status, "READY")
                 transaction.set_rollback(True)
 
     def test_a_generator_is_refused(self):

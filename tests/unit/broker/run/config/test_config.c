@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "broker/run/config/config.h"
+#include "proto/base/limits.h"
 
 static struct config config;
 static char why[640];
@@ -63,7 +64,7 @@ static void defaults_are_those_of_the_table(void **state)
     assert_int_equal(config.heartbeat, 1000);
     assert_int_equal(config.lease, 10000);
     assert_int_equal(config.restart_grace, 30000);
-    assert_int_equal(config.max_payload, 262144);
+    assert_int_equal(config.max_payload, MAX_PAYLOAD_DEFAULT);
     assert_int_equal(config.retain_age, 7ull * 86400000);
     assert_int_equal(config.retain_args, 4096);
     assert_false(config.retain_args_given);

@@ -264,7 +264,7 @@ static void large_args_come_back(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     struct op *op = fx_submit(fx, 1, 1, "");
-    uint8_t *args = batch_alloc(fx->b, MAX_PAYLOAD_DEFAULT), length[4] = {0, 0, 4, 0};
+    uint8_t *args = batch_alloc(fx->b, MAX_PAYLOAD_DEFAULT), length[4] = {0, 0, 64, 0};
     for (size_t i = 0; i < MAX_PAYLOAD_DEFAULT; i++)
         args[i] = (uint8_t)(i * 31);
     op->submit.args = slice_of(args, MAX_PAYLOAD_DEFAULT);

@@ -113,7 +113,7 @@ static void a_log_gives_way(void **state)
     memset(note->message, 'm', MESSAGE_MAX_BYTES);
     memset(note->code, 'c', CODE_MAX_BYTES);
     big[0] = 0xc6; /* bin 32 */
-    big[2] = 0x03;
+    big[2] = 0x3f;
     big[3] = 0xff;
     big[4] = 0xfb;
     add(256, 1, OUTCOME_FAILED, slice_of(big, MAX_PAYLOAD_DEFAULT), note);
