@@ -140,8 +140,8 @@ static void ask_list(struct core *core, struct request *r, const struct op *like
         name_running(core, op);
     bool searches = search->text.len || search->ended || search->failing || search->group.len ||
                     search->batch.len || state == LIST_WITH_FAILURES;
-    /* Only the first operation is charged, or a few long counts would keep out all clients. */
-    if (!like->owner)
+    /* A count is charged only once, or a few long ones would keep out all clients. */
+    if (!op->list.only_counts || !like->owner)
         core_add_read_cost(core, (searches ? LOOK_MAX : op->list.limit) + core->lane_count);
 }
 

@@ -283,7 +283,7 @@ static int add_streams(struct listing *l)
 
 /* ---- the current job of a stream ---- */
 
-static int place_for_view(struct listing *l, struct job_view **ret)
+static int make_room_for_view(struct listing *l)
 {
     struct op *op = l->op;
     if (op->list.count == l->view_cap) {
@@ -296,19 +296,21 @@ static int place_for_view(struct listing *l, struct job_view **ret)
         op->list.views = bigger;
         l->view_cap = cap;
     }
-    *ret = &op->list.views[op->list.count];
     return 0;
 }
 
 /* Adds a job to the answer: the record `r`, or else the finished job `entry`. */
 static int add_job(struct listing *l, const struct record *r, const struct history_entry *entry)
 {
-    struct job_view *view;
-    uint32_t preview = l->op->list.preview;
-    int error = l->op->list.only_counts ? 0 : place_for_view(l, &view);
-    l->op->list.count += !error;
-    if (error || l->op->list.only_counts)
+    if (l->op->list.only_counts) {
+        l->op->list.count++;
+        return 0;
+    }
+    int error = make_room_for_view(l);
+    if (error)
         return error;
+    struct job_view *view = &l->op->list.views[l->op->list.count++];
+    uint32_t preview = l->op->list.preview;
     error = r ? view_of_record(l->s, r, preview, l->page, view)
               : history_view(l->s, entry, preview, l->page, view);
     for (uint32_t i = 0; !error && preview && i < view->attempt_count; i++)

@@ -70,6 +70,14 @@ static int copy_waits_without_holder_id(struct copy *c)
     return 0;
 }
 
+/* Elsewhere, the key may be the name of a queue or kind. */
+static bool is_cut_of_job(struct slice key, struct wire_reader value)
+{
+    struct wire_token map, first;
+    return slice_is(key, "cut") && !wire_read(&value, &map) && map.kind == WIRE_MAP && map.count &&
+           !wire_read(&value, &first) && first.kind == WIRE_STR && is_user_data_key(first.bytes);
+}
+
 /* Copies a job's `cut` without the start of each value. */
 static int copy_sizes_of_cut_values(struct copy *c)
 {
@@ -77,10 +85,6 @@ static int copy_sizes_of_cut_values(struct copy *c)
     if (wire_skip(&c->from, &cut))
         return MUSTER_EPROTO;
     struct field_list pairs = field_pairs_of(cut);
-    if (!pairs.count) { /* a name such as that of a queue, with a number */
-        wire_raw(c->to, cut);
-        return 0;
-    }
     wire_map(c->to, pairs.count);
     for (struct slice key, value; field_pair_next(&pairs, &key, &value);) {
         wire_str(c->to, key);
@@ -106,7 +110,7 @@ static int copy_redacted_pair(struct copy *c, bool in_user_data)
         return copy_redacted_value(c, in_user_data);
     if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
         return copy_waits_without_holder_id(c);
-    if (hidden_keys && !in_user_data && slice_is(key.bytes, "cut"))
+    if (hidden_keys && !in_user_data && is_cut_of_job(key.bytes, c->from))
         return copy_sizes_of_cut_values(c);
     if (!in_user_data || !is_hidden_key(key.bytes))
         return copy_redacted_value(c, in_user_data || is_user_data_key(key.bytes));
