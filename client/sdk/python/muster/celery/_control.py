@@ -63,7 +63,7 @@ class Replies:
 
     def __init__(self, method: str, job_ids: list[str]) -> None:
         self._method, self._job_ids = method, deque(job_ids)
-        scheduled = find_tasks(state="scheduled") if method == "scheduled" else ()
+        scheduled = find_tasks(state="scheduled") if method == "scheduled" and job_ids else ()
         self._scheduled = [*map(_describe_scheduled, scheduled)]
 
     def take(self, timeout: float | None) -> dict[str, Any] | None:

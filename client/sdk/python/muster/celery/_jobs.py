@@ -34,10 +34,8 @@ def find_jobs(**filter: object) -> Iterator[Job]:
 
 
 def find_tasks(**filter: object) -> Iterator[Job]:
-    """Yields Celery's jobs that match, oldest first, each with all its args and attempts."""
-    for job in find_jobs(**filter):
-        if job["on_failure"] == CANCEL_HANDLER:
-            yield ask("GET", f"jobs/{job['id']}")
+    """Yields Celery's jobs that match, oldest first."""
+    return (job for job in find_jobs(**filter) if job["on_failure"] == CANCEL_HANDLER)
 
 
 def was_interrupted(attempts: list[Attempt]) -> bool:

@@ -136,7 +136,9 @@ class Move:
 
     def _waiting_tasks(self) -> Iterator[Job]:
         for state in "scheduled", "ready", "parked":  # in this order, none is missed when it is due
-            yield from (job for job in find_tasks(state=state) if self._is_chosen(job["queue"]))
+            for job in find_tasks(state=state):
+                if self._is_chosen(job["queue"]):
+                    yield ask("GET", f"jobs/{job['id']}")  # as it is now, with all its attempts
 
     def _push(self, job: Job) -> None:
         if self._redis.sismember(self._moved_key, job["id"]):
