@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "sidekiq/api"
+require_relative "search"
 
 module Muster
   module Sidekiq
@@ -20,7 +21,7 @@ module Muster
 
         # A lazy enumerator of those jobs in a state that are Sidekiq's.
         def list(state, **filter)
-          jobs = Muster.backend.to_enum(:each_job, { state:, **filter }, PAGE)
+          jobs = Enumerator.new { each_job({ state:, **filter }, &_1) }
           jobs.lazy.select { Job.from_sidekiq?(_1.args) }
         end
 
@@ -30,6 +31,21 @@ module Muster
             Muster.api("POST", "jobs/#{REMOVALS[page.first.state]}", { ids: page.map(&:id) })
           end
           true
+        end
+
+        private
+
+        # An older muster web or broker refuses `blocked`, so callers check each job for that too.
+        def each_job(filter, &block)
+          started = false
+          Muster.backend.each_job(filter, PAGE) do |job|
+            started = true
+            yield job
+          end
+        rescue Error => e
+          raise if started || !filter.key?(:blocked) || !%w[invalid unknown_type].include?(e.code)
+
+          each_job(filter.except(:blocked), &block)
         end
       end
 
@@ -81,6 +97,7 @@ module Muster
         def latency = @rows.map { _1["oldest_waiting_s"] }.max || 0
         def as_json(*) = { "stats" => FIGURES.to_h { [_1.name, send(_1)] } }
         def paused? = @rows.any? { _1["paused"] }
+        def blocked? = @rows.any? { _1["blocked"].positive? }
 
         def queues
           sizes = @rows.group_by { _1["queue"] }.transform_values { Stats.new(nil, _1).enqueued }
@@ -88,7 +105,7 @@ module Muster
         end
       end
 
-      # What queues and sets have in common. A subclass has `jobs`.
+      # What queues and sets have in common. A subclass has `jobs`, and their usual `state`.
       class JobSet
         include Enumerable
 
@@ -96,15 +113,15 @@ module Muster
         def clear = API.remove(jobs)
         def as_json(*) = { name: }
 
-        # muster's search is faster, but finds nothing in args if `muster web` hides any.
         def find_job(jid)
-          candidates = jid.to_s.match?(/\A\h{24}\z/) ? jobs(text: jid).chain(jobs) : jobs
+          candidates = Search.candidates(self, jid.to_s)
           candidates.find { _1.args["sidekiq"].fetch("jid", _1.id) == jid }&.then { Entry.new(_1) }
         end
 
         def scan(pattern, _count = nil, &block)
           pattern = "*#{pattern}*" unless pattern.include?("*")
-          select { File.fnmatch?(pattern, _1.value) }.each(&block)
+          entries = Search.candidates(self, pattern).map { Entry.new(_1) }
+          entries.select { File.fnmatch?(pattern, _1.value) }.to_a.each(&block)
         end
       end
 
@@ -120,7 +137,8 @@ module Muster
         def size = Stats.new(name).enqueued
         def latency = Stats.new(name).latency
         def paused? = Stats.new(name).paused?
-        def jobs(**filter) = blocked(**filter) + list("ready", **filter)
+        def state = "ready"
+        def jobs(**filter) = blocked(**filter) + list(state, **filter)
 
         # A cancel by IDs would stop the jobs that start meanwhile.
         def clear
@@ -133,28 +151,39 @@ module Muster
         # A queue whose name muster would refuse has no jobs.
         def valid? = Options::NAME.match?(name)
         def list(state, **filter) = valid? ? API.list(state, queue: name, **filter) : []
-        def blocked(**filter) = list("scheduled", **filter).reject(&:run_at)
+
+        def blocked(**filter)
+          return [].lazy unless Stats.new(name).blocked?
+
+          list("scheduled", blocked: true, **filter).reject(&:run_at)
+        end
       end
 
       # The jobs that wait for their time.
       class ScheduledSet < JobSet
         def name = "schedule"
         def size = Stats.new.scheduled_size
-        def jobs(**filter) = API.list("scheduled", **filter).select { _1.run_at && _1.failures < 1 }
+        def state = "scheduled"
+
+        def jobs(**filter)
+          API.list(state, blocked: false, **filter).select { _1.run_at && _1.failures < 1 }
+        end
       end
 
       # The jobs that wait for their next attempt.
       class RetrySet < JobSet
         def name = "retry"
         def size = Stats.new.retry_size
-        def jobs(**filter) = API.list("scheduled", failing: true, **filter).select(&:run_at)
+        def state = "scheduled"
+        def jobs(**filter) = API.list(state, failing: true, **filter).select(&:run_at)
       end
 
       # The parked jobs.
       class DeadSet < JobSet
         def name = "dead"
         def size = Stats.new.dead_size
-        def jobs(**filter) = API.list("parked", **filter)
+        def state = "parked"
+        def jobs(**filter) = API.list(state, **filter)
       end
 
       # The running jobs. muster knows no threads, so the job's ID stands for process and thread.
