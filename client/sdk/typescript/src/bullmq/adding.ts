@@ -5,7 +5,7 @@ import { invalidError } from "../errors.js";
 import { storeJobs } from "../job.js";
 import type { CheckedOptions } from "../options.js";
 import { checkSupported } from "./errors.js";
-import { type Meta, pack, toDuration, toKeep } from "./format.js";
+import { type Keep, LINGER_MS, type Meta, pack, toDuration, toKeep } from "./format.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import type { Trimmers } from "./retention.js";
 
@@ -13,7 +13,6 @@ import type { Trimmers } from "./retention.js";
 type AddRepeatable = (job: JobJson) => Promise<string>;
 
 const META_MAX_BYTES = 1024;
-const LINGER_S = 60;
 /** The highest of BullMQ's priorities at each of muster's. 0 stands for none. */
 const PRIORITY_LEVELS = [0, 1, 2, 3, 4, 5, 10, 20, 100, Infinity];
 
@@ -35,6 +34,13 @@ function toPriority(queue: string, priority = 0): number {
   return level;
 }
 
+/** An `age` must not make a job look like one that only lingers. */
+function toRetainFor({ count, age = Infinity }: Keep): string {
+  if (count === 0) return toDuration(LINGER_MS);
+  const ms = Math.round(1000 * age);
+  return toDuration(ms === LINGER_MS ? ms + 1 : ms);
+}
+
 /** The options that a job has in common with a schedule. BullMQ itself decides about retries. */
 export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
   const { opts } = meta;
@@ -42,14 +48,13 @@ export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
   const text = JSON.stringify(meta);
   if (3 * text.length > META_MAX_BYTES && Buffer.byteLength(text) > META_MAX_BYTES)
     throw invalidError("a job's name and options exceed 1 KiB; move long values into its data");
-  const { count, age = Infinity } = toKeep(opts.removeOnComplete);
   return {
     queue,
     meta: text,
     priority: toPriority(queue, opts.priority),
     maxAttempts: 1_000_000,
     runTimeout: "49d",
-    retainFor: toDuration(1000 * (count === 0 ? LINGER_S : age)),
+    retainFor: toRetainFor(toKeep(opts.removeOnComplete)),
     discardFailed: toKeep(opts.removeOnFail).count === 0,
   };
 }

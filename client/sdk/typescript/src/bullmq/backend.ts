@@ -72,6 +72,7 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
   const backend = Object.assign(new EventEmitter(), {
     closing: undefined as Promise<void> | undefined,
     remoteQueue: queue,
+    eventReader: events,
     ...ownMethods,
     ...refusedMethods,
     ...schedulers.methods,

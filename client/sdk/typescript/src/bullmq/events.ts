@@ -69,6 +69,8 @@ const QUEUE_TOPICS = ["queue.paused", "queue.resumed"];
 
 export class EventReader {
   readonly stream: EventStream;
+  /** How many calls of `waitUntilFinished()` are listening for each of muster's IDs. */
+  readonly #waiters = new Map<string, number>();
   #count = 0;
   /** It stays until it is translated, which may fail and be tried again. */
   #batch: FeedEvent[] | undefined;
@@ -84,12 +86,24 @@ export class EventReader {
     this.stream = new EventStream(topics, (error) => listeners.emit("error", error));
   }
 
+  /** Runs `wait`, which listens for one of muster's IDs, and so needs no other job to be read. */
+  async withWaiter<T>(id: string, wait: () => Promise<T>): Promise<T> {
+    this.#waiters.set(id, (this.#waiters.get(id) ?? 0) + 1);
+    try {
+      return await wait();
+    } finally {
+      const left = (this.#waiters.get(id) ?? 0) - 1;
+      if (left) this.#waiters.set(id, left);
+      else this.#waiters.delete(id);
+    }
+  }
+
   /** Returns the next events, in the form of Redis's XREAD. */
   async read(): Promise<StreamReadRaw> {
     this.#batch ??= await this.stream.next();
     const batch = this.#batch;
     const names = this.listeners.eventNames().map(String);
-    const heard = new Set(names.map((name) => name.split(":")[0]));
+    const heard = new Set(names.map((name) => this.#scopeOf(name)));
     const rows = new Map<string, Promise<Row | undefined>>();
     const translated = await Promise.all(batch.map((event) => this.#translate(event, heard, rows)));
     const hasGap = batch.some(({ topic, id }) => !id && !topic.startsWith("queue."));
@@ -101,9 +115,17 @@ export class EventReader {
     return [["events", entries]] as StreamReadRaw;
   }
 
+  /** Widens "EVENT:ID" to "EVENT" if the ID may be a `jobId`, which only the job itself shows. */
+  #scopeOf(name: string): string {
+    const [event = "", id = ""] = name.split(":");
+    const isForWaiters = name === `completed:${id}` || name === `failed:${id}`;
+    const waiters = isForWaiters ? (this.#waiters.get(id) ?? 0) : 0;
+    return this.listeners.listenerCount(name) <= waiters ? name : event;
+  }
+
   async #translate(
     event: FeedEvent,
-    heard: Set<string | undefined>,
+    heard: Set<string>,
     rows: Map<string, Promise<Row | undefined>>,
   ): Promise<BullEvent[]> {
     // A topic is a prefix, so events of queues with longer names arrive too.
@@ -111,7 +133,8 @@ export class EventReader {
     if (queue !== this.queue.name) return [];
     if (QUEUE_TOPICS.includes(topic)) return [{ event: topic.slice("queue.".length) }];
     const [becomes = [], translate] = TOPICS[topic] ?? [];
-    if (!event.id || !translate || !becomes.some((name) => heard.has(name))) return [];
+    const isHeard = (name: string) => heard.has(name) || heard.has(`${name}:${event.id}`);
+    if (!event.id || !translate || !becomes.some(isHeard)) return [];
     if (!rows.has(event.id)) rows.set(event.id, readJob(event.id));
     const row = await rows.get(event.id);
     if (!row) return becomes.includes("completed") || becomes.includes("failed") ? MISSED : [];

@@ -19,6 +19,12 @@ export interface Meta {
   scheduler?: string;
 }
 
+/** How long a job lingers after its own `removeOnComplete: true`. The broker can leave out the jobs
+ * that have exactly this `retainFor`. */
+export const LINGER_MS = 60_000;
+/** A word that the broker's search finds only in jobs that linger after their Worker's option. */
+export const REMOVED_MARK = "$removedByWorker";
+
 /** What has changed since the job was added. A completed job has it in its result. */
 export interface Saved {
   data?: unknown;
@@ -31,6 +37,7 @@ export interface Saved {
   delay?: number;
   /** The Worker's `removeOnComplete` or `removeOnFail`, if the job has none. */
   keep?: Keep;
+  [REMOVED_MARK]?: true;
   /** Counts the calls of `updateData()`, to tell when one is stored. */
   updates?: number;
 }
@@ -59,6 +66,8 @@ export interface Row extends Line {
   started_at: string | null;
   finished_at: string | null;
   attempts: (Attempt & { started_at: string | null; ended_at: string | null })[];
+  /** The values that a preview has left out. */
+  cut?: { result?: object; checkpoint?: object };
 }
 
 /** In an attempt's log, this separates the rows of `job.log()` from the error. */
@@ -165,11 +174,11 @@ export function toKeep(option: JobsOptions["removeOnFail"]): Keep {
   return { count: (count ?? -1) >= 0 ? Number(count) : undefined, age: age || undefined };
 }
 
-export function keepOf(row: Row): Keep {
-  const { opts } = metaOf(row);
-  const own = row.state === "completed" ? opts.removeOnComplete : opts.removeOnFail;
-  return savedOf(row).keep ?? toKeep(own);
-}
+export const keepOptionOf = ({ state }: Row) =>
+  state === "completed" ? "removeOnComplete" : "removeOnFail";
+
+export const ownKeepOf = (row: Row) => metaOf(row).opts[keepOptionOf(row)];
+export const keepOf = (row: Row): Keep => savedOf(row).keep ?? toKeep(ownKeepOf(row));
 
 const STATES: Record<string, JobState> = { ready: "waiting", running: "active", parked: "failed" };
 

@@ -6,6 +6,7 @@ import type { BackendFactory, QueueOptions } from "bullmq";
 import { invalidError } from "../errors.js";
 import { baseUrls } from "../http.js";
 import { createBackend, type Owner } from "./backend.js";
+import type { EventReader } from "./events.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
 if (typeof setDefaultBackendFactory !== "function")
@@ -64,7 +65,10 @@ function waitByMusterId(): void {
     const queue: RemoteQueue | undefined = Object(this).backend?.remoteQueue;
     const row = this.opts.jobId && (await queue?.findAny(this.opts.jobId));
     const job = row ? Object.create(this, { id: { value: row.id } }) : this;
-    return Reflect.apply(waitUntilFinished, job, args);
+    const wait = () => Reflect.apply(waitUntilFinished, job, args);
+    const reader: EventReader | undefined = Object(args[0]).backend?.eventReader;
+    const hasMusterId = row || !this.opts.jobId;
+    return reader && hasMusterId ? reader.withWaiter(job.id, wait) : wait();
   };
 }
 

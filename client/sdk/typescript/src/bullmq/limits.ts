@@ -2,7 +2,7 @@
 import type { IQueueBackend, RateLimiterOptions } from "bullmq";
 import { parseDuration } from "../duration.js";
 import { toDuration, toMillis } from "./format.js";
-import { type RemoteQueue, read, write } from "./remote-queue.js";
+import { type RemoteQueue, read, shared, write } from "./remote-queue.js";
 
 interface Limit {
   queue: string | null;
@@ -17,8 +17,10 @@ interface Limit {
 
 const NO_RATE = { rate: null, burst: null };
 
+const readLimits = shared(() => read<Limit[]>("limits"));
+
 async function readLimit({ name }: RemoteQueue): Promise<Partial<Limit>> {
-  const all = await read<Limit[]>("limits");
+  const all = await readLimits();
   return all.find((one) => one.queue === name && !one.group_key && !one.each_group) ?? {};
 }
 

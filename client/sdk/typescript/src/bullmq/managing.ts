@@ -3,7 +3,7 @@ import type { IQueueBackend } from "bullmq";
 import { api } from "../api.js";
 import { ignoring, missingJob, notInState, refuse } from "./errors.js";
 import { finishedOn, idOf, type Row, rowToJson, stateOf } from "./format.js";
-import { type RemoteQueue, withQuery, write } from "./remote-queue.js";
+import { orderJob, type RemoteQueue, withQuery, write } from "./remote-queue.js";
 import { deleteVerb } from "./retention.js";
 
 const musterIds = (rows: Row[]) => rows.map(({ id }) => id);
@@ -61,7 +61,7 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
 
     async promoteJobs() {
       for (const { id } of await queue.list("delayed", { oldestFirst: true }))
-        await write("POST", `jobs/${id}/run-now`).catch(ignoring("wrong_state", "gone"));
+        await orderJob(id, "run-now").catch(ignoring("wrong_state", "gone"));
       return 0;
     },
 

@@ -1,12 +1,16 @@
 // Reads jobs, their counts and the queue's workers.
 import type { IQueueBackend, JobType } from "bullmq";
 import { errorIfResultNotStored } from "../result.js";
+import { countCompleted } from "./counting.js";
 import { missingJob, refuse } from "./errors.js";
 import { idOf, type Row, rowToJson, STACK_HEADING, stateOf } from "./format.js";
-import { PAGE_MAX, type RemoteQueue, read, readJob } from "./remote-queue.js";
+import { type RemoteQueue, read, readJob, shared } from "./remote-queue.js";
 
 /** These are lists in Redis, and BullMQ reverses them itself for an ascending range. */
 const REVERSED_TYPES = ["wait", "waiting", "active"];
+
+type WorkerRow = { name: string; host: string; queues: string[] };
+const readWorkers = shared(() => read<WorkerRow[]>("workers"));
 
 function logRowsOf({ attempts }: Row): string[] {
   const texts = attempts.map(({ log }) => log?.split(STACK_HEADING)[0] ?? "");
@@ -18,23 +22,14 @@ export function readingMethods(queue: RemoteQueue) {
   let listed = new Map<string, Row>();
 
   async function readRange(type: JobType, start: number, end: number, oldestFirst: boolean) {
-    const max = start < 0 || end < 0 ? Infinity : end + 1;
+    const list = (max: number, oldestFirst: boolean) =>
+      queue.list(type, { max, oldestFirst, withData: true });
     const found =
       start < 0 && end < 0
-        ? (await queue.list(type, { max: -start, oldestFirst: !oldestFirst })).reverse()
-        : await queue.list(type, { max, oldestFirst });
+        ? (await list(-start, !oldestFirst)).reverse()
+        : await list(start < 0 || end < 0 ? Infinity : end + 1, oldestFirst);
     const rows = found.slice(start, end + 1 || undefined);
     return oldestFirst && REVERSED_TYPES.includes(type) ? rows.reverse() : rows;
-  }
-
-  /** The broker counts all jobs that have ever completed, not those that it still keeps. */
-  async function countCompleted(ever = 0): Promise<number> {
-    let [seen, kept] = [0, 0];
-    for await (const row of ever ? queue.scan("completed") : []) {
-      if (++seen > PAGE_MAX) return kept && ever;
-      kept += Number(stateOf(row) === "completed");
-    }
-    return kept;
   }
 
   return {
@@ -72,7 +67,7 @@ export function readingMethods(queue: RemoteQueue) {
         active: totals.running,
         delayed: totals.scheduled,
         failed: totals.parked,
-        completed: types.includes("completed") ? await countCompleted(totals.completed) : 0,
+        completed: types.includes("completed") ? await countCompleted(queue, totals.completed) : 0,
       };
       return types.map((type) => counts[type] ?? 0);
     },
@@ -91,7 +86,7 @@ export function readingMethods(queue: RemoteQueue) {
 
     /** Lists the workers as Redis's CLIENT LIST would, with the names that BullMQ looks for. */
     async getClientList() {
-      const all = await read<{ name: string; host: string; queues: string[] }[]>("workers");
+      const all = await readWorkers();
       const own = all.filter(({ queues }) => queues.includes(queue.name));
       const lines = own.map(({ name, host }) => `addr=${host} name=${queue.name}:w:${name}`);
       return [[...new Set(lines)].join("\n")];

@@ -4,13 +4,26 @@ import { request } from "../client.js";
 import type { Request } from "../http.js";
 import type { QueueInfo } from "../info.js";
 import { ignoring } from "./errors.js";
-import { idOf, type Row, stateOf } from "./format.js";
+import { finishedOn, idOf, LINGER_MS, ownKeepOf, type Row, stateOf, toDuration } from "./format.js";
 
 type Query = Record<string, string>;
+type Page = { jobs: Row[]; next: string | null };
+type Count = { count: number; exact: boolean };
+
+interface ScanOptions {
+  /** BullMQ's state of the wanted jobs. The broker skips others where it can. */
+  type?: string;
+  oldestFirst?: boolean;
+  firstPageSize?: number;
+  /** Without it, large data and results may be missing. */
+  withData?: boolean;
+}
 
 export const PAGE_MAX = 1000;
 const READS_MAX = 16;
 const LOWEST_ID = "0".repeat(13);
+const PREVIEW = { preview: "256" }; // bytes
+const NOT_LINGERING = { except_retain_for: toDuration(LINGER_MS) };
 const STATES: Record<string, Row["state"][]> = {
   waiting: ["ready", "scheduled"],
   delayed: ["scheduled"],
@@ -18,6 +31,16 @@ const STATES: Record<string, Row["state"][]> = {
   completed: ["completed"],
   failed: ["parked"],
 };
+
+/** By BullMQ's state and muster's, the filters that skip jobs in another state of BullMQ. */
+const SKIP_FILTERS: Record<string, Query> = {
+  "waiting scheduled": { blocked: "true" },
+  "delayed scheduled": { blocked: "false" },
+  "completed completed": NOT_LINGERING,
+};
+
+/** An older muster web or broker refuses counts, previews and the filters above. */
+const ignoreUnsupported = ignoring("invalid", "unknown_type");
 
 let reads = 0;
 const waitingReads: (() => void)[] = [];
@@ -35,6 +58,24 @@ export async function read<Reply>(path: string, query: Query = {}): Promise<Repl
   }
 }
 
+/** Lets concurrent calls share a read. They share the next one, and never one that is under way,
+ * so that a caller sees its own writes. */
+export function shared<T>(load: () => Promise<T>): () => Promise<T> {
+  let previous: Promise<unknown> = Promise.resolve();
+  let next: Promise<T> | undefined;
+  return () => {
+    if (next) return next;
+    next = previous.then(() => {
+      next = undefined;
+      return load();
+    });
+    previous = Promise.allSettled([next]).then(() => {});
+    return next;
+  };
+}
+
+const readQueues = shared(listQueues);
+
 export function withQuery(path: string, query: Query): string {
   return `${path}?${new URLSearchParams(query)}`.replace(/\?$/, "");
 }
@@ -44,8 +85,24 @@ export function write(method: Request["method"], path: string, body?: string): P
   return request((reply: object) => reply, method, `/v1/${path}`, { body });
 }
 
+/** Cancels a job or runs it now, without getting its data back. */
+export async function orderJob(id: string, verb: string, query: Query = {}): Promise<object> {
+  const post = (query: Query) => write("POST", withQuery(`jobs/${id}/${verb}`, query));
+  return (await post({ ...query, ...PREVIEW }).catch(ignoreUnsupported)) ?? post(query);
+}
+
 export function readJob(id: string): Promise<Row | undefined> {
   return read<Row>(`jobs/${id}`).catch(ignoring("not_found", "gone", "invalid"));
+}
+
+export function endedSince(ms: number): Query {
+  return { ended: "true", since: new Date(ms).toISOString() };
+}
+
+/** Whether a preview has cut the value in which a Worker saves its `Keep`. */
+function mayLackKeep(row: Row): boolean {
+  const isCut = row.cut?.result ?? row.cut?.checkpoint;
+  return Boolean(isCut && finishedOn(row)) && ownKeepOf(row) === undefined;
 }
 
 export class RemoteQueue {
@@ -77,7 +134,7 @@ export class RemoteQueue {
   }
 
   async lookUp(key: Query): Promise<Row[]> {
-    return (await read<{ jobs: Row[] }>("jobs", { ...this.filter, ...key })).jobs;
+    return (await read<Page>("jobs", { ...this.filter, ...key })).jobs;
   }
 
   /** Selects BullMQ's jobs, and no others that share the queue. */
@@ -85,12 +142,27 @@ export class RemoteQueue {
     return { queue: this.name, kind: this.name };
   }
 
-  /** Yields the jobs in one of muster's states. Each request reads at most `pageSize`. */
-  async *scan(state: string, oldestFirst = false, pageSize = PAGE_MAX): AsyncGenerator<Row> {
-    const query: Query = { ...this.filter, state, limit: String(Math.min(pageSize, PAGE_MAX)) };
+  /** Counts finished jobs, without those that linger after their own option. Returns undefined if
+   * muster cannot tell exactly, as for a `text` under `--hide`. */
+  async count(state: "completed" | "parked", filter: Query = {}): Promise<number | undefined> {
+    const query = { ...this.filter, state, ...(state === "completed" && NOT_LINGERING), ...filter };
+    const reply = await read<Count>("jobs/count", query).catch(ignoreUnsupported);
+    return reply?.exact ? reply.count : undefined;
+  }
+
+  /** Yields the jobs in one of muster's states. */
+  async *scan(state: string, options: ScanOptions = {}): AsyncGenerator<Row> {
+    const { type, oldestFirst, firstPageSize = PAGE_MAX, withData } = options;
+    const limit = String(Math.min(firstPageSize, PAGE_MAX));
+    const query: Query = { ...this.filter, state, limit };
     if (oldestFirst) query.after = LOWEST_ID;
+    let hints: Query = { ...SKIP_FILTERS[`${type} ${state}`], ...(!withData && PREVIEW) };
     while (true) {
-      const page = await read<{ jobs: Row[]; next: string | null }>("jobs", query);
+      let page = await read<Page>("jobs", { ...query, ...hints }).catch(ignoreUnsupported);
+      if (!page || page.jobs.some(mayLackKeep)) {
+        hints = {};
+        page = await read<Page>("jobs", query);
+      }
       yield* page.jobs;
       if (!page.next) return;
       query[oldestFirst ? "after" : "before"] = page.next;
@@ -101,22 +173,28 @@ export class RemoteQueue {
   /** Returns up to `max` jobs that are in one of BullMQ's states, and pass the test. */
   async list(
     type: string,
-    { max = Infinity, oldestFirst = false, test = (_: Row): boolean => true } = {},
+    {
+      max = Infinity,
+      oldestFirst = false,
+      withData = false,
+      test = (_: Row): boolean => true,
+    } = {},
   ): Promise<Row[]> {
     const state = type === "wait" ? "waiting" : type;
+    const options = { type: state, oldestFirst, firstPageSize: max, withData };
     const rows: Row[] = [];
     for (const musterState of STATES[state] ?? []) {
       const isBlocked = state === "waiting" && musterState === "scheduled";
       if (isBlocked && !(await this.totals()).blocked) continue;
       const end = rows.length + max;
-      for await (const row of this.scan(musterState, oldestFirst, max))
+      for await (const row of this.scan(musterState, options))
         if (stateOf(row) === state && test(row) && rows.push(row) >= end) break;
     }
     return rows.sort((a, b) => (a.id < b.id === oldestFirst ? -1 : 1)).slice(0, max);
   }
 
   async totals(): Promise<Partial<QueueInfo>> {
-    return (await listQueues()).find(({ queue }) => queue === this.name) ?? {};
+    return (await readQueues()).find(({ queue }) => queue === this.name) ?? {};
   }
 
   /** Whether jobs are waiting that a worker could be given. */
@@ -135,8 +213,10 @@ export class RemoteQueue {
   async remove({ id, state }: Row): Promise<boolean> {
     if (state === "running") return false;
     const isFinished = state === "completed" || state === "parked";
-    const path = `jobs/${id}/${isFinished ? "delete" : "cancel?unless_running=true"}`;
-    if (await write("POST", path).catch(ignoring("wrong_state", "not_found", "gone"))) return true;
+    const removal = isFinished
+      ? write("POST", `jobs/${id}/delete`)
+      : orderJob(id, "cancel", { unless_running: "true" });
+    if (await removal.catch(ignoring("wrong_state", "not_found", "gone"))) return true;
     return stateOf(await readJob(id)) === "unknown";
   }
 }

@@ -1,7 +1,15 @@
 // `removeOnComplete` and `removeOnFail`, where the broker cannot apply them: a count, an age of
 // failed jobs, and the options of a Worker, which are not known when a job is added.
-import { finishedOn, type Keep, keepOf, type Row, savedOf } from "./format.js";
-import type { RemoteQueue } from "./remote-queue.js";
+import {
+  finishedOn,
+  type Keep,
+  keepOf,
+  keepOptionOf,
+  ownKeepOf,
+  type Row,
+  savedOf,
+} from "./format.js";
+import { endedSince, type RemoteQueue, shared } from "./remote-queue.js";
 
 export type Trimmers = Record<"completed" | "parked", Trimmer>;
 type FinishedJob = Keep & { id: string; at: number };
@@ -10,6 +18,8 @@ type FinishedJob = Keep & { id: string; at: number };
 const GRACE_MS = 2000;
 /** The pause after a trim is this many times its duration, since a trim reads all finished jobs. */
 const PAUSE_FACTOR = 20;
+/** Beyond this many checks at once, as for `addBulk()`, one scan costs less than their counts. */
+const CHECKS_MAX = 16;
 
 export const deleteVerb = (state: string) => (state === "completed" ? "delete-finished" : "delete");
 
@@ -25,12 +35,19 @@ function selectSurplus(jobs: FinishedJob[]): FinishedJob[] {
   });
 }
 
+/** Returns the words by which the broker finds the jobs that have the same `Keep` as this one. */
+function sameKeepText(row: Row): string {
+  const { keep } = savedOf(row);
+  if (keep) return `$bullmq keep count:${keep.count}`;
+  return `"${keepOptionOf(row)}":${JSON.stringify(ownKeepOf(row))}`;
+}
+
 /** Deletes a queue's surplus jobs of one state, shortly after jobs have finished. */
 export class Trimmer {
   #timer: NodeJS.Timeout | undefined;
   #pauseMs = GRACE_MS;
-  #lastScan: Promise<unknown> | undefined;
-  #nextScan: Promise<FinishedJob[]> | undefined;
+  #checks = 0;
+  readonly #findSurplus = shared(() => this.#scan());
 
   constructor(
     private readonly queue: RemoteQueue,
@@ -53,8 +70,27 @@ export class Trimmer {
   async deleteIfSurplus(row: Row): Promise<boolean> {
     const { count, age } = keepOf(row);
     const isTooOld = (finishedOn(row) ?? 0) < Date.now() - 1000 * (age ?? Infinity);
-    const isBeyondCount = count && (await this.#findSurplus()).some(({ id }) => id === row.id);
-    return count === 0 || isTooOld || isBeyondCount ? this.queue.remove(row) : false;
+    const isSurplus = count === 0 || isTooOld || (count && (await this.#isBeyond(count, row)));
+    return isSurplus ? this.queue.remove(row) : false;
+  }
+
+  async #isBeyond(count: number, row: Row): Promise<boolean> {
+    try {
+      if (++this.#checks <= CHECKS_MAX && (await this.#isSurelyWithin(count, row))) return false;
+      return (await this.#findSurplus()).some(({ id }) => id === row.id);
+    } finally {
+      this.#checks--;
+    }
+  }
+
+  /** Whether few enough jobs have ended since this one, and none can have had a lower count. */
+  async #isSurelyWithin(count: number, row: Row): Promise<boolean> {
+    const since = endedSince(finishedOn(row) ?? 0);
+    const ended = (await this.queue.count(this.state, since)) ?? Infinity; // includes the job
+    if (ended > count) return false;
+    if (ended === 1) return true;
+    const alike = await this.queue.count(this.state, { ...since, text: sameKeepText(row) });
+    return (alike ?? 0) >= ended;
   }
 
   async #trim(): Promise<void> {
@@ -64,17 +100,10 @@ export class Trimmer {
     await this.queue.order(deleteVerb(this.state), due);
   }
 
-  /** The calls that come during a scan share the next one, so none gets an outdated answer. */
-  #findSurplus(): Promise<FinishedJob[]> {
-    this.#nextScan ??= Promise.allSettled([this.#lastScan]).then(() => this.#scan());
-    return this.#nextScan;
-  }
-
   async #scan(): Promise<FinishedJob[]> {
-    [this.#lastScan, this.#nextScan] = [this.#nextScan, undefined];
     const began = performance.now();
     const jobs: FinishedJob[] = [];
-    for await (const row of this.queue.scan(this.state)) {
+    for await (const row of this.queue.scan(this.state, { type: this.state })) {
       const keep = keepOf(row);
       const isLeftToBroker = keep.count === 0 && !savedOf(row).keep;
       if (!isLeftToBroker) jobs.push({ ...keep, id: row.id, at: finishedOn(row) ?? 0 });

@@ -2,7 +2,7 @@
 import type { IQueueBackend, JobsOptions, Worker } from "bullmq";
 import { ActiveJob } from "./active-job.js";
 import { lockMismatch, missingLock, refuse } from "./errors.js";
-import { toKeep } from "./format.js";
+import { REMOVED_MARK, type Saved, toKeep } from "./format.js";
 import { applyLimiter } from "./limits.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import type { Trimmers } from "./retention.js";
@@ -136,7 +136,8 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
   function chooseKeep(own: JobsOptions["removeOnFail"], name: "removeOnComplete" | "removeOnFail") {
     const inherited = own === undefined && runner?.worker.opts[name];
     const keep = toKeep(inherited || own);
-    return { keep, saved: inherited ? { keep } : {} };
+    const saved: Saved = inherited ? { keep } : {};
+    return { keep, saved };
   }
 
   const nextJob = (lock = "", wanted = false) => (wanted && runner?.moveToActive(lock)) || [];
@@ -157,6 +158,7 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
 
     async moveToCompleted({ id }, value, remove, lock, fetchNext) {
       const { keep, saved } = chooseKeep(remove, "removeOnComplete");
+      if (saved.keep?.count === 0) saved[REMOVED_MARK] = true;
       await take(id, lock, "moveToFinished").complete(value, saved);
       // The broker itself removes a job by its age, or as it ends, if the job has said so.
       if (saved.keep || keep.count) trimmers.completed.schedule();

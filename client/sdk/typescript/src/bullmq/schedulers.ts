@@ -6,7 +6,7 @@ import { snakeCaseKeys } from "../options.js";
 import { sharedOptions } from "./adding.js";
 import { ignoring, refuse } from "./errors.js";
 import { metaOf, pack, shortHash, toDuration, toMillis, toName, unpack } from "./format.js";
-import { type RemoteQueue, read, write } from "./remote-queue.js";
+import { type RemoteQueue, read, shared, write } from "./remote-queue.js";
 
 interface Schedule {
   name: string;
@@ -42,6 +42,8 @@ function toHash({ entry, next }: Schedule): Record<string, string> {
   return { ...fields, ...Object.fromEntries(texts.filter(([, json]) => json !== "{}")) };
 }
 
+const readSchedules = shared(() => read<Schedule[]>("schedules", { source: "app" }));
+
 export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
   const pathOf = (key: string) => `schedules/${queue.name}~${toName(key)}`;
 
@@ -51,7 +53,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
   }
 
   async function list(): Promise<Record<string, string>[]> {
-    const all = await read<Schedule[]>("schedules", { source: "app" });
+    const all = await readSchedules();
     const own = all.filter(({ name }) => name.startsWith(`${queue.name}/`));
     return own.map(toHash).filter(({ key }) => key);
   }
