@@ -115,7 +115,8 @@ export async function request<Value>(
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }
-    if (!mayRetry(reply, options)) throw reply.error;
+    const isUnsupportedRead = method === "GET" && reply.error.code === "unknown_type";
+    if (isUnsupportedRead || !mayRetry(reply, options)) throw reply.error;
     const hasTime = await call.failOverAndPause();
     if (!hasTime) {
       if (!run) throw reply.error;

@@ -178,8 +178,13 @@ module Muster
       @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
     rescue HTTP::Failure => e
       wait = 0 # a retry does not wait again, or the call would time out although muster is back
-      retry if e.temporary && (!once || e.unsent?) && deadline.pause_and_retry?(@http.urls.size)
+      retry if may_retry?(e, method, once) && deadline.pause_and_retry?(@http.urls.size)
       raise Error.new(e.message, code: e.code), cause: e.cause
+    end
+
+    def may_retry?(failure, method, once)
+      unsupported_read = method == "GET" && failure.code == "unknown_type"
+      failure.temporary && !unsupported_read && (!once || failure.unsent?)
     end
 
     def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"
