@@ -3,6 +3,7 @@ muster_integration(celery.Tasks celery.Workers celery.OlderTasks celery.OlderWor
 muster_integration(celery_compared celery_kills celery_move.Newest celery_move.Installed)
 muster_integration(bullmq bullmq_compared bullmq_kills)
 muster_integration(sidekiq sidekiq_compared sidekiq_kills sidekiq_unchanged)
+muster_integration(layer_reads.Bullmq layer_reads.Celery layer_reads.Sidekiq)
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
 muster_integration(conformance_outage conformance_spool conformance_spool_bad_input
                    conformance_spool_kills)
