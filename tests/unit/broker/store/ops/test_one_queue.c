@@ -82,9 +82,9 @@ static bool matches(const struct op *op, const struct job_view *job)
 
 static struct job_view all[JOBS];
 
-static struct slice find_name(const char *const *names, struct slice name)
+static struct slice find_name(const char *const *names, size_t count, struct slice name)
 {
-    while (!text_is(name, *names))
+    while (--count && !text_is(name, *names))
         names++;
     return slice_str(*names);
 }
@@ -98,8 +98,8 @@ static uint32_t list_all(struct fixture *fx)
         for (uint32_t i = 0; i < page.list.count; i++) {
             struct job_view *job = &all[count++];
             *job = page.list.views[i];
-            job->queue = find_name(queues, job->queue);
-            job->kind = find_name(kinds, job->kind);
+            job->queue = find_name(queues, sizeof queues / sizeof *queues, job->queue);
+            job->kind = find_name(kinds, sizeof kinds / sizeof *kinds, job->kind);
         }
     }
     return count;
