@@ -103,17 +103,6 @@ static bool parse_cursor_params(struct request *r, struct id_page *ret)
     return true;
 }
 
-static bool is_search_limited_by_hide(const struct request *r)
-{
-    return http_param(r, "text") && r->web->options.hide;
-}
-
-static void put_searched_values(const struct request *r, struct map_writer *map)
-{
-    if (is_search_limited_by_hide(r))
-        put_bool(map, "searched_values", false);
-}
-
 /* {"jobs": [...], "next": ID, "looked_to": TIME}: `next` continues the list as `before` or `after`,
  * or is null; `looked_to` is its time, up to which the jobs were examined. */
 static void answer_jobs_page(struct request *r, const muster_reply_t *reply, uint64_t cursor)
@@ -127,7 +116,6 @@ static void answer_jobs_page(struct request *r, const muster_reply_t *reply, uin
     token_scope_filter_list(r, reply_body(reply), put_key(&map, "jobs"));
     put_cstr(&map, "next", reply->more ? next : NULL);
     put_cstr(&map, "looked_to", reply->more ? time : NULL);
-    put_searched_values(r, &map);
     wire_map_end(&map);
     answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);
@@ -235,13 +223,12 @@ static void on_count_reply(struct request *r, int error, muster_reply_t *reply)
     if (!parse_count_limit(r, &limit))
         return;
     uint64_t count = field_number(reply_body(reply), "count");
+    bool skipped_values = http_param(r, "text") && r->web->options.hide;
     buf_init(&out, 128);
     struct map_writer map = wire_map_begin(&out);
     put_number(&map, "count", min_u64(count, limit));
     put_bool(&map, "exact",
-             count < limit && !reply->more && !r->missing_shards.len &&
-                 !is_search_limited_by_hide(r));
-    put_searched_values(r, &map);
+             count < limit && !reply->more && !r->missing_shards.len && !skipped_values);
     wire_map_end(&map);
     answer_msgpack(r, 200, buf_slice(&out));
     buf_fini(&out);

@@ -116,8 +116,7 @@ class LargeValues(WebCase):
         for seen in self.read_previews(job):
             self.assertIsNone(seen["cut"]["args"]["start"])
             self.assertNotIn("hunter", json.dumps(seen))
-        self.assertEqual(self.get("/v1/jobs/count?text=hunter2"),
-                         {"count": 0, "exact": False, "searched_values": False})
+        self.assertEqual(self.get("/v1/jobs/count?text=hunter2"), {"count": 0, "exact": False})
 
     def test_more_jobs_than_one_reply_holds(self):
         client = self.cluster.client()
