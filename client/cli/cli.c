@@ -9,6 +9,7 @@
 
 #include "client/lib/brokers_status.h"
 #include "client/lib/client.h"
+#include "client/lib/question.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
 #include "proto/conn/transport.h"
@@ -249,6 +250,19 @@ int cli_open_with(struct cli *cli, const struct muster_client_options *given)
 uint64_t cli_timeout_ms(const struct cli *cli)
 {
     return cli->timeout.given ? cli->timeout.value : MUSTER_DEFAULT_TIMEOUT;
+}
+
+uint32_t cli_list_preview(const struct cli *cli)
+{
+    return cli->json ? 0 : CLI_SHORT_PREVIEW;
+}
+
+int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply)
+{
+    struct ask a = ask_get(ids, count);
+    ask_preview(&a, CLI_SHORT_PREVIEW);
+    return question_ask(cli->client, &a, timeout_ms, ret_reply);
 }
 
 uint64_t cli_ack_deadline(const struct cli *cli, uint64_t since_ms)

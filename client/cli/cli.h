@@ -91,6 +91,15 @@ uint64_t cli_timeout_ms(const struct cli *cli);
 uint64_t cli_ack_deadline(const struct cli *cli, uint64_t since_ms);
 /* Returns --timeout, otherwise no limit: for commands that wait for jobs. */
 uint64_t cli_wait_ms(const struct cli *cli);
+/* The preview for a command that does not print the args, results or checkpoints of jobs. Cutting
+ * even smaller values would save nothing. */
+#define CLI_SHORT_PREVIEW 64
+/* Returns the preview for a list of jobs. Only --json prints their values, and it needs them whole.
+ */
+uint32_t cli_list_preview(const struct cli *cli);
+/* Like muster_get(), but with CLI_SHORT_PREVIEW. */
+int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
+                     muster_reply_t **ret_reply);
 /* Reports the error of a request, with the broker's own message if there is one. */
 int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *reply,
                     const char *about);

@@ -249,9 +249,11 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
 int client_drain(muster_client_t *handle, const char *worker, bool drained, uint64_t timeout_ms,
                  muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
-/* For muster's own programs: muster_wait() with a deadline, which an arriving answer may extend. */
+/* For muster's own programs: muster_wait() with a deadline, which an arriving answer may extend.
+ * `preview` is as for ask_preview(). */
 int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t count,
-                         struct deadline deadline, muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
+                         uint32_t preview, struct deadline deadline,
+                         muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
 /* Further filters for a list; all 0: none. MUSTER_EUNKNOWN_TYPE: the broker is too old for them. */
 struct client_search {

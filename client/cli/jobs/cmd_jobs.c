@@ -86,7 +86,7 @@ static int show_by_key(struct cli *cli, const struct show_values *v)
 {
     muster_reply_t *reply;
     const struct muster_filter filter = {.queue = v->queue, .limit = LIST_MAX};
-    const struct client_search search = {.key = v->key};
+    const struct client_search search = {.key = v->key, .preview = CLI_SHORT_PREVIEW};
     int status = cli_open(cli);
     if (status)
         return status;
@@ -147,7 +147,7 @@ static int wait_some(void *waiting, const uint64_t *ids, size_t count, uint64_t 
 static int cancel_some(void *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
                        muster_reply_t **ret_reply)
 {
-    return muster_cancel(((struct cli *)cli)->client, ids, count, timeout_ms, ret_reply);
+    return jobs_request(cli, ask_cancel(ids, count), timeout_ms, ret_reply);
 }
 
 /* If some jobs did not complete, the exit status is 1, for commands where no state is an error by
@@ -164,6 +164,7 @@ static int each(struct cli *cli, const char *command, jobs_ask_fn *ask, void *us
         struct jobs_out out;
         jobs_begin(&out, cli, true, wanted);
         out.idle = "nothing to cancel";
+        out.read_only = ask == wait_some;
         status = jobs_each(&out, ask, user, ids, (size_t)count, timeout_ms);
         int missing = jobs_end(&out);
         if (!status && !missing && wanted == JOBS_ANY_STATE && out.unhappy)
@@ -195,6 +196,7 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
         return status ? status : job_batch_wait(cli, v->batch, true);
     }
     wait_display_begin(&waiting, cli, (size_t)count);
+    waiting.preview = cli_list_preview(cli);
     if (wait_display_is_shown(&waiting) && count == 1)
         interrupt_install_sigint_message("job %s continues; to wait again: muster wait %s", args[0],
                                          args[0]);
@@ -274,7 +276,9 @@ static int cancel_listed(void *cancelled, const uint64_t *ids, size_t count)
     struct cancelled *c = cancelled;
     muster_reply_t *reply;
     struct slice job;
-    int ignored, error = muster_cancel(c->cli->client, ids, count, cli_timeout_ms(c->cli), &reply);
+    struct ask a = ask_cancel(ids, count);
+    ask_preview(&a, CLI_SHORT_PREVIEW);
+    int ignored, error = question_ask(c->cli->client, &a, cli_timeout_ms(c->cli), &reply);
     struct field_list jobs = field_list_of(reply);
     while (field_list_next(&jobs, &job)) {
         if (!field_is_job(job, reply, &ignored) || !field_bool(job, "changed", true))

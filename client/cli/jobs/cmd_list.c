@@ -96,6 +96,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     search.key = v->key;
     search.ended = v->ended;
     search.failing = v->failing;
+    search.preview = cli_list_preview(cli);
     uint64_t before = v->newest ? UINT64_MAX : 0;
     if (v->before && muster_id_parse(v->before, &before))
         return cli_usage(cli, command, "--before: \"%s\" is not a job ID", v->before);

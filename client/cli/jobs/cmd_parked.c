@@ -61,7 +61,7 @@ static int retry_all(struct cli *cli, const struct order *order, struct jobs_out
         struct ask a = ask_parked_all(order->action, &filter);
         a.whom = skipped ? ASK_CONNECTED : a.whom;
         ask_only_batch(&a, v->found.batch);
-        int error = question_ask(cli->client, &a, cli_timeout_ms(cli), &reply);
+        int error = jobs_request(cli, a, cli_timeout_ms(cli), &reply);
         bool done = !error || (reply && reply->partial);
         int status = done ? jobs_add(out, reply, NULL, 0) : 0;
         bool more = done && muster_reply_more(reply, &filter.after);
@@ -80,7 +80,7 @@ static int retry_ids(struct jobs_out *out, enum muster_parked_action action, con
 {
     muster_reply_t *reply;
     int error =
-        muster_parked(out->cli->client, action, ids, count, cli_timeout_ms(out->cli), &reply);
+        jobs_request(out->cli, ask_parked(action, ids, count), cli_timeout_ms(out->cli), &reply);
     int status =
         reply_body(reply).len ? jobs_add(out, reply, named ? ids : NULL, named ? count : 0) : 0;
     if (!status && error)
@@ -98,7 +98,12 @@ struct retrying {
 static int retry_listed(void *retrying, const uint64_t *ids, size_t count)
 {
     const struct retrying *r = retrying;
-    return retry_ids(r->out, r->order->action, ids, count, false);
+    int status = 0;
+    for (size_t at = 0, some; at < count && !status; at += some) {
+        some = jobs_order_size(r->out->cli, ids + at, count - at);
+        status = retry_ids(r->out, r->order->action, ids + at, some, false);
+    }
+    return status;
 }
 
 static int retry_found(struct cli *cli, const struct order *order, struct jobs_out *out,
@@ -165,8 +170,8 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
     if (parked_count == 0)
         return 0;
     muster_reply_t *reply;
-    int error = muster_parked(out->cli->client, MUSTER_PARKED_DELETE, parked, parked_count,
-                              cli_timeout_ms(out->cli), &reply);
+    int error = jobs_request(out->cli, ask_parked(MUSTER_PARKED_DELETE, parked, parked_count),
+                             cli_timeout_ms(out->cli), &reply);
     int status = error ? cli_reply_error(out->cli, error, reply, "")
                        : tell_deleted(out, list, reply, ids != NULL);
     muster_reply_destroy(&reply);
@@ -176,7 +181,7 @@ static int delete_listed(struct jobs_out *out, const muster_reply_t *list, const
 static int delete_some(struct cli *cli, struct jobs_out *out, const uint64_t *ids, size_t count)
 {
     muster_reply_t *list;
-    int error = muster_get(cli->client, ids, count, cli_timeout_ms(cli), &list);
+    int error = jobs_request(cli, ask_get(ids, count), cli_timeout_ms(cli), &list);
     int status = error && !reply_body(list).len ? cli_reply_error(cli, error, list, "")
                                                 : delete_listed(out, list, ids);
     muster_reply_destroy(&list);
@@ -190,7 +195,7 @@ static int delete_all(struct cli *cli, struct jobs_out *out, const struct parked
     const struct client_search search = search_to_filter(&v->found);
     for (;;) {
         muster_reply_t *list;
-        int error = client_list(cli->client, &filter, &search, 0, cli_timeout_ms(cli), &list);
+        int error = jobs_request(cli, ask_list(&filter, &search, 0), cli_timeout_ms(cli), &list);
         int status = error ? cli_reply_error(cli, error, list, "") : delete_listed(out, list, NULL);
         bool more = !error && muster_reply_more(list, &filter.after);
         muster_reply_destroy(&list);
@@ -227,8 +232,8 @@ static int carry_out(struct cli *cli, const struct order *order, const struct pa
         status = remove       ? delete_all(cli, &out, v)
                  : by_listing ? retry_found(cli, order, &out, v)
                               : retry_all(cli, order, &out, v);
-    for (size_t at = 0; at < count && !status; at += IDS_PER_REQUEST) {
-        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+    for (size_t at = 0, some; at < count && !status; at += some) {
+        some = jobs_order_size(cli, ids + at, count - at);
         status = remove ? delete_some(cli, &out, ids + at, some)
                         : retry_ids(&out, order->action, ids + at, some, true);
     }

@@ -91,7 +91,7 @@ static void fetch_and_format_wait_reason(const struct waiting *w, char *text, si
     (void)snprintf(text, size, "%s",
                    is_import_unfinished(w->batch) ? "its import has not ended" : "");
     if (!job_id_parse(json_text(last, "id"), &id) &&
-        !muster_get(w->cli->client, &id, 1, PAUSE_MAX_MS, &reply))
+        !cli_get_previews(w->cli, &id, 1, PAUSE_MAX_MS, &reply))
         wait_display_format_stall_reason(field_first_entry(reply), text, size);
     muster_reply_destroy(&reply);
 }

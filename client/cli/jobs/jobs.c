@@ -10,9 +10,13 @@
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
 #include "client/lib/job_option.h"
+#include "proto/base/compare.h"
 #include "proto/base/limits.h"
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
+
+#define ANSWER_BYTES (32u << 20) /* half of what a broker's answer may have */
+#define FEW_JOBS     8           /* not worth measuring before an order */
 
 static const struct table_column job_columns[] = {
     {"ID", "id", TABLE_TEXT},
@@ -341,13 +345,57 @@ int jobs_end(struct jobs_out *out)
     return out->status;
 }
 
+int jobs_request(const struct cli *cli, struct ask a, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply)
+{
+    ask_preview(&a, cli_list_preview(cli));
+    return question_ask(cli->client, &a, timeout_ms, ret_reply);
+}
+
+/* Returns about the size that a job's preview would have with whole values. */
+static uint64_t whole_job_bytes(struct slice job)
+{
+    struct field_list cuts = field_pairs_of(field_value(job, "cut"));
+    uint64_t bytes = job.len;
+    for (struct slice name, cut; field_pair_next(&cuts, &name, &cut);)
+        bytes += field_number(cut, "bytes");
+    return bytes;
+}
+
+size_t jobs_order_size(const struct cli *cli, const uint64_t *ids, size_t count)
+{
+    count = (size_t)min_u64(count, IDS_PER_REQUEST);
+    if (cli_list_preview(cli) || count <= FEW_JOBS)
+        return count;
+    muster_reply_t *reply;
+    /* An older broker ignores the preview. Other errors are left for the order to report. */
+    if (cli_get_previews(cli, ids, count, cli_timeout_ms(cli), &reply) == MUSTER_ETOOBIG)
+        count = FEW_JOBS;
+    struct field_list jobs = field_list_of(reply);
+    struct slice job;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < count && field_list_next(&jobs, &job); i++) {
+        bytes += whole_job_bytes(job);
+        if (i > 0 && bytes > ANSWER_BYTES)
+            count = i;
+    }
+    muster_reply_destroy(&reply);
+    return count;
+}
+
 int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,
               uint64_t timeout_ms)
 {
-    for (size_t at = 0; at < count; at += IDS_PER_REQUEST) {
-        size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
+    for (size_t at = 0, most = IDS_PER_REQUEST; at < count;) {
+        size_t some = out->read_only ? (size_t)min_u64(count - at, most)
+                                     : jobs_order_size(out->cli, ids + at, count - at);
         muster_reply_t *reply;
         int error = ask(user, ids + at, some, timeout_ms, &reply);
+        if (error == MUSTER_ETOOBIG && out->read_only && some > 1) {
+            muster_reply_destroy(&reply);
+            most = some / 2;
+            continue;
+        }
         int status = 0;
         if (reply && reply_body(reply).len)
             status = jobs_add(out, reply, ids + at, some);
@@ -358,6 +406,7 @@ int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t
         muster_reply_destroy(&reply);
         if (status)
             return status;
+        at += some;
     }
     return 0;
 }

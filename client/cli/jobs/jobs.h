@@ -6,6 +6,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/term/table.h"
+#include "client/lib/question.h"
 #include "client/lib/reply_fields.h"
 
 #define JOBS_ANY_STATE (~0u)
@@ -20,6 +21,7 @@ struct jobs_out {
     bool retried;     /* after an order to retry, do not repeat earlier errors */
     const char *idle; /* for an order: "nothing to retry", if a job is not in the right state */
     bool strict;      /* this also applies to jobs that the order did not change */
+    bool read_only;   /* the request is not an order, so jobs_each() may repeat it */
     unsigned wanted;  /* states (1 << enum job_state) that are not errors after the command */
     size_t count;     /* printed jobs */
     bool unhappy;     /* some job is parked, cancelled or expired */
@@ -47,7 +49,16 @@ int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *
 /* Returns the exit status: that for missing jobs and those in another state, otherwise 0. */
 int jobs_end(struct jobs_out *out);
 
-/* Calls `ask` for up to IDS_PER_REQUEST IDs at a time, and prints the jobs. */
+/* Sends a request whose jobs go to a struct jobs_out, and fetches only the values that it prints.
+ */
+int jobs_request(const struct cli *cli, struct ask a, uint64_t timeout_ms,
+                 muster_reply_t **ret_reply);
+
+/* Returns how many of these IDs the next order may have, so that its answer is not too large. The
+ * broker would refuse only the answer, after carrying out the order. */
+size_t jobs_order_size(const struct cli *cli, const uint64_t *ids, size_t count);
+
+/* Calls `ask` for as many IDs at a time as fit into an answer, and prints the jobs. */
 typedef int jobs_ask_fn(void *user, const uint64_t *ids, size_t count, uint64_t timeout_ms,
                         muster_reply_t **ret_reply);
 int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t *ids, size_t count,

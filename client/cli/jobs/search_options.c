@@ -85,10 +85,11 @@ static void append_reply_ids(const muster_reply_t *list, struct buf *ids)
 /* Appends the IDs in one page of jobs, and moves *before to the next page, or to 0 after the
  * last. */
 static int fetch_id_page(const struct cli *cli, const struct muster_filter *filter,
-                         const struct client_search *search, uint64_t *before, struct buf *ids)
+                         struct client_search search, uint64_t *before, struct buf *ids)
 {
     muster_reply_t *list;
-    int error = client_list(cli->client, filter, search, *before, cli_timeout_ms(cli), &list);
+    search.preview = CLI_SHORT_PREVIEW;
+    int error = client_list(cli->client, filter, &search, *before, cli_timeout_ms(cli), &list);
     int status = error ? cli_reply_error(cli, error, list, "") : 0;
     append_reply_ids(list, ids);
     if (!muster_reply_more(list, before))
@@ -110,7 +111,7 @@ int search_fetch_id_upper_bound(const struct cli *cli, uint64_t *ret_before)
     uint64_t before = UINT64_MAX;
     struct buf ids;
     buf_init(&ids, 1 << 16);
-    int status = fetch_id_page(cli, &newest, NULL, &before, &ids);
+    int status = fetch_id_page(cli, &newest, (struct client_search){0}, &before, &ids);
     *ret_before = ids.len ? buf_as_id_array(&ids)[0] + 1 : 0;
     buf_fini(&ids);
     return status;
@@ -123,7 +124,7 @@ int search_collect_ids(const struct cli *cli, const struct search_values *v,
     int status = 0;
     filter.limit = LIST_MAX;
     while (before && !status)
-        status = fetch_id_page(cli, &filter, &search, &before, ids);
+        status = fetch_id_page(cli, &filter, search, &before, ids);
     return status;
 }
 

@@ -279,11 +279,12 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
     while (wait_display_needs_polling(w) && timeout_ms - passed_ms > w->pause_ms) {
         uint64_t poll_ms = clock_ms() + w->pause_ms;
         struct deadline deadline = {.until_ms = poll_ms, .extend_until_ms = until_ms};
-        int error = client_wait_for_jobs(w->cli->client, ids, count, deadline, ret_reply);
+        int error =
+            client_wait_for_jobs(w->cli->client, ids, count, w->preview, deadline, ret_reply);
         /* The wait has succeeded, or has failed before its timeout. */
         if (!error || clock_ms() < poll_ms) {
             wait_display_end(w);
-            w->ended += count;
+            w->ended += error ? 0 : count;
             return error;
         }
         wait_display_show_polled_jobs(w, *ret_reply);
@@ -291,8 +292,9 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
         passed_ms = clock_ms() - begun_ms;
         passed_ms = passed_ms < timeout_ms ? passed_ms : timeout_ms;
     }
-    int error = muster_wait(w->cli->client, ids, count, timeout_ms - passed_ms, ret_reply);
+    int error = client_wait_for_jobs(w->cli->client, ids, count, w->preview,
+                                     client_deadline(timeout_ms - passed_ms), ret_reply);
     progress_clear(&w->line);
-    w->ended += count;
+    w->ended += error ? 0 : count;
     return error;
 }

@@ -14,6 +14,7 @@ struct wait_display {
     const struct cli *cli;
     size_t total, ended;  /* all jobs to wait for; those that ended before the current request */
     uint64_t pause_ms;    /* the time until the next poll */
+    uint32_t preview;     /* for wait_display_await_jobs(); 0, the default, gives whole values */
     struct progress line; /* the line of counts, or the progress bar */
     /* for a single job */
     char last_state[160]; /* what was last printed about the job's state */

@@ -266,7 +266,7 @@ static void tell_runs(const struct listing *l)
         if (!count || (count < RUNS_AT_ONCE && i + 1 < l->count))
             continue;
         muster_reply_t *reply = NULL;
-        int error = muster_get(l->cli->client, ids, count, cli_timeout_ms(l->cli), &reply);
+        int error = cli_get_previews(l->cli, ids, count, cli_timeout_ms(l->cli), &reply);
         struct field_list jobs = error ? (struct field_list){0} : field_list_of(reply);
         for (struct slice job; field_list_next(&jobs, &job);)
             tell_run(l->cli, job);

@@ -19,7 +19,7 @@ static struct key_holder fetch_key_holder(const struct cli *cli, uint64_t id)
     muster_reply_t *reply;
     (void)fflush(stdout); /* Show the output so far, in case the request hangs. */
     muster_id_format(id, h.id);
-    h.error = muster_get(cli->client, &id, 1, cli_timeout_ms(cli), &reply);
+    h.error = cli_get_previews(cli, &id, 1, cli_timeout_ms(cli), &reply);
     struct slice job = field_first_entry(reply);
     if (!h.error && field_is_job(job, reply, &h.error)) {
         (void)snprintf(h.state, sizeof h.state, "%.*s", SLICE_FMT(field_text(job, "state")));

@@ -214,7 +214,7 @@ static void fetch_and_show_wait_reason(struct file_results *f, uint64_t left_ms)
         return;
     uint64_t id = CONTAINER_OF(f->open.next, struct file_results_state, open)->id;
     (void)pthread_mutex_unlock(&f->lock);
-    int error = muster_get(f->cli->client, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
+    int error = cli_get_previews(f->cli, &id, 1, left_ms < QUIET_MS ? left_ms : QUIET_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
         wait_display_format_stall_reason(field_first_entry(reply), f->obstacle, sizeof f->obstacle);
@@ -285,8 +285,8 @@ static bool poll_due_open_jobs(struct file_results *f, uint64_t left_ms)
         return false;
     (void)pthread_mutex_unlock(&f->lock);
     /* The timeout is fixed, since the last results may arrive ahead of this answer. */
-    int error = muster_get(f->cli->client, ids, count,
-                           left_ms < CLIENT_TIMEOUT_MS ? left_ms : CLIENT_TIMEOUT_MS, &reply);
+    int error = cli_get_previews(f->cli, ids, count,
+                                 left_ms < CLIENT_TIMEOUT_MS ? left_ms : CLIENT_TIMEOUT_MS, &reply);
     (void)pthread_mutex_lock(&f->lock);
     if (!error)
         on_poll_reply(f, ids, now_ms + CHECK_INTERVAL_MS, reply);
@@ -358,6 +358,7 @@ static int await_duplicate_job_ends(struct file_results *f, uint64_t begun_ms)
     size_t count = f->duplicates.len / sizeof *ids, at = 0;
     struct wait_display waiting;
     wait_display_begin(&waiting, f->cli, f->jobs);
+    waiting.preview = CLI_SHORT_PREVIEW;
     while (at < count) {
         size_t some = count - at < IDS_PER_REQUEST ? count - at : IDS_PER_REQUEST;
         uint64_t passed_ms = clock_ms() - begun_ms, limit_ms = cli_wait_ms(f->cli);
@@ -369,7 +370,8 @@ static int await_duplicate_job_ends(struct file_results *f, uint64_t begun_ms)
         progress_clear(f->progress);
         int error = wait_display_is_shown(&waiting)
                         ? wait_display_await_jobs(&waiting, ids + at, some, left_ms, &reply)
-                        : muster_wait(f->cli->client, ids + at, some, left_ms, &reply);
+                        : client_wait_for_jobs(f->cli->client, ids + at, some, waiting.preview,
+                                               client_deadline(left_ms), &reply);
         bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
         bool exists = !some_missing && reply_body(reply).len;
         int status = 0;

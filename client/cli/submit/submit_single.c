@@ -307,7 +307,7 @@ static int poll_job(struct single *s, muster_reply_t **ret_reply)
     if (client_is_receiving(s->cli->client))
         return 0;
     /* The timeout is fixed, since the result may arrive ahead of this answer. */
-    int error = muster_get(s->cli->client, &s->ack.id, 1, CLIENT_TIMEOUT_MS, ret_reply);
+    int error = cli_get_previews(s->cli, &s->ack.id, 1, CLIENT_TIMEOUT_MS, ret_reply);
     if (error == MUSTER_EDENIED)
         return error;
     if (!*ret_reply && client_is_receiving(s->cli->client))

@@ -53,13 +53,13 @@ bool address_of_web_is_public(const struct up *up)
 
 /* An abstract socket leaves no file behind, and works however long the directory's path is. */
 const char *address_choose_for_broker_socket(const struct up *up, enum broker_socket socket,
-                                             char room[ADDRESS_BYTES])
+                                             char room[UP_ADDRESS_BYTES])
 {
     if (*up->endpoints[socket])
         return up->endpoints[socket];
     if (configured_endpoint(up, socket) || web_has_default_port(up))
         return NULL;
-    (void)snprintf(room, ADDRESS_BYTES, "ipc://@muster-%08" PRIx32 "-%s",
+    (void)snprintf(room, UP_ADDRESS_BYTES, "ipc://@muster-%08" PRIx32 "-%s",
                    (uint32_t)hash_bytes(slice_str(up->data)), socket_names[socket]);
     return room;
 }
@@ -97,12 +97,12 @@ int addresses_check_ports_free(const struct up *up)
 }
 
 /* A container's command needs no shell for this, which might not pass signals on. */
-const char *address_expand_port(const char *address, char room[ADDRESS_BYTES])
+const char *address_expand_port(const char *address, char room[UP_ADDRESS_BYTES])
 {
     const char *colon = address ? strrchr(address, ':') : NULL, *port = getenv("PORT");
     if (!colon || strcmp(colon, ":$PORT") != 0)
         return address;
-    (void)snprintf(room, ADDRESS_BYTES, "%.*s:%s", (int)(colon - address), address,
+    (void)snprintf(room, UP_ADDRESS_BYTES, "%.*s:%s", (int)(colon - address), address,
                    port && *port ? port : strchr(WEB_ADDRESS, ':') + 1);
     return room;
 }
@@ -111,7 +111,7 @@ const char *address_expand_port(const char *address, char room[ADDRESS_BYTES])
  * Without --standby, the address may also be one that moves to this host at a failover. */
 int address_listen_for_standby(struct up *up)
 {
-    char url[ADDRESS_BYTES], why[512];
+    char url[UP_ADDRESS_BYTES], why[512];
     struct listen_options where = {
         .address = web_listen_address(up), .flag = "--listen", .scheme = "http"};
     int error = listen_at(&where, &up->listen_fd, url, sizeof url, why, sizeof why);
@@ -150,8 +150,8 @@ void address_publish_frontend(const char *frontend)
 
 void address_find_broker_of_up(struct cli *cli, bool use)
 {
-    static char found[ADDRESS_BYTES];
-    char line[ADDRESS_BYTES], folder[LABEL_BYTES], container[LABEL_BYTES];
+    static char found[UP_ADDRESS_BYTES];
+    char line[UP_ADDRESS_BYTES], folder[LABEL_BYTES], container[LABEL_BYTES];
     unsigned serving = 0;
     FILE *sockets = fopen("/proc/net/unix", "re");
     if (!sockets)
@@ -170,14 +170,14 @@ void address_find_broker_of_up(struct cli *cli, bool use)
 
 /* Copies the text that follows " KEY=" in the line, up to the next occurrence of `end`. */
 static void extract_key_value_from_line(const char *line, const char *key, const char *end,
-                                        char ret[ADDRESS_BYTES])
+                                        char ret[UP_ADDRESS_BYTES])
 {
     char pattern[20];
     int len = snprintf(pattern, sizeof pattern, " %s=", key);
     const char *value = strstr(line, pattern);
     value = value ? value + len : "";
     const char *stop = strstr(value, end);
-    (void)snprintf(ret, ADDRESS_BYTES, "%.*s", stop ? (int)(stop - value) : ADDRESS_BYTES - 1,
+    (void)snprintf(ret, UP_ADDRESS_BYTES, "%.*s", stop ? (int)(stop - value) : UP_ADDRESS_BYTES - 1,
                    value);
 }
 
@@ -192,7 +192,7 @@ void addresses_parse_broker_line(struct up *up, const char *line)
 
 void addresses_parse_web_line(struct up *up, const char *line)
 {
-    char url[ADDRESS_BYTES];
+    char url[UP_ADDRESS_BYTES];
     extract_key_value_from_line(line, "url", "\n", url);
     const char *host = starts_with(url, "http://") ? url + strlen("http://") : url;
     (void)snprintf(up->listen, sizeof up->listen, "%.*s", (int)strcspn(host, "/"), host);
@@ -205,7 +205,7 @@ void addresses_parse_web_line(struct up *up, const char *line)
 
 void addresses_parse_channel_line(struct up *up, const char *line)
 {
-    char url[ADDRESS_BYTES];
+    char url[UP_ADDRESS_BYTES];
     extract_key_value_from_line(line, "channel", "\n", url);
     (void)snprintf(up->channel, sizeof up->channel, "%s",
                    url + (starts_with(url, "tcp://") ? strlen("tcp://") : 0));

@@ -11,13 +11,13 @@ extern const char *const socket_names[SOCKET_COUNT];
 /* Returns the endpoint to pass to the broker, which may be written into `room`. NULL means that the
  * broker uses its own setting or default. */
 const char *address_choose_for_broker_socket(const struct up *up, enum broker_socket socket,
-                                             char room[ADDRESS_BYTES]);
+                                             char room[UP_ADDRESS_BYTES]);
 /* Whether other hosts could connect to web. */
 bool address_of_web_is_public(const struct up *up);
 /* Returns 0, or the exit status after reporting that one of the usual ports is taken. */
 int addresses_check_ports_free(const struct up *up);
 /* Returns the address, which may be NULL, or a copy in `room` with $PORT at its end replaced. */
-const char *address_expand_port(const char *address, char room[ADDRESS_BYTES]);
+const char *address_expand_port(const char *address, char room[UP_ADDRESS_BYTES]);
 /* Opens up->listen_fd at web's address if it can. Returns 0 or the exit status. */
 int address_listen_for_standby(struct up *up);
 /* Lets commands in this directory or container find the frontend, which is "" for a standby. */

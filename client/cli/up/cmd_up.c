@@ -113,7 +113,7 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
 static int run_up_or_dev(struct cli *cli, const struct up_options *given, bool dev, char **words,
                          int count)
 {
-    char listen[ADDRESS_BYTES];
+    char listen[UP_ADDRESS_BYTES];
     struct up_options options = *given;
     options.listen = address_expand_port(given->listen, listen);
     struct up up = {

@@ -10,6 +10,7 @@
 #include "client/cli/term/table.h"
 #include "client/cli/up/dev_log.h"
 #include "client/cli/up/waiting_jobs.h"
+#include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
 #include "proto/base/os/clock.h"
 #include "proto/json/json.h"
@@ -160,9 +161,10 @@ static void print_kind_without_worker(void *user, const char *queue, const char 
 {
     const struct display *d = user;
     struct muster_filter first = {.state = "ready", .queue = queue, .kind = kind, .limit = 1};
+    const struct client_search search = {.preview = CLI_SHORT_PREVIEW};
     muster_reply_t *reply = NULL;
     struct slice id = SLICE_EMPTY;
-    if (muster_list(d->cli->client, &first, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
+    if (client_list(d->cli->client, &first, &search, 0, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
         id = field_text(field_first_entry(reply), "id");
     print_clock_and_event_word(d->cli, "waiting");
     printf(WAITING_JOBS_FORMAT, kind, queue);
@@ -198,7 +200,7 @@ static void fetch_job_and_print_event(const struct display *d, const char *word,
     bool behind = strcmp(word, "completed") == 0 &&
                   clock_wall_ms() > time_field_ms(event, "time") + BEHIND_MS;
     if (!behind && muster_id_parse(json_text(event, "id"), &id) == 0 &&
-        muster_get(d->cli->client, &id, 1, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
+        cli_get_previews(d->cli, &id, 1, MUSTER_DEFAULT_TIMEOUT, &reply) == 0)
         job = msgpack_to_jansson(field_first_entry(reply));
     if (strcmp(word, "skipped") == 0)
         print_skipped_schedule(d, event, job);

@@ -50,7 +50,7 @@ static void add_program_and_config(struct words *w, const struct up *up, const c
 
 static void build_broker_args(struct words *w, const struct up *up)
 {
-    char room[ADDRESS_BYTES];
+    char room[UP_ADDRESS_BYTES];
     add_program_and_config(w, up, "musterd", SECTION_BROKER);
     add_option(w, "data", up->data);
     for (enum broker_socket i = 0; i < SOCKET_COUNT; i++)

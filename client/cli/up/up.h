@@ -16,7 +16,7 @@
 #include "client/web/auth/tokens.h"
 #include "proto/base/os/signals.h"
 
-#define ADDRESS_BYTES 400
+#define UP_ADDRESS_BYTES 400
 
 struct up_options {
     const char *config, *data, *listen, *app_listen, *slots, *processes, *max_memory;
@@ -81,7 +81,7 @@ struct up {
     int listen_fd; /* the socket that web takes over from PART_STANDBY, or -1 */
     /* The addresses from the parts' ready lines; "" until then. A restarted part gets the same
      * ports. */
-    char endpoints[SOCKET_COUNT][ADDRESS_BYTES], listen[ADDRESS_BYTES], url[ADDRESS_BYTES];
+    char endpoints[SOCKET_COUNT][UP_ADDRESS_BYTES], listen[UP_ADDRESS_BYTES], url[UP_ADDRESS_BYTES];
     struct part parts[PART_COUNT];
     enum part_id stop_from; /* this part and all later ones are to stop; PART_COUNT: none */
     bool announced;         /* the ready line was printed */
@@ -94,7 +94,7 @@ struct up {
     bool own_tokens;
     char token[TOKEN_TEXT_BYTES]; /* "" if no token is needed, or its file was deleted */
     /* only for dev: */
-    char channel[ADDRESS_BYTES]; /* where the worker listens, as HOST:PORT; "" before */
+    char channel[UP_ADDRESS_BYTES]; /* where the worker listens, as HOST:PORT; "" before */
     bool config_broken;
     struct file_watch config_watch;
     uint64_t config_check_ms;
