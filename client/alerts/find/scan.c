@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "client/lib/client.h"
+#include "proto/base/limits.h"
 #include "proto/base/map.h"
 #include "proto/base/text/text.h"
 #include "proto/wire/wire.h"
@@ -41,17 +42,24 @@ static void adopt_reply_as_current_page(struct scan *scan, muster_reply_t **repl
 
 /* ---- jobs ---- */
 
+/* Returns the size of the largest values that are worth fetching. */
+static uint64_t preview_bytes(const struct scan *scan)
+{
+    return scan->watch->rule->args ? MESSAGE_PACKED_ARGS_MAX : PREVIEW_MIN;
+}
+
 static struct message_group job_to_message_group(const struct scan *scan, struct slice job)
 {
     struct slice error = field_value(job, "error");
+    bool args_cut = field_number(field_value(field_value(job, "cut"), "args"), "bytes") > 0;
+    bool with_args = scan->watch->rule->args && !args_cut;
     return (struct message_group){.count = 1,
                                   .queue = field_text(job, "queue"),
                                   .kind = field_text(job, "kind"),
                                   .code = field_text(error, "code"),
                                   .error = field_text(error, "message"),
                                   .job = field_job_id(job),
-                                  .args = scan->watch->rule->args ? field_value(job, "args")
-                                                                  : SLICE_EMPTY};
+                                  .args = with_args ? field_value(job, "args") : SLICE_EMPTY};
 }
 
 /* Returns when the job failed for the nth time, or 0 if it has failed less often. The count goes
@@ -100,7 +108,8 @@ static void prepare_failing_or_parked_request(struct scan *scan, uint64_t failur
                                   .ended = !failures,
                                   .since = scan_range_start_ms(scan),
                                   .before = UINT64_MAX,
-                                  .limit = PAGE_ENTRIES};
+                                  .limit = PAGE_ENTRIES,
+                                  .preview = preview_bytes(scan)};
     set_next_request(scan, &(struct msg){.type = MSG_LIST, .list = list}, on_jobs_reply);
 }
 
@@ -158,8 +167,9 @@ static bool must_search_for_matching_member(struct scan *scan)
 static void prepare_get_member_request(struct scan *scan)
 {
     column_put_u64(scan->id_column, 0, scan->member);
-    struct slice ids = slice_of(scan->id_column, sizeof scan->id_column);
-    set_next_request(scan, &(struct msg){.type = MSG_GET, .get.ids = ids}, on_member_reply);
+    const struct msg_get get = {.ids = slice_of(scan->id_column, sizeof scan->id_column),
+                                .preview = preview_bytes(scan)};
+    set_next_request(scan, &(struct msg){.type = MSG_GET, .get = get}, on_member_reply);
 }
 
 static void advance_to_next_failed_batch(struct scan *scan)
@@ -185,7 +195,9 @@ static void advance_to_next_failed_batch(struct scan *scan)
 static void search_next_failed_state(struct scan *scan)
 {
     static const char *const states[] = {"parked", "cancelled", "expired"};
-    struct msg_list list = {.batch = field_text(scan->entry, "name"), .limit = PAGE_ENTRIES};
+    struct msg_list list = {.batch = field_text(scan->entry, "name"),
+                            .limit = PAGE_ENTRIES,
+                            .preview = preview_bytes(scan)};
     size_t count = field_number(scan->entry, "lost") ? sizeof states / sizeof states[0] : 1;
     if (scan->states_searched < count) {
         list.state = slice_str(states[scan->states_searched++]);

@@ -13,9 +13,8 @@
 #include "proto/wire/map_writer.h"
 
 #define TEXT_BYTES     1000
-#define SHORT_BYTES    200  /* the limit for an error text in a shortened message */
-#define ARGS_MAX       4096 /* larger args, as JSON, are left out */
-#define ARGS_DEPTH     4    /* how deep the args are nested in a message */
+#define SHORT_BYTES    200 /* the limit for an error text in a shortened message */
+#define ARGS_DEPTH     4   /* how deep the args are nested in a message */
 #define LINK_BYTES     2000
 #define SLACK_TEXT_MAX 2900 /* Slack refuses a block of more than 3000 characters */
 
@@ -77,10 +76,10 @@ static struct slice args_to_json(const struct message *m, const struct message_g
                                  struct buf *room)
 {
     struct buf nested;
-    buf_init(room, ARGS_MAX + 2 * ARGS_DEPTH);
+    buf_init(room, MESSAGE_ARGS_MAX + 2 * ARGS_DEPTH);
     if (!m->rule->args || m->max_bytes || !g->args.len)
         return SLICE_EMPTY;
-    buf_init(&nested, 2 * ARGS_MAX);
+    buf_init(&nested, MESSAGE_PACKED_ARGS_MAX);
     for (int i = 0; i < ARGS_DEPTH; i++)
         wire_array(&nested, 1);
     wire_raw(&nested, g->args);

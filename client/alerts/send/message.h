@@ -9,6 +9,9 @@
 #define MESSAGE_MAX      (1u << 20)
 #define MESSAGE_GROUPS   20 /* the most groups that a message shows */
 #define PAGE_URL_MAX     500
+/* Args are left out if they are larger than this as JSON, or as msgpack. */
+#define MESSAGE_ARGS_MAX        4096
+#define MESSAGE_PACKED_ARGS_MAX (2 * MESSAGE_ARGS_MAX)
 /* The meta of a job that delivers an alert. Such a job causes no alerts itself. */
 #define MESSAGE_JOB_META "muster-alerts"
 
