@@ -11,7 +11,7 @@ await runInBrowser(address, async (_, more) => {
     await session.send("Network.enable");
     await session.send("Network.emulateNetworkConditions", SLOW);
     let retries = 0;
-    page.on("request", request => { retries += request.url().endsWith("/retry"); });
+    page.on("request", request => { retries += request.url().includes("/retry?"); });
 
     await openPage(page, address);
     await page.getByRole("heading", { level: 1, name: "1 thing needs attention" }).waitFor();
@@ -23,7 +23,7 @@ await runInBrowser(address, async (_, more) => {
 
     // Pressing a button twice sends only one request.
     const button = page.getByRole("button", { name: "Retry", exact: true });
-    const answered = page.waitForResponse(answer => answer.url().endsWith("/retry"));
+    const answered = page.waitForResponse(answer => answer.url().includes("/retry?"));
     await button.dblclick();
     await answered;
     await page.getByRole("heading", { level: 1, name: /^bad failed/ }).waitFor();

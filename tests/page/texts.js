@@ -6,6 +6,8 @@ const [, , address, job, size] = process.argv;
 
 await runInBrowser(address, async page => {
     await openPage(page, new URL(`job?id=${job}`, address).href);
+    await page.getByRole("button", { name: "Show all" }).click();
+    await page.getByRole("button", { name: "Show less" }).waitFor();
     const args = page.getByRole("region", { name: "Args" });
     const text = await args.textContent();
     assert.equal(await page.evaluate("typeof hacked"), "undefined");

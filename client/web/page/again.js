@@ -3,10 +3,12 @@
 import { countHiddenValues, parseUserJson, post } from "./api.js";
 import { argsForCopy, metaForCopy, openEnvelope, shownArgs, shownName } from "./envelope.js";
 import { ActionButton, closeOnEscape, html, shellQuote } from "./parts.js";
+import { getWholeJob } from "./preview.js";
 import { navigate, viewUrl } from "./router.js";
 import { pluralize } from "./text.js";
+import { jsonBytes, useReadOnce } from "./value.js";
 import { hasEnded } from "./waits.js";
-import { useLayoutEffect, useRef, useState } from "./vendor/hooks.js";
+import { useLayoutEffect, useMemo, useRef, useState } from "./vendor/hooks.js";
 
 /** The options of groups and unique jobs have no defaults, so `set_by` does not list them. */
 const FLOW_OPTIONS = [
@@ -21,6 +23,8 @@ const FLOW_OPTIONS = [
 
 /** Longer args go to standard input, since one argument of a command may have only 128 KiB. */
 const WORD_MAX = 100000;
+/** A text field with more bytes of args would freeze the tab. */
+const EDIT_MAX = 512 * 1024;
 
 /** The options that a copy inherits: those that the submit set and the job still shows, which
  * excludes its delay and expiry. The copy starts a new trace, and gets the current defaults of its
@@ -46,7 +50,7 @@ export const NOT_KEPT =
 
 /** Whether the job's args are still known. The broker keeps those of a finished job only up to the
  * size retain-args. @param {Job} job */
-export const areArgsKept = (job) => job.args !== null || !hasEnded(job);
+export const areArgsKept = (job) => job.args !== null || Boolean(job.cut?.args) || !hasEnded(job);
 
 /** @param {string} name @param {unknown} value */
 function formatFlag(name, value) {
@@ -54,8 +58,9 @@ function formatFlag(name, value) {
   return value === true ? flag : `${flag} ${shellQuote(String(value))}`;
 }
 
-/** @param {Job} job */
+/** @param {Job} job @returns {string | Promise<string>} a promise if it must fetch the args */
 export function formatSubmitCommand(job) {
+  if (job.cut?.args) return getWholeJob(job).then(formatSubmitCommand);
   const flags = Object.entries(inheritedOptions(job))
     .filter(([name, value]) => name !== "queue" || value !== "default")
     .map(([name, value]) => formatFlag(name, value));
@@ -94,12 +99,54 @@ function parseArgsForCopy(job, text) {
   return args;
 }
 
-/** @param {{job: Job, close: () => void}} $ */
-export function RunAgainForm({ job, close }) {
+/** @typedef {{text: string, setText: (text: string) => void, at: any}} ArgsInput */
+
+/** @param {ArgsInput} $ */
+function ArgsField({ text, setText, at }) {
+  const rows = text.split("\n", 15).length + 1;
+  return html`
+    <textarea aria-label="Args" placeholder="Args as JSON" rows=${rows} spellcheck="false"
+      dir="auto" ref=${at} value=${text}
+      onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>`;
+}
+
+/** Takes edited args from a file. Without a file, they are the original ones.
+ * @param {ArgsInput} $ */
+function ArgsFileField({ text, setText, at }) {
+  const [original] = useState(text);
+  const [failure, setFailure] = useState("");
+  const onChange = async (/** @type {any} */ event) => {
+    const [file] = event.target.files;
+    try {
+      const decoder = new TextDecoder("utf-8", { fatal: true });
+      setText(file ? decoder.decode(await file.arrayBuffer()) : original);
+      setFailure("");
+    } catch {
+      setText("");
+      setFailure(`Cannot read ${file.name} as UTF-8. Save it in that encoding.`);
+    }
+  };
+  return html`
+    <label>
+      <small>
+        These args are too large to edit here.${" "}
+        To change them, download them, edit the file and choose it.
+      </small>
+      <input type="file" ref=${at} onChange=${onChange} />
+    </label>
+    ${failure && html`<p role="alert">${failure}</p>`}`;
+}
+
+/** `job` has its whole args. @param {{job: Job, close: () => void}} $ */
+function CopyForm({ job, close }) {
   const kept = areArgsKept(job);
-  const original = kept ? JSON.stringify(shownArgs(job), null, 2) : "";
+  const [original] = useState(() => (kept ? JSON.stringify(shownArgs(job), null, 2) : ""));
+  const Field = useMemo(
+    () => (jsonBytes(shownArgs(job)) > EDIT_MAX ? ArgsFileField : ArgsField),
+    [],
+  );
   const [text, setText] = useState(original);
-  const field = useRef(/** @type {HTMLTextAreaElement | null} */ (null));
+  const field = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => field.current?.focus(), []); // before the next key is pressed
 
   const submit = async () => {
@@ -109,13 +156,10 @@ export function RunAgainForm({ job, close }) {
   };
   const unchanged = kept && text === original;
   const label = `Run ${shownName(job)} ${unchanged ? "again" : "with these args"}`;
-  const rows = Math.min(text.split("\n").length + 1, 16);
-  const hidden = countHiddenValues(text);
+  const hidden = useMemo(() => countHiddenValues(text), [text]);
 
   return html`<div class="ask" onKeyDown=${closeOnEscape(close)}>
-    <textarea aria-label="Args" placeholder="Args as JSON" rows=${rows} spellcheck="false"
-      dir="auto" ref=${field} value=${text}
-      onInput=${(/** @type {any} */ event) => setText(event.target.value)}></textarea>
+    <${Field} text=${text} setText=${setText} at=${field} />
     <div class="head under">
       <div>
         <${ActionButton} class="go" need="submit" run=${submit} label=${label} />${" "}
@@ -129,4 +173,14 @@ export function RunAgainForm({ job, close }) {
       </small>
     </div>
   </div>`;
+}
+
+/** @param {{job: Job, close: () => void}} $ */
+export function RunAgainForm({ job, close }) {
+  const isCut = Boolean(job.cut?.args);
+  const { data, error } = useReadOnce(`${isCut}`, async () => (isCut ? getWholeJob(job) : null));
+  const whole = isCut ? data : job;
+  if (!whole)
+    return html`<p class="ask" role="status">${error?.message ?? "Loading the args…"}</p>`;
+  return html`<${CopyForm} job=${whole} close=${close} />`;
 }

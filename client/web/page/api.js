@@ -31,8 +31,10 @@ function reviveBigInteger(_, value, context) {
   return rounded && raw && context?.source ? raw(context.source) : value;
 }
 
-/** Parses JSON without rounding big integers. @param {string} text */
-export const parseJson = (text) => JSON.parse(text, /** @type {any} */ (reviveBigInteger));
+/** Parses JSON without rounding big integers. The reviver is slow, and rarely needed.
+ * @param {string} text */
+export const parseJson = (text) =>
+  JSON.parse(text, /(^|[:,[])\s*-?(\d{16}|[\d.]+e)/i.test(text) ? reviveBigInteger : undefined);
 
 /** Parses JSON that the user has typed.
  * @param {string} text @param {string} subject begins the error: "The value is" */
@@ -81,6 +83,9 @@ export function abortReads() {
   restartStreams();
 }
 
+/** These return jobs. Large values are left out unless the caller sets `preview`. */
+const JOB_CALLS = /^GET jobs$| jobs\/\w{13}(\/cancel|\/retry|\/run-now)?$/;
+
 /** @param {string} where @param {Record<string, any>} params empty ones are left out */
 function apiUrl(where, params) {
   const url = new URL(`v1/${where}`, base);
@@ -106,9 +111,11 @@ function parseBody(text) {
  * @param {Record<string, string>} [headers]
  */
 export async function callApi(method, where, params = {}, body, headers = {}) {
-  const url = apiUrl(where, params);
-  if (body !== undefined) headers = { ...headers, "Content-Type": "application/json" };
   const isRead = method === "GET";
+  const url = apiUrl(where, params);
+  if (JOB_CALLS.test(`${method} ${where}`) && !("preview" in params))
+    url.searchParams.set("preview", "64");
+  if (body !== undefined) headers = { ...headers, "Content-Type": "application/json" };
   const read = new AbortController();
   let timer = 0;
   if (isRead) {

@@ -1,8 +1,9 @@
 // The details of a job in one line of a list: its error and its args, with what matches the search
 // first.
 
-import { bullMqMeta, openEnvelope, shownArgs, shownResult } from "./envelope.js";
+import { bullMqMeta, openEnvelope } from "./envelope.js";
 import { escapeControls, html, toOneLine } from "./parts.js";
+import { summarizeValue, valueOrStart } from "./preview.js";
 import { formatProgress } from "./text.js";
 
 const AROUND = 24; // characters kept on each side of a match
@@ -80,7 +81,8 @@ function fieldsToShow(job, words) {
   if (!words.length) return [];
   const { worker, schedule, batch, group_key: group } = job;
   const meta = bullMqMeta(job) ? null : job.meta;
-  const values = Object.entries({ args: shownArgs(job), result: shownResult(job), meta })
+  const args = valueOrStart(job, "args");
+  const values = Object.entries({ args, result: valueOrStart(job, "result"), meta })
     .filter(([, value]) => value !== null)
     .flatMap(([name, value]) => flattenFields(value, name));
   const facts = Object.entries({ worker, schedule, group, batch }).map(([name, text]) => ({
@@ -120,7 +122,7 @@ function valuesSummary(job, words) {
     );
   }
   const progress = job.state === "running" && formatProgress(job.progress);
-  const parts = [toOneLine(shownArgs(job)), progress, toOneLine(shownResult(job))];
+  const parts = [summarizeValue(job, "args"), progress, summarizeValue(job, "result")];
   return parts.filter(Boolean).join(": ");
 }
 

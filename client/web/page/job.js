@@ -5,15 +5,7 @@ import { NOT_KEPT, RunAgainForm, areArgsKept, formatSubmitCommand } from "./agai
 import { AttemptLog, Attempts } from "./attempts.js";
 import { ParkedChildren } from "./batch.js";
 import { BatchLink } from "./batches.js";
-import {
-  bullMqMeta,
-  isCeleryTask,
-  openEnvelope,
-  shownArgs,
-  shownCheckpoint,
-  shownName,
-  shownResult,
-} from "./envelope.js";
+import { bullMqMeta, isCeleryTask, openEnvelope, shownCheckpoint, shownName } from "./envelope.js";
 import { useLiveJob } from "./follow.js";
 import { GroupLink } from "./limits.js";
 import {
@@ -26,10 +18,10 @@ import {
   escapeControls,
   html,
   orderWarningText,
-  prettyPrint,
   toOneLine,
 } from "./parts.js";
 import { useJobOrderTexts } from "./audit.js";
+import { hasEnvelope } from "./preview.js";
 import { currentRoute, navigate, viewUrl } from "./router.js";
 import { SignalForm, sendSignal } from "./signal.js";
 import { StepsTable } from "./steps.js";
@@ -46,6 +38,7 @@ import {
   ofMaxAttempts,
   pluralize,
 } from "./text.js";
+import { FOLD_BYTES, JobValue, WholeValue, jsonBytes } from "./value.js";
 import {
   StartConditions,
   StepWaitNotice,
@@ -56,12 +49,13 @@ import {
   hasEnded,
   stepWaitState,
 } from "./waits.js";
-import { useState } from "./vendor/hooks.js";
+import { useMemo, useState } from "./vendor/hooks.js";
 
 const SOON_MS = 300000; // a time this near is shown with seconds
 const PAST = 50; // completed jobs read for the usual duration
 const REFRESH_MS = 1000;
-const ENDED_REFRESH_MS = 30000; // an ended job rarely changes
+const SLOW_REFRESH_MS = 30000; // for a job that has ended, or is expensive to read
+const POLL_BYTES = 1 << 20; // of values; an older broker ignores `preview` and sends them all
 
 /** @typedef {[string, any][]} Facts */
 /** @typedef {{median: number, longest: number, count: number}} UsualDuration */
@@ -282,35 +276,31 @@ function JobActions({ job, open, setOpen }) {
 
 // ---- args and options ----
 
-/** @param {{label: string, value: unknown}} $ */
-const PrettyValue = ({ label, value }) =>
-  html`<pre dir="auto" tabindex="0" role="region" aria-label=${label}>${prettyPrint(value)}</pre>`;
-
-/** @param {{title: string, value: unknown, none: string}} $ */
-function ValueBlock({ title, value, none }) {
-  if (value === null) {
-    return html`
-      <div class="head"><h2>${title}</h2></div>
-      <p><small>${none}</small></p>`;
-  }
-  return html`
-    <div class="head">
-      <h2>${title}</h2>
-      <${CopyButton} class="quiet" text=${() => JSON.stringify(value)} />
-    </div>
-    <${PrettyValue} label=${title} value=${value} />`;
-}
-
 /** @param {{job: Job}} $ */
 function EnvelopeFields({ job }) {
-  const envelope = openEnvelope(job);
+  const envelope = useMemo(() => openEnvelope(job), [job.args, job.meta]);
   if (!envelope) return null;
+  const { library, fields } = envelope;
   return html`
     <details>
-      <summary>${envelope.library}</summary>
-      <${PrettyValue} label=${envelope.library} value=${envelope.fields} />
+      <summary>${library}</summary>
+      <${WholeValue} label=${library} value=${fields} file="${job.id}-${library}" />
     </details>`;
 }
+
+/** The fields of an envelope are part of the args, so they may have to wait for all of them.
+ * @param {{job: Job}} $ */
+function JobArgs({ job }) {
+  const [whole, setWhole] = useState(/** @type {Job | null} */ (null));
+  const none = areArgsKept(job) ? "null" : NOT_KEPT;
+  return html`
+    <${JobValue} job=${job} name="args" title="Args" none=${none} onRead=${setWhole} />
+    <${EnvelopeFields} job=${job.cut?.args && whole ? whole : job} />`;
+}
+
+/** @param {Job} job */
+const hasLargeCheckpoint = (job) =>
+  Boolean(job.cut?.checkpoint) || jsonBytes(job.checkpoint) > FOLD_BYTES;
 
 /** Joins the parts that apply. @param {unknown[]} parts */
 const commaList = (...parts) => parts.filter(Boolean).join(", ");
@@ -378,7 +368,7 @@ function failureFacts(job) {
   );
   return [
     ["Failures", commaList(`${formatCount(job.failures)}${ofMaxAttempts(job)}`, losses)],
-    ["Backoff", !openEnvelope(job) && job.backoff], // the other library sets each delay
+    ["Backoff", !hasEnvelope(job) && job.backoff], // the other library sets each delay
     ["If it fails", commaList(!isCeleryTask(job) && handler, job.discard_failed && "is discarded")],
     ["If cancelled", job.handle_cancelled && handler && `${handler}, as it does on expiry`],
     ["Timeout", !bullMqMeta(job) && timeouts],
@@ -394,7 +384,7 @@ function JobFacts({ job }) {
     ...identityFacts(job),
     ...timingFacts(job, usual),
     ...failureFacts(job),
-    ["Checkpoint", job.checkpoint !== null && toOneLine(shownCheckpoint(job))],
+    ["Checkpoint", !hasLargeCheckpoint(job) && toOneLine(shownCheckpoint(job))],
     ["Actions", orders.length > 0 && orders.map((one) => html`<div>${one}</div>`)],
     ["Expires", job.expires_at && formatExactTime(job.expires_at)],
     ["Kept for", job.retain_for && `${job.retain_for} after it has finished`],
@@ -441,8 +431,8 @@ const JobNotFound = ({ id }) => html`
 
 /** @param {{job: Job, lines: import("./follow.js").Line[]}} $ */
 function JobColumns({ job, lines }) {
-  const result = html`<${ValueBlock} title="Result" value=${shownResult(job)} none="No result." />`;
-  const noArgs = areArgsKept(job) ? "null" : NOT_KEPT;
+  const result = html`<${JobValue} job=${job} name="result" title="Result" none="No result." />`;
+  const checkpoint = html`<${JobValue} job=${job} name="checkpoint" title="Checkpoint" />`;
   return html`
     <div class="two">
       <section>
@@ -452,8 +442,8 @@ function JobColumns({ job, lines }) {
         <${AttemptLog} job=${job} lines=${lines} />
       </section>
       <section>
-        <${ValueBlock} title="Args" value=${shownArgs(job)} none=${noArgs} />
-        <${EnvelopeFields} job=${job} />
+        <${JobArgs} job=${job} />
+        ${hasLargeCheckpoint(job) && checkpoint}
         <${JobFacts} job=${job} />
       </section>
     </div>`;
@@ -463,12 +453,14 @@ function JobColumns({ job, lines }) {
 function JobView({ id }) {
   const [open, setOpen] = useState("");
   const [every, setEvery] = useState(REFRESH_MS);
-  const { data, error } = useGet(apiPath("jobs", id), {}, every);
+  const { data, error } = useGet(apiPath("jobs", id), { preview: FOLD_BYTES }, every);
+  const bytes = useMemo(() => jsonBytes([data?.args, data?.checkpoint]), [data]);
   const { job, lines } = useLiveJob(data);
   if (error?.isGone || error?.status === 400) return html`<${JobNotFound} id=${id} />`;
   if (!job) return html`<${LoadingOrError} title="Job ${id}" error=${error} />`;
 
-  const refreshMs = hasEnded(job) && !job.stopping ? ENDED_REFRESH_MS : REFRESH_MS;
+  const isSettled = hasEnded(job) && !job.stopping;
+  const refreshMs = isSettled || bytes > POLL_BYTES ? SLOW_REFRESH_MS : REFRESH_MS;
   if (every !== refreshMs) setEvery(refreshMs);
 
   const close = () => setOpen("");

@@ -1,15 +1,14 @@
-// Retries, cancels, deletes and exports many jobs by ID, in requests for up to 100 of them.
+// Retries, cancels and deletes many jobs by ID, in requests for up to 100 of them.
 
-import { Problem, countHiddenValues, post } from "./api.js";
+import { post } from "./api.js";
 import { clearErrorCache } from "./groups.js";
-import { base } from "./router.js";
-import { formatCount, pluralize } from "./text.js";
+import { formatCount } from "./text.js";
 
 const AT_ONCE = 100; // with their args and logs, more may not fit into an answer
 export const DONE = { retry: "retried", delete: "deleted", cancel: "cancelled" };
 
 /** @param {string[]} ids */
-const chunkIds = (ids) =>
+export const chunkIds = (ids) =>
   Array.from({ length: Math.ceil(ids.length / AT_ONCE) }, (_, i) =>
     ids.slice(i * AT_ONCE, (i + 1) * AT_ONCE),
   );
@@ -43,35 +42,4 @@ export async function applyJobAction(what, ids, onProgress) {
   const summary = `${formatCount(done)} ${DONE[what]}`;
   if (!left) return summary;
   return `${summary}, ${formatCount(left)} not ${DONE[what]}: ${why}`;
-}
-
-/** @param {Blob} content @param {string} fileName */
-function download(content, fileName) {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(content);
-  link.download = fileName;
-  link.click();
-  setTimeout(URL.revokeObjectURL, 60000, link.href);
-}
-
-/** Downloads the jobs as a file for `muster submit --file`, and returns a summary.
- * @param {string[]} ids @param {string} name */
-export async function exportJobs(ids, name) {
-  const parts = /** @type {string[]} */ ([]);
-  for (const some of chunkIds(ids)) {
-    const answer = await fetch(new URL("v1/jobs/export", base), {
-      method: "POST",
-      headers: { "Content-Type": "application/json" },
-      body: JSON.stringify({ ids: some }),
-    });
-    if (!answer.ok) throw new Problem(answer.status, "", (await answer.json()).detail);
-    parts.push(await answer.text());
-  }
-  const fileName = `${name.replace(/[^\w.-]+/g, "-")}.ndjson`;
-  download(new Blob(parts, { type: "application/x-ndjson" }), fileName);
-  const lines = parts.reduce((all, text) => all + text.split("\n").length - 1, 0);
-  const hidden = parts.reduce((all, text) => all + countHiddenValues(text), 0);
-  const summary = `${formatCount(lines)} exported`;
-  if (!hidden) return summary;
-  return `${summary}: fill in ${pluralize(hidden, "hidden value")}`;
 }

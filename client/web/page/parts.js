@@ -128,11 +128,18 @@ export function orderWarningText(what, jobs) {
 }
 
 /** Falls back to execCommand() where there is no clipboard API, as over plain HTTP.
- * @param {string} text */
+ * @param {string | Promise<string>} text */
 async function copyToClipboard(text) {
-  if (navigator.clipboard) return navigator.clipboard.writeText(text);
+  if (text instanceof Promise && window.ClipboardItem) {
+    // Safari allows a write only during the click.
+    const blob = text.then((all) => new Blob([all], { type: "text/plain" }));
+    return navigator.clipboard
+      .write([new ClipboardItem({ "text/plain": blob })])
+      .finally(() => blob);
+  }
+  if (navigator.clipboard) return navigator.clipboard.writeText(await text);
   const area = document.createElement("textarea");
-  area.value = text;
+  area.value = await text;
   document.body.append(area);
   area.select();
   const copied = document.execCommand("copy");
@@ -140,7 +147,7 @@ async function copyToClipboard(text) {
   if (!copied) throw new Error("The browser blocked access to the clipboard");
 }
 
-/** @param {{text: string | (() => string), label?: string, class?: string}} $ */
+/** @param {{text: string | (() => string | Promise<string>), label?: string, class?: string}} $ */
 export function CopyButton({ text, label = "Copy", class: look }) {
   const [result, setResult] = useState("");
   const press = () =>
@@ -220,10 +227,6 @@ export const escapeControls = (text) =>
     /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-
-/** @param {unknown} value */
-export const prettyPrint = (value) =>
-  escapeControls(typeof value === "string" ? value : (JSON.stringify(value, null, 2) ?? ""));
 
 /** Summarizes any value in one line. @param {unknown} value @returns {string} */
 export function toOneLine(value) {

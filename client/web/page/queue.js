@@ -10,7 +10,7 @@ import {
   isHeldByLimits,
 } from "./forecast.js";
 import { Chart, UNITS, loadStyleSheet } from "./charts.js";
-import { shownArgs, shownName } from "./envelope.js";
+import { shownName } from "./envelope.js";
 import { waitingKindsOf } from "./kinds.js";
 import { GroupsTable, QueueLimits } from "./limits.js";
 import { SPANS, historyTimes, shownDataTime } from "./past.js";
@@ -24,6 +24,7 @@ import {
   html,
   toOneLine,
 } from "./parts.js";
+import { TABLE_PREVIEW, summarizeValue } from "./preview.js";
 import { currentRoute, navigate, viewUrl } from "./router.js";
 import { hasRole, useCachedRead, useGet } from "./store.js";
 import {
@@ -263,8 +264,8 @@ function runTimeMs({ started_at, finished_at }) {
 
 /** @param {Job} job */
 function errorOrArgs(job) {
-  if (job.error && job.state !== "completed") return job.error.message || job.error.code;
-  return shownArgs(job);
+  if (job.error && job.state !== "completed") return toOneLine(job.error.message || job.error.code);
+  return summarizeValue(job, "args");
 }
 
 /** @param {{job: Job}} $ */
@@ -275,7 +276,7 @@ function JobRow({ job }) {
       <td data-state=${state}>${state.replace("_", " ")}</td>
       <${DurationCell} class="mid" ms=${runTimeMs(job)} />
       <td><a href=${viewUrl("job", { id: job.id })}>${shownName(job)}</a></td>
-      <td class="cut fill"><small>${toOneLine(errorOrArgs(job))}</small></td>
+      <td class="cut fill"><small>${errorOrArgs(job)}</small></td>
       <td class="n">${formatTime(job.created_at)}</td>
     </tr>`;
 }
@@ -344,7 +345,7 @@ export function QueuePage() {
     () => readReadyByKindAndReason(name),
     3000,
   );
-  const { data: newest } = useGet("jobs", { queue: name, limit: NEWEST });
+  const { data: newest } = useGet("jobs", { queue: name, limit: NEWEST, preview: TABLE_PREVIEW });
   const kindWithoutWorker = useKindWithoutWorker(name);
   if (!queues) return html`<${LoadingOrError} title=${name} error=${error} />`;
   const queue = /** @type {Queue[]} */ (queues).find((one) => one.queue === name);

@@ -3,7 +3,7 @@
 
 import { get, post } from "./api.js";
 import { clearErrorCache } from "./groups.js";
-import { applyJobAction, exportJobs } from "./orders.js";
+import { applyJobAction } from "./orders.js";
 import {
   ActionButton,
   ConfirmPrompt,
@@ -74,7 +74,7 @@ function NewestJobs({ jobs, more, group }) {
         <td><a href=${viewUrl("job", { id: job.id })}>${formatTime(time)}</a></td>
         <td class="mid">${job.worker ?? attempt?.worker}</td>
         ${group.failing && html`<${AttemptsCell} job=${job} />`}
-        <td class="cut fill">${toOneLine(job.args)}</td>
+        <td class="cut fill">${job.args}</td>
       </tr>`;
   });
   return html`
@@ -87,7 +87,9 @@ function ExportButton({ ids, name }) {
   const [result, setResult] = useState("");
   const press = () => {
     setResult("…");
-    exportJobs(ids, name).then(setResult, (error) => setResult(error.message));
+    import("./download.js")
+      .then(({ exportJobs }) => exportJobs(ids, name))
+      .then(setResult, (error) => setResult(error.message));
   };
   const count = formatCount(ids.length);
   return html`
@@ -208,15 +210,12 @@ export function retryLabel(group) {
   return `${label}…`;
 }
 
-/** envelope.js is loaded only now, to keep the home page small.
+/** preview.js is loaded only now, to keep the home page small.
  * @param {Record<string, any>} asked */
 async function readGroup(asked) {
-  const [{ groups }, { shownArgs, shownName }] = await Promise.all([
-    get("errors", asked),
-    import("./envelope.js"),
-  ]);
-  for (const job of groups[0]?.jobs ?? [])
-    job.args = [shownName(job) === job.kind ? null : shownName(job), shownArgs(job)];
+  const { TABLE_PREVIEW, summarizeJob } = await import("./preview.js");
+  const { groups } = await get("errors", { ...asked, preview: TABLE_PREVIEW });
+  for (const job of groups[0]?.jobs ?? []) job.args = summarizeJob(job);
   return groups[0];
 }
 

@@ -4,6 +4,7 @@
 
 import { Problem, get } from "./api.js";
 import { parseFilter } from "./filter.js";
+import { TABLE_PREVIEW } from "./preview.js";
 import { came } from "./router.js";
 import { kinds, useCachedRead } from "./store.js";
 import { DAY, HOUR, MINUTE, brokerNow, formatDate, usesUtc } from "./text.js";
@@ -87,6 +88,7 @@ async function readJobsPage({ words, since, until, ended, group, state, ...filte
     until: parseTime(until),
     before,
     limit: PAGE,
+    preview: TABLE_PREVIEW,
   });
   // The API has only one `since`, and `ended` has taken it.
   if (ended && submittedSince) page = dropOlderJobs(page, submittedSince);
@@ -118,7 +120,9 @@ export async function getNewestJobs(filter, most) {
 /** Reads the current state of a job that is no longer on the first page.
  * @param {Job} job @returns {Promise<Job>} */
 const refetchJob = (job) =>
-  get(`jobs/${job.id}`).catch((error) => (error.isGone ? { ...job, state: "gone" } : job));
+  get(`jobs/${job.id}`, { preview: TABLE_PREVIEW }).catch((error) =>
+    error.isGone ? { ...job, state: "gone" } : job,
+  );
 
 /** @param {Job[]} jobs */
 async function refetchJobs(jobs) {

@@ -9,11 +9,12 @@ import {
   DurationCell,
   escapeControls,
   html,
-  prettyPrint,
   toOneLine,
 } from "./parts.js";
-import { useCachedRead, useStore } from "./store.js";
+import { formatSize } from "./preview.js";
+import { useStore } from "./store.js";
 import { brokerNow, formatCount, formatExactTime, formatTime, pluralize } from "./text.js";
+import { FOLD_BYTES, FoldedValue, prettyPrint, useReadOnce } from "./value.js";
 import { callStepBatchName, hasEnded, quoteNames } from "./waits.js";
 import { useState } from "./vendor/hooks.js";
 
@@ -89,6 +90,10 @@ function reservedNote(job, { name, result, error }) {
  * @param {Step} step */
 const isResultOmitted = (step) => step.result === null && step.result_bytes > 1;
 
+/** @param {Step} step */
+const formatResultSize = ({ result_bytes: bytes }) =>
+  bytes > FOLD_BYTES ? formatSize(bytes) : pluralize(bytes, "byte");
+
 /** @param {{job: Job, step: Step, toggle: () => void}} $ */
 function StepOutcome({ job, step, toggle }) {
   const { error, result, until } = step;
@@ -97,7 +102,7 @@ function StepOutcome({ job, step, toggle }) {
   if (error) return toOneLine(error.message || error.code);
   if (result !== null) return html`<code>${toOneLine(JSON.stringify(result))}</code>`;
   if (isResultOmitted(step))
-    return html`<button onClick=${toggle}>Show ${pluralize(step.result_bytes, "byte")}</button>`;
+    return html`<button onClick=${toggle}>Show ${formatResultSize(step)}</button>`;
   if (step.state !== "open") return null;
   if (step.type === "call") return html`<${BatchLink} name=${callStepBatchName(job, step)} />`;
   return until && html`<small>until ${formatTime(until)}</small>`;
@@ -110,17 +115,21 @@ const StepResult = ({ value }) => html`
     <${CopyButton} text=${() => JSON.stringify(value)} />
   </pre>`;
 
-/** Fetches a result that was not sent with the job. @param {{job: Job, step: Step}} $ */
-function OmittedResult({ job, step: { name, origin } }) {
-  const { data, error } = useCachedRead(
-    `step ${job.id}/${origin}/${name}`,
+/** Fetches a result that was not sent with the job, only once since it does not change.
+ * @param {{job: Job, step: Step}} $ */
+function OmittedResult({ job, step: { name, origin, result_bytes: bytes } }) {
+  const { data, error } = useReadOnce(
+    `${job.id}/${origin}/${name}`,
     () => /** @type {Promise<Job>} */ (get(apiPath("jobs", job.id), { step: name })),
-    30000,
   );
   if (!data) return error?.message ?? "Loading…";
   const value = data.steps?.find((one) => one.name === name)?.result ?? null;
-  if (value !== null) return html`<${StepResult} value=${value} />`;
-  return "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
+  if (value === null)
+    return "It was not kept after the job finished (retain-args), or the broker needs an upgrade.";
+  if (bytes <= FOLD_BYTES) return html`<${StepResult} value=${value} />`;
+  return html`
+    <${FoldedValue} label="Result of ${name}" start=${value} bytes=${bytes}
+      read=${async () => value} file="${job.id}-${name}" />`;
 }
 
 /** @param {Step} step */

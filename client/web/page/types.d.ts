@@ -43,6 +43,8 @@ interface Step {
   error: { code: string; message: string | null } | null;
 }
 
+type ValueName = "args" | "result" | "checkpoint";
+
 interface Job {
   id: string;
   kind: string;
@@ -91,6 +93,8 @@ interface Job {
   attempts: Attempt[];
   /** Present only if the job has steps, and never in lists. */
   steps?: Step[];
+  /** The values that are null because they are larger than the request's `preview`. */
+  cut?: Partial<Record<ValueName, { bytes: number; start: unknown }>>;
 }
 
 interface Jobs {
