@@ -130,7 +130,7 @@ class BadInput(OutageCase):
                app.line("b", delay={}, after=7, group_key=[], ordered=True),
                app.line("f", delay="9" * 5000 + "d"), app.line("g", expires_in=10**400),
                app.line("c", colour="red"), app.line("d", idempotency_key="key-0"),
-               app.line("e", after=["unknown"], expect=3), app.line("x" * 3_000_000)]
+               app.line("e", after=["unknown"], expect=3), app.line("x" * 5_000_000)]
         files = {app.leave_file(app.line(2 * number) + line + app.line(2 * number + 1)): line
                  for number, line in enumerate(bad)}
         files[app.leave_file(b"")] = b""
