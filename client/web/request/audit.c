@@ -46,7 +46,7 @@ void audit_record_order(const struct request *r)
     memcpy(o->user, r->user, sizeof o->user);
     (void)snprintf(o->name, sizeof o->name, "%s", r->name);
     for (size_t i = 0; i < r->param_count && used < sizeof o->params; i++)
-        if (strcmp(r->params[i].name, "token") != 0)
+        if (strcmp(r->params[i].name, "token") != 0 && strcmp(r->params[i].name, "preview") != 0)
             used += (size_t)snprintf(o->params + used, sizeof o->params - used, "%s%s=%s",
                                      used ? " " : "", r->params[i].name, r->params[i].value);
 }

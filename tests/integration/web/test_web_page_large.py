@@ -56,6 +56,7 @@ class LargeCase(PageCase):
 class Page(LargeCase):
     def test_large_values(self) -> None:
         self.check_page("current")
+        self.assertEqual({order["params"] for order in self.get("/v1/orders")}, {None})
 
 
 class Hidden(LargeCase):
