@@ -13,10 +13,11 @@
 #include "broker/store/wal/wal.h"
 #include "proto/base/os/clock.h"
 
-#define RECORD_MAX        (1u << 30) /* protects against impossible lengths */
-#define EDITED_MAX        1024       /* batches of jobs in memory between two operations */
-#define TRANSACTION_BYTES (8u << 20)
-#define DISK_LEAST        (1u << 30) /* the limit for parked jobs treats smaller disks as this large */
+#define RECORD_MAX (1u << 30) /* protects against impossible lengths */
+#define EDITED_MAX 1024       /* batches of jobs in memory between two operations */
+#define DISK_LEAST (1u << 30) /* the limit for parked jobs treats smaller disks as this large */
+
+#define TRANSACTION_BYTES (8u << 20) /* see store_commit() */
 
 static int (*const operations[OP_TYPE_COUNT])(struct store *, struct batch *, struct op *) = {
 #define OP(symbol, name, access, answer) [OP_##symbol] = op_##name,
