@@ -101,6 +101,12 @@ class Examples(PageCase):
         self.assertEqual([one["id"] for one in json.loads(self.run_shell_example("find"))["jobs"]],
                          [job])
 
+    @unittest.skipUnless(shutil.which("jq"), "there is no jq")
+    def test_preview(self):
+        args = {"to": "ada@example.com", "attachment": "JVBERi0xLjcK" * 100_000}
+        self.post("/v1/jobs", {"kind": "mail", "args": args}, 201)
+        self.assertIn(f"```\n{self.run_shell_example('preview')}```", PAGE.read_text())
+
     def test_bulk(self):
         for duplicate in (False, True):
             lines = [json.loads(line) for line in self.run_shell_example("bulk").splitlines()]
