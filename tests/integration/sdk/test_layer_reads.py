@@ -63,6 +63,7 @@ class Bullmq(Reads, BullmqCase):
     expected = {  # in bytes; a job has 5,000 of data
         "count": (102, 5000),
         "count after a Worker's removal": (103, 5000),
+        "counts during a Worker's removals": ([103], inf),
         "clean with large results": (103, inf),
         "count after clean": (0, 5000),
         "list beside removed jobs": ([5000], 10_000),

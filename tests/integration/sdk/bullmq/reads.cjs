@@ -55,6 +55,14 @@ async function counts(queue) {
   await finish(queue, 3, {}, { removeOnComplete: { count: 0 } }, DATA);
   await finish(queue, 1);
   await measure("count after a Worker's removal", () => queue.getCompletedCount());
+  await add(queue, 100);
+  await measure("counts during a Worker's removals", async () => {
+    const seen = new Set();
+    const ran = run(queue, 100, { removeOnComplete: { count: 0 }, concurrency: 1 });
+    do seen.add(await queue.getCompletedCount());
+    while (await queue.getWaitingCount());
+    return ran.then(() => [...seen]);
+  });
   await measure("clean with large results", async () => (await queue.clean(0, 0)).length);
   await measure("count after clean", () => queue.getCompletedCount());
 }

@@ -4,6 +4,7 @@ import { endedSince, PAGE_MAX, type RemoteQueue } from "./remote-queue.js";
 
 /** How far this clock may be ahead of the broker's. */
 const CLOCK_SKEW_MS = 5000;
+const TRIES_MAX = 3;
 
 /** By queue, the last time at which no job had `REMOVED_MARK`, and the queue's counts then. A
  * search for the mark makes the broker read jobs, so it covers only those that have ended since. */
@@ -13,21 +14,34 @@ const lastUnmarked = new Map<string, { at: number; ever: number; stored: number 
 export async function countCompleted(queue: RemoteQueue, ever = 0): Promise<number> {
   const stored = ever && (await queue.count("completed"));
   if (stored === undefined) return countByReading(queue, ever);
-  const marked = stored && (await countMarked(queue, ever, stored));
+  const last = lastUnmarked.get(queue.name);
+  if (!stored || (last?.ever === ever && last.stored >= stored)) return stored;
+
+  const at = Date.now() - CLOCK_SKEW_MS;
+  const search = { text: REMOVED_MARK, ...(last && endedSince(last.at)) };
+  const marked = await queue.count("completed", search);
   if (marked === undefined) return countByReading(queue, stored);
-  if (!marked) return stored;
-  const storedNow = (await queue.count("completed")) ?? stored; // a trim may have come in between
-  return Math.max(0, Math.min(stored, storedNow) - marked);
+  const storedAfter = (await queue.count("completed")) ?? stored;
+  if (!marked) {
+    const kept = Math.min(stored, storedAfter); // a trim may have come just before the search
+    lastUnmarked.set(queue.name, { at, ever, stored: kept });
+    return kept;
+  }
+  if (stored === storedAfter) return stored - marked;
+  return (await countWhileBusy(queue)) ?? countByReading(queue, Math.max(0, stored - marked));
 }
 
-async function countMarked(queue: RemoteQueue, ever: number, stored: number) {
-  const last = lastUnmarked.get(queue.name);
-  if (last?.ever === ever && last.stored >= stored) return 0;
-  const at = Date.now() - CLOCK_SKEW_MS;
-  const filter = { text: REMOVED_MARK, ...(last && endedSince(last.at)) };
-  const marked = await queue.count("completed", filter);
-  if (marked === 0) lastUnmarked.set(queue.name, { at, ever, stored });
-  return marked;
+/** Two counts can only be subtracted if they cover the same jobs. So this leaves out the jobs that
+ * end meanwhile, and starts again if a trim has come in between. */
+async function countWhileBusy(queue: RemoteQueue): Promise<number | undefined> {
+  const ended = { ended: "true", until: new Date().toISOString() };
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    const stored = await queue.count("completed", ended);
+    const marked = await queue.count("completed", { ...ended, text: REMOVED_MARK });
+    if (stored === undefined || marked === undefined) break;
+    if (stored === (await queue.count("completed", ended))) return stored - marked;
+  }
+  return undefined;
 }
 
 /** For when muster cannot count. Beyond one page of jobs, it settles for the estimate. */
