@@ -176,4 +176,10 @@ struct attempt {
     struct progress progress;
 };
 
+/* Returns the last `max` bytes of a log. */
+static inline struct slice log_tail(struct slice log, size_t max)
+{
+    return log.len <= max ? log : slice_of(log.data + (log.len - max), max);
+}
+
 #endif

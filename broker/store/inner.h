@@ -264,8 +264,6 @@ int attempts_read(struct store *s, uint64_t id, struct page *page, struct attemp
 int attempts_drop(struct store *s, uint64_t id) MUSTER_MUSTCHECK;
 /* The total size of a job's attempts in bytes. */
 int attempts_bytes(struct store *s, uint64_t id, uint64_t *ret) MUSTER_MUSTCHECK;
-/* The last part of a log, at most `max` bytes. */
-struct slice log_tail(struct slice log, size_t max);
 
 /* ---- checkpoints.c: where jobs can resume ---- */
 

@@ -63,14 +63,11 @@ static bool tx_changes(const struct store *s)
            s->flow.edits || s->id_high_new > s->id_high;
 }
 
-/* Writes the changes that are still in memory, then makes everything durable. If parked jobs fill
- * their space, old ones are also deleted when there are only questions: somebody may be asking for
- * room. `last` is the last batch, or NULL. */
-static int tx_commit(struct store *s, struct batch *last)
+/* Writes the changes that are still in memory, then makes everything durable. `last` is the last
+ * batch of the commit, or NULL. */
+static int tx_commit_part(struct store *s, struct batch *last)
 {
     int error = history_flush(s);
-    if (!error && (tx_changes(s) || s->parked_full))
-        error = retain(s);
     if (!error)
         error = flow_flush(s);
     if (!error && last)
@@ -103,6 +100,16 @@ static int tx_commit(struct store *s, struct batch *last)
     return 0;
 }
 
+/* The same, after deleting old data. If parked jobs fill their space, old ones are also deleted
+ * when there are only questions: somebody may be asking for room. */
+static int tx_commit(struct store *s, struct batch *last)
+{
+    int error = history_flush(s);
+    if (!error && (tx_changes(s) || s->parked_full))
+        error = retain(s);
+    return error ? error : tx_commit_part(s, last);
+}
+
 /* Called repeatedly, since the filesystem may grow while the store is open. */
 static void share_disk(struct store *s, const struct room *room)
 {
@@ -117,7 +124,6 @@ struct group { /* batches that are committed together */
     struct batch **batches;
     size_t count;
     size_t committed; /* so many of them are durable */
-    uint64_t trimmed_parked;
     struct room room;
 };
 
@@ -191,11 +197,12 @@ static int run_transaction(struct store *s, struct group *g)
         if (end < g->batches[at]->op_count)
             break;
     }
-    if (!error)
-        error = tx_commit(s, at > 0 && at == g->count ? g->batches[at - 1] : NULL);
+    if (!error && at < g->count) /* a later part may still have to show the jobs that have ended */
+        error = tx_commit_part(s, NULL);
+    else if (!error)
+        error = tx_commit(s, at > 0 ? g->batches[at - 1] : NULL);
     if (error)
         return error;
-    g->trimmed_parked += s->trimmed_parked;
     for (; g->committed < at; g->committed++)
         g->batches[g->committed]->ops_committed = g->batches[g->committed]->op_count;
     if (at < g->count)
@@ -218,6 +225,7 @@ static int run_group(struct store *s, struct group *g)
 static int commit_group(struct store *s, void *arg)
 {
     struct group *g = arg;
+    s->history.next_before_commit = s->history.next;
     int error = room_make(s, g->batches, g->count, &g->room);
     share_disk(s, &g->room);
     if (!error)
@@ -248,7 +256,7 @@ static void tell_batches(const struct store *s, const struct group *g, uint64_t 
         b->disk_free = g->room.free;
         b->refuse = s->refuse;
         b->overdue_ms = s->deadlines.due_ms;
-        b->trimmed_parked = i == 0 ? g->trimmed_parked : 0;
+        b->trimmed_parked = i == 0 ? s->trimmed_parked : 0;
         b->evicted = i == 0 ? s->evicted : 0;
     }
 }

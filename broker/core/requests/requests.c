@@ -164,7 +164,7 @@ void core_on_parked(struct core *core, const struct event *e)
     if (!r)
         return;
     r->action = e->parked.action;
-    const struct op slice = {
+    const struct op filter = {
         .access = e->access,
         .list = {.state = parked_runs_now(e->parked.action) ? LIST_FAILED : JOB_PARKED,
                  .queue = e->parked.queue,
@@ -173,7 +173,7 @@ void core_on_parked(struct core *core, const struct event *e)
                  .limit = PARKED_SLICE,
                  .search = {.group = e->parked.group, .batch = e->parked.batch}}};
     if (e->parked.all)
-        ask_list(core, r, &slice);
+        ask_list(core, r, &filter);
 }
 
 void core_on_list(struct core *core, const struct event *e)
@@ -194,6 +194,12 @@ void core_on_list(struct core *core, const struct event *e)
     ask_list(core, r, &page);
 }
 
+static void cut_logs(struct job_view *view, uint32_t max_bytes)
+{
+    for (uint32_t i = 0; i < view->attempt_count; i++)
+        view->attempts[i].log = log_tail(view->attempts[i].log, max_bytes);
+}
+
 static void reply_views(struct core *core, const struct request *r, struct job_view *views,
                         uint32_t count)
 {
@@ -202,6 +208,8 @@ static void reply_views(struct core *core, const struct request *r, struct job_v
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
+        if (r->type == EV_LIST && r->preview)
+            cut_logs(&views[i], r->preview);
         view_overlay(core, &views[i]);
         view_explain_wait(core, &views[i], r->whole);
         views[i].order = i < r->effects.len ? r->effects.data[i] : ORDER_NONE;
@@ -274,6 +282,17 @@ static bool read_too_early(const struct core *core, struct request *r, const str
     return r->reread;
 }
 
+static void reply_or_refuse_size(struct core *core, const struct request *r, const struct op *op)
+{
+    if (!op->jobs.too_large) {
+        reply_views(core, r, op->jobs.views, op->jobs.count);
+        return;
+    }
+    struct action *a = core_emit(core, ACT_REPLY_CODE, r->route, r->request);
+    a->reply.error = MUSTER_ETOOBIG;
+    a->reply.text = "the answer is too large; ask for fewer jobs at a time";
+}
+
 void on_stored_jobs(struct core *core, struct op *op)
 {
     struct request *r = op->owner;
@@ -291,16 +310,12 @@ void on_stored_jobs(struct core *core, struct op *op)
         fire_found(core, op);
     } else if (change) {
         order_jobs(core, r, op->jobs.views, op->jobs.ids, op->jobs.count);
-    } else if (op->jobs.too_large) {
-        struct action *a = core_emit(core, ACT_REPLY_CODE, r->route, r->request);
-        a->reply.error = MUSTER_ETOOBIG;
-        a->reply.text = "the answer is too large; ask for fewer jobs at a time";
     } else if (expire_seen(core, op->jobs.views, op->jobs.count) ||
                read_too_early(core, r, op->jobs.views, op->jobs.count)) {
         request_reread_jobs(core, r, r->changed, op->jobs.ids, op->jobs.count);
     } else if (r->type != EV_WAIT || r->changed ||
                !waiters_hold(core, r, op->jobs.views, op->jobs.count)) {
-        reply_views(core, r, op->jobs.views, op->jobs.count);
+        reply_or_refuse_size(core, r, op);
     }
 }
 

@@ -19,10 +19,9 @@ bool list_wants_state(const struct op *op, enum job_state state)
         return false;
     if (op->list.state == LIST_PENDING)
         return !has_ended(state);
-    if (op->list.state == LIST_WITH_FAILURES)
+    if (op->list.state == LIST_WITH_FAILURES || op->list.state == LIST_FAILED)
         return state == JOB_SCHEDULED || state == JOB_PARKED;
-    int wanted = op->list.state == LIST_FAILED ? JOB_SCHEDULED : op->list.state;
-    return wanted == LIST_ANY || wanted == (int)state;
+    return op->list.state == LIST_ANY || op->list.state == (int)state;
 }
 
 /* Running jobs are stored as ready; only the core knows which ones are running. */
@@ -50,21 +49,27 @@ static bool head_fits(const struct op *op, const struct job_head *head)
     return op->list.state == LIST_PENDING ? !has_ended(head->state) : state_fits(op, head->state);
 }
 
-static int failure_fits(struct list_filter *f, const struct job_head *head, bool *ret)
+static int read_last_attempt(struct store *s, const struct job_head *head, struct attempt *ret)
 {
     struct key k;
     struct dec d;
+    struct slice key = key_pair(&k, head->id, head->attempts);
+    int error = row_get(s, TABLE_ATTEMPT, key, &d);
+    if (error)
+        return error;
+    return attempt_decode(&d, ret) ? 0 : store_damaged(s, TABLE_ATTEMPT, key);
+}
+
+static int failure_fits(struct list_filter *f, const struct job_head *head, bool *ret)
+{
     struct attempt last;
     const struct job_search *search = &f->op->list.search;
     *ret = !search->failing || (job_is_failing(head) && head->failures >= search->failing);
     if (!*ret || !search->failing || !(search->since_ms || search->until_ms))
         return 0;
-    struct slice key = key_pair(&k, head->id, head->attempts);
-    int error = row_get(f->s, TABLE_ATTEMPT, key, &d);
+    int error = read_last_attempt(f->s, head, &last);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!attempt_decode(&d, &last))
-        return store_damaged(f->s, TABLE_ATTEMPT, key);
     *ret = end_fits(f->op, last.ended_ms);
     return 0;
 }
@@ -114,8 +119,6 @@ static bool in_job(struct list_filter *f, struct text_search_job job)
 static int record_has_words(struct list_filter *f, const struct record *r, const struct lane *lane,
                             bool *ret)
 {
-    struct key k;
-    struct dec d;
     struct attempt last;
     *ret = !f->words.count;
     if (*ret)
@@ -131,12 +134,9 @@ static int record_has_words(struct list_filter *f, const struct record *r, const
                                               .args = r->args});
     if (*ret || !r->head.attempts)
         return 0;
-    struct slice key = key_pair(&k, r->head.id, r->head.attempts);
-    int error = row_get(f->s, TABLE_ATTEMPT, key, &d);
+    int error = read_last_attempt(f->s, &r->head, &last);
     if (error)
         return error == MUSTER_ENOTFOUND ? 0 : error;
-    if (!attempt_decode(&d, &last))
-        return store_damaged(f->s, TABLE_ATTEMPT, key);
     *ret = in_job(f, (struct text_search_job){.code = last.code,
                                               .message = last.message,
                                               .worker = run ? SLICE_EMPTY : last.worker});

@@ -311,11 +311,8 @@ static int add_job(struct listing *l, const struct record *r, const struct histo
         return error;
     struct job_view *view = &l->op->list.views[l->op->list.count++];
     uint32_t preview = l->op->list.preview;
-    error = r ? view_of_record(l->s, r, preview, l->page, view)
-              : history_view(l->s, entry, preview, l->page, view);
-    for (uint32_t i = 0; !error && preview && i < view->attempt_count; i++)
-        view->attempts[i].log = log_tail(view->attempts[i].log, preview);
-    return error;
+    return r ? view_of_record(l->s, r, preview, l->page, view)
+             : history_view(l->s, entry, preview, l->page, view);
 }
 
 /* Applies the filters to a finished job's row, and labels the job. MUSTER_ENOTFOUND: not wanted. */

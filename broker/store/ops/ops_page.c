@@ -1,7 +1,6 @@
 /* ops_page.c: reads data that the core caches: the next rows of a lane, and what is due next. */
 #include "broker/store/flow/flow.h"
 
-#define ROWS_FIRST 1
 /* Args that are left out still have to be read, for their checksum. */
 #define PAGE_SKIPPED_MAX (1u << 20)
 #define DUE_SKIPPED_MAX  (32u << 20)
@@ -18,7 +17,7 @@ struct rows {
 static int rows_add(struct store *s, struct rows *rows, const struct record *copy)
 {
     if (rows->count == rows->cap) {
-        uint32_t cap = rows->cap ? rows->cap * 2 : ROWS_FIRST;
+        uint32_t cap = rows->cap ? rows->cap * 2 : 1;
         struct record *bigger = batch_alloc(rows->batch, cap * sizeof(*bigger));
         if (!bigger)
             return store_nomem(s);
@@ -135,6 +134,22 @@ int op_due(struct store *s, struct batch *b, struct op *op)
     return 0;
 }
 
+/* Like ready_job(), but without reading large args. */
+static int skim_ready_job(struct store *s, const struct cursor *c, struct record *ret)
+{
+    struct key k;
+    struct slice value;
+    bool ref;
+    if (row_kind(c->value) != ROW_REF)
+        return job_skim(s, TABLE_READY, c->key, c->value, ret);
+    int error = ready_decode(s, c->key, c->value, ret, &ref);
+    if (!error)
+        error = engine_get(s->engine, TABLE_JOB, key_u64(&k, ret->head.id), &value);
+    if (error == MUSTER_ENOTFOUND)
+        return store_damaged(s, TABLE_READY, c->key);
+    return error ? error : job_skim(s, TABLE_JOB, key_slice(&k), value, ret);
+}
+
 /* Appends the first rows of one lane and priority. */
 static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *lane,
                        uint8_t priority)
@@ -145,7 +160,7 @@ static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *la
         return 0;
     int error = cursor_seek(c, key_ready(&k, lane->lane, priority, lane->after[priority] + 1));
     for (uint32_t i = 0; !error && in_lane(c, &k) && i < lane->max_rows; i++) {
-        error = job_skim(s, TABLE_READY, c->key, c->value, &r);
+        error = skim_ready_job(s, c, &r);
         if (error)
             return error;
         lane->rows[lane->row_count++] =

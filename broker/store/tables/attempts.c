@@ -1,11 +1,6 @@
 /* attempts.c: the recorded attempts of jobs that have a row by id: (id, number) -> attempt. */
 #include "broker/store/inner.h"
 
-struct slice log_tail(struct slice log, size_t max)
-{
-    return log.len <= max ? log : slice_of(log.data + (log.len - max), max);
-}
-
 static int write(struct store *s, uint64_t id, const struct attempt *a)
 {
     struct enc e;

@@ -72,7 +72,7 @@ uint32_t history_row_bytes(struct store *s, uint64_t id)
 
 bool history_is_new(const struct history *h, const struct history_entry *entry)
 {
-    return !history_row_gone(entry->row, (uint32_t)h->next_committed);
+    return !history_row_gone(entry->row, (uint32_t)h->next_before_commit);
 }
 
 int history_check_kept(struct store *s, const struct history_entry *entry)

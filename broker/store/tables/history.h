@@ -59,6 +59,7 @@ struct history_row { /* for trimming */
 struct history {
     /* rows `first` to `next` - 1 exist; infos is a ring of their sizes */
     uint64_t first, next, next_committed;
+    uint64_t next_before_commit; /* `next` at the start of the current store_commit() */
     struct history_row *infos;
     size_t info_cap;
     uint64_t jobs, bytes;
@@ -172,7 +173,7 @@ int history_peek_id(struct store *s, uint64_t id, struct history_peek *ret) MUST
 int history_check_kept(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
 /* Finds out when the first job of this one's row lapses, unless that is known. */
 int history_learn_lapse(struct store *s, const struct history_entry *entry) MUSTER_MUSTCHECK;
-/* Whether this transaction has added the job. */
+/* Whether the current store_commit() has added the job. */
 bool history_is_new(const struct history *h, const struct history_entry *entry);
 /* The size of the row that has the job; 0: none. */
 uint32_t history_row_bytes(struct store *s, uint64_t id);

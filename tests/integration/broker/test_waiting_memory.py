@@ -30,7 +30,7 @@ class Unsanitized(Cluster):
 
 class Waiting(Case):
     # The raw workers send no heartbeats.
-    settings = {"max-payload": "4MiB", "lease": "1h", "restart-grace": "0s"}
+    settings = {"lease": "1h", "restart-grace": "0s"}
     broker_first = False
 
     def make_cluster(self):
@@ -51,13 +51,13 @@ class Waiting(Case):
         self.watcher.join()
         print(f"peak: {self.peak >> 20} MiB", file=sys.stderr)
         self.assertTrue(self.cluster.broker.alive())
+        self.assertGreater(self.peak, len(PADDING))
         self.assertLess(self.peak, MEMORY_LIMIT)
 
     def watch_memory(self):
         while not self.finished.wait(0.01):
-            programs = list(self.cluster.programs)
-            self.peak = max(self.peak, *(program.anonymous_bytes() for program in programs
-                                         if program.name == "musterd"))
+            brokers = [program for program in self.cluster.programs if program.name == "musterd"]
+            self.peak = max(self.peak, brokers[-1].anonymous_bytes())
 
     def submit_large(self, number, **options):
         [job] = self.client.submit(f"kind{number % KINDS}", [[number, PADDING]], timeout=PATIENCE,

@@ -82,7 +82,7 @@ class ReleasedBroker(WebCase):
 
 
 class LargeValues(WebCase):
-    settings = {**WebCase.settings, "max-payload": "4MiB", "retain-args": "1MiB"}
+    settings = {**WebCase.settings, "retain-args": "512KiB"}
     kinds = {**WebCase.kinds, "long": "seq 5000; seq 5000 >&2"}
 
     def read_previews(self, job):
@@ -124,7 +124,16 @@ class LargeValues(WebCase):
         self.assertEqual(client.ask("GET", ids=ids, timeout=60)[1].code, "too_big")
         names = [job["id"] for job in self.get("/v1/jobs?preview=1")["jobs"]]
         self.assertEqual(len(names), 70)
+        client.send("WAIT", 1000, ids=ids)  # its answer fits, since the history drops these args
+        client.jobs(ids[:1])
         self.assertEqual(self.post("/v1/jobs/cancel", {"ids": names})["cancelled"], 70)
+        self.assertIsNone(client.expect("REPLY", timeout=60).code)
+
+    def test_a_cancel_shows_jobs_that_are_not_kept(self):
+        client = self.cluster.client()
+        ids = [client.submit("other", [MEGABYTE[::2]], retain_for_ms=0)[0] for _ in range(20)]
+        jobs, _ = client.ask("CANCEL", ids=ids, timeout=60)
+        self.assertEqual([job.get("state") for job in jobs], ["cancelled"] * 20)
 
     def test_running_jobs_come_in_pages_of_bounded_size(self):
         self.cluster.start_worker(name="second", kinds=self.kinds, slots=8)

@@ -55,8 +55,9 @@ static struct op random_list(const struct fixture *fx, struct rng *rng)
     static const struct slice pattern = {(const uint8_t *)"a*", 2};
     static const struct access some = {.patterns = &pattern, .count = 1};
     struct op op = {.access = rng_below(rng, 5) ? NULL : &some};
-    int special = rng_below(rng, 2) ? LIST_ANY : LIST_WITH_FAILURES;
-    op.list.state = rng_below(rng, 3) ? states[rng_below(rng, sizeof states)] : special;
+    static const int specials[] = {LIST_ANY, LIST_WITH_FAILURES, LIST_FAILED, LIST_PENDING};
+    int special = specials[rng_below(rng, sizeof specials / sizeof *specials)];
+    op.list.state = rng_below(rng, 2) ? states[rng_below(rng, sizeof states)] : special;
     op.list.queue = slice_str(rng_below(rng, 4) ? queues[rng_below(rng, 3)] : "");
     op.list.kind = slice_str(rng_below(rng, 2) ? kinds[rng_below(rng, 2)] : "");
     op.list.before = rng_below(rng, 2) ? UINT64_MAX : 0;
@@ -74,7 +75,9 @@ static bool matches(const struct op *op, const struct job_view *job)
     bool failed = state == JOB_PARKED || (state < JOB_COMPLETED && job->head.failures);
     uint64_t ended_ms = state == JOB_PARKED ? job->head.due_ms : job->finished_ms;
     return (op->list.state == LIST_ANY || op->list.state == state ||
-            (op->list.state == LIST_WITH_FAILURES && failed)) &&
+            (op->list.state == LIST_WITH_FAILURES && failed) ||
+            (op->list.state == LIST_FAILED && job_has_failed(&job->head)) ||
+            (op->list.state == LIST_PENDING && (state == JOB_READY || state == JOB_SCHEDULED))) &&
            access_selects(op->access, op->list.queue, op->list.kind, job->queue, job->kind) &&
            job->spec.retain_for_ms != op->list.search.except_retain_for_ms &&
            (!op->list.search.ended || ended_ms >= op->list.search.since_ms);
