@@ -69,9 +69,9 @@ void on_stored_update(struct core *core, struct op *op)
 {
     struct job *job = op->update.job;
     const struct record *r = op->update.record;
-    if (r && op->update.need)
+    if (r && op->update.needs_args)
         job_set_args(job, op->memory, r->args, r->checkpoint);
-    if (op->update.need) /* see waits_for_reads() */
+    if (op->update.needs_args) /* see waits_for_reads() */
         core->dispatch_wanted = true;
     if (op->update.starts && op->update.stored.state == JOB_SCHEDULED && job->unsent)
         (void)job_leave(core, job); /* the store has postponed or blocked this start */

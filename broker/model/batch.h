@@ -186,7 +186,7 @@ struct op {
             uint32_t run_count;
             struct record *records; /* out: jobs that are unwanted, or ready with rising seq */
             uint32_t count;
-            bool bands_left; /* out: large jobs have kept it from serving all bands */
+            bool bands_left; /* out: SLICE_ARGS_BYTES may have cut off some bands */
             bool more;       /* out: it has left work on the agenda */
             bool unsettled;  /* out: and runs to settle */
         } unblock;
@@ -256,14 +256,14 @@ struct op {
             bool never_expires;            /* it has no expiry, or a person removed it */
             bool from_start;               /* delete its checkpoint and steps */
             bool new_keys;                 /* with from_start: its next steps get new keys */
-            bool want;                     /* return the record with args, if there is room */
-            bool need;                     /* the same in any case, unless it is blocked */
+            bool wants_args;               /* return the record with args, if there is room */
+            bool needs_args;               /* the same in any case, unless it is blocked */
             bool starts;                   /* it is handed out, if it is stored as ready */
             bool requeue;                  /* it is ready, but has to pass its group's gate again */
             uint8_t batches;               /* as in end_row */
             const struct attempt *attempt; /* to record, or NULL */
             struct job_head stored;        /* out, if the store may have changed it; else ID 0 */
-            struct record *record;         /* out, for want or need; may be NULL */
+            struct record *record;         /* out, for those args; may be NULL */
             uint64_t done_number;          /* out, if parked with JOB_NOTIFY: as in end_row */
             void *job;                     /* for the core's own use, */
             bool ran;                      /* and so is this: it ended a run */
@@ -326,7 +326,7 @@ struct op {
             bool after_order;       /* it answers an order, which may just have ended these jobs */
             struct slice step;      /* in the arena: the step whose value is read whole */
             uint32_t preview;       /* larger values are cut; 0: none are */
-            bool may_wait;          /* as for OP_LIST */
+            bool may_defer;         /* as for OP_LIST */
             bool too_large;         /* out: values are missing, since no reply could hold them */
             struct job_view *views; /* out: one per ID */
         } jobs;
@@ -341,7 +341,7 @@ struct op {
             uint32_t preview; /* as for OP_JOBS */
             bool only_counts; /* no views are made */
             bool for_order;   /* the core will change the jobs */
-            bool may_wait; /* `result` is MUSTER_EBUSY if the commit's answers are large already */
+            bool may_defer; /* `result` is MUSTER_EBUSY if the commit's answers are large already */
             /* out, up to about 8 MiB, by rising ID, or with `before` by falling ID */
             struct job_view *views;
             uint32_t count;

@@ -119,7 +119,7 @@ struct store {
     uint64_t written_bytes;  /* of rows */
     uint64_t returned_bytes; /* of the args that the current batch's updates return */
     uint64_t trimmed_parked;
-    uint64_t view_bytes; /* of the jobs that were read for answers */
+    uint64_t view_bytes; /* of the jobs that the whole commit has read for answers */
     uint64_t evicted;    /* finished jobs that were deleted to make room for it */
     struct pointers dirty_lanes, dirty_queues;
     struct strmap clients; /* session -> struct client */

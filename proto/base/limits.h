@@ -35,7 +35,7 @@
 #define IDS_PER_REQUEST        1000 /* GET, WAIT, CANCEL, PARKED */
 #define LIST_MAX               1000
 #define LIST_DEFAULT           100  /* jobs in the answer to a LIST without a limit */
-#define COUNT_MAX_MS           5000 /* then a count is answered with what it has found */
+#define COUNT_MAX_MS           5000 /* after this long, a count returns its total so far */
 #define PREVIEW_MIN            1    /* for a reader that needs no values at all */
 #define PREVIEW_MAX            1048576
 #define CLIENT_WINDOW_SUBMITS  4096 /* unconfirmed SUBMITs of a client session */

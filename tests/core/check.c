@@ -115,7 +115,7 @@ static bool job_check(const struct core *core, const struct job *job, struct tot
     t->waiting += waits;
     t->unsent_bytes += job->unsent ? job->flight_reserved : 0;
     if (waits)
-        t->cost += job->window_bytes;
+        t->cost += job->own_bytes;
     if (waits && job->blob)
         t->blob_bytes += (double)job->blob->bytes.len / job->blob->cached;
     return true;

@@ -48,7 +48,7 @@ void request_read_jobs_from_store(struct core *core, struct request *r, const ui
     op->jobs.count = count;
     op->jobs.lane_probe = true;
     op->jobs.with_steps = (r->type == EV_GET || r->type == EV_WAIT) && r->route != 0;
-    op->jobs.may_wait = op->jobs.with_steps;
+    op->jobs.may_defer = op->jobs.with_steps;
     op->jobs.preview = is_answered_with_values(r) ? r->preview : PREVIEW_MIN;
     op->jobs.step = r->step;
     op->jobs.after_order = r->effects.len > 0;

@@ -262,7 +262,7 @@ void change_release(struct core *core, struct job *job, const struct run_end *en
     bool had_run = job_leave(core, job);
     struct op *op = update(core, job, job->head.seq, had_run);
     op->update.attempt = a;
-    op->update.want = wants_args(core, job);
+    op->update.wants_args = wants_args(core, job);
     if (a)
         publish_job(core, TOPIC_JOB_RELEASED, job->batch, &job->head, a->worker, a->code);
 }
@@ -343,7 +343,7 @@ void change_lapse(struct core *core, struct job *job, enum loss loss)
     struct op *op = update(core, job, job->head.seq, ran);
     op->update.attempt = a;
     op->update.cause = counted ? CAUSE_LOST : CAUSE_NONE;
-    op->update.want = wants_args(core, job);
+    op->update.wants_args = wants_args(core, job);
     if (worker.len > 0)
         publish_job(core, TOPIC_JOB_LOST, job->batch, &job->head, worker, SLICE_EMPTY);
 }
@@ -356,7 +356,7 @@ static void become_due(struct core *core, struct job *job, enum parked_action ac
     job->head.seq = core_draw_ids(core, 1);
     bool ran = job_leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
-    op->update.want = wants_args(core, job);
+    op->update.wants_args = wants_args(core, job);
     op->update.from_start = parked_starts_over(action);
     op->update.new_keys = parked_renews_keys(action);
     struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
@@ -425,7 +425,7 @@ void change_revive(struct core *core, struct job *job, enum parked_action action
     job_set_expiry(core, job, 0);
     bool ran = job_leave(core, job);
     struct op *op = update(core, job, old_seq, ran);
-    op->update.want = wants_args(core, job);
+    op->update.wants_args = wants_args(core, job);
     op->update.from_start = parked_starts_over(action);
     op->update.new_keys = parked_renews_keys(action);
     revived(core, job);
@@ -467,7 +467,7 @@ void change_regrant(struct core *core, struct job *job)
     struct op *op = update(core, job, job->head.seq, false);
     op->update.starts = job->head.flags & JOB_GROUPED;
     bool may_have_newer_args = job_begins_flow(job) && job->spec->unique_key.len;
-    op->update.need = !job->blob || may_have_newer_args;
+    op->update.needs_args = !job->blob || may_have_newer_args;
     job_note_start(&job->head, job->spec);
 }
 

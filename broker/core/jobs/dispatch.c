@@ -148,8 +148,9 @@ static bool waits_for_reads(const struct core *core, const struct session *s, co
     return job->blob ? s->args_batch > core->batch_stored : core->unsent_bytes >= UNSENT_BYTES_MAX;
 }
 
-/* If not, later jobs wait, too. Otherwise they would be prefetched again and again, and a job under
- * a rate, a unique one or a large one would never find a free slot. */
+/* Whether the band's first job can be handed out now. If it cannot, later jobs wait too. Otherwise
+ * they would be prefetched again and again, and a job under a rate, a unique one or a large one
+ * would never find a free slot. */
 static bool goes_now(const struct core *core, const struct session *s, const struct band *band,
                      bool prefetch)
 {
@@ -248,7 +249,7 @@ static void send_or_read_args(struct core *core, struct session *s, struct job *
     struct op *op = core_op(core, OP_ARGS);
     op->update.head = job->head;
     op->update.job = job;
-    op->update.need = true;
+    op->update.needs_args = true;
     job->changes++;
     grant_unsent(core, job, s);
 }
@@ -338,7 +339,7 @@ void dispatch(struct core *core)
         struct session *s = CONTAINER_OF(core->granting.next, struct session, granting);
         list_remove(&s->granting);
         flush(core, s);
-        if (s->args_batch > core->batch_stored) /* the others get to read args first next time */
+        if (s->args_batch > core->batch_stored) /* moves it behind the other sessions */
             list_remove(&s->hungry);
         session_refresh(core, s);
     }

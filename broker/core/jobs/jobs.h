@@ -40,7 +40,7 @@ struct job {
     uint64_t granted_ms;       /* serving clock */
     uint32_t limit_ms;         /* time limit of its run, from then on */
     uint32_t flight_reserved;  /* while `unsent`: its part of the session's reserved bytes */
-    uint32_t window_bytes;     /* in a window: its memory, not counting its blob */
+    uint32_t own_bytes;        /* in a window: its memory, not counting its blob */
     uint64_t started_wall_ms;
     uint64_t listed;        /* number of the last HELLO that listed it */
     uint64_t flight_offset; /* where it ends among the bytes sent to its session; 0: not sent */

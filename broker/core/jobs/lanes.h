@@ -40,7 +40,7 @@ struct band {
     uint32_t resident;       /* number of jobs in `waiting` and `returned` */
     uint64_t bytes;          /* their size with args, even if those are not in memory */
     struct list window_link; /* in core->windows */
-    uint32_t marked;         /* how many of them are at or below `mark` */
+    uint32_t marked;         /* how many resident jobs are at or below `mark` */
     uint32_t marked_coming;  /* jobs at or below `mark` that are being stored */
     uint64_t mark;           /* the latest one requested */
     uint64_t mark_stored;    /* the durable one; nothing after it is handed out */

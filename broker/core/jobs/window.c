@@ -14,15 +14,15 @@
 
 /* The part of the limit that is divided into shares. It leaves room for every band to have its
  * share and another page. */
-static uint64_t shared_bytes(const struct core *core)
+static uint64_t pool_bytes(const struct core *core)
 {
     return core->options.window_bytes / 4;
 }
 
-/* What is unused of the rest. */
+/* The unused part of the other three quarters. */
 static uint64_t spare_bytes(const struct core *core)
 {
-    uint64_t taken = core->window_bytes + shared_bytes(core);
+    uint64_t taken = core->window_bytes + pool_bytes(core);
     return taken < core->options.window_bytes ? core->options.window_bytes - taken : 0;
 }
 
@@ -30,7 +30,7 @@ static uint64_t spare_bytes(const struct core *core)
  */
 static uint64_t share_bytes(const struct core *core)
 {
-    uint64_t equal_part = shared_bytes(core) / (core->bands_active + 1);
+    uint64_t equal_part = pool_bytes(core) / (core->bands_active + 1);
     return min_u64(max_u64(equal_part, spare_bytes(core) / 8), SHARE_BYTES_MAX);
 }
 
@@ -50,16 +50,16 @@ bool window_takes(const struct core *core, const struct band *band)
 
 static uint64_t size_with_args(const struct job *job)
 {
-    return (uint64_t)job->window_bytes + job->head.args_bytes + job->checkpoint.len;
+    return (uint64_t)job->own_bytes + job->head.args_bytes + job->checkpoint.len;
 }
 
 /* A blob counts as a whole, since even one small job keeps all of it alive. */
 static void count_job(struct core *core, struct band *band, struct job *job)
 {
-    job->window_bytes = sizeof *job;
+    job->own_bytes = sizeof *job;
     if (job->spec != core->default_spec)
-        job->window_bytes += (uint32_t)(sizeof *job->spec + job_spec_slices_length(job->spec));
-    core->window_bytes += job->window_bytes;
+        job->own_bytes += (uint32_t)(sizeof *job->spec + job_spec_slices_length(job->spec));
+    core->window_bytes += job->own_bytes;
     if (job->blob && job->blob->cached++ == 0)
         core->window_bytes += job->blob->bytes.len;
     band->bytes += size_with_args(job);
@@ -71,7 +71,7 @@ static void count_job(struct core *core, struct band *band, struct job *job)
 
 static void uncount_job(struct core *core, struct band *band, const struct job *job)
 {
-    uint64_t freed = job->window_bytes;
+    uint64_t freed = job->own_bytes;
     if (job->blob && --job->blob->cached == 0)
         freed += job->blob->bytes.len;
     CORE_CHECK(core, band->resident > 0, "a band has counted fewer jobs than it has");
@@ -120,7 +120,8 @@ static void to_backlog(struct core *core, struct band *band, struct job *job)
     job_forget(core, job);
 }
 
-/* A job that comes back always gets its place, or later ones would overtake it. */
+/* A job that returns to an open window is kept even if there is no room, or later jobs would
+ * overtake it. */
 void window_place(struct core *core, struct job *job)
 {
     struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);
@@ -193,7 +194,7 @@ void windows_trim(struct core *core)
 /* Many bands may open at once, so a page only takes a part of the room that is left for pages. */
 static uint32_t page_bytes(const struct core *core)
 {
-    return (uint32_t)min_u64(share_bytes(core), (shared_bytes(core) - core->paging_bytes) / 4);
+    return (uint32_t)min_u64(share_bytes(core), (pool_bytes(core) - core->paging_bytes) / 4);
 }
 
 void window_fill(struct core *core, struct band *band)

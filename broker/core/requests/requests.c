@@ -133,7 +133,7 @@ static void ask_list(struct core *core, struct request *r, const struct op *like
     op->list.preview = r->preview;
     op->list.only_counts = r->count_max > 0;
     op->list.for_order = r->type == EV_PARKED;
-    op->list.may_wait = !op->list.only_counts && !op->list.for_order;
+    op->list.may_defer = !op->list.only_counts && !op->list.for_order;
     const struct job_search *search = &op->list.search;
     bool fields = search->text.len && memchr(search->text.data, ':', search->text.len);
     if (state == JOB_READY || state == JOB_RUNNING || fields)

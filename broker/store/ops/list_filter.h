@@ -15,7 +15,7 @@ struct list_filter {
 bool list_wants_state(const struct op *op, enum job_state state);
 bool list_wants_names(const struct op *op, struct slice queue, struct slice kind);
 bool list_wants_blocked(const struct op *op, bool blocked);
-/* NULL: it does not run, or the core was not to tell. */
+/* NULL if the job is not running, or the list was not given the running jobs. */
 const struct running_job *list_find_running(const struct op *op, uint64_t id);
 /* Applies all filters to a job that is not in the history. */
 int list_wants_record(struct list_filter *f, const struct record *r, bool *ret) MUSTER_MUSTCHECK;

@@ -71,12 +71,12 @@ static bool later(const struct heap_node *a, const struct heap_node *b)
 }
 
 /* The next and the previous id, or index, in list order. */
-static uint64_t id_behind(const struct listing *l, uint64_t id)
+static uint64_t next_in_order(const struct listing *l, uint64_t id)
 {
     return l->falling ? id - 1 : id + 1;
 }
 
-static uint64_t id_ahead(const struct listing *l, uint64_t id)
+static uint64_t previous_in_order(const struct listing *l, uint64_t id)
 {
     return l->falling ? id + 1 : id - 1;
 }
@@ -105,7 +105,7 @@ static int seek_lane(struct listing *l, struct stream *x)
         if (x->exact || refs == REFS_AT_ONCE)
             return 0;
         l->looks++;
-        x->id = id_behind(l, x->id);
+        x->id = next_in_order(l, x->id);
         error = l->falling ? lane_from(l, x) : cursor_next(&l->ready);
     }
     x->over = true;
@@ -131,7 +131,7 @@ static int seek_by_id(struct listing *l, struct stream *x)
 
 static int seek_running(struct listing *l, struct stream *x)
 {
-    for (; x->at < l->op->list.running_count; x->at = id_behind(l, x->at)) {
+    for (; x->at < l->op->list.running_count; x->at = next_in_order(l, x->at)) {
         const struct running_job *job = &l->op->list.running[x->at];
         const struct lane *lane = lane_row_find(l->s, job->lane);
         bool passed = l->falling ? job->id > x->id : job->id < x->id;
@@ -160,7 +160,7 @@ static int seek_history(struct listing *l, struct stream *x)
     const struct history_part part = x->part;
     size_t at = x->at, left = ENTRIES_AT_ONCE;
     for (; left && at < part.count && !may_want_entry(l, &part.entries[at]); left--)
-        at = id_behind(l, at);
+        at = next_in_order(l, at);
     x->at = at;
     x->over = at >= part.count;
     x->exact = left > 0;
@@ -196,7 +196,7 @@ static int add_stream(struct listing *l, struct stream x)
 {
     if (l->stream_count == l->stream_cap)
         return store_misuse(l->s, "more streams than counted", l->stream_cap);
-    x.id = id_behind(l, l->op->list.last);
+    x.id = next_in_order(l, l->op->list.last);
     int error = stream_seek(l, &x);
     if (error || x.over)
         return error;
@@ -422,8 +422,8 @@ static int merge(struct listing *l)
         if (x->exact) {
             error = list_one(l, x);
             l->op->list.last = x->id;
-            x->id = id_behind(l, x->id);
-            x->at = id_behind(l, x->at);
+            x->id = next_in_order(l, x->id);
+            x->at = next_in_order(l, x->at);
         }
         if (!error)
             error = stream_seek(l, x);
@@ -436,7 +436,7 @@ static int merge(struct listing *l)
     l->op->list.more = top != NULL;
     bool full = l->op->list.count >= l->op->list.limit; /* the next may be none of the asker's */
     if (top && !error && !full)
-        pass_to(l, id_ahead(l, stream_of(top)->id));
+        pass_to(l, previous_in_order(l, stream_of(top)->id));
     return error;
 }
 
@@ -526,7 +526,7 @@ static int list(struct listing *l)
 int op_list(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    if (op->list.may_wait && view_put_off(s, op))
+    if (op->list.may_defer && defer_read_if_full(s, op))
         return 0;
     struct listing l = {.s = s,
                         .op = op,

@@ -10,7 +10,7 @@
 #define STEPS_PAGE_BYTES  (8u << 20) /* once an answer is this large, further jobs get no steps */
 #define COMMIT_VIEW_BYTES (16u << 20)
 
-bool view_put_off(const struct store *s, struct op *op)
+bool defer_read_if_full(const struct store *s, struct op *op)
 {
     op->result = s->view_bytes >= COMMIT_VIEW_BYTES ? MUSTER_EBUSY : 0;
     return op->result != 0;
@@ -225,7 +225,7 @@ static int add_steps(struct asking *a, struct job_view *view, struct slice whole
 int op_jobs(struct store *s, struct batch *b, struct op *op)
 {
     (void)b;
-    if (op->jobs.may_wait && view_put_off(s, op))
+    if (op->jobs.may_defer && defer_read_if_full(s, op))
         return 0;
     struct asking a = {.s = s,
                        .page = page_new(),

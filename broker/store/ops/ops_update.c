@@ -166,6 +166,7 @@ int op_update(struct store *s, struct batch *b, struct op *op)
         return error;
     count_cause(lane->queue, op, &present.head, &head);
     present.head = head;
-    bool returns = op->update.need || (op->update.want && s->returned_bytes < SLICE_ARGS_BYTES);
+    bool returns =
+        op->update.needs_args || (op->update.wants_args && s->returned_bytes < SLICE_ARGS_BYTES);
     return returns && !(head.flags & JOB_BLOCKED) ? return_job(s, b, op, &present) : 0;
 }

@@ -6,7 +6,7 @@
 
 /* Returns true, and sets the result, if the read has to be repeated in a later commit. That limits
  * the memory for answers, however many clients read at once. */
-bool view_put_off(const struct store *s, struct op *op);
+bool defer_read_if_full(const struct store *s, struct op *op);
 /* Copies what `r` borrows into `page`, and reads the attempts if the job has a row by id. */
 int view_of_record(struct store *s, const struct record *r, uint32_t preview, struct page *page,
                    struct job_view *ret) MUSTER_MUSTCHECK;

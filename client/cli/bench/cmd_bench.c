@@ -9,7 +9,6 @@
 
 #define JOBS_DEFAULT    1000000
 #define PAYLOAD_DEFAULT 100
-#define PAYLOAD_MAX     262144
 
 struct bench_values {
     struct option_number jobs, payload, backlog;
@@ -224,8 +223,8 @@ static int run_bench(struct cli *cli, const void *values, char **args, int count
     (void)count;
     struct bench b = {.cli = cli};
     take_values(&b, values);
-    if (b.load.payload < 1 || b.load.payload > PAYLOAD_MAX)
-        return cli_usage(cli, "bench", "--payload must be 1 to %d bytes", PAYLOAD_MAX);
+    if (b.load.payload < 1 || b.load.payload > MAX_PAYLOAD_DEFAULT)
+        return cli_usage(cli, "bench", "--payload must be 1 to %d bytes", MAX_PAYLOAD_DEFAULT);
     if (b.load.lanes * b.load.queues > BENCH_LANES_MAX)
         return cli_usage(cli, "bench", "--lanes times --queues must be at most %d",
                          BENCH_LANES_MAX);

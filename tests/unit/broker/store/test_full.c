@@ -21,7 +21,7 @@ static void mixed_group(struct fixture *fx, uint64_t done, uint64_t retried)
     fx_end(fx, done, 1, JOB_COMPLETED);
     struct job_head head = fx_failed_head(fx, retried, JOB_SCHEDULED);
     op = fx_update(fx, &head);
-    op->update.want = true;
+    op->update.wants_args = true;
     op->update.cause = CAUSE_FAILED;
     op = fx_op(fx, OP_PAGE);
     op->page.lane = 1;
@@ -307,7 +307,7 @@ static void full_between_the_transactions_of_a_commit(void **state)
     for (uint64_t i = 0; i < 3; i++) {
         struct job_head head = fx_failed_head(fx, first + i * ID_STEP, JOB_SCHEDULED);
         struct op *op = fx_update(fx, &head);
-        op->update.want = true;
+        op->update.wants_args = true;
         op->update.cause = CAUSE_FAILED;
     }
     fx_submit(fx, 1, 1, "late");

@@ -140,7 +140,7 @@ static void a_retry_gets_a_row_by_id(void **state)
     struct op *op = fx_update(fx, &head);
     op->update.cause = CAUSE_FAILED;
     op->update.attempt = &a;
-    op->update.want = true;
+    op->update.wants_args = true;
     fx_commit(fx);
     assert_int_equal(op->result, 0);
     assert_true(text_is(op->update.record->args, "a0"));

@@ -96,7 +96,7 @@ static void add_update(struct model *m)
     op->update.old_seq = old_seq;
     op->update.cause = (uint8_t)rng_below(&m->rng, CAUSE_COUNT);
     op->update.attempt = &a;
-    op->update.want = rng_below(&m->rng, 2);
+    op->update.wants_args = rng_below(&m->rng, 2);
 }
 
 static void add_end(struct model *m)
@@ -155,7 +155,7 @@ static void apply_update(struct model *m, const struct op *op)
 {
     struct mjob *j = find(m, op->update.head.id);
     assert_int_equal(op->result, j->there ? 0 : MUSTER_ENOTFOUND);
-    assert_int_equal(op->memory != NULL, j->there && op->update.want);
+    assert_int_equal(op->memory != NULL, j->there && op->update.wants_args);
     if (op->memory)
         assert_int_equal(op->update.record->args.data[0], 'x');
     if (!j->there)

@@ -279,7 +279,7 @@ static void a_commit_puts_off_reads_once_its_answers_are_large(void **state)
     for (int commit = 0; commit < 2; commit++) {
         for (int i = 0; i < 10; i++)
             *fx_op(fx, OP_LIST) = (struct op){
-                .type = OP_LIST, .list = {.state = LIST_ANY, .limit = 100, .may_wait = true}};
+                .type = OP_LIST, .list = {.state = LIST_ANY, .limit = 100, .may_defer = true}};
         fx_commit(fx);
         for (int i = 0; i < 10; i++)
             assert_int_equal(fx->b->ops[i].result, i < 2 ? 0 : MUSTER_EBUSY);

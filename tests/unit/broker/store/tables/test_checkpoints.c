@@ -64,7 +64,7 @@ static void a_retry_gets_a_checkpoint_of_the_same_commit(void **state)
     fx_checkpoint(fx, id, 1, 2, "page2");
     struct job_head head = fx_failed_head(fx, id, JOB_READY);
     struct op *op = fx_update(fx, &head);
-    op->update.want = true;
+    op->update.wants_args = true;
     fx_commit(fx);
     assert_true(text_is(op->update.record->checkpoint, "page2"));
     struct op page = fx_page(fx, 1, PRIORITY_DEFAULT, 0, 10);
@@ -135,7 +135,7 @@ static void a_retry_from_the_start_drops_the_checkpoint(void **state)
     set_job_state(fx, id, JOB_PARKED);
     struct job_head head = fx_failed_head(fx, id, JOB_READY);
     struct op *op = fx_update(fx, &head);
-    op->update.from_start = op->update.want = true;
+    op->update.from_start = op->update.wants_args = true;
     fx_commit(fx);
     assert_int_equal(op->update.record->checkpoint.len, 0);
     assert_int_equal(fx_rows(fx, TABLE_CHECKPOINT), 0);

@@ -284,7 +284,7 @@ static void a_run_knows_its_schedule_all_its_life(void **state)
     head.run = 2;
     head.state = JOB_SCHEDULED;
     op = fx_update(fx, &head);
-    op->update.want = true;
+    op->update.wants_args = true;
     fx_commit(fx);
     assert_true(text_is(op->update.record->spec.schedule, "daily"));
     assert_true(text_is(op->update.record->spec.meta, "meta"));
