@@ -34,11 +34,8 @@ function toPriority(queue: string, priority = 0): number {
   return level;
 }
 
-/** An `age` must not make a job look like one that only lingers. */
 function toRetainFor({ count, age = Infinity }: Keep): string {
-  if (count === 0) return toDuration(LINGER_MS);
-  const ms = Math.round(1000 * age);
-  return toDuration(ms === LINGER_MS ? ms + 1 : ms);
+  return toDuration(count === 0 ? LINGER_MS : 1000 * age);
 }
 
 /** The options that a job has in common with a schedule. BullMQ itself decides about retries. */

@@ -20,8 +20,8 @@ export interface Meta {
 }
 
 /** How long a job lingers after its own `removeOnComplete: true`. The broker can leave out the jobs
- * that have exactly this `retainFor`. */
-export const LINGER_MS = 60_000;
+ * that have exactly this `retainFor`, so it must differ from every `age` in whole seconds. */
+export const LINGER_MS = 60_001;
 /** A word that the broker's search finds only in jobs that linger after their Worker's option. */
 export const REMOVED_MARK = "$removedByWorker";
 
