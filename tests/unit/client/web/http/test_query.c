@@ -34,7 +34,7 @@ static void test_parameters_are_split_and_decoded(void **state)
 static void test_bad_escapes_and_too_many_parameters_are_refused(void **state)
 {
     static const char *const lines[] = {"/?a=%", "/?a=%4", "/?a=%4g", "/?%00=1",
-                                        "/?a&b&c&d&e&f&g&h&i&j&k&l&m&n&o&p&q"};
+                                        "/?a&b&c&d&e&f&g&h&i&j&k&l&m&n&o&p&q&r&s&t&u"};
     struct request r;
     (void)state;
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
