@@ -120,9 +120,10 @@ class Waiting(Case):
         self.client = self.cluster.client()
         self.assertEqual(self.complete_all(), jobs)
 
-    def test_released_by_the_same_batch(self):
+    def test_blocked_by_a_batch_or_a_group(self):
         self.client.submit("first", queue="other", batch="b")
-        jobs = [self.submit_large(number, after="b") for number in range(JOBS)]
+        holds = {"after": "b"}, {"group_lengths": [1], "group_keys": b"g"}
+        jobs = [self.submit_large(number, **holds[number % 2]) for number in range(JOBS)]
         worker = self.start_worker(1, queues=["other"])
         worker.results(1, worker.jobs(1))
         self.assertCountEqual(self.complete_all(), jobs)
