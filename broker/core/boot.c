@@ -21,10 +21,12 @@ static void restore_worker_session(struct core *core, const struct boot_worker *
     }
 }
 
-static void load_jobs_in_doubt(struct core *core, const struct boot *boot)
+static void load_jobs_in_doubt(struct core *core, const struct boot *boot, bool small)
 {
     for (uint32_t i = 0; i < boot->doubt_count; i++) {
         const struct record *r = &boot->doubt[i];
+        if ((r->head.args_bytes <= SMALL_ARGS_BYTES) != small)
+            continue;
         struct job *job = lane_at(core, r->head.lane) ? job_load(core, &r->head, &r->spec) : NULL;
         if (!job)
             continue;
@@ -80,7 +82,8 @@ void core_on_boot(struct core *core, const struct event *event)
         restore_worker_session(core, &boot->workers[i]);
     defaults_boot(core, boot);
     schedules_boot(core, boot);
-    load_jobs_in_doubt(core, boot);
+    load_jobs_in_doubt(core, boot, true); /* they are released in this order */
+    load_jobs_in_doubt(core, boot, false);
     unblock_on_store_report(core, &boot->flow);
     unblock_mark_admissions_stale(core);
     core->unblock.unsettled = boot->stopping;

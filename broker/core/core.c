@@ -14,6 +14,7 @@ static void init_containers(struct core *core)
 {
     list_init(&core->pool.free);
     list_init(&core->windows);
+    list_init(&core->late_queues);
     list_init(&core->apart);
     list_init(&core->doubt);
     list_init(&core->touched);

@@ -69,7 +69,7 @@ struct core {
     bool open_asks;      /* it contains questions about the figures of queues */
     uint64_t open_since_ms;
     struct rewritten { /* bytes of args that it rewrites to make jobs ready: see SLICE_ARGS_BYTES */
-        uint64_t due, due_at, doubt;
+        uint64_t due, doubt;
     } rewritten;
     uint64_t ends_due_ms; /* when the open batch is sealed for its ends; 0: it has none that wait */
     struct batch *spare;  /* free, to be reused */
@@ -106,6 +106,8 @@ struct core {
     uint64_t clock_second;             /* the last second that was checked */
     struct heap due, due_at;           /* by due_ms; due_at: JOB_AT */
     uint64_t due_edge_ms, due_edge_id; /* scheduled rows up to this one are in memory */
+    struct list late_queues;           /* that have jobs in PLACE_LATE; they take turns */
+    uint32_t late_count;               /* of those jobs */
     bool due_complete, due_loading;
     uint64_t overdue_ms; /* as in the last stored batch */
     bool overdue_loading;

@@ -18,7 +18,7 @@
     } while (0)
 
 struct totals {
-    uint64_t out, running, doubt, due, waiting, cost, unsent_bytes;
+    uint64_t out, running, doubt, due, late, waiting, cost, unsent_bytes;
     double blob_bytes; /* each job adds its part of its blob */
     uint32_t bands_active;
 };
@@ -80,6 +80,7 @@ static bool state_fits(const struct job *job)
     case PLACE_STOPPING:
         return job->head.state == JOB_CANCELLED;
     case PLACE_DUE:
+    case PLACE_LATE:
         return job->head.state == JOB_SCHEDULED;
     default:
         return true;
@@ -112,6 +113,7 @@ static bool job_check(const struct core *core, const struct job *job, struct tot
     t->running += job->place == PLACE_OUT;
     t->doubt += job->place == PLACE_DOUBT;
     t->due += job->place == PLACE_DUE;
+    t->late += job->place == PLACE_LATE;
     t->waiting += waits;
     t->unsent_bytes += job->unsent ? job->flight_reserved : 0;
     if (waits)
@@ -135,6 +137,8 @@ static bool jobs_check(const struct core *core, struct totals *t, char *why)
          "%llu jobs are in doubt, not %llu", ull(t->doubt), ull(core->doubt_count));
     MUST(t->due == core->due.count + core->due_at.count, "%llu jobs are due, not %zu", ull(t->due),
          core->due.count + core->due_at.count);
+    MUST(t->late == core->late_count && !t->late == list_empty(&core->late_queues),
+         "%llu jobs are late, not %u", ull(t->late), core->late_count);
     MUST(t->unsent_bytes == core->unsent_bytes, "%llu bytes are unsent, not %llu",
          ull(t->unsent_bytes), ull(core->unsent_bytes));
     t->cost += (uint64_t)(2 * t->blob_bytes + 1) / 2;

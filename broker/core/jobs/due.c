@@ -40,7 +40,15 @@ static struct job *first_due(const struct core *core)
 
 void due_leave(struct core *core, struct job *job)
 {
-    heap_remove(heap_of(core, job), &job->node);
+    if (job->place == PLACE_DUE) {
+        heap_remove(heap_of(core, job), &job->node);
+        return;
+    }
+    struct queue *queue = lane_at(core, job->head.lane)->queue;
+    list_remove(&job->link);
+    core->late_count--;
+    if (list_empty(&queue->late))
+        list_remove(&queue->late_link);
 }
 
 static void enter(struct core *core, struct job *job)
@@ -148,12 +156,12 @@ void on_stored_due(struct core *core, struct op *op)
     fill(core);
 }
 
-/* Returns the time until the heap's first job can become ready; UINT64_MAX: there is none, or the
- * open batch has to be sealed first. */
-static uint64_t wait_of(const struct heap *heap, uint64_t clock_ms, uint64_t rewritten)
+/* Returns the time until the heap's first job can be taken; UINT64_MAX: there is none, or too many
+ * jobs are late already. */
+static uint64_t wait_of(const struct core *core, const struct heap *heap, uint64_t clock_ms)
 {
     const struct job *job = top_of(heap);
-    if (!job || rewritten >= SLICE_ARGS_BYTES)
+    if (!job || core->late_count >= core->options.due_resident)
         return UINT64_MAX;
     return job->head.due_ms > clock_ms ? job->head.due_ms - clock_ms : 0;
 }
@@ -173,18 +181,53 @@ void due_early(struct core *core, struct job *job)
     time_has_come(core, job);
 }
 
-static void ready_now(struct core *core, struct heap *heap, uint64_t clock_ms, uint64_t *rewritten)
+/* Large jobs become ready a few in each commit. They hold up only the jobs of their own queue. */
+static void ready_now_or_late(struct core *core, struct job *job)
 {
-    for (uint32_t i = 0; i < DUE_SLICE && wait_of(heap, clock_ms, *rewritten) == 0; i++) {
-        *rewritten += top_of(heap)->head.args_bytes;
-        time_has_come(core, top_of(heap));
+    struct queue *queue = lane_at(core, job->head.lane)->queue;
+    if (job->head.args_bytes <= SMALL_ARGS_BYTES && list_empty(&queue->late)) {
+        time_has_come(core, job);
+        return;
+    }
+    job_unplace(core, job);
+    if (list_empty(&queue->late))
+        list_push_back(&core->late_queues, &queue->late_link);
+    job->place = PLACE_LATE;
+    list_push_back(&queue->late, &job->link);
+    core->late_count++;
+}
+
+static void take_due_jobs(struct core *core, struct heap *heap, uint64_t clock_ms)
+{
+    for (uint32_t i = 0; i < DUE_SLICE && wait_of(core, heap, clock_ms) == 0; i++)
+        ready_now_or_late(core, top_of(heap));
+}
+
+static bool can_take_late_job(const struct core *core)
+{
+    return core->late_count > 0 && core->rewritten.due < SLICE_ARGS_BYTES;
+}
+
+/* A queue's turn ends when the commit is full. */
+static void take_late_jobs(struct core *core)
+{
+    for (uint32_t i = 0; i < DUE_SLICE && can_take_late_job(core); i++) {
+        struct queue *queue = CONTAINER_OF(core->late_queues.next, struct queue, late_link);
+        struct job *job = CONTAINER_OF(queue->late.next, struct job, link);
+        core->rewritten.due += job->head.args_bytes;
+        if (core->rewritten.due >= SLICE_ARGS_BYTES) {
+            list_remove(&queue->late_link);
+            list_push_back(&core->late_queues, &queue->late_link);
+        }
+        time_has_come(core, job);
     }
 }
 
 void due_tick(struct core *core)
 {
-    ready_now(core, &core->due, core_smooth_ms(core), &core->rewritten.due);
-    ready_now(core, &core->due_at, core->wall_ms, &core->rewritten.due_at);
+    take_due_jobs(core, &core->due, core_smooth_ms(core));
+    take_due_jobs(core, &core->due_at, core->wall_ms);
+    take_late_jobs(core);
     fill(core);
 }
 
@@ -196,10 +239,11 @@ void core_on_slept(struct core *core, const struct event *event)
 
 uint64_t due_deadline(const struct core *core)
 {
-    if (needs_fill(core)) /* jobs have left before their time */
+    /* A fill is still needed if jobs have left before their time. */
+    if (needs_fill(core) || can_take_late_job(core))
         return core->now_ms;
-    uint64_t delay = wait_of(&core->due, core_smooth_ms(core), core->rewritten.due);
-    uint64_t at = wait_of(&core->due_at, core->wall_ms, core->rewritten.due_at);
+    uint64_t delay = wait_of(core, &core->due, core_smooth_ms(core));
+    uint64_t at = wait_of(core, &core->due_at, core->wall_ms);
     if (at != UINT64_MAX && at > CLOCK_MS)
         at = CLOCK_MS;
     uint64_t wait = delay < at ? delay : at;

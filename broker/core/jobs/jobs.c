@@ -155,6 +155,7 @@ void job_unplace(struct core *core, struct job *job)
         core->doubt_count--;
         break;
     case PLACE_DUE:
+    case PLACE_LATE:
         due_leave(core, job);
         break;
     default:

@@ -21,13 +21,14 @@ enum place {
     PLACE_OUT,      /* granted to a session */
     PLACE_DOUBT,    /* may have been handed out before the broker started */
     PLACE_DUE,      /* scheduled, and due soon */
+    PLACE_LATE,     /* scheduled and due, but waiting for a commit with room for its args */
     PLACE_STOPPING, /* ended, but its run has not stopped at the worker yet */
     PLACE_COUNT
 };
 
 struct job {
     struct job_head head;
-    struct list link;      /* in its band, its session's jobs, or those apart or in doubt */
+    struct list link;      /* in its band, its session's jobs, or those apart, late or in doubt */
     struct list clock;     /* in the wheel of run timeouts */
     struct heap_node node; /* in its band's `returned`, or in the due jobs */
     struct job_spec *spec; /* a reference */

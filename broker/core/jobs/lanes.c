@@ -69,6 +69,8 @@ static struct queue *queue_new(struct core *core, struct slice name)
     q->name = slice_copy(name);
     q->limiter = limiter_find(core, LIMIT_OF_QUEUE, name);
     list_init(&q->lanes);
+    list_init(&q->late);
+    list_init(&q->late_link);
     heap_init(&q->open, band_less);
     if (!q->name.data || strmap_put(&core->queues, q->name, q) != 0) {
         queue_free(q);

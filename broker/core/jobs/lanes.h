@@ -17,6 +17,8 @@ struct queue {
     bool exists;       /* stored; otherwise a worker has named it, but nothing was submitted yet */
     bool paused;
     struct list lanes;
+    struct list late;         /* its jobs in PLACE_LATE, in the order in which they became due */
+    struct list late_link;    /* in core->late_queues, if there are any */
     struct heap open;         /* bands whose first job may be handed out, by (priority, seq) */
     uint64_t out;             /* number of running jobs */
     uint32_t named;           /* sessions that name it; if not stored, it goes with the last */

@@ -88,7 +88,7 @@ void crowd_stop(struct crowd *c)
 void crowd_submit(struct crowd *c, const char *kind, uint32_t count, uint32_t bytes,
                   uint64_t delay_ms)
 {
-    static char args[4096];
+    static char args[1 << 20];
     static struct job_text jobs[BATCH_JOBS_MAX];
     assert(bytes < sizeof args && count <= BATCH_JOBS_MAX);
     memset(args, 'x', bytes);
@@ -97,7 +97,7 @@ void crowd_submit(struct crowd *c, const char *kind, uint32_t count, uint32_t by
         jobs[i].args = args;
     struct submit_text text = {.number = c->submitted + 1,
                                .confirmed = c->submitted,
-                               .queue = "q",
+                               .queue = c->queue ? c->queue : "q",
                                .kind = kind,
                                .priority = PRIORITY_DEFAULT,
                                .delay_ms = delay_ms,

@@ -13,6 +13,7 @@ struct crowd {
     uint64_t first_id;  /* of the last one that was acknowledged */
     bool notify;        /* the client asks to be told the ends */
     const char *kind;   /* the only one that the worker's next HELLO names; NULL: all */
+    const char *queue;  /* of the next SUBMIT; NULL: q */
     uint64_t hello, results;
     uint64_t held[CROWD_HELD_MOST]; /* out at the worker */
     uint32_t runs[CROWD_HELD_MOST];

@@ -10,7 +10,8 @@
 #include "broker/core/state.h"
 #include "tests/unit/broker/core/crowd.h"
 
-#define JOBS 35000
+#define JOBS        35000
+#define LARGE_BYTES 1000000
 
 static struct crowd crowd;
 static uint64_t most_due, became_ready, last_due;
@@ -82,11 +83,43 @@ static void all_come_due_after_a_restart(void **unused)
     crowd_stop(&crowd);
 }
 
+static uint32_t updates, last_small_update, most_updates;
+
+static void note_updates(const struct batch *b)
+{
+    uint32_t before = updates;
+    for (const struct op *op = b->ops; op < b->ops + b->op_count; op++) {
+        updates += op->type == OP_UPDATE;
+        if (op->type == OP_UPDATE && op->update.head.args_bytes < LARGE_BYTES)
+            last_small_update = updates;
+    }
+    if (updates - before > most_updates)
+        most_updates = updates - before;
+}
+
+static void large_jobs_come_due_in_slices_and_hold_up_no_other_queue(void **unused)
+{
+    (void)unused;
+    crowd_start(&crowd, &CORE_OPTIONS_DEFAULT);
+    crowd.on_committed = note_updates;
+    for (int i = 0; i < 30; i++)
+        crowd_submit(&crowd, "a", 1, LARGE_BYTES, 1000);
+    crowd.queue = "other";
+    crowd_submit(&crowd, "a", 1, 10, 1000);
+    crowd_submit(&crowd, "a", 2, 2 * SMALL_ARGS_BYTES, 1000);
+    harness_advance(&crowd.h, 2000, true);
+    assert_int_equal(ready_in_store(), 33);
+    assert_in_range(most_updates, 1, 8);
+    assert_in_range(last_small_update, 3, 8);
+    crowd_stop(&crowd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_come_due),
         cmocka_unit_test(all_come_due_after_a_restart),
+        cmocka_unit_test(large_jobs_come_due_in_slices_and_hold_up_no_other_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
