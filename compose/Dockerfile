@@ -31,6 +31,7 @@ COPY worker worker
 COPY docs/completion docs/completion
 COPY docs/man docs/man
 COPY tests/bench tests/bench
+COPY tests/lib/preload.cmake tests/lib/slow_sync.c tests/lib/
 # The build type None skips optimization and compiles three times as fast.
 ARG MUSTER_BUILD_TYPE=Release
 # The commit for --version is passed in because the Git metadata is not copied.
