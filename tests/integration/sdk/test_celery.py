@@ -45,6 +45,7 @@ refused("at most 1022", lambda: start(1023))
 
 
 class Shop(CeleryCase):
+    settings = SMALL_PAYLOAD
     flags = ("--hide=password",)
 
     def wait_job(self, kind, state, index=0):
@@ -152,8 +153,6 @@ class Workers(Shop):
 
 
 class Tasks(Shop):
-    settings = SMALL_PAYLOAD
-
     def await_live_log(self):
         """Returns the ID of the job that waits for the gate "never"."""
         self.await_notes("start")
