@@ -41,11 +41,11 @@ struct job {
     uint64_t granted_ms;       /* serving clock */
     uint32_t limit_ms;         /* time limit of its run, from then on */
     uint32_t flight_reserved;  /* while `unsent`: its part of the session's reserved bytes */
-    uint32_t own_bytes;        /* in a window: its memory, not counting its blob */
     uint64_t started_wall_ms;
     uint64_t listed;        /* number of the last HELLO that listed it */
     uint64_t flight_offset; /* where it ends among the bytes sent to its session; 0: not sent */
     uint32_t changes;       /* number of operations on it that are being stored */
+    uint32_t own_bytes;     /* in a window: its memory, not counting its blob */
     uint8_t place;          /* enum place */
     bool prefetched;        /* granted in addition to the free slots; its loss does not count */
     bool unsent;            /* granted, but JOBS waits for a commit or for its args */

@@ -65,8 +65,10 @@ static void count_job(struct core *core, struct band *band, struct job *job)
     band->bytes += size_with_args(job);
     if (band->resident++ == 0)
         core->bands_active++;
-    list_remove(&band->window_link);
-    list_push_back(&core->windows, &band->window_link);
+    if (core->windows.prev != &band->window_link) {
+        list_remove(&band->window_link);
+        list_push_back(&core->windows, &band->window_link);
+    }
 }
 
 static void uncount_job(struct core *core, struct band *band, const struct job *job)
