@@ -187,8 +187,14 @@ static void check_broker_memory(void)
     if (!world.oracle || !core)
         return;
     core_get_stats(core, &stats);
-    oracle_check_memory(world.oracle, stats.resident_bytes + stats.uncommitted_bytes +
-                                          core->jobs.count * sizeof(struct job));
+    /* resident_bytes would include finished jobs that shared a frame or page with a waiting one. */
+    size_t bytes = stats.uncommitted_bytes, at = 0;
+    for (const struct job *job; (job = idmap_next(&core->jobs, &at, NULL));) {
+        bytes += sizeof *job;
+        if (job->place == PLACE_WAITING || job->place == PLACE_RETURNED)
+            bytes += job->own_bytes + job->args.len + job->checkpoint.len;
+    }
+    oracle_check_memory(world.oracle, core->jobs.count ? bytes : bytes + stats.resident_bytes);
 }
 
 /* Injects one fault or starts one piece of work. The next one often follows at once, so that
