@@ -72,6 +72,20 @@ static void messages_to_a_stalled_broker_are_bounded(void **state)
     rig_expect(&rig, "RESULTS 1025 hello=1 1025:completed 1026:completed\n");
 }
 
+static void a_result_does_not_free_a_slot_that_was_given_up(void **state)
+{
+    (void)state;
+    rig.who.no_prefetch = true;
+    rig_serve(&rig);
+    rig_jobs(&rig, 1, 1);
+    rig_do(&rig, 1, 1, QUICK_US);
+    rig.core.usable = 0;
+    rig_tick(&rig);
+    const char *credit = strstr(rig.trace, "CREDIT");
+    assert_non_null(credit);
+    assert_non_null(strstr(credit, "RESULTS"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 
 int main(void)
@@ -83,6 +97,7 @@ int main(void)
         TEST(with_prefetch_quick_results_are_batched),
         TEST(with_prefetch_a_few_slow_results_are_sent),
         TEST(messages_to_a_stalled_broker_are_bounded),
+        TEST(a_result_does_not_free_a_slot_that_was_given_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
