@@ -134,22 +134,6 @@ int op_due(struct store *s, struct batch *b, struct op *op)
     return 0;
 }
 
-/* Like ready_job(), but without reading large args. */
-static int skim_ready_job(struct store *s, const struct cursor *c, struct record *ret)
-{
-    struct key k;
-    struct slice value;
-    bool ref;
-    if (row_kind(c->value) != ROW_REF)
-        return job_skim(s, TABLE_READY, c->key, c->value, ret);
-    int error = ready_decode(s, c->key, c->value, ret, &ref);
-    if (!error)
-        error = engine_get(s->engine, TABLE_JOB, key_u64(&k, ret->head.id), &value);
-    if (error == MUSTER_ENOTFOUND)
-        return store_damaged(s, TABLE_READY, c->key);
-    return error ? error : job_skim(s, TABLE_JOB, key_slice(&k), value, ret);
-}
-
 /* Appends the first rows of one lane and priority. */
 static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *lane,
                        uint8_t priority)
@@ -160,7 +144,7 @@ static int read_oldest(struct store *s, struct cursor *c, struct oldest_lane *la
         return 0;
     int error = cursor_seek(c, key_ready(&k, lane->lane, priority, lane->after[priority] + 1));
     for (uint32_t i = 0; !error && in_lane(c, &k) && i < lane->max_rows; i++) {
-        error = skim_ready_job(s, c, &r);
+        error = job_skim(s, TABLE_READY, c->key, c->value, &r);
         if (error)
             return error;
         lane->rows[lane->row_count++] =

@@ -157,14 +157,28 @@ int job_row_decode(struct store *s, struct slice key, struct slice value, struct
     return good ? 0 : store_damaged(s, TABLE_JOB, key);
 }
 
-int job_get(struct store *s, uint64_t id, struct record *ret)
+/* Decodes a large row without its checksum. Returns false if the row is small or looks wrong. */
+static bool skim_large_row(struct slice key, struct slice value, struct record *ret)
+{
+    if (value.len <= SKIM_BYTES || key.len < sizeof ret->head.id)
+        return false;
+    struct dec d = dec_of(slice_of(value.data + FRAME_OVERHEAD, value.len - FRAME_OVERHEAD));
+    return job_read(&d, ret) && ret->head.id == key_u64_at(key, key.len - sizeof ret->head.id);
+}
+
+static int read_job_by_id(struct store *s, uint64_t id, bool skim, struct record *ret)
 {
     struct key k;
     struct slice key = key_u64(&k, id), value;
     int error = engine_get(s->engine, TABLE_JOB, key, &value);
     if (error)
         return error == MUSTER_ENOTFOUND ? error : store_failed(s, error);
-    return job_row_decode(s, key, value, ret);
+    return skim && skim_large_row(key, value, ret) ? 0 : job_row_decode(s, key, value, ret);
+}
+
+int job_get(struct store *s, uint64_t id, struct record *ret)
+{
+    return read_job_by_id(s, id, false, ret);
 }
 
 int job_hold(struct store *s, struct record *r)
@@ -247,26 +261,30 @@ int ready_decode(struct store *s, struct slice key, struct slice value, struct r
                : store_damaged(s, TABLE_READY, key);
 }
 
-int ready_job(struct store *s, struct slice key, struct slice value, struct record *ret)
+static int read_ready_job(struct store *s, struct slice key, struct slice value, bool skim,
+                          struct record *ret)
 {
     bool ref;
     int error = ready_decode(s, key, value, ret, &ref);
     if (error || !ref)
         return error;
-    error = job_get(s, ret->head.id, ret);
+    error = read_job_by_id(s, ret->head.id, skim, ret);
     bool wrong = error ? error == MUSTER_ENOTFOUND : !ready_key_is_of(key, &ret->head);
     return wrong ? store_damaged(s, TABLE_READY, key) : error;
+}
+
+int ready_job(struct store *s, struct slice key, struct slice value, struct record *ret)
+{
+    return read_ready_job(s, key, value, false, ret);
 }
 
 int job_skim(struct store *s, enum table table, struct slice key, struct slice value,
              struct record *ret)
 {
-    if (value.len > SKIM_BYTES && key.len >= sizeof ret->head.id) {
-        struct dec d = dec_of(slice_of(value.data + FRAME_OVERHEAD, value.len - FRAME_OVERHEAD));
-        if (job_read(&d, ret) && ret->head.id == key_u64_at(key, key.len - sizeof ret->head.id))
-            return 0;
-    }
-    return table == TABLE_JOB ? job_row_decode(s, key, value, ret) : ready_job(s, key, value, ret);
+    if (skim_large_row(key, value, ret))
+        return 0;
+    return table == TABLE_JOB ? job_row_decode(s, key, value, ret)
+                              : read_ready_job(s, key, value, true, ret);
 }
 
 int due_job(struct store *s, struct slice key, struct record *ret)
