@@ -123,8 +123,7 @@ static int read_doubt(struct booting *x, const struct cursor *c)
     if (!to)
         return MUSTER_ENOMEM;
     bool advanced;
-    *to = r;
-    to->args = to->checkpoint = SLICE_EMPTY;
+    *to = page_record(x->page, &r);
     error = checkpoint_is_from_run(x->s, r.head.id, r.head.run, &advanced);
     if (!error && !advanced)
         error = checkpoint_copy_value(x->s, r.head.id, x->page, &to->checkpoint);
@@ -132,7 +131,6 @@ static int read_doubt(struct booting *x, const struct cursor *c)
         return error;
     if (advanced)
         to->head.flags |= JOB_ADVANCED;
-    page_spec(x->page, &to->spec);
     return 0;
 }
 

@@ -4,7 +4,8 @@
 #include "broker/store/ops/job_steps.h"
 #include "broker/store/tables/steps.h"
 
-int job_fetch(struct store *s, const struct job_head *h, struct record *ret, bool *ret_row)
+/* Like job_fetch(), but the record is valid only until the next write. */
+static int find_job(struct store *s, const struct job_head *h, struct record *ret, bool *ret_row)
 {
     struct key k;
     struct slice value;
@@ -20,9 +21,13 @@ int job_fetch(struct store *s, const struct job_head *h, struct record *ret, boo
         if (!error && (ref || ret->head.id != h->id))
             return MUSTER_ENOTFOUND;
     }
-    if (error)
-        return error;
-    return job_hold(s, ret);
+    return error;
+}
+
+int job_fetch(struct store *s, const struct job_head *h, struct record *ret, bool *ret_row)
+{
+    int error = find_job(s, h, ret, ret_row);
+    return error ? error : job_hold(s, ret);
 }
 
 static int return_job(struct store *s, struct batch *b, struct op *op, const struct record *job)
@@ -41,7 +46,7 @@ int op_args(struct store *s, struct batch *b, struct op *op)
 {
     struct record job;
     bool has_row;
-    int error = job_fetch(s, &op->update.head, &job, &has_row);
+    int error = find_job(s, &op->update.head, &job, &has_row);
     if (error == MUSTER_ENOTFOUND)
         return store_misuse(s, "a job that was handed out is not there", op->update.head.id);
     return error ? error : return_job(s, b, op, &job);
