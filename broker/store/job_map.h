@@ -32,7 +32,7 @@ void job_map_clear(struct job_map *map);
 void job_map_forget(struct job_map *map, uint64_t id);
 /* The index of the first segment that does not end before `id`. */
 size_t job_map_find(const struct job_map *map, uint64_t id);
-/* NULL if there is no such index. */
+/* Returns the segment at this index, or NULL if the index is out of range. */
 struct job_segment *job_map_at(const struct job_map *map, size_t at);
 /* Takes the segment, or returns false if out of memory. */
 bool job_map_insert(struct job_map *map, size_t at, struct job_segment *segment);

@@ -122,8 +122,8 @@ static void to_backlog(struct core *core, struct band *band, struct job *job)
     job_forget(core, job);
 }
 
-/* A job that returns to an open window is kept even if there is no room, or later jobs would
- * overtake it. */
+/* An open window always takes back a returning job, even when it is full. Otherwise, later jobs
+ * would overtake that job. */
 void window_place(struct core *core, struct job *job)
 {
     struct band *band = band_get(core, lane_at(core, job->head.lane), job->head.priority);

@@ -354,7 +354,8 @@ static bool must_verify(const struct op *op, const struct record *r)
     return !op->list.only_counts && (!is_cut || op->list.for_order || may_be_overdue);
 }
 
-/* Lists the job in a row of JOB or READY. MUSTER_ENOTFOUND: there is no such row. */
+/* Adds the job with this key in JOB or READY to the list, if it matches the filters. Returns
+ * MUSTER_ENOTFOUND if the key does not exist. */
 static int list_row(struct listing *l, enum table table, struct slice key)
 {
     struct slice value;

@@ -15,7 +15,7 @@ struct slice page_copy(struct page *p, struct slice bytes);
 /* If a msgpack value has more than `preview` bytes, copies its start to *ret and returns true. With
  * a `preview` of 0, nothing is cut. */
 bool page_cut(struct page *p, struct slice value, uint32_t preview, struct cut_value *ret);
-/* Copies the data of the spec's slices in the same way. */
+/* Copies the data of the spec's slices, as page_copy() does. */
 void page_spec(struct page *p, struct job_spec *spec);
 /* Copies a job without its args. */
 struct record page_record(struct page *p, const struct record *job);

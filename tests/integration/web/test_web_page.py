@@ -101,7 +101,7 @@ class Examples(PageCase):
         self.assertEqual([one["id"] for one in json.loads(self.run_shell_example("find"))["jobs"]],
                          [job])
 
-    @unittest.skipUnless(shutil.which("jq"), "there is no jq")
+    @unittest.skipUnless(shutil.which("jq"), "jq is not installed")
     def test_preview(self):
         args = {"to": "ada@example.com", "attachment": "JVBERi0xLjcK" * 100_000}
         self.post("/v1/jobs", {"kind": "mail", "args": args}, 201)
@@ -115,7 +115,7 @@ class Examples(PageCase):
         shown = re.search(r'```\n(\{"line":1,.*\n)```', PAGE.read_text())[1]
         self.assertEqual(json.loads(shown).keys(), lines[0].keys())
 
-    @unittest.skipUnless(shutil.which("jq"), "there is no jq")
+    @unittest.skipUnless(shutil.which("jq"), "jq is not installed")
     def test_errors(self):
         job = self.post("/v1/jobs", {"kind": "bad", "args": 4}, 201)["id"]
         self.get(f"/v1/jobs/{job}?wait=30s")
