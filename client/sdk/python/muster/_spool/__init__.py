@@ -12,8 +12,8 @@ from .._option_rules import find_option_fault
 from .._outbox import Entry, get_outbox, split_into_requests
 from .._precheck import check_settings_and_size
 from .background import Background
-from .delivery import follows_others
 from .folder import Folder, SpoolStatus
+from .line import follows_others
 
 
 def _fail_if_invalid(entry: Entry) -> None:

@@ -1,22 +1,12 @@
 """A pass over the spool: sends its lines in bulk and in order, and deletes what muster has."""
 import io
-import json
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
 
-from .._errors import MusterError
 from .._http import HELD_CODES, REFUSED_CODES, Call, Failure
-from .._options import to_milliseconds
-from .._outbox import BYTES_MAX, GROUPING, LINES_MAX, Answer, send_lines
-from .folder import Folder, age_of
-
-_RELATIVE_TIME = re.compile(rb'"(delay|expires_in)":\s*"(\w+)"')
-
-
-def follows_others(job: dict[str, Any]) -> bool:
-    return any(map(job.get, ("ordered", "debounce", "after")))
+from .._outbox import BYTES_MAX, LINES_MAX, Answer, send_lines
+from .folder import Folder
+from .line import Line
 
 
 class _File:
@@ -28,27 +18,6 @@ class _File:
     def refuse(self, text: bytes, error: Exception) -> None:
         self.refused += text
         self.reasons.append(f"{getattr(error, 'code', 'invalid')}: {error}")
-
-
-class _Line:
-    """A line that `follows` waits for the earlier lines that share one of its `tags`."""
-
-    def __init__(self, file: _File, text: bytes) -> None:
-        job = json.loads(text.decode())
-        if not (isinstance(job, dict) and job.get("kind") and job.get("idempotency_key")):
-            raise MusterError("the line is not a JSON object with kind and idempotency_key")
-        self.file, self.text, self.follows = file, text, follows_others(job)
-        self.tags = {str(tag) for value in map(job.get, GROUPING) if value
-                     for tag in (value if isinstance(value, list) else [value])}
-        options, separator, args = text.strip().partition(b'"args":')
-        self.body = _RELATIVE_TIME.sub(self._shorten, options) + separator + args
-
-    def _shorten(self, match: re.Match[bytes]) -> bytes:
-        given = to_milliseconds(match[2].decode(), match[1].decode())
-        left = given - round(age_of(self.file.name) * 1000)
-        if match[1] == b"expires_in" and left <= 0:
-            raise MusterError("the job has expired in the spool", "expired")
-        return b'"%b":"%dms"' % (match[1], max(1, left) if given else 0)  # 0 means the default
 
 
 def _ends_pass(failure: Failure) -> bool:
@@ -74,7 +43,7 @@ class Pass:
         self._begin_request()
 
     def _begin_request(self) -> None:
-        self._lines: list[_Line] = []
+        self._lines: list[tuple[_File, Line]] = []
         self._tags: set[str] = set()
         self._bytes = 0  # also of unsent lines, which are in memory until the flush
         self._read_files: list[_File] = []  # those that wait only for this request
@@ -114,30 +83,30 @@ class Pass:
         if len(self._lines) == LINES_MAX or self._bytes + len(text) > BYTES_MAX:
             self._flush()
         try:
-            line = _Line(file, text)
+            line = Line(file.name, text)
         except Exception as error:  # no damaged line may end the pass
             file.refuse(text, error)
         else:
             if line.follows and line.tags & self._tags:
                 self._flush()
             if line.follows and line.tags & self._held_tags:
-                self._hold(line)
+                self._hold(file, line)
             else:
-                self._lines.append(line)
+                self._lines.append((file, line))
                 self._tags |= line.tags
         self._bytes += len(text)
         file.size += len(text)
 
-    def _hold(self, line: _Line) -> None:
-        line.file.held += line.text
+    def _hold(self, file: _File, line: Line) -> None:
+        file.held += line.text
         self._held_tags |= line.tags
         self._is_complete = False
 
     def _flush(self) -> None:
-        answers = _send([line.body for line in self._lines], Call()) if self._lines else []
-        for line, answer in zip(self._lines, answers):
+        answers = _send([line.body for _, line in self._lines], Call()) if self._lines else []
+        for (file, line), answer in zip(self._lines, answers):
             if isinstance(answer, Failure):
-                self._refuse_or_hold(line, answer)
+                self._refuse_or_hold(file, line, answer)
         for file in self._read_files:
             with self._hold_on_file_error():
                 self._finish(file)
@@ -153,11 +122,11 @@ class Pass:
         elif len(left) < file.size:
             self._folder.write(file.name, left, sync=True)
 
-    def _refuse_or_hold(self, line: _Line, failure: Failure) -> None:
+    def _refuse_or_hold(self, file: _File, line: Line, failure: Failure) -> None:
         if _ends_pass(failure):
             raise failure
         if failure.code in REFUSED_CODES:
-            line.file.refuse(line.text, failure)
+            file.refuse(line.text, failure)
         else:
-            self._hold(line)
+            self._hold(file, line)
             self._folder.report(f"jobs wait in {self._folder.path}: {failure.code}", failure)
