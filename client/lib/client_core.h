@@ -50,7 +50,7 @@ struct client_submit {
     size_t bytes;         /* set by the caller: how much of the window it uses */
     uint32_t count;       /* set by the caller: number of jobs */
     uint8_t state;        /* enum client_submit_state */
-    uint64_t retry_at_ms; /* DEFERRED: when to send it again */
+    uint64_t retry_at_ms; /* DEFERRED: when to send it again; the caller may change it */
     struct unanswered_message unanswered;
 };
 
@@ -143,7 +143,7 @@ bool client_core_has_room(const struct client_core *c, size_t bytes);
 void client_core_submit(struct client_core *c, struct client_submit *s, uint64_t now_ms);
 /* Accepts a request. It is linked here until REPLIED or DROPPED returns it. */
 void client_core_request(struct client_core *c, struct client_request *r, uint64_t now_ms);
-/* Returns a SUBMIT as REFUSED instead of sending it; call it for CLIENT_DO_SUBMIT. */
+/* Returns a SUBMIT as REFUSED instead of sending it; call it for CLIENT_DO_SUBMIT or DEFERRED. */
 void client_core_refuse(struct client_core *c, struct client_submit *s, int error,
                         struct slice text);
 /* Forgets a request. A late answer is ignored. */

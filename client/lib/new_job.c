@@ -27,7 +27,8 @@ int new_job_from_public(const struct muster_job *job, struct new_job *ret)
     ret->options = job_options_none;
     ret->source = (struct job_source){0};
     ret->within = NULL;
-    ret->temporary_key = ret->in_order = ret->awaited = false;
+    ret->sequence = NULL;
+    ret->temporary_key = ret->in_order = ret->awaited = ret->fail_fast = false;
     ret->nonblocking = job->nonblocking;
     ret->on_ack = job->on_ack;
     ret->on_end = job->on_end;

@@ -15,6 +15,8 @@ struct job_source {
     bool seal;
 };
 
+struct sequence;
+
 struct new_job {
     const char *kind;
     struct slice args; /* one msgpack value; without data, an empty map */
@@ -25,6 +27,10 @@ struct new_job {
     bool in_order;               /* it must not overtake earlier jobs with this flag */
     bool nonblocking;            /* return MUSTER_EFULL instead of waiting for room */
     bool awaited;                /* a thread waits for its acknowledgement */
+    /* If the broker has no room for the job, withdraw it and report the reason. The error is
+     * MUSTER_ETIMEOUT if it may have been stored all the same. */
+    bool fail_fast;
+    struct sequence *sequence; /* with fail_fast: see sequence.h; may be NULL */
     muster_ack_fn *on_ack;
     muster_end_fn *on_end;
     void *user;

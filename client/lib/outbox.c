@@ -59,8 +59,10 @@ void outbox_fini(struct outbox *o)
 static bool template_fits(const struct outbox_template *t, const struct new_job *job)
 {
     return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
-           (t->in_order || !job->in_order) && t->source.hash == job->source.hash &&
-           strcmp(t->kind, job->kind) == 0 && job_options_equal(&t->options, &job->options) &&
+           t->fail_fast == job->fail_fast &&
+           (t->in_order ? t->sequence == job->sequence : !job->in_order) &&
+           t->source.hash == job->source.hash && strcmp(t->kind, job->kind) == 0 &&
+           job_options_equal(&t->options, &job->options) &&
            (job->within ? access_same(&t->within, job->within) : !t->within.count);
 }
 
@@ -88,6 +90,8 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     t->temporary_keys = job->temporary_key;
     t->source = job->source;
     t->in_order = job->in_order || job->source.hash || job_options_need_submit_order(&job->options);
+    t->fail_fast = job->fail_fast;
+    t->sequence = t->in_order ? job->sequence : NULL;
     return 0;
 }
 
@@ -153,7 +157,7 @@ void outbox_give_back(struct outbox_batch *b)
         buf_clear(&b->columns[i].values, kept);
     }
     buf_clear(&b->frame, kept);
-    b->count = b->awaited = 0;
+    b->count = b->awaited = b->unanswered_copies = 0;
     b->bytes = 0;
     b->listening = false;
     list_push_front(&o->spare, &b->link);
@@ -166,7 +170,7 @@ size_t outbox_batch_bytes(const struct outbox_batch *b)
            b->template.within_bytes + b->bytes;
 }
 
-/* Of all that template_fits() compares, except `within`, which rarely is the only difference. */
+/* Of all that template_fits() compares, except for what rarely is the only difference. */
 static uint64_t hash_of(const struct new_job *job)
 {
     uint64_t flags = (job->on_end ? 2u : 0u) | (job->temporary_key ? 1u : 0u);
@@ -290,7 +294,7 @@ static int append(struct outbox_batch *b, const struct new_job *job,
         (void)buf_u32(&b->columns[i].lengths, (uint32_t)values[i].len);
         (void)buf_append(&b->columns[i].values, values[i].data, values[i].len);
     }
-    b->jobs[b->count++] = (struct outbox_job){job->on_ack, job->on_end, job->user};
+    b->jobs[b->count++] = (struct outbox_job){job->on_ack, job->on_end, job->user, job->sequence};
     b->listening = b->listening || job->on_ack || job->on_end;
     return 0;
 }

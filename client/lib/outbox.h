@@ -27,7 +27,8 @@ struct outbox_template {
     struct job_source source; /* with the position of the first job, and the seal of the last */
     struct access within;     /* a copy of the job's */
     size_t within_bytes;      /* of that, in the SUBMIT */
-    bool notify, temporary_keys, in_order;
+    bool notify, temporary_keys, in_order, fail_fast;
+    struct sequence *sequence; /* only with in_order */
     char kind[NAME_MAX_BYTES + 1];
     struct buf texts; /* of the options */
 };
@@ -37,6 +38,7 @@ struct outbox_job {
     muster_ack_fn *on_ack;
     muster_end_fn *on_end;
     void *user;
+    struct sequence *sequence;
 };
 
 /* What became of a batch whose callbacks have not run; texts and columns lie in its frame. */
@@ -66,6 +68,8 @@ struct outbox_batch {
     struct outbox_column columns[OUTBOX_COLUMNS]; /* empty while no job has a value */
     struct buf frame;                             /* encoded: set by whoever sends it first */
     struct outbox_verdict verdict;
+    uint32_t unanswered_copies; /* how often it was sent, less the BUSYs for it */
+    bool sent_early; /* in_order: its last copy went before all earlier SUBMITs were settled */
     struct outbox_job *jobs;
     uint32_t jobs_cap;
     size_t bytes; /* in the outbox's `bytes` */

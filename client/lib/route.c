@@ -6,6 +6,7 @@
 #include <zmq.h>
 
 #include "client/lib/question.h"
+#include "client/lib/withdraw/withdraw.h"
 #include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
@@ -75,6 +76,8 @@ static void send_submit(struct route *r, struct outbox_batch *b, uint64_t confir
         client_core_refuse(&r->core, &b->submit, MUSTER_EUNKNOWN_TYPE, slice_str(too_new));
         return;
     }
+    if (withdraw_on_send(&r->core, b))
+        return;
     if (b->template.in_order) /* only `confirmed` tells that an earlier SUBMIT was refused */
         buf_reset(&b->frame);
     if (b->frame.len == 0) {
@@ -127,6 +130,8 @@ static void show_trouble(struct route *r)
 
 static void on_deferred(struct route *r, const struct client_action *a)
 {
+    if (withdraw_on_busy(&r->core, batch_of(a->submit), a->error))
+        return;
     bool behind = a->submit->number > client_core_confirmed(&r->core) + 1;
     if (behind && batch_of(a->submit)->template.in_order)
         return; /* the earlier one has the real reason */
@@ -321,6 +326,7 @@ void route_carry_out(struct route *r, uint64_t now_ms)
     struct client_action action;
     while (client_core_next(&r->core, now_ms, &action))
         apply(r, &action, now_ms);
+    withdraw_resume_next(&r->core);
 }
 
 static void receive_frame(struct route *r, zmq_msg_t *frame)

@@ -13,6 +13,7 @@
 #include "client/input/idempotency_keys.h"
 #include "client/input/ndjson.h"
 #include "client/lib/client.h"
+#include "client/lib/withdraw/sequence.h"
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"
@@ -84,6 +85,7 @@ struct bulk {
     struct buf batches; /* for watch tokens: submit_batch_name_hash() of each member */
     size_t out_batches;
     struct job_batch_scope scope;
+    struct sequence sequence;
     char text[ANSWER_BYTES]; /* the line of the answer that is being sent */
     size_t text_len, text_sent;
 };
@@ -102,6 +104,7 @@ static void bulk_free(struct bulk *b)
     buf_fini(&b->texts);
     buf_fini(&b->batches);
     idempotency_keys_fini(&b->keys);
+    sequence_fini(&b->sequence);
     free(b);
 }
 
@@ -153,10 +156,13 @@ static size_t format_result_line(const struct bulk *b, const struct entry *e, ch
             submit_format_watch_tokens(b->request, e->at, batch, watch);
         return (size_t)snprintf(to, ANSWER_BYTES, STORED "%s}\n", e->line, id, duplicate, watch);
     }
+    const char *why = e->at ? (const char *)b->texts.data + e->at : problem_text(e->error);
+    char message[ANSWER_BYTES];
+    (void)snprintf(message, sizeof message, "%s%s", why, submit_error_suffix(e->error));
     struct buf text, json;
     buf_init(&text, ANSWER_BYTES);
     buf_init(&json, ANSWER_BYTES);
-    wire_cstr(&text, e->at ? (const char *)b->texts.data + e->at : problem_text(e->error));
+    wire_cstr(&text, message);
     (void)buf_printf(&json,
                      "{\"line\":%" PRIu32 ",\"error\":{\"code\":\"%s\",\"message\":", e->line,
                      err_code(e->error));
@@ -281,6 +287,7 @@ static int submit_line_job(struct bulk *b, struct slice text)
     if (!error) {
         line->job.temporary_key = b->temporary_keys;
         line->job.in_order = b->in_order;
+        line->job.sequence = &b->sequence;
         line->job.on_ack = on_ack;
         line->job.user = e;
         error = submit_send(b->web, &line->job, why, sizeof why);
@@ -451,7 +458,6 @@ static bool retry_buffered_line(struct queued_submit *waiting)
 static void extend_or_time_out_upload(struct pending *p, int error)
 {
     struct bulk *b = CONTAINER_OF(p, struct bulk, pending);
-    char why[256];
     bool waits = b->unacked || is_waiting_for_room(b);
     uint64_t until_ms = b->progress_ms + b->web->options.timeout_ms;
     if (!error && (!waits || clock_ms() < until_ms)) {
@@ -467,8 +473,7 @@ static void extend_or_time_out_upload(struct pending *p, int error)
         refuse_remaining_lines(b, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error,
                                problem_text(error));
     }
-    (void)snprintf(why, sizeof why, "%s; " SUBMIT_UNSURE, pending_error_text(b->request, error));
-    set_line_error(b, &b->timeout_result, MUSTER_ETIMEOUT, why);
+    set_line_error(b, &b->timeout_result, MUSTER_ETIMEOUT, pending_error_text(b->request, error));
     list_remove(&b->queued.link);
     buf_reset(&b->line);
     b->line_error = 0;
@@ -513,6 +518,7 @@ void web_bulk(struct request *r)
     }
     /* The key in the header is extended for each line, as in `muster submit --file`. */
     idempotency_keys_init(&b->keys, *b->key ? b->key : NULL, false);
+    sequence_init(&b->sequence, b->in_order);
     if (!share)
         r->web->bulks.large++;
     r->web->bulks.shares_bytes += share;

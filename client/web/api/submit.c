@@ -14,6 +14,8 @@
 #include "client/web/web.h"
 #include "proto/base/os/clock.h"
 
+#define NOT_STORED "; the job was not stored"
+
 /* A job being submitted. It outlives its request if that is answered because of a timeout. */
 struct submit {
     struct pending pending;
@@ -39,10 +41,30 @@ static void add_job_location_header(struct request *r, uint64_t job)
     add_location_header(r, path);
 }
 
+const char *submit_error_suffix(int error)
+{
+    switch (error) {
+    case MUSTER_ETIMEOUT:
+        return "; the job may have been stored; with an idempotency key it is safe to repeat the "
+               "request";
+    case MUSTER_EPARKED_FULL:
+        return "; retry or delete parked jobs, or raise the broker's parked-bytes" NOT_STORED;
+    case MUSTER_EDISK_RESERVE:
+    case MUSTER_ENOSPACE:
+        return "; free some disk space for the broker or its database" NOT_STORED;
+    case MUSTER_ELANES:
+        return "; use fewer queues and kinds" NOT_STORED;
+    case MUSTER_ESHARD_AWAY:
+        return NOT_STORED;
+    default:
+        return "";
+    }
+}
+
 static void answer_refused(struct request *r, const struct muster_ack *ack)
 {
     answer_problem(r, ack->error, "%s%s", ack->text ? ack->text : "",
-                   ack->error == MUSTER_ESHARD_AWAY ? "; the job was not stored" : "");
+                   submit_error_suffix(ack->error));
     if (ack->error == MUSTER_ECONFLICT && ack->id)
         add_job_location_header(r, ack->id);
 }
@@ -101,11 +123,12 @@ static void on_timeout(struct pending *p, int error)
     error = error ? error : submit_timeout_cause(r->web);
     p->request = NULL;
     if (s->handed_over && !client_take_back(r->web->client, on_ack, s)) {
-        answer_problem(r, MUSTER_ETIMEOUT, "%s; " SUBMIT_UNSURE, pending_error_text(r, error));
+        answer_problem(r, MUSTER_ETIMEOUT, "%s%s", pending_error_text(r, error),
+                       submit_error_suffix(MUSTER_ETIMEOUT));
         return;
     }
     /* The job was certainly not stored, and a timeout (504) would say that it may have been. */
-    answer_problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s; the job was not stored",
+    answer_problem(r, error == MUSTER_ETIMEOUT ? MUSTER_EBUSY : error, "%s" NOT_STORED,
                    pending_error_text(r, error));
     submit_free(s);
 }
@@ -117,6 +140,7 @@ int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size)
     if (error)
         return error;
     job->nonblocking = true;
+    job->fail_fast = true;
     error = status.connected ? client_submit(w->client, job) : MUSTER_EFULL;
     if (error != MUSTER_ETOOBIG)
         return error;

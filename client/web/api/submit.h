@@ -11,11 +11,9 @@ struct web;
 
 #define SUBMIT_TOKENS_BYTES (2 * SIGNED_TOKEN_TEXT_BYTES + 48)
 
-/* The error text for a job that was sent but not acknowledged. It always comes with
- * MUSTER_ETIMEOUT, whatever the cause. */
-#define SUBMIT_UNSURE                                                                              \
-    "the job may have been stored; with an idempotency key it is safe to repeat the request"
-
+/* Returns the end of the message for a job with this error: what to do, and whether the job was
+ * stored. It may be empty. A job that may have been stored always has MUSTER_ETIMEOUT. */
+const char *submit_error_suffix(int error);
 /* Like client_submit(), but does not wait. Without an available broker, returns MUSTER_EFULL:
  * otherwise, the job might be stored long after its client was told that it failed. Args that are
  * too large are explained in `why`. */

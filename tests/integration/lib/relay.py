@@ -167,6 +167,9 @@ class Link:
     def has_hung_connection(self) -> bool:
         return bool(self._hung)
 
+    def drop_hung_connection(self) -> None:
+        shut_down(*self._hung)
+
     def set_rate(self, mbit: float) -> None:
         self.up.mbit = self.down.mbit = mbit
 
