@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "broker/model/arrived_expired.h"
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
 #include "proto/json/json_repair.h"
@@ -78,21 +79,44 @@ static int parse_backoff_option(struct slice text, struct msg_submit *ret, char 
     return error;
 }
 
+static void put_number_option(struct msg_submit *m, enum job_option option, uint64_t value)
+{
+    const struct job_option_row *row = &job_option_rows[option];
+    memcpy((char *)m + row->submit.at, &value, sizeof value);
+    m->has |= row->submit.bit;
+    m->no_default &= ~row->submit.bit;
+}
+
 /* A delay and `expires_in` count from the submit, so this subtracts the time that the job has
  * waited for its transaction or for a broker. */
 static void set_number_option(struct draft *d, enum job_option option, uint64_t value)
 {
     const struct job_option_row *row = &job_option_rows[option];
+    if (option == JOB_OPTION_expires_in)
+        d->expires_in_ms = value;
     if (value && (option == JOB_OPTION_delay || option == JOB_OPTION_expires_in)) {
         value = value > d->waited_ms + row->least ? value - d->waited_ms : row->least;
         d->timed = true;
     }
-    if (job_option_is_builtin_default(option, value)) {
+    if (job_option_is_builtin_default(option, value))
         d->asked.no_default |= row->submit.bit;
-        return;
+    else
+        put_number_option(&d->asked, option, value);
+}
+
+/* Makes the jobs expire before they are due. They also lose their unique keys, in append_row(), so
+ * that they cannot merge with live jobs. */
+static void set_expired_options(struct msg_submit *m)
+{
+    static const enum job_option dropped[] = {JOB_OPTION_at,          JOB_OPTION_ordered,
+                                              JOB_OPTION_skip_parked, JOB_OPTION_unique_until,
+                                              JOB_OPTION_debounce,    JOB_OPTION_debounce_max};
+    for (size_t i = 0; i < sizeof dropped / sizeof *dropped; i++) {
+        put_number_option(m, dropped[i], 0);
+        m->has &= ~job_option_rows[dropped[i]].submit.bit;
     }
-    memcpy((char *)&d->asked + row->submit.at, &value, sizeof value);
-    d->asked.has |= row->submit.bit;
+    put_number_option(m, JOB_OPTION_expires_in, ARRIVED_EXPIRED_EXPIRY_MS);
+    put_number_option(m, JOB_OPTION_delay, ARRIVED_EXPIRED_DELAY_MS);
 }
 
 static int set_submit_option(struct draft *d, struct slice key, const struct wire_token *value,
@@ -167,22 +191,37 @@ static uint64_t waited_ms_rounded_down(const struct inbox_row *row)
     return row->waited_ms / WAITED_STEP_MS * WAITED_STEP_MS;
 }
 
+static bool has_expired(const struct draft *d, const struct inbox_row *row)
+{
+    return d->expires_in_ms && row->waited_ms >= d->expires_in_ms;
+}
+
+static bool has_same_times(const struct draft *d, const struct inbox_row *row)
+{
+    if (has_expired(d, row) != d->expired)
+        return false;
+    return d->expired || !d->timed || d->waited_ms == waited_ms_rounded_down(row);
+}
+
 static bool fits_in_draft(const struct draft *d, const struct inbox_row *row)
 {
     return d->count < BATCH_JOBS_MAX && d->args.len + d->one.len <= BATCH_BYTES_TARGET &&
-           (!d->timed || d->waited_ms == waited_ms_rounded_down(row)) &&
-           slice_eq(buf_slice(&d->kind), row->kind) &&
+           has_same_times(d, row) && slice_eq(buf_slice(&d->kind), row->kind) &&
            slice_eq(buf_slice(&d->options), row->options);
 }
 
 static int begin_draft(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
 {
     d->waited_ms = waited_ms_rounded_down(row);
+    d->expires_in_ms = 0;
     d->timed = false;
     d->asked = (struct msg_submit){.queue = slice_str("default")};
     int error = parse_json_options(d, row->options, why, why_size);
     if (error)
         return error;
+    d->expired = has_expired(d, row);
+    if (d->expired)
+        set_expired_options(&d->asked);
     return append_slice(&d->kind, row->kind) || append_slice(&d->options, row->options)
                ? MUSTER_ENOMEM
                : 0;
@@ -221,6 +260,21 @@ static int args_to_msgpack(struct draft *d, struct slice json, char *why, size_t
     return error;
 }
 
+static int append_row(struct draft *d, const struct inbox_row *row)
+{
+    struct slice group = row->group_key, unique = row->unique_key;
+    if (d->expired) {
+        group = group.len ? group : unique;
+        unique = SLICE_EMPTY;
+    }
+    d->count++;
+    bool added = append_to_column(&d->arg_lengths, &d->args, buf_slice(&d->one)) &&
+                 append_to_column(&d->key_lengths, &d->keys, row->key) &&
+                 append_to_column(&d->group_lengths, &d->group_keys, group) &&
+                 append_to_column(&d->unique_lengths, &d->unique_keys, unique);
+    return added ? 0 : MUSTER_ENOMEM;
+}
+
 int draft_add_row(struct draft *d, const struct inbox_row *row, char *why, size_t why_size)
 {
     int error = args_to_msgpack(d, row->args, why, why_size);
@@ -228,14 +282,7 @@ int draft_add_row(struct draft *d, const struct inbox_row *row, char *why, size_
         error = begin_draft(d, row, why, why_size);
     else if (!error && !fits_in_draft(d, row))
         error = MUSTER_EFULL;
-    if (error)
-        return error;
-    d->count++;
-    bool added = append_to_column(&d->arg_lengths, &d->args, buf_slice(&d->one)) &&
-                 append_to_column(&d->key_lengths, &d->keys, row->key) &&
-                 append_to_column(&d->group_lengths, &d->group_keys, row->group_key) &&
-                 append_to_column(&d->unique_lengths, &d->unique_keys, row->unique_key);
-    return added ? 0 : MUSTER_ENOMEM;
+    return error ? error : append_row(d, row);
 }
 
 struct blob *draft_encode_submit(struct draft *d)

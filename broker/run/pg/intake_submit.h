@@ -13,6 +13,8 @@ struct draft {
     uint32_t args_max, values_max; /* limits for a job's args: bytes of JSON, and values */
     uint32_t count;
     uint64_t waited_ms;
+    uint64_t expires_in_ms;  /* as submitted; 0: not given */
+    bool expired;            /* the rows have expired in the inbox */
     bool timed;              /* the options count from the submit, so `waited_ms` matters */
     struct msg_submit asked; /* the options; its texts point into `packed` */
     struct buf kind, options, packed; /* options: JSON; packed: the same as msgpack */

@@ -7,6 +7,7 @@
  *
  * A key with idempotency_until is tied to its job instead, and needs no such mark: whether it is
  * held follows from where the job is. */
+#include "broker/model/arrived_expired.h"
 #include "broker/store/inner.h"
 #include "broker/store/tables/value_hash.h"
 
@@ -77,8 +78,9 @@ static int tied_is_free(struct store *s, const struct key_record *r, bool *ret)
     struct record job;
     struct history_peek ended;
     int error = job_get(s, r->id, &job);
-    *ret = error == MUSTER_ENOTFOUND;
-    if (*ret && r->until == KEY_UNTIL_DELETED) {
+    /* A job that arrived expired ends within a second, but a live one may be right behind it. */
+    *ret = error ? error == MUSTER_ENOTFOUND : job_arrived_expired(&job.head, &job.spec);
+    if (error == MUSTER_ENOTFOUND && r->until == KEY_UNTIL_DELETED) {
         error = history_peek_id(s, r->id, &ended);
         *ret = error || ended.state != JOB_COMPLETED;
     }

@@ -4,7 +4,7 @@ endif()
 muster_integration(key_args_sql pair pair_health postgres postgres_away postgres_connections
                    postgres_disk postgres_kills postgres_moves postgres_page postgres_released
                    postgres_steps sql_groups sql_inbox sql_jobs sql_schema sql_views
-                   older_standby pair_keys)
+                   older_standby pair_keys sql_expiry)
 if(MUSTER_WEB)
   muster_integration(option_rules postgres_web sql_cleanups sql_lifetime standby_guide)
 endif()

@@ -161,19 +161,19 @@ class BadInput(OutageCase):
 
     @in_each_language
     def test_a_full_disk_does_not_stop_the_delivery_that_frees_it(self, app: App) -> None:
-        line = app.line("x" * 100_000, expires_in="1s")
-        expired = app.leave_file(line, age_s=60)
+        line = app.line("x" * 100_000, colour="red")
+        invalid = app.leave_file(line, age_s=60)
         for number in range(3):
             app.leave_file(app.line(number, **ORDERED))
         process = app.start(wrapper=SMALL_DISK, MUSTER_URL=self.url)
-        app.await_files(expired)
+        app.await_files(invalid)
         process.await_log(str(app.folder))
         self.assertEqual(app.stored(), [0, 1, 2])
         process.program.kill()
         app.start(MUSTER_URL=self.url)
         app.await_files()
-        self.assertTrue((app.folder / "refused" / expired.name).read_bytes() == line)
-        self.assertEqual((app.folder / f"refused/{expired.name}.txt").read_text().count("\n"), 1)
+        self.assertTrue((app.folder / "refused" / invalid.name).read_bytes() == line)
+        self.assertEqual((app.folder / f"refused/{invalid.name}.txt").read_text().count("\n"), 1)
 
     @in_each_language
     def test_a_refused_job_can_be_mended_and_moved_back(self, app: App) -> None:

@@ -6,8 +6,8 @@ import { decodeWithReaderOrFalse } from "../json.js";
 export interface Line {
   /** The bytes in the file, as Latin-1, so that even damaged ones stay as they are. */
   raw: string;
-  /** The JSON to send. */
-  json: string;
+  /** The JSON to send now. */
+  readonly json: string;
   /** A line that follows others is sent only after the earlier ones that share a tag. */
   follows: boolean;
   tags: string[];
@@ -17,18 +17,58 @@ export interface Line {
 
 type Fields = Record<string, unknown>;
 
-const DURATION = /"(delay|expires_in)"\s*:\s*"(\d\w*)"/g;
+const END_OF_OPTIONS = /(?:,\s*)?"args":|}$/;
+const DROPPED_ON_EXPIRY = [
+  "at",
+  "ordered",
+  "skip_parked",
+  "unique_key",
+  "unique_until",
+  "debounce",
+  "debounce_max",
+];
 
-/** Edits the text, because parsing and encoding would change numbers and the order of keys. */
-function shortenDurations(json: string, ageMs: number): string {
-  const [options = ""] = json.split('"args":', 1);
-  const shortened = options.replace(DURATION, (token, name: string, duration: string) => {
-    const ms = parseDuration(duration, name);
-    if (!ms) return token;
-    if (name === "expires_in" && ms <= ageMs) throw new Error("expired: it waited too long");
-    return `"${name}":"${Math.max(1, ms - ageMs)}ms"`; // 0 would bring back the default delay
+/**
+ * Makes a job expire before it is due, and keeps it from merging with a live one. Its group still
+ * leads it to the broker that knows its idempotency key.
+ */
+function asExpired(options: Fields): Fields {
+  const kept = Object.entries(options).filter(([name]) => !DROPPED_ON_EXPIRY.includes(name));
+  const group_key = options.group_key ?? options.unique_key;
+  return { ...Object.fromEntries(kept), group_key, expires_in: "1ms", delay: "1m" };
+}
+
+/** The durations that count from the submit. */
+function durationsMs(options: Fields): [string, number][] {
+  return ["delay", "expires_in"].flatMap((name): [string, number][] => {
+    const text = options[name];
+    const ms = typeof text === "string" && /^\d/.test(text) && parseDuration(text, name);
+    return ms ? [[name, ms]] : [];
   });
-  return shortened + json.slice(options.length);
+}
+
+function aged(options: Fields, ageMs: number): Fields {
+  const result = { ...options };
+  for (const [name, ms] of durationsMs(options)) {
+    if (name === "expires_in" && ms <= ageMs) return asExpired(options);
+    result[name] = `${Math.max(1, ms - ageMs)}ms`; // 0 would bring back the default delay
+  }
+  return result;
+}
+
+/**
+ * Returns a function that encodes the line for its current age, if the options before the args age.
+ * The args keep their text, because encoding them would change numbers and the order of keys.
+ */
+function agingEncoder(text: string, ageMs: number): (() => string) | undefined {
+  const end = text.search(END_OF_OPTIONS);
+  const options = JSON.parse(`${text.slice(0, end)}}`) as Fields;
+  if (!durationsMs(options).length) return undefined;
+  const readAt = Date.now();
+  return () => {
+    const current = aged(options, ageMs + Math.max(0, Date.now() - readAt));
+    return JSON.stringify(current).slice(0, -1) + text.slice(end);
+  };
 }
 
 function tagsOf({ group_key, unique_key, batch, after }: Fields): string[] {
@@ -48,8 +88,16 @@ export function parseLine(raw: string, ageMs: number): Line {
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
       throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
-    const json = shortenDurations(text, ageMs);
-    return { raw, json, follows: followsOthers(job), tags: tagsOf(job) };
+    const encode = durationsMs(job).length ? agingEncoder(text, ageMs) : undefined;
+    encode?.(); // fails here, for this line alone, if `json` would
+    return {
+      raw,
+      get json() {
+        return encode?.() ?? text;
+      },
+      follows: followsOthers(encode ? aged(job, ageMs) : job),
+      tags: tagsOf(job),
+    };
   } catch (error) {
     return { raw, json: "", follows: false, tags: [], refusal: (error as Error).message };
   }

@@ -351,7 +351,9 @@ static void rows_share_a_submit_unless_their_times_differ(void **state)
                  {"{\"stall\": 9000}", 5000, 0},
                  {"{\"delay\": 9000}", 9, 0},
                  {"{\"delay\": 9000}", 10, MUSTER_EFULL},
-                 {"{\"expires_in\": 9000}", 10, MUSTER_EFULL}};
+                 {"{\"expires_in\": 9000}", 10, MUSTER_EFULL},
+                 {"{\"expires_in\": 5}", 4, 0},
+                 {"{\"expires_in\": 5}", 5, MUSTER_EFULL}};
     struct draft d;
     char why[200];
     (void)state;

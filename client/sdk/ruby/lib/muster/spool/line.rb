@@ -4,26 +4,33 @@ module Muster
   class Spool
     # A job in a spool file. Its `state` goes from :due to :stored, :held or :refused.
     class Line
-      DURATION = /"(delay|expires_in)":\s*"(\d\w+)"/
+      END_OF_OPTIONS = /(?:,\s*)?"args":|}\s*\z/
+      DROPPED_ON_EXPIRY = %i[at ordered skip_parked unique_key unique_until debounce
+                             debounce_max].freeze
 
-      attr_reader :text, :json, :reason
+      attr_reader :text, :reason
       attr_accessor :state
 
       def initialize(text, age)
         @state = :due
         @text = "#{text}\n".force_encoding(Encoding::UTF_8)
         @job = parse or raise Error, "it is not a JSON object with kind and idempotency_key"
-        options, *args = @text.chomp.partition('"args":')
-        @json = options.gsub(DURATION) { shorten(*Regexp.last_match.captures, age) } + args.join
+        @submitted_us = Folder.now - (age * 1e6)
+        split_at_args if durations(@job).any?
       rescue Error => e
         refuse(e)
       end
+
+      # The JSON to send now. The args keep their bytes.
+      def json = @options ? JSON.generate(aged(@options)).chop + @rest : text.chomp
 
       def due? = state == :due
       def tags = @job.values_at(*Options::GROUPING).flatten.compact
 
       # Whether the job must wait for earlier ones that have these tags.
-      def follows?(others) = due? && Options.follows?(@job) && tags.any?(others)
+      def follows?(others)
+        due? && Options.follows?(@options ? aged(@job) : @job) && tags.any?(others)
+      end
 
       def refuse(error)
         @state = :refused
@@ -39,14 +46,40 @@ module Muster
         nil
       end
 
-      # A delay that has passed keeps 1 ms, since without one the queue's default would apply.
-      def shorten(option, duration, age)
-        seconds = Options.to_seconds(duration, option)
-        expired = option == "expires_in" && seconds <= age
-        raise Error.new("its expires_in has passed in the spool", code: "expired") if expired
+      def split_at_args
+        head, *rest = text.chomp.partition(END_OF_OPTIONS)
+        options = JSON.parse("#{head}}", symbolize_names: true)
+        return if durations(options).empty?
 
-        seconds = [seconds - age, 0.001].max if seconds.positive?
-        %("#{option}":"#{Options.to_ms_text(seconds, option)}")
+        JSON.generate(aged(options)) # fails here, for this line alone, if `json` would
+        @options = options
+        @rest = rest.join
+      rescue JSON::JSONError => e
+        raise Error, "its options are not valid JSON: #{e.message}"
+      end
+
+      # The durations that count from the submit, in seconds.
+      def durations(options)
+        options.slice(:delay, :expires_in)
+               .select { |_, value| value.is_a?(String) && value.b.match?(/\A\d/) }
+               .to_h { |name, value| [name, Options.to_seconds(value, name)] }
+               .select { |_, seconds| seconds.positive? }
+      end
+
+      def aged(options)
+        age = [Folder.now - @submitted_us, 0].max / 1e6
+        left = durations(options).transform_values { |seconds| seconds - age }
+        return as_expired(options) if left in { expires_in: ..0 }
+
+        # A delay that has passed keeps 1 ms, since without one the queue's default would apply.
+        options.merge(left) { |name, _, seconds| Options.to_ms_text([seconds, 0.001].max, name) }
+      end
+
+      # Makes a job expire before it is due, and keeps it from merging with a live one. Its group
+      # still leads it to the broker that knows its idempotency key.
+      def as_expired(options)
+        group_key = options[:group_key] || options[:unique_key]
+        { **options.except(*DROPPED_ON_EXPIRY), group_key:, expires_in: "1ms", delay: "1m" }.compact
       end
     end
   end
