@@ -100,6 +100,7 @@ class Submits(OutageCase):
             process.spool(number)
         alone = {lines[0] for _, lines in app.gateway.submits}
         self.assertLessEqual({json.loads(line)["args"] for line in alone}, {0})
+        process.configure(timeout="100ms")  # for the exit
         process.close()
         self.assertEqual(process.program.wait(), 0)
         self.assertEqual(len(app.files()), 10)
@@ -211,6 +212,7 @@ class Submits(OutageCase):
         process.spool(2)
         self.assertTrue(is_synced(app.files()[1]), trace.read_text())
         process.spool(3, spool="always")
+        process.configure(timeout="1ms")  # for the exit
         process.close()
         self.assertEqual(process.program.wait(), 0)
         self.assertTrue(is_synced(app.files()[2]), trace.read_text())
@@ -340,27 +342,21 @@ class Delivery(OutageCase):
 
     @in_each_language
     def test_a_short_lived_process_delivers_at_its_exit(self, app: App) -> None:
-        def leaves_no_file() -> bool:
-            process = app.start(MUSTER_URL=self.url)
-            process.spool(1, spool="always")
-            process.close()
-            self.assertEqual(process.program.wait(), 0)
-            return not app.files()
-        wait_for(leaves_no_file, "an exit that leaves no file")
-        self.assertEqual(app.stored(), [1] * app.started)
+        process = app.start(MUSTER_URL=self.url)
+        process.spool(1, spool="always")
+        process.close()
+        self.assertEqual(process.program.wait(), 0)
+        self.assertEqual((app.files(), app.stored()), ([], [1]))
 
     @in_each_language
     def test_a_held_job_does_not_prevent_the_delivery_at_exit(self, app: App) -> None:
-        def leaves_only_that() -> bool:
-            process = app.start(MUSTER_URL=self.url)
-            process.await_log("queue_full")
-            let_time_pass(0.3, "the pass ends, and the delivery rests")
-            process.spool(1, spool="always")
-            process.close()
-            self.assertEqual(process.program.wait(), 0)
-            return app.files() == [held]
         held = app.leave_file(app.line("held", queue=self.fill_queue(app)))
-        wait_for(leaves_only_that, "an exit that leaves only the held job")
+        process = app.start(MUSTER_URL=self.url)
+        process.await_log("queue_full")
+        process.spool(1, spool="always")
+        process.close()
+        self.assertEqual(process.program.wait(), 0)
+        self.assertEqual(app.files(), [held])
 
     @in_each_language
     def test_a_short_lived_process_delivers_what_others_left(self, app: App) -> None:

@@ -48,7 +48,6 @@ class Spool(WebCase):
 
     def test_a_submit_at_exit_is_delivered(self):
         program = self.start_python("-c", "import atexit, spooling\n"
-                                    "spooling.muster._spool.background._WAIT_MAX = 60\n"
                                     "atexit.register(spooling.always.submit, 'last')")
         self.assertEqual((program.wait(), self.stored()), (0, ["last"]), program.log())
 

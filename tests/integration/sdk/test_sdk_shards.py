@@ -3,6 +3,7 @@
 import signal
 
 from conformance import peers
+from conformance.outage import App, in_each_language
 from conformance.proxy import LAST_TRY, RetryProxy
 from lib.main import main
 from lib.programs import wait_for
@@ -176,6 +177,39 @@ class ShardAway(ShardsCase):
             later = client.await_answer(call)[1000::10]
             self.assertEqual({one.get("thrown", {}).get("may_exist") for one in later}, {False})
             self.assertEqual(set(self.stored_numbers(language)) & set(range(1000, 1200, 10)), set())
+
+
+class WithSpool(ShardsCase):
+    def setUp(self):
+        super().setUp()
+        self.start_web_for_all_shards()
+        self.kill_shard(0)
+
+    @in_each_language
+    def test_plain_jobs_go_to_the_others(self, app):
+        def spools_only_the_grouped_job():
+            """On a busy machine, a first try can run out of time, and then its jobs are spooled."""
+            process.spool("grouped", group_key="g")
+            told = [*map(process.try_submit, range(20)),
+                    *process.try_submit(list(range(40)), "submit_many")]
+            return all("id" in one for one in told)
+        process = app.start(MUSTER_URL=self.url)
+        wait_for(spools_only_the_grouped_job, "all plain jobs find a live shard")
+
+    def test_jobs_in_doubt_and_spooled_jobs_keep_their_keys(self):
+        apps = [App(self, language) for language in SUBJECTS]
+        for app in apps:
+            app.gateway.switch("lose_answer")
+            # The second URL answers shard_away to a third of the jobs that are now in doubt.
+            process = app.start(MUSTER_URL=f"{app.gateway.url},{self.url}")
+            process.try_submit(list(range(60)), "submit_many")
+            app.gateway.switch("forward")
+            process.await_log("shard_away")
+        self.start_shard(0)
+        for app in apps:
+            app.await_files()
+            self.assertCountEqual(app.stored(), range(60))
+            self.assertEqual({shard_of(job["id"]) for job in app.jobs()}, {0, 1, 2})
 
 
 if __name__ == "__main__":

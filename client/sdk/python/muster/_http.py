@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from ._config import config
 from ._errors import InvalidError, MusterError
+from ._failure import Failure, bad_answer_failure, failure_from_error
 from ._values import to_json
 
 T = TypeVar("T")
@@ -25,47 +26,9 @@ DEFAULT_URL = "http://127.0.0.1:7680"
 MALFORMED = ValueError, LookupError, TypeError, AttributeError  # raised by an unexpected body
 _URL = re.compile(r"https?://([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?(/[\w.~%/-]*)?", re.ASCII)
 _IDLE_MAX = 2  # seconds; a firewall may silently drop a connection that idles longer
-# muster will never take the job.
-REFUSED_CODES = {"invalid", "too_big", "key_conflict", "batch_ended", "too_few_members",
-                 "batch_cycle", "batch_conflict"}
-# muster may take the job later.
-HELD_CODES = {"queue_full", "parked_full", "too_many_lanes", "shard_away", "denied",
-              "unknown_field"}
-NO_BROKER_CODES = {"unreachable", "no_broker", "timeout"}  # no broker has answered
-PERMANENT_CODES = REFUSED_CODES | {"denied", "too_many_lanes", "queue_full"}
-# The part of muster's message that says whether one request stored the job. It is removed, because
-# a SubmitError says that about all tries together.
-_STORED_CLAUSE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
 
 # The spool's thread has connections of its own, since gevent's cannot move between real threads.
 connection_pool = ContextVar("muster.connection_pool", default="")
-
-
-class Failure(MusterError):
-    """The failure of one request. If it is `in_doubt`, the request may have taken effect."""
-
-    def __init__(self, message: str, code: str, temporary: bool, in_doubt: bool,
-                 status: int | None = None, proxy_status: int = 0) -> None:
-        super().__init__(message, code)
-        self.temporary = temporary
-        self.in_doubt = in_doubt
-        self.status = status  # None unless muster web itself has answered
-        self.proxy_status = proxy_status  # 0 unless something else has answered
-
-
-def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
-    """Builds the Failure for an error that muster web has reported."""
-    if code == "too_big" and "max-" not in message and not message.startswith("step "):
-        message = "its args exceed the broker's max-payload"
-    temporary = status >= 500 and code not in PERMANENT_CODES
-    return Failure(_STORED_CLAUSE.sub("", message), code, temporary, code == "timeout", status)
-
-
-def bad_answer_failure(url: str, status: int = 200) -> Failure:
-    """Builds the Failure for an answer that is not muster web's, such as a proxy's error page."""
-    in_doubt = not 300 <= status < 500
-    return Failure(f"{url} answered with status {status}, but not as muster web does",
-                   "bad_answer", in_doubt or status in (408, 429), in_doubt, proxy_status=status)
 
 
 def url_setting() -> str:
@@ -145,7 +108,8 @@ def _exchange(url: str, reused: HTTPConnection | None, method: str, path: str, b
         if not isinstance(error, (OSError, OverflowError, UnicodeError, HTTPException)):
             raise
         hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""
-        raise Failure(f"no answer from {url} ({error}){hint}", "unreachable", True, sent) from error
+        raise Failure(f"no answer from {url} ({error}){hint}", "unreachable",
+                      temporary=True, in_doubt=sent) from error
     if connection.sock:
         _idle_connections(os.getpid())[connection_pool.get() + url].append(
             (connection, time.time()))
@@ -263,7 +227,8 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
             if once and failure.in_doubt:
                 raise MusterError(f"{method} {path} may have been carried out: {failure}",
                                   failure.code) from failure.__cause__
-            if not failure.temporary or not call.fail_over_and_pause():
+            is_unsupported_read = method == "GET" and failure.code == "unknown_type"
+            if is_unsupported_read or not failure.temporary or not call.fail_over_and_pause():
                 raise MusterError(str(failure), failure.code) from failure.__cause__
         # A retry does not wait again, or the call would time out although muster is back.
         query = ""

@@ -1,4 +1,4 @@
-"""Remembers that submits reach no broker, so that later ones fail fast."""
+"""Remembers that muster takes no jobs, so that later submits fail fast."""
 import functools
 import json
 import math
@@ -9,11 +9,10 @@ from contextlib import suppress
 
 from ._config import config
 from ._errors import InvalidError
-from ._http import HELD_CODES, NO_BROKER_CODES, REFUSED_CODES, Call, Failure
+from ._failure import Failure
+from ._http import Call
 
 _QUIET_TIME = 300  # seconds without a failed submit, after which an outage is forgotten
-# Only a broker gives these; muster web can give the others without one.
-_BROKER_CODES = (REFUSED_CODES | HELD_CODES) - {"invalid", "too_big", "denied"}
 _ON, _OFF = ("true", "1", "yes", "on"), ("false", "0", "no", "off")
 
 
@@ -28,13 +27,12 @@ class Outage:
                 and time.monotonic() - self._failed_at < _QUIET_TIME)
 
     def record_answers(self, answers: list[dict[str, object] | Failure]) -> None:
-        if any(isinstance(one, dict) or one.code in _BROKER_CODES for one in answers):
+        if any(isinstance(one, dict) or one.ends_outage for one in answers):
             self._timeout, self._answered_at = 0, time.monotonic()
 
     def record_failure(self, failure: Failure, began: float) -> None:
         """Counts a failed submit as an outage, unless others reached a broker meanwhile."""
-        reached_nobody = failure.code in NO_BROKER_CODES or failure.proxy_status >= 500
-        if reached_nobody and self._answered_at < began:
+        if failure.is_outage and self._answered_at < began:
             self._timeout, self._failed_at = config.timeout, time.monotonic()
 
     def ask_in_background(self) -> None:

@@ -11,7 +11,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Literal
 
 from ._errors import MusterError
-from ._http import Call, Failure, failure_from_error
+from ._failure import Failure, failure_from_error
+from ._http import Call
 from ._options import SpoolMode
 from ._outage import get_outage
 from ._values import to_json
@@ -33,11 +34,12 @@ class Entry:
     def __init__(self, job: dict[str, Any], key: str, spool: SpoolMode = False) -> None:
         self.job, self.key, self.spool = job, key, spool
         self.line = to_json({**job, "idempotency_key": key}).encode()
-        self.has_generated_key = "idempotency_key" not in job
-        self.has_temporary_key = self.has_generated_key and not spool  # a spooled job outlasts it
-        self.can_merge = not self.has_generated_key or "unique_key" in job
+        has_generated_key = "idempotency_key" not in job
+        self.has_temporary_key = has_generated_key and not spool  # a spooled job outlasts it
+        self.can_merge = not has_generated_key or "unique_key" in job
         # A grouped job always goes to the lowest shard, whatever its key is.
         self.grouped = any(map(job.get, GROUPING))
+        self.may_change_key = has_generated_key and not self.grouped
         self.may_exist = False
         self.given_up = False
         self.outcome: dict[str, Any] | MusterError = _INTERRUPTED
@@ -59,7 +61,7 @@ class Entry:
 
     def renew_key(self, key: str) -> None:
         """Replaces the generated key, since another key may lead to a broker that is up."""
-        self.line = self.line.replace(self.key.encode(), key.encode())
+        self.line = Entry(self.job, key).line
         self.key = key
 
 
@@ -94,7 +96,7 @@ def _parse_answers(count: int, body: bytes) -> list[Answer]:
                for line in json.loads(b"[%b]" % b",".join(body.splitlines()))]
     last = answers[-1]
     if isinstance(last, Failure) and last.code != "shard_away" and (
-            last.temporary or last.code == "denied"):
+            last.may_spool or last.code == "denied"):
         # Such an error ends the response, and applies to the remaining jobs.
         answers += [last] * (count - len(answers))
     if len(answers) != count:
@@ -129,7 +131,7 @@ def _send_entries_once(call: Call, entries: list[Entry], patience: Patience) -> 
         entry.outcome = answer
         if isinstance(answer, Failure):
             entry.may_exist |= answer.in_doubt
-            if answer.proxy_status and patience == "spool":  # only muster may refuse such a job
+            if answer.may_spool and patience == "spool":  # the spool retries it
                 answer.temporary = True
             if answer.temporary:
                 again.append(entry)
@@ -169,7 +171,7 @@ def _send_until_settled(entries: list[Entry], keys: Iterator[str], patience: Pat
             return
         count = len(entries)
         away = [entry for entry in again if entry.waits_for_shard()]
-        movable = [entry for entry in away if entry.has_generated_key and not entry.grouped]
+        movable = [entry for entry in away if entry.may_change_key]
         for entry in movable:
             entry.renew_key(next(keys))
         if not wait_for_shards and not movable and len(away) == count:
@@ -204,7 +206,10 @@ def _send_submits(posts: list[Post], keys: Iterator[str], patience: Patience,
         try:
             _send_until_settled(part, keys, patience, wait_for_shards)
         except MusterError as error:
-            ends_all = wait_for_shards or not _is_single_broker_failure(part, error)
+            if patience == "spool":
+                ends_all = not (isinstance(error, Failure) and error.is_held)
+            else:
+                ends_all = wait_for_shards or not _is_single_broker_failure(part, error)
             if any(entry.grouped and entry.is_pending() for entry in part):
                 part += [entry for entry in entries if entry.grouped]
             for entry in entries if ends_all else part:

@@ -5,7 +5,8 @@ from urllib.parse import parse_qsl, quote, urlencode
 
 from ._config import config
 from ._errors import MusterError
-from ._http import Call, Failure
+from ._failure import Failure
+from ._http import Call
 from ._values import to_json
 
 Reply = tuple[int, dict[str, str], bytes]

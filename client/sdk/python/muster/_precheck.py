@@ -7,7 +7,8 @@ from typing import Any
 
 from ._config import config
 from ._errors import MusterError
-from ._http import Call, Failure, url_setting
+from ._failure import Failure
+from ._http import Call, url_setting
 
 _MIN_PAYLOAD_LIMIT = 1024  # the smallest max-payload that a broker allows
 _CACHE_TIME = 10  # seconds

@@ -13,7 +13,8 @@ from typing import Any
 from ._client import _job_path, make_async_twin
 from ._config import config
 from ._errors import InvalidError, MusterError
-from ._http import Call, Failure, request
+from ._failure import Failure
+from ._http import Call, request
 from ._journal import Row
 from ._run import Run, running
 from ._values import dump, to_json

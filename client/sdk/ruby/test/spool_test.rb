@@ -16,6 +16,7 @@ class SpoolTest < Minitest::Test
   end
 
   def teardown
+    Process.kill(:KILL, -@program.pid) # it would wait for its jobs
     [@server, *@sockets, @program].each(&:close)
     FileUtils.remove_entry(@folder)
   end
@@ -101,7 +102,8 @@ class SpoolTest < Minitest::Test
   def start(code)
     environment = { "MUSTER_SPOOL" => @folder, "RUBYLIB" => "#{__dir__}/../lib",
                     "MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}" }
-    @program = IO.popen(environment, ["ruby", "-rmuster", "-e", "$>.sync = true; #{code}"], "r+")
+    @program = IO.popen(environment, ["ruby", "-rmuster", "-e", "$>.sync = true; #{code}"], "r+",
+                        pgroup: true)
   end
 
   # Returns the job of the next submit, and leaves that unanswered.

@@ -1,18 +1,11 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
 import { invalidError, JobFailedError, MusterError } from "./errors.js";
-import {
-  Call,
-  type Failure,
-  badAnswerFailure,
-  type Request,
-  TOO_OLD_CODES,
-  type Wait,
-} from "./http.js";
+import { badAnswerFailure, type Failure } from "./failure.js";
+import { Call, type Request, TOO_OLD_CODES, type Wait } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
 import { encode, FOR_LINE, type Reader, decodeWithReaderOrFalse } from "./json.js";
 import { checkName } from "./options.js";
-import { outageOf } from "./outage.js";
 import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
 import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
@@ -54,8 +47,6 @@ export interface WaitOptions {
 const POLL_MS = 30_000;
 const LAST_ANSWER_MS = 1000;
 const STARVED_MS = 10_000;
-/** `muster web` cannot answer these without a broker. */
-const BROKER_ROUTES = /^\/v1\/(jobs|batches|queues|schedules)/;
 
 function camelCaseKeys(object: object): object {
   const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
@@ -111,7 +102,6 @@ export async function request<Value>(
     let reply = await call.send(method, path + query, body, token);
     if (typeof reply === "string") {
       const value = decodeWithReaderOrFalse(read, wrapExportAsArray(path, reply));
-      if (value && BROKER_ROUTES.test(path)) outageOf(call).recordAnswer();
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }

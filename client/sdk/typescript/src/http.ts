@@ -1,5 +1,6 @@
 // Requests to `muster web`: its addresses, its errors, and retries.
 import { invalidError, MusterError } from "./errors.js";
+import { badAnswerFailure, type Failure, failureFromError } from "./failure.js";
 import { readEnv, state, timeoutMs } from "./state.js";
 
 export interface Request {
@@ -37,41 +38,13 @@ interface CallOptions extends Partial<Wait> {
   inOrder?: boolean | undefined;
 }
 
-export interface Failure {
-  error: MusterError;
-  /** Trying again may help. */
-  temporary: boolean;
-  /** The request may have had its effect. */
-  inDoubt: boolean;
-  /** The HTTP status, if the whole request was refused. */
-  status?: number;
-}
-
 const DEFAULT_URL = "http://127.0.0.1:7680";
-/** The codes with which muster refuses a job for good. */
-export const REFUSED_CODES = [
-  "invalid",
-  "too_big",
-  "key_conflict",
-  "batch_ended",
-  "batch_cycle",
-  "batch_conflict",
-  "too_few_members",
-];
-const BLOCKED_CODES = ["denied", "too_many_lanes", "queue_full"];
-const PERMANENT_CODES = [...REFUSED_CODES, ...BLOCKED_CODES];
-/** With these, a spooled job waits while others pass it. */
-export const HELD_CODES = [...BLOCKED_CODES, "parked_full", "shard_away", "unknown_field"];
-export const NO_BROKER_CODES = ["unreachable", "no_broker", "timeout", "handshake"];
 /** The codes of a broker that is too old for what `muster web` has asked of it. */
 export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */
 export const DOT_DOT = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
 // How Node, Bun and Deno report a failed connect. Any other error counts as "may have been sent".
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error \(Connect\)/;
-// The part of muster's message that says whether one request stored the job. It is removed, because
-// a SubmitError says that about all tries together.
-const STORED_CLAUSE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
 
 export function classifyFetchError(thrown: unknown): { error: unknown; sent: boolean } {
   const error = Object(thrown).cause ?? thrown;
@@ -134,40 +107,19 @@ export function checkSettings(): void {
   buildHeaders(undefined);
 }
 
-/** Adapts muster's message to the library's users, and names the limit where muster does not. */
-function adaptServerErrorMessage(code: string, message: string): string {
-  const namesCause = message.includes("max-") || message.startsWith("step ");
-  if (code === "too_big" && !namesCause) return "its args exceed the broker's max-payload";
-  return message.replace(STORED_CLAUSE, "").replace(/set allow_empty$/, "set allowEmpty");
-}
-
-/** Builds the Failure for an error that muster has reported. */
-export function failureFromError(code: string, message: string): Failure {
-  const error = new MusterError(code, adaptServerErrorMessage(code, message));
-  return { error, temporary: !PERMANENT_CODES.includes(code), inDoubt: code === "timeout" };
-}
-
-/** Builds the Failure for an answer that is not muster's, such as a proxy's error page. */
-export function badAnswerFailure(url: string, status: number): Failure {
-  const message = `${url} answered with status ${status}, but not as muster web does`;
-  const inDoubt = status < 300 || status >= 500;
-  const temporary = inDoubt || status === 408 || status === 429;
-  return { error: new MusterError("bad_answer", message), temporary, inDoubt, status };
-}
-
 function failureFromResponse(url: string, response: Response): Failure {
   if ("error" in response) {
     const { message, code } = Object(response.error);
     const hint = url === DEFAULT_URL ? "; start `muster dev`, or set MUSTER_URL" : "";
     const text = `no answer from ${url} (${message || code})${hint}`;
     const error = new MusterError("unreachable", text, { cause: response.error });
-    return { error, temporary: true, inDoubt: response.sent };
+    return { error, temporary: true, inDoubt: response.sent, maySpool: true, isHeld: false };
   }
   const { status, text } = response;
   try {
     const { code, detail } = JSON.parse(text);
     if (typeof code === "string" && typeof detail === "string")
-      return { ...failureFromError(code, detail), temporary: status >= 500, status };
+      return failureFromError(code, detail, status);
   } catch {} // not JSON
   return badAnswerFailure(url, status);
 }

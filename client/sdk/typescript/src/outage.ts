@@ -1,19 +1,9 @@
-// Failing fast: once a submit has reached no broker for a whole timeout, later ones do not wait.
+// Failing fast: once muster has taken no jobs for a whole timeout, later submits do not wait.
 import { invalidError, type MusterError } from "./errors.js";
-import { Call, type Failure, HELD_CODES, NO_BROKER_CODES, REFUSED_CODES } from "./http.js";
+import { Call } from "./http.js";
 import { readEnv, state, timeoutMs } from "./state.js";
 
 const QUIET_MS = 5 * 60_000;
-/** `muster web` gives these errors without asking a broker. */
-const WEB_CODES = ["invalid", "too_big", "denied"];
-
-export function reachedNoBroker({ error, inDoubt }: Failure): boolean {
-  return inDoubt || NO_BROKER_CODES.includes(error.code);
-}
-
-export function isFromBroker({ error: { code } }: Failure): boolean {
-  return [...REFUSED_CODES, ...HELD_CODES].includes(code) && !WEB_CODES.includes(code);
-}
 
 function isFailFastOn(): boolean {
   const setting = String(state.config.failFast ?? readEnv("MUSTER_FAIL_FAST") ?? true);

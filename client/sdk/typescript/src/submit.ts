@@ -1,10 +1,18 @@
 // Sends submits: many in one request, and again with the same keys until they are confirmed.
 import { MusterError, SubmitError } from "./errors.js";
-import { Call, type Failure, failureFromError, badAnswerFailure } from "./http.js";
+import {
+  badAnswerFailure,
+  endsOutage,
+  type Failure,
+  failureFromError,
+  isOutage,
+  isShardAway,
+} from "./failure.js";
+import { Call } from "./http.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
 import { type CheckedOptions, OPTIONS, type SpoolMode } from "./options.js";
-import { isFromBroker, outageOf, reachedNoBroker } from "./outage.js";
+import { outageOf } from "./outage.js";
 import { state } from "./state.js";
 
 /** Jobs of one kind. `args` has the JSON of each. */
@@ -52,6 +60,9 @@ export interface Entry {
   settle(outcome: Outcome): void;
 }
 
+/** An entry to try again, and why its last try has failed. */
+type Retry = [Entry, Failure];
+
 /** What the entries that share a request have in common. */
 interface Mode {
   /** Their keys are temporary. */
@@ -81,13 +92,19 @@ function generateKey(): string {
   return keys.prefix + (keys.count++).toString(36).padStart(7, "0");
 }
 
-const isShardAway = ({ error }: Failure) => error.code === "shard_away";
+/** Whether the job's broker is unreachable, and has certainly not received the job. */
+const waitsForShard = ([entry, failure]: Retry) => isShardAway(failure) && !entry.mayExist;
 
-/** Gives a job that no broker has received a new key, which may lead to a broker that is up. */
-function renewKey(entry: Entry): void {
-  const key = generateKey();
-  entry.line = entry.line.replace(entry.key, key);
-  entry.key = key;
+/** Gives plain jobs new keys, which may lead to a broker that is up. Returns whether any got one. */
+function renewKeys(retries: readonly Retry[]): boolean {
+  const away = retries.filter(waitsForShard).map(([entry]) => entry);
+  const movable = away.filter(({ hasOwnKey, grouped }) => !hasOwnKey && !grouped);
+  for (const entry of movable) {
+    const key = generateKey();
+    entry.line = entry.line.replace(entry.key, key);
+    entry.key = key;
+  }
+  return movable.length > 0;
 }
 
 function parseAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
@@ -103,7 +120,7 @@ function parseAnswers(text: string, count: number, url: string): (Stored | Failu
     const last = answers.at(-1) as Stored | Failure;
     const complete =
       lines.length === count ||
-      ("error" in last && !isShardAway(last) && (last.temporary || last.error.code === "denied"));
+      ("error" in last && !isShardAway(last) && (last.maySpool || last.error.code === "denied"));
     if (complete && lines.length <= count) return answers;
   } catch {} // not muster's JSON
   return [badAnswerFailure(url, 200)];
@@ -122,20 +139,15 @@ export async function postLines(
   const route = isBulk ? `/v1/jobs/bulk?watch_tokens=true&${order}` : "/v1/jobs?";
   const reply = await call.send("POST", `${route}temporary_key=${temporary}`, body);
   const answers = typeof reply === "string" ? parseAnswers(reply, lines.length, call.url) : [reply];
-  if (answers.some((answer) => "id" in answer || isFromBroker(answer)))
-    outageOf(call).recordAnswer();
+  if (answers.some((answer) => "id" in answer || endsOutage(answer))) outageOf(call).recordAnswer();
   return lines.map((_, i) => (answers[i] ?? answers.at(-1)) as Stored | Failure);
 }
 
 /** Sends the entries once. Returns those to try again, each with its failure. */
-async function sendOnce(
-  call: Call,
-  entries: Entry[],
-  temporary: boolean,
-): Promise<[Entry, Failure][]> {
+async function sendOnce(call: Call, entries: Entry[], temporary: boolean): Promise<Retry[]> {
   const lines = entries.map(({ line }) => line);
   const answers = await postLines(call, lines, temporary);
-  const again: [Entry, Failure][] = [];
+  const again: Retry[] = [];
   for (const [i, entry] of entries.entries()) {
     const answer = answers[i] as Stored | Failure;
     if ("id" in answer) {
@@ -145,8 +157,8 @@ async function sendOnce(
       continue;
     }
     entry.mayExist ||= answer.inDoubt;
-    const isForeign = answer.error.code === "bad_answer";
-    if (answer.temporary || (call.options.singleTry && isForeign)) again.push([entry, answer]);
+    if (answer.temporary || (call.options.singleTry && answer.maySpool))
+      again.push([entry, answer]);
     else failUnsettled([entry], answer.error);
   }
   return again;
@@ -154,16 +166,18 @@ async function sendOnce(
 
 export const unsettled = (entries: readonly Entry[]) => entries.filter(({ settled }) => !settled);
 
-/** Tries each URL at most once, without pauses. Returns an error if entries remain unsettled. */
+/** Gives each URL one turn, without pauses. Returns a failure if entries remain unsettled. */
 export async function tryEachUrl(
   entries: Entry[],
   temporary: boolean,
   limitMs: number,
-): Promise<MusterError | undefined> {
+): Promise<Failure | undefined> {
   const call = new Call({ limitMs, singleTry: true });
   while (true) {
-    const [again] = await sendOnce(call, unsettled(entries), temporary);
-    if (!again || !call.failOver()) return again?.[1].error;
+    const again = await sendOnce(call, unsettled(entries), temporary);
+    if (!again[0]) return undefined;
+    const mayRetry = renewKeys(again) ? call.hasTime : call.failOver();
+    if (!mayRetry) return again[0][1];
   }
 }
 
@@ -182,10 +196,10 @@ async function sendUntilSettled(
   // During an outage, one job at a time probes whether a broker answers.
   for (const entry of entries) {
     if (!failsFast()) break;
-    const error = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
-    if (!error || !failsFast()) continue;
-    outage.recordFailedTry(error).catch(() => {}); // the next submit reports a wrong setting
-    return error;
+    const failure = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
+    if (!failure || !failsFast()) continue;
+    outage.recordFailedTry(failure.error).catch(() => {}); // the next submit reports a wrong setting
+    return failure.error;
   }
   let last: Failure | undefined;
   for (let open = unsettled(entries); open.length; ) {
@@ -194,14 +208,13 @@ async function sendUntilSettled(
     const count = last?.error.code === "no_broker" ? 1 : open.length;
     const again = await sendOnce(call, open.slice(0, count), temporary);
     open = [...again.map(([entry]) => entry), ...open.slice(count)];
-    const away = again.filter(([entry, failure]) => isShardAway(failure) && !entry.mayExist);
-    const movable = away.filter(([entry]) => temporary && !entry.hasOwnKey && !entry.grouped);
-    for (const [entry] of movable) renewKey(entry);
-    if (!waitForShards && !movable.length && away.length === open.length) return undefined;
+    const hasNewKeys = renewKeys(again);
+    const allWaitForShards = !hasNewKeys && again.filter(waitsForShard).length === open.length;
+    if (allWaitForShards && !waitForShards) return undefined;
     last = again[0]?.[1];
     if (!last) continue;
-    const mayRetry = movable.length ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
-    if (!mayRetry && reachedNoBroker(last)) outage.recordTimeout(call);
+    const mayRetry = hasNewKeys ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
+    if (!mayRetry && isOutage(last)) outage.recordTimeout(call);
     if (!mayRetry || failsFast()) break;
   }
   return last?.error;

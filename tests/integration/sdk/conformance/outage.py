@@ -20,6 +20,7 @@ from lib.web import WebCase
 from test_conformance import SUBJECTS, Checks, setUpModule
 
 Json = dict[str, Any]
+Reply = str | Callable[["GatewayRequest"], None]
 TIMEOUT_S = 70  # The driver gives up sooner, so a submit that waits this long fails its test.
 
 
@@ -29,12 +30,13 @@ class Gateway(peers.Web):
 
     def __init__(self, host: str, port: int) -> None:
         super().__init__([], GatewayRequest)
-        self.target, self.reply = (host, port), ""
+        self.target = host, port
+        self.reply: Reply = ""
         self.submits: list[tuple[str, list[bytes]]] = []
         self.tries: collections.Counter[str] = collections.Counter()
 
-    def switch(self, reply: str) -> None:
-        """From now on, this method of GatewayRequest answers."""
+    def switch(self, reply: Reply) -> None:
+        """From now on, this function or method of GatewayRequest answers."""
         was_listening, self.reply = bool(self.reply), reply
         if not was_listening:
             self.server_activate()
@@ -53,13 +55,13 @@ class GatewayRequest(peers.Request):
     def record_and_reply(self) -> None:
         gateway = self.server
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        reply = getattr(self, gateway.reply)
+        reply = gateway.reply
         if self.command == "POST":
             with gateway.lock, contextlib.suppress(ValueError):
                 lines = self.body.splitlines()
                 gateway.submits.append((self.path, lines))
                 gateway.tries.update(json.dumps(json.loads(line).get("args")) for line in lines)
-        reply()
+        (getattr(GatewayRequest, reply) if isinstance(reply, str) else reply)(self)
 
     do_GET = do_POST = record_and_reply
 
@@ -99,8 +101,11 @@ class GatewayRequest(peers.Request):
         self.write_problem(504, "timeout")
 
     def reply_shard_away(self) -> None:
+        self.refuse_each_line("shard_away")
+
+    def refuse_each_line(self, code: str) -> None:
         self.write_response(200, self.encode_lines(
-            self.refusal_line(number, "shard_away")
+            self.refusal_line(number, code)
             for number, _ in enumerate(self.body.splitlines(), 1)))
 
     def reply_502(self) -> None:

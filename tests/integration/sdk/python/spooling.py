@@ -54,6 +54,7 @@ def children():
     """Each child must deliver or sync its file before it exits."""
     def submit_and_watch_syncs():
         os.fsync = lambda file: synced.set()
+        muster.configure(timeout="1ms")
         always.submit("child")
     context = multiprocessing.get_context("fork")
     with begin_outage():

@@ -8,6 +8,7 @@ from itertools import groupby
 
 from .._config import config
 from .._errors import MusterError
+from .._failure import Failure
 from .._option_rules import find_option_fault
 from .._outbox import Entry, get_outbox, split_into_requests
 from .._precheck import check_settings_and_size
@@ -82,9 +83,9 @@ class Spool:
     def _write(self, entries: list[Entry], began: float) -> None:
         data = b"".join(entry.spooled_line() + b"\n" for entry in entries)
         self.background.add_file(data, began, sync=entries[0].spool != "always")
-        if entries[0].given_up and not entries[0].waits_for_shard():
-            self.background.begin_outage(entries[0].outcome)
         for entry in entries:
+            if isinstance(entry.outcome, Failure) and entry.outcome.concerns_all_jobs:
+                self.background.begin_outage(entry.outcome)
             entry.outcome = {"spooled": True}
 
 

@@ -8,16 +8,21 @@ from contextlib import suppress
 from threading import Event
 
 from .._config import config
-from .._http import Failure, connection_pool
+from .._failure import Failure
+from .._http import connection_pool
 from .._precheck import refresh_max_payload
+from .blocked_files import BlockedFiles
 from .delivery import Pass
-from .folder import Folder, log
+from .exit_wait import ExitWait, report_jobs_left
+from .folder import Folder, age_of, log
 
-_SHORT_PAUSE = 0.02  # seconds, as are the next four
+_SHORT_PAUSE = 0.02  # seconds, as are the next six
 _SYNC_PAUSE = 0.5
 _IDLE_PAUSE = 1
 _WAIT_MAX = 1
 _REST_MAX = 10
+_REST_AT_EXIT = 0.5
+_OLD_AGE = 300
 _REST_FACTOR = 5  # a rest lasts this much longer than futile work, to leave the application its CPU
 _UNSYNCED_MAX = 1000
 
@@ -28,6 +33,8 @@ class Background:
         self.is_spooling = self._has_submitted = False
         self._is_stuck = False  # the last pass has failed, or has held jobs
         self._newest_own = ""
+        self._blocked = BlockedFiles()
+        self._exit: ExitWait | None = None
         self._unsynced: set[str] = set()
         self._wake = Event()
         self._started: list[Event] = []  # one for each thread
@@ -69,13 +76,28 @@ class Background:
         return not is_behind
 
     def finish(self) -> None:
-        """Gives the delivery a moment before the process exits, and syncs what is left."""
+        """Waits for the delivery before the process exits."""
         for started in self._started:  # CPython can crash if a thread starts while it shuts down
             started.wait(_WAIT_MAX)
-        if self._has_submitted and not (self._is_stuck and self.is_spooling):
-            self.wait_for_delivery(time.time())
+        if not self._has_submitted:
+            return
         self._has_submitted = False  # with multiprocessing, this is called twice
-        self._sync_files()
+        try:
+            if self._is_in_use():
+                self._deliver_at_exit()
+        finally:
+            self._sync_files()
+            report_jobs_left(self._folder)
+
+    def _deliver_at_exit(self) -> None:
+        began = time.time()
+        self._exit = ExitWait(self._folder)
+        self._exit.wait(self._wake.set)
+        if not self._exit.is_futile:  # the files of other processes get only a moment
+            self.wait_for_delivery(began)
+
+    def _is_in_use(self) -> bool:
+        return config.spool_dir == self._folder.path and not config.fake
 
     def _sync_files(self) -> None:
         if names := set(self._unsynced):
@@ -95,32 +117,67 @@ class Background:
         while os.getpid() == self._pid:
             self._wake.clear()
             began = time.thread_time()
-            if config.spool_dir == self._folder.path and not config.fake and not self._try_pass():
-                time.sleep(min(_REST_FACTOR * (time.thread_time() - began), _REST_MAX))
-            if self._is_stuck:
-                time.sleep(_IDLE_PAUSE)
-            elif self._wake.wait(_IDLE_PAUSE):
+            is_done = not self._is_in_use() or self._try_pass()
+            rest = 0 if is_done else min(_REST_FACTOR * (time.thread_time() - began), _REST_MAX)
+            self._rest(max(rest, _IDLE_PAUSE) if self._is_stuck else rest)
+            if not self._is_stuck and self._wake.wait(_IDLE_PAUSE):
                 time.sleep(_SHORT_PAUSE)  # more files may follow
+
+    def _rest(self, seconds: float) -> None:
+        while seconds > 0:
+            time.sleep(min(seconds, _REST_AT_EXIT))
+            seconds = 0 if self._exit else seconds - _REST_AT_EXIT
 
     def _try_pass(self) -> bool:
         """Makes a pass, unless another process does. Returns whether it has left nothing behind."""
+        exit_wait = self._exit  # an earlier pass may miss the files that the exit waits for
         awaited = self.is_spooling and self._newest_own  # under load, there are always newer files
+        delivery = Pass(self._folder, self._blocked, self._note_stored)
+        oldest, cause, has_lock = "", None, False
         try:
-            _, newest = self._folder.survey()
-            if newest or self._has_submitted:  # a wrong folder must show before the first outage
-                self._folder.ensure_writable()
-            with self._folder.try_lock() as has_lock:
-                self._is_stuck = has_lock and not Pass(self._folder).deliver(newest)
+            _, oldest, newest = self._folder.survey()
+            has_lock = self._deliver(delivery, newest)
             if awaited and (has_lock or not self._folder.owns(awaited)):
-                self.is_spooling = False
-                news = "holds jobs, but muster answers again" if self._is_stuck else "has caught up"
-                log(logging.WARNING, f"the spool {self._folder.path} {news}")
+                self._end_outage()
+            is_futile = self._is_stuck and not delivery.is_worth_retrying
             refresh_max_payload()
         except Exception as error:
-            self._is_stuck = True
-            if isinstance(error, Failure) and self._folder.owns(self._newest_own):
-                self.begin_outage(error)
-            if not isinstance(error, Failure) or not error.temporary or error.proxy_status:
-                self._folder.report(f"the spool {self._folder.path} does not work", error)
-            return False
-        return not self._is_stuck and has_lock
+            self._is_stuck, cause = True, error
+            self._report_failure(error)
+            is_futile = not (isinstance(error, Failure) and error.may_spool)
+        self._report_if_old(oldest, cause)
+        if exit_wait:
+            exit_wait.is_futile = is_futile
+        return has_lock and not self._is_stuck
+
+    def _deliver(self, delivery: Pass, newest: str) -> bool:
+        """Returns False if another process has the lock."""
+        if newest or self._has_submitted:  # a wrong folder must show before the first outage
+            self._folder.ensure_writable()
+        with self._folder.try_lock() as has_lock:
+            if has_lock and newest:
+                delivery.deliver(newest)
+        self._is_stuck = delivery.has_held_lines
+        return has_lock
+
+    def _note_stored(self, name: str) -> None:
+        if self._exit:
+            self._exit.note_stored(name)
+
+    def _end_outage(self) -> None:
+        self.is_spooling = False
+        news = "holds jobs, but muster answers again" if self._is_stuck else "has caught up"
+        log(logging.WARNING, f"the spool {self._folder.path} {news}")
+
+    def _report_failure(self, error: Exception) -> None:
+        if isinstance(error, Failure) and self._folder.owns(self._newest_own):
+            self.begin_outage(error)
+        if not (isinstance(error, Failure) and error.temporary):
+            self._folder.report(f"the spool {self._folder.path} is stuck", error)
+
+    def _report_if_old(self, oldest: str, cause: Exception | None) -> None:
+        path = f"{self._folder.path}/{oldest}"
+        if oldest and (age := age_of(oldest)) >= _OLD_AGE and os.path.exists(path):
+            self._folder.report(f"spooled jobs have been waiting for {age // 60:.0f} minutes",
+                                f"the oldest is in {path}" + (f": {cause}" if cause else ""),
+                                topic="age")

@@ -1,17 +1,24 @@
 """A pass over the spool: sends its lines in bulk and in order, and deletes what muster has."""
 import io
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from .._http import HELD_CODES, REFUSED_CODES, Call, Failure
-from .._outbox import BYTES_MAX, LINES_MAX, Answer, send_lines
+from .._failure import Failure
+from .._outbox import BYTES_MAX, LINES_MAX, Answer
+from .blocked_files import BlockedFiles
 from .folder import Folder
 from .line import Line
+from .sender import find_general_failure, send_spooled
+
+_NAMED_FILES_MAX = 3  # in the log, for each error code
 
 
 class _File:
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, blocked_by: Failure | None) -> None:
         self.name, self.size = name, 0
+        self.is_blocked = blocked_by is not None
+        self.held_by = blocked_by
         self.held, self.refused = bytearray(), bytearray()
         self.reasons: list[str] = []
 
@@ -20,25 +27,15 @@ class _File:
         self.reasons.append(f"{getattr(error, 'code', 'invalid')}: {error}")
 
 
-def _ends_pass(failure: Failure) -> bool:
-    """Whether other lines would fail in the same way, as with a wrong token (401) or Host (421)."""
-    return failure.status in (401, 421) or (
-        failure.code not in REFUSED_CODES | HELD_CODES and failure.proxy_status != 413)
-
-
-def _send(bodies: list[bytes], call: Call) -> list[Answer]:
-    answers = send_lines(call, bodies, bulk=True, temporary_key=False)
-    if isinstance(last := answers[-1], Failure):
-        if len(bodies) > 1 and (last.status in (400, 413) or last.proxy_status == 413):
-            return [_send([body], Call())[0] for body in bodies]  # one line may be to blame
-        if _ends_pass(last) and call.fail_over():
-            return _send(bodies, call)
-    return answers
-
-
 class Pass:
-    def __init__(self, folder: Folder) -> None:
-        self._folder, self._is_complete = folder, True
+    def __init__(self, folder: Folder, blocked: BlockedFiles,
+                 on_stored: Callable[[str], None]) -> None:
+        """`on_stored` gets the name of the file for each job that muster did not have yet."""
+        self._folder, self._blocked, self._on_stored = folder, blocked, on_stored
+        self.has_held_lines = False
+        self.is_worth_retrying = False  # what holds a line may pass by itself
+        self._failure: Failure | None = None
+        self._held_files: Counter[str] = Counter()  # by error code
         self._held_tags: set[str] = set()
         self._begin_request()
 
@@ -48,19 +45,24 @@ class Pass:
         self._bytes = 0  # also of unsent lines, which are in memory until the flush
         self._read_files: list[_File] = []  # those that wait only for this request
 
-    def deliver(self, newest: str) -> bool:
-        """Returns False if lines are held, and raises a failure that concerns all lines."""
-        if not newest:
-            return True
+    def deliver(self, newest: str) -> None:
+        """Raises a failure that concerns all lines, after it has deleted those that were stored."""
+        self._blocked.forget_if_due()
         # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
         for name in filter(self._folder.owns, sorted(self._folder.names())):
-            if name <= newest and (data := self._read_or_refuse(name)):
-                file = _File(name)
-                for text in filter(bytes.strip, io.BytesIO(data)):
-                    self._add_line(file, text)
-                self._read_files.append(file)
+            if self._failure or name > newest:
+                break
+            self._add_file(name)
         self._flush()
-        return self._is_complete
+        if self._failure:
+            raise self._failure
+
+    def _add_file(self, name: str) -> None:
+        if data := self._read_or_refuse(name):
+            file = _File(name, self._blocked.failure_of(name))
+            for text in filter(bytes.strip, io.BytesIO(data)):
+                self._add_line(file, text)
+            self._read_files.append(file)
 
     def _read_or_refuse(self, name: str) -> bytes:
         try:
@@ -76,7 +78,7 @@ class Pass:
         try:
             yield
         except OSError as error:
-            self._is_complete = False
+            self.has_held_lines = True
             self._folder.report(f"jobs wait in {self._folder.path}", error)
 
     def _add_line(self, file: _File, text: bytes) -> None:
@@ -89,7 +91,7 @@ class Pass:
         else:
             if line.follows and line.tags & self._tags:
                 self._flush()
-            if line.follows and line.tags & self._held_tags:
+            if self._failure or file.is_blocked or line.follows and line.tags & self._held_tags:
                 self._hold(file, line)
             else:
                 self._lines.append((file, line))
@@ -100,19 +102,40 @@ class Pass:
     def _hold(self, file: _File, line: Line) -> None:
         file.held += line.text
         self._held_tags |= line.tags
-        self._is_complete = False
+        self.has_held_lines = True
 
     def _flush(self) -> None:
-        answers = _send([line.body for _, line in self._lines], Call()) if self._lines else []
-        for (file, line), answer in zip(self._lines, answers):
-            if isinstance(answer, Failure):
-                self._refuse_or_hold(file, line, answer)
+        if self._lines:
+            answers = send_spooled([line.body for _, line in self._lines])
+            self._failure = find_general_failure(answers)
+            for (file, line), answer in zip(self._lines, answers):
+                self._record(file, line, answer)
         for file in self._read_files:
             with self._hold_on_file_error():
                 self._finish(file)
         self._begin_request()
 
+    def _record(self, file: _File, line: Line, answer: Answer) -> None:
+        if not isinstance(answer, Failure):
+            if not answer.get("duplicate"):
+                self._on_stored(file.name)
+        elif answer.is_refused:
+            file.refuse(line.text, answer)
+        else:
+            self._hold(file, line)
+            if answer.is_held:
+                self._note_cause(file, answer)
+
+    def _note_cause(self, file: _File, failure: Failure) -> None:
+        file.held_by = failure
+        if failure.is_from_proxy:
+            self._blocked.add(file.name, failure)
+        elif failure.temporary:
+            self.is_worth_retrying = True
+
     def _finish(self, file: _File) -> None:
+        if file.held_by:
+            self._report_held(file.name, file.held_by)
         if file.refused:
             with self._hold_on_file_error():
                 self._folder.refuse(file.name, file.reasons, file.refused)
@@ -122,11 +145,8 @@ class Pass:
         elif len(left) < file.size:
             self._folder.write(file.name, left, sync=True)
 
-    def _refuse_or_hold(self, file: _File, line: Line, failure: Failure) -> None:
-        if _ends_pass(failure):
-            raise failure
-        if failure.code in REFUSED_CODES:
-            file.refuse(line.text, failure)
-        else:
-            self._hold(file, line)
-            self._folder.report(f"jobs wait in {self._folder.path}: {failure.code}", failure)
+    def _report_held(self, name: str, failure: Failure) -> None:
+        self._held_files[failure.code] += 1
+        if (count := self._held_files[failure.code]) <= _NAMED_FILES_MAX:
+            self._folder.report(f"jobs wait in {self._folder.path}/{name}: {failure.code}", failure,
+                                topic=f"{failure.code} {count}")

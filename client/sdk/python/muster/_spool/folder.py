@@ -32,8 +32,12 @@ class SpoolStatus:
     refused: int = 0
 
 
+def stamp_of(name: str) -> int:
+    return int(name[:16])
+
+
 def age_of(name: str) -> float:
-    return max(0, time.time() - int(name[:16]) / 1e6)
+    return max(0, time.time() - stamp_of(name) / 1e6)
 
 
 def log(level: int, message: str) -> None:
@@ -76,10 +80,12 @@ class Folder:
         self._logged_at: dict[str, float] = {}
         self._lock_file: int | None = None
 
-    def report(self, condition: str, detail: object, level: int = logging.ERROR) -> None:
-        """Logs a lasting condition, at most once a minute."""
-        if time.monotonic() - self._logged_at.get(condition, -math.inf) >= _LOG_PAUSE:
-            self._logged_at[condition] = time.monotonic()
+    def report(self, condition: str, detail: object, level: int = logging.ERROR,
+               topic: str = "") -> None:
+        """Logs a lasting condition at most once a minute, or only one of those with a `topic`."""
+        topic = topic or condition
+        if time.monotonic() - self._logged_at.get(topic, -math.inf) >= _LOG_PAUSE:
+            self._logged_at[topic] = time.monotonic()
             log(level, f"{condition}: {detail}")
 
     def ensure_writable(self) -> None:
@@ -99,6 +105,10 @@ class Folder:
                         "another user, or is not a regular file", logging.WARNING)
         return False
 
+    def has_written(self, name: str) -> bool:
+        """Whether the file is from this process."""
+        return name.split("-")[1] == self._writer
+
     def names(self) -> Iterator[str]:
         """Yields the spool's files in no order, and deletes those that were left half written."""
         for name in _list_folder(self.path):
@@ -111,11 +121,11 @@ class Folder:
 
     def has_files(self, before: float = math.inf) -> bool:
         with suppress(OSError):
-            return any(int(name[:16]) < before and self.owns(name) for name in self.names())
+            return any(stamp_of(name) < before and self.owns(name) for name in self.names())
         return False
 
-    def survey(self) -> tuple[SpoolStatus, str]:
-        """Counts the files. Also returns the newest name."""
+    def survey(self) -> tuple[SpoolStatus, str, str]:
+        """Counts the files. Also returns the oldest name and the newest."""
         usage, added, oldest, newest = SpoolStatus(), replace(self._added), "", ""
         for name in self.names():
             usage.files += 1
@@ -123,7 +133,7 @@ class Folder:
             oldest, newest = min(oldest or name, name), max(newest, name)
         usage.oldest_age_s = age_of(oldest) if oldest else 0
         self._baseline = SpoolStatus(usage.files - added.files, usage.bytes - added.bytes)
-        return usage, newest
+        return usage, oldest, newest
 
     def status(self) -> SpoolStatus:
         refused = sum(name.endswith(".jsonl") for name in _list_folder(f"{self.path}/refused"))

@@ -15,7 +15,7 @@ from kombu.utils.json import dumps, loads
 from redis import Redis
 
 from .._errors import MusterError
-from .._http import REFUSED_CODES
+from .._failure import REFUSED_CODES
 from ._envelope import JSON_CONTENT, Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Job, ask, find_jobs, find_tasks, was_interrupted
 from ._publish import SubmitTries, key_for, to_job

@@ -11,7 +11,7 @@ from kombu.utils.functional import retry_over_time
 
 from .._config import config
 from .._errors import MusterError
-from .._http import PERMANENT_CODES
+from .._failure import PERMANENT_CODES
 from .._outbox import Entry, get_outbox
 from .._spool import get_spool
 from ._envelope import Message, pack, to_name
@@ -83,15 +83,14 @@ class SubmitTries:
     def _send(self) -> None:
         entry = _TaskEntry(self._job | {"idempotency_key": self._key}, self._key, config.spool)
         entry.may_exist = self._may_exist
+        entry.may_change_key = True
         if self._spool:
             futures = list(self._spool.submit([entry], block=True))
         else:
             futures = [get_outbox().send([entry], "once", block=True)]
         for future in futures:
             future.result()
-        self._may_exist = entry.may_exist
-        if entry.waits_for_shard():  # another key may lead to a broker that is up
-            self.renew_key()
+        self._key, self._may_exist = entry.key, entry.may_exist
         if isinstance(error := entry.outcome, MusterError):
             is_permanent = error.code in PERMANENT_CODES
             raise error if is_permanent else _TemporaryError(str(error), error.code)

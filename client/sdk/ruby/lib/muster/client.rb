@@ -61,20 +61,20 @@ module Muster
                         !own_key && !lasting_key, 0)
     end
 
-    # Gives each request a single try. Stops at the first failure, and returns it.
+    # Gives each request a single try. Stops at a failure that concerns all jobs, and returns it.
     def try_once(entries)
-      Outbox.requests(entries).each do |part|
+      until entries.empty?
+        part = Outbox.entries_for_one_request(entries)
         failure = lasting_outbox.deliver(part, @outage.single_try(Spool::TRY),
                                          wait_for_shards: true)
-        failure ||= part.find(&:foreign_answer?)&.outcome
-        return failure if failure
+        return failure if failure&.concerns_all_jobs?
+
+        entries = entries.drop(part.size)
+        entries.reject!(&:grouped) if part.any? { _1.may_spool? && _1.grouped } # none may overtake
       end
-      nil
     end
 
-    def post_spooled(lines)
-      lasting_outbox.post(lines, HTTP::Deadline.new(@config.timeout), temporary: false)
-    end
+    def post_spooled(lines) = Spool::Sender.new(@config, @http, lasting_outbox).call(lines)
 
     # Sends entries, with retries, and returns their outcomes.
     def deliver(entries)
@@ -161,7 +161,6 @@ module Muster
 
     def fetch_json(method, path, expected, **options)
       request_with_retries(method, path, **options) { parse_json_with_key(_1, expected) }
-        .tap { @outage.record_answer }
     end
 
     # Parses an answer. Returns nil if it lacks the `expected` key, and so is not muster's.

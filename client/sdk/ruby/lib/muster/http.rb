@@ -1,48 +1,11 @@
 # frozen_string_literal: true
 
 require "net/http"
+require_relative "http/failure"
 
 module Muster
   # Requests to `muster web`, with a pool of connections and failover between its addresses.
   class HTTP
-    # A request has failed. If `in_doubt`, it may have had its effect all the same.
-    class Failure < Error
-      # muster will never take the job.
-      REFUSED = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict
-                   too_few_members].freeze
-      # muster may take the job later, and others now.
-      HELD = %w[queue_full too_many_lanes shard_away denied parked_full unknown_field].freeze
-      NO_BROKER = %w[unreachable no_broker timeout].freeze
-      WITHOUT_BROKER = %w[invalid too_big denied].freeze # muster web can give these by itself
-      PERMANENT = (REFUSED + %w[denied too_many_lanes queue_full]).freeze
-      # The part of muster's message that says whether one request stored the job. It is removed,
-      # because a SubmitError says that about all tries together.
-      STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
-
-      attr_reader :temporary, :in_doubt, :status
-
-      def self.from_error(code, message, status: nil)
-        temporary = status ? status >= 500 : !PERMANENT.include?(code)
-        new(message.sub(STORED_CLAUSE, ""), code:, temporary:, in_doubt: code == "timeout", status:)
-      end
-
-      def initialize(message, code:, temporary:, in_doubt:, status: nil)
-        super(message, code:)
-        @temporary = temporary
-        @in_doubt = in_doubt
-        @status = status
-      end
-
-      def shard_away? = code == "shard_away"
-      def unsent? = code == "unreachable" && !in_doubt
-      def refused? = REFUSED.include?(code)
-      def no_broker? = code == "bad_answer" ? status >= 500 : NO_BROKER.include?(code)
-      def broker_alive? = (REFUSED + HELD - WITHOUT_BROKER).include?(code)
-
-      # A proxy's size limit (413) can be raised. A wrong token (401) stops all jobs, not only one.
-      def held? = status == 413 || (HELD.include?(code) && status != 401)
-    end
-
     # The time that is left for the requests of one call, in seconds.
     class Deadline
       attr_reader :start, :seconds
@@ -83,6 +46,9 @@ module Muster
     MAX_IDLE = 2 # seconds; later, a firewall or a proxy may have dropped the connection in silence
     NOT_SENT = [Errno::ECONNREFUSED, Net::OpenTimeout, SocketError].freeze
     URL = %r{\Ahttps?://[\w.:\[\]-]+(/[\w./%~-]*)?\z}
+
+    # How often requests have gone on to the next address, which selects the current one.
+    attr_accessor :failovers
 
     def initialize(config)
       @config = config
@@ -205,11 +171,7 @@ module Muster
     end
 
     def bad_answer_failure(url, http, status)
-      in_doubt = !status.between?(300, 499)
-      Failure.new("#{format_url_with_proxy(url, http)} answered with status #{status}, " \
-                  "but not as muster web does",
-                  code: "bad_answer", temporary: in_doubt || [408, 429].include?(status),
-                  in_doubt:, status:)
+      Failure.bad_answer(format_url_with_proxy(url, http), status)
     end
   end
 end

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 module Muster
-  # Remembers that submits have reached no broker for a whole timeout. Later ones then fail fast,
+  # Remembers that muster has taken no jobs for a whole timeout. Later submits then fail fast,
   # instead of each holding a thread of the web server for as long.
   class Outage
     TRY = 0.5 # seconds
@@ -35,7 +35,7 @@ module Muster
 
     # Notes that a submit has given up. A single try prolongs an outage, but begins none.
     def record_failure(failure, deadline)
-      return unless failure.no_broker? && @answered_at < deadline.start
+      return unless failure.outage? && @answered_at < deadline.start
 
       waited = active? ? @by_url.dig(@config.url, 0) : !deadline.single_try? && deadline.seconds
       @by_url[@config.url] = [waited, HTTP::Deadline.new(QUIET)] if waited

@@ -9,16 +9,16 @@ module Muster
 
     # A `grouped` job belongs to the lowest of several shards, whatever its key. `doubts` counts the
     # requests that may have stored the job. `away`: none has, and its broker does not answer.
-    Entry = Struct.new(:submission, :key, :line, :temporary, :doubts, :away, :outcome) do
+    Entry = Struct.new(:submission, :key, :line, :temporary, :doubts, :away, :failure, :outcome) do
       def grouped = Options.any_set?(submission.options, Options::GROUPING)
       def follows? = Options.follows?(submission.options)
-      def foreign_answer? = outcome.is_a?(SubmitError) && outcome.code == "bad_answer"
+      def may_spool? = !outcome || failure&.may_spool?
 
       def fail_unless_settled(reason)
         self.outcome ||= SubmitError.new(reason, idempotency_key: key, may_exist: doubts.positive?)
       end
 
-      def may_change_shard? = away && temporary && !grouped
+      def may_change_shard? = away && !submission.options[:idempotency_key] && !grouped
       def waits_for_shard? = away && !may_change_shard?
 
       # Replaces the generated key, since another key may lead to a broker that is up.
@@ -70,18 +70,19 @@ module Muster
       end_turn(entries)
     end
 
-    # Sends lines of JSON once. Returns their answers; the last one also holds for any rest.
+    # Sends lines of JSON once. Returns an answer for each.
     def post(jobs, deadline, temporary:)
       path = "/v1/jobs#{jobs.one? ? "?" : "/bulk?watch_tokens=true&"}temporary_key=#{temporary}"
       @http.request("POST", path, deadline, body: jobs.join("\n")) do |text|
         lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
         answers = lines.map { parse_answer(_1) }
-        @outage.record_answer if answers.any? { _1.is_a?(Submitted) || _1.broker_alive? }
-        answers if answers.size == jobs.size || error_applies_to_rest?(answers.last)
+        @outage.record_answer if answers.any? { _1.is_a?(Submitted) || _1.ends_outage? }
+        answers.fill(answers.last, answers.size...jobs.size) if error_applies_to_rest?(answers.last)
+        answers if answers.size == jobs.size
       end
     rescue HTTP::Failure => e
-      @outage.record_answer if e.broker_alive?
-      [e]
+      @outage.record_answer if e.ends_outage?
+      [e] * jobs.size
     end
 
     private
@@ -142,11 +143,27 @@ module Muster
         Outbox.entries_for_one_request(unsettled, limit).each { _1.doubts += 1 }
       end
       answers = post_entries(entries, deadline)
-      entries.each_with_index { |entry, i| apply_answer(entry, answers[i] || answers.last) }
+      entries.zip(answers) { |entry, answer| apply_answer(entry, answer) }
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
-      movable = entries.select(&:may_change_shard?)
-      movable.each { _1.renew_key(@next_key.call) }
-      @failure if movable.empty? # new keys need no pause
+      return unless @failure
+
+      moved = renew_keys(entries)
+      dequeue_for_shard(entries)
+      @failure if moved.empty? # new keys need no pause
+    end
+
+    # Entries that wait for a shard leave the queue, so they do not fill others' requests.
+    def dequeue_for_shard(entries)
+      pinned = entries.select { _1.failure&.shard_away? && !_1.may_change_shard? }
+      pinned.each { remove_waiting(@waiting[_1]) }
+    end
+
+    # Returns the entries that have new keys. One whose caller has given up may be in a file by now.
+    def renew_keys(entries)
+      @lock.synchronize do
+        movable = entries.select { _1.may_change_shard? && @waiting.key?(_1) }
+        movable.each { _1.renew_key(@next_key.call) }
+      end
     end
 
     def post_entries(entries, deadline)
@@ -155,7 +172,7 @@ module Muster
 
     # muster ends its answer early only with an error that holds for the rest.
     def error_applies_to_rest?(last)
-      last.is_a?(HTTP::Failure) && !last.shard_away? && (last.temporary || last.code == "denied")
+      last.is_a?(HTTP::Failure) && !last.shard_away? && (last.may_spool? || last.code == "denied")
     end
 
     def parse_answer(line)
@@ -170,6 +187,7 @@ module Muster
 
     def apply_answer(entry, answer)
       entry.away = false
+      entry.failure = nil
       if answer.is_a?(Submitted)
         answer.idempotency_key = entry.key
         # Without such a key, the original can only be our own earlier try.
@@ -177,9 +195,8 @@ module Muster
         entry.outcome = answer
       else
         entry.doubts -= 1 unless answer.in_doubt
+        entry.failure = answer
         entry.away = answer.shard_away? && entry.doubts.zero?
-        # Entries that wait for a shard leave the queue, so they do not fill others' requests.
-        remove_waiting(@waiting[entry]) if answer.shard_away? && !entry.may_change_shard?
         entry.fail_unless_settled(answer) unless answer.temporary
       end
     end

@@ -1,11 +1,14 @@
 # frozen_string_literal: true
 
 require_relative "spool/background"
+require_relative "spool/blocked_files"
+require_relative "spool/exit_wait"
 require_relative "spool/folder"
 require_relative "spool/line"
 require_relative "spool/lock"
 require_relative "spool/log"
 require_relative "spool/pass"
+require_relative "spool/sender"
 
 module Muster
   # Keeps the submits that muster cannot take as files, for later delivery. See docs/outages.md.
@@ -43,7 +46,7 @@ module Muster
     def try_then_write(entries, start)
       behind = @background.spooling? || (entries.any?(&:follows?) && @folder.files?)
       failure = @client.try_once(entries) unless behind
-      unsent = entries.select { !_1.outcome || _1.foreign_answer? }
+      unsent = entries.select(&:may_spool?)
       write(unsent, start, sync: true) if unsent.any?
       @background.begin_outage(failure) if failure && unsent.map(&:outcome).any?(Spooled)
     end
@@ -57,7 +60,9 @@ module Muster
     end
 
     def write_file(entries, start, sync)
-      name = @folder.add(entries.map { "#{_1.line}\n" }.join, start, sync:)
+      name = @folder.add(entries.map { "#{_1.line}\n" }.join, start, sync:) do
+        entries.each { _1.doubts += 1 } # they keep their keys, even if the folder's sync fails
+      end
       entries.each { _1.outcome = Spooled.new(idempotency_key: _1.key) }
       @background.track(name, synced: sync)
     end

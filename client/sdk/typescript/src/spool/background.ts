@@ -1,10 +1,12 @@
 // When the spool delivers and syncs. Only the last delivery at exit keeps the process alive.
 import { AsyncResource } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MusterError } from "../errors.js";
+import type { Failure } from "../failure.js";
 import { fetchMaxPayload } from "../payload.js";
+import { BlockedFiles } from "./blocked-files.js";
 import { Pass } from "./delivery.js";
-import { type Folder, reserveTime } from "./folder.js";
+import { ExitWait, reportJobsLeft } from "./exit-wait.js";
+import { ageMsOf, type Folder } from "./folder.js";
 import { ifUnlocked } from "./lock.js";
 import { log } from "./log.js";
 
@@ -14,7 +16,10 @@ const REST_FACTOR = 5;
 const PAUSE_MAX_MS = 10_000;
 const REFRESH_MS = 10_000;
 const SYNC_MS = 500;
+const REST_AT_EXIT_MS = 500;
+/** How long the exit waits for the files of other processes. */
 const EXIT_MS = 1000;
+const OLD_AGE_MS = 300_000;
 
 export const pause = (ms: number) => sleep(ms, undefined, { ref: false });
 
@@ -28,6 +33,8 @@ export class Background {
   /** During an outage: the file whose delivery ends it. */
   outageFile: string | undefined;
   #newestOwn: string | undefined;
+  readonly #blocked = new BlockedFiles();
+  #exit: ExitWait | undefined;
   #hasSubmitted = false;
   #refreshAt = 0;
   #wake = () => {};
@@ -41,7 +48,7 @@ export class Background {
     void repeat(() =>
       pause(SYNC_MS).then(() => folder.sync([...folder.unsynced]).catch(this.#report)),
     );
-    process.on("beforeExit", () => this.#deliverBeforeExit()).on("exit", () => folder.syncAtExit());
+    process.on("beforeExit", () => this.#deliverBeforeExit()).on("exit", () => this.#finish());
   }
 
   noteSubmit(): void {
@@ -81,14 +88,26 @@ export class Background {
     this.#woken = this.#nextWake();
     if (!this.isActive()) return;
     const began = performance.now();
-    const pass = new Pass(this.folder);
-    const hasFailed = await this.#tryPass(pass).catch(this.#report);
-    const isStuck = hasFailed || pass.hasHeldLines;
+    const exit = this.#exit; // an earlier pass may miss the files that the exit waits for
+    const pass = new Pass(this.folder, this.#blocked, (name) => this.#exit?.noteStored(name));
+    const error: Error | undefined = await this.#tryPass(pass).catch((thrown) => thrown);
+    if (error) this.#report(error, pass.failure);
+    this.#reportIfOld(error);
+    const isStuck = Boolean(error) || pass.hasHeldLines;
+    const isWorthRetrying = error ? pass.failure?.maySpool : pass.isWorthRetrying;
+    if (exit) exit.isFutile = isStuck && !isWorthRetrying;
     if (!isStuck && pass.networkMs) return;
     // Files that cannot be delivered, or that another process delivers, must not take much CPU.
     const busyMs = performance.now() - began - pass.networkMs;
-    await pause(Math.min(Math.max(isStuck ? LOOK_MS : 0, REST_FACTOR * busyMs), PAUSE_MAX_MS));
+    await this.#rest(Math.min(Math.max(isStuck ? LOOK_MS : 0, REST_FACTOR * busyMs), PAUSE_MAX_MS));
     if (isStuck || this.folder.has(this.#newestOwn)) this.#wake();
+  }
+
+  async #rest(ms: number): Promise<void> {
+    for (let leftMs = ms; leftMs > 0; leftMs -= REST_AT_EXIT_MS) {
+      await pause(Math.min(leftMs, REST_AT_EXIT_MS));
+      if (this.#exit) return;
+    }
   }
 
   async #tryPass(pass: Pass): Promise<void> {
@@ -101,18 +120,27 @@ export class Background {
     if (newest) await ifUnlocked(this.folder.path, () => pass.run(newest));
     if (goal && (pass.hasHeldLines || !this.folder.has(goal))) {
       this.outageFile = undefined;
-      const news = pass.hasHeldLines ? "holds jobs, though muster answers again" : "has caught up";
+      const news = pass.hasHeldLines ? "holds jobs, but muster answers again" : "has caught up";
       log("warn", `the spool ${this.folder.path} ${news}`);
     }
     if (performance.now() >= this.#refreshAt) void this.#refreshMaxPayload();
   }
 
-  readonly #report = (error: NodeJS.ErrnoException): true => {
+  readonly #report = (error: NodeJS.ErrnoException, failure?: Failure): void => {
     const { message, code = "other" } = error;
-    if (error instanceof MusterError && this.folder.has(this.#newestOwn)) this.noteOutage(error);
-    else log("error", `the spool ${this.folder.path} is stuck: ${message}`, code);
-    return true;
+    if (failure && this.folder.has(this.#newestOwn)) this.noteOutage(error);
+    if (!failure?.temporary)
+      log("error", `the spool ${this.folder.path} is stuck: ${message}`, code);
   };
+
+  #reportIfOld(cause: Error | undefined): void {
+    const oldest = this.folder.usage?.oldest;
+    if (!oldest || ageMsOf(oldest) < OLD_AGE_MS || !this.folder.has(oldest)) return;
+    const minutes = Math.floor(ageMsOf(oldest) / 60_000);
+    const text = `spooled jobs have been waiting for ${minutes} minutes`;
+    const reason = cause ? `: ${cause.message}` : "";
+    log("error", `${text}: the oldest is in ${this.folder.pathOf(oldest)}${reason}`, "age");
+  }
 
   async #refreshMaxPayload(): Promise<void> {
     this.#refreshAt = performance.now() + REFRESH_MS;
@@ -122,9 +150,18 @@ export class Background {
 
   async #deliverBeforeExit(): Promise<void> {
     if (!this.#hasSubmitted || !this.isActive()) return;
-    this.#hasSubmitted = false; // the event comes again after this wait
+    this.#hasSubmitted = false;
     const end = performance.now() + EXIT_MS;
-    const givesUp = () => Boolean(this.outageFile) || performance.now() >= end;
-    await this.awaitDelivery(reserveTime(0), givesUp);
+    const exit = new ExitWait(this.folder);
+    this.#exit = exit;
+    await exit.wait(() => this.#wake());
+    await this.awaitDelivery(exit.before, () => exit.isFutile || performance.now() >= end);
+    // The event comes again now. A timer that has submitted meanwhile must not renew a vain wait.
+    if (this.outageFile || exit.isFutile) this.#hasSubmitted = false;
+  }
+
+  #finish(): void {
+    this.folder.syncAtExit();
+    if (this.#newestOwn) reportJobsLeft(this.folder, Boolean(this.#exit));
   }
 }

@@ -1,33 +1,23 @@
 // One pass over the spool's files, in bulk and in order. Each line is stored, refused or held.
 import { setImmediate } from "node:timers/promises";
-import { Call, type Failure, HELD_CODES, REFUSED_CODES } from "../http.js";
-import { reachedNoBroker } from "../outage.js";
-import { CHARACTERS_MAX, LINES_MAX, postLines, type Stored } from "../submit.js";
+import { type Failure, isFromProxy, isRefused } from "../failure.js";
+import { CHARACTERS_MAX, LINES_MAX } from "../submit.js";
+import type { BlockedFiles } from "./blocked-files.js";
 import { ageMsOf, type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
 import { joinLines, type Line, parseLine } from "./line.js";
 import { log } from "./log.js";
+import { type Answer, findGeneralFailure, sendSpooled } from "./sender.js";
 
-type Answer = Stored | Failure;
+interface ReadFile {
+  name: string;
+  lines: Line[];
+  isBlocked: boolean;
+  heldBy: Failure | undefined;
+}
 
 const LINES_PER_TURN = 100;
-
-/** Whether the answer is an error that other jobs would get too. */
-function endsPass(answer: Answer): answer is Failure {
-  if ("id" in answer || answer.status === 413) return false;
-  return answer.status === 401 || ![...REFUSED_CODES, ...HELD_CODES].includes(answer.error.code);
-}
-
-async function post(lines: readonly string[]): Promise<Answer[]> {
-  const call = new Call({ singleTry: true, background: true });
-  let answers: Answer[];
-  do answers = await postLines(call, lines, false);
-  while (answers.some(endsPass) && call.failOver());
-  const { status } = answers[0] as Partial<Failure>;
-  // One line may be the reason why the whole request was refused.
-  if (lines.length > 1 && (status === 400 || status === 413))
-    for (const [i, line] of lines.entries()) answers.splice(i, 1, ...(await post([line])));
-  return answers;
-}
+/** In the log, for each error code. */
+const NAMED_FILES_MAX = 3;
 
 const waitsFor = (line: Line, tags: Set<string>) =>
   line.follows && line.tags.some((tag) => tags.has(tag));
@@ -35,38 +25,62 @@ const waitsFor = (line: Line, tags: Set<string>) =>
 export class Pass {
   networkMs = 0;
   hasHeldLines = false;
+  /** What holds a line may pass by itself. */
+  isWorthRetrying = false;
+  /** The failure that has ended the pass, since it concerns all lines. */
+  failure: Failure | undefined;
+  readonly #heldFilesByCode = new Map<string, number>();
   readonly #heldTags = new Set<string>();
   /** The request that is being filled, and the files that wait for its answer. */
-  readonly #lines: Line[] = [];
+  readonly #lines: [ReadFile, Line][] = [];
   readonly #tags = new Set<string>();
-  readonly #files: [string, Line[]][] = [];
+  readonly #files: ReadFile[] = [];
   /** What has been read since the last request, including lines that are not sent. */
   #read = { lines: 0, characters: 0 };
 
-  constructor(private readonly folder: Folder) {}
+  constructor(
+    private readonly folder: Folder,
+    private readonly blocked: BlockedFiles,
+    /** Gets the name of the file for each job that muster did not have yet. */
+    private readonly onStored: (name: string) => void,
+  ) {}
 
   /** Delivers the files up to `newest`. Throws if muster takes no jobs, or if a read fails. */
   async run(newest: string): Promise<void> {
+    this.blocked.forgetIfDue();
     for (const name of await this.folder.sortedNames(newest)) {
-      const rawLines = await this.folder.read(name).catch(ignoreMissing);
-      if (!rawLines) continue;
-      const lines: Line[] = [];
-      for (const raw of rawLines) lines.push(await this.#add(parseLine(raw, ageMsOf(name))));
-      this.#files.push([name, lines]);
+      if (this.failure) break;
+      await this.#addFile(name);
     }
     await this.#flush();
+    if (this.failure) throw this.failure.error;
   }
 
-  async #add(line: Line): Promise<Line> {
+  async #addFile(name: string): Promise<void> {
+    const rawLines = await this.folder.read(name).catch(ignoreMissing);
+    if (!rawLines) return;
+    const heldBy = this.blocked.failureOf(name);
+    const file: ReadFile = { name, lines: [], isBlocked: Boolean(heldBy), heldBy };
+    for (const raw of rawLines) await this.#addLine(file, parseLine(raw, ageMsOf(name)));
+    this.#files.push(file);
+  }
+
+  async #addLine(file: ReadFile, line: Line): Promise<void> {
     const { lines, characters } = this.#read;
     const isFull = lines === LINES_MAX || characters + line.raw.length > CHARACTERS_MAX;
     if (isFull || waitsFor(line, this.#tags)) await this.#flush();
     this.#read.characters += line.raw.length;
     if (++this.#read.lines % LINES_PER_TURN === 0) await setImmediate();
-    const isHeld = waitsFor(line, this.#heldTags);
-    for (const tag of line.tags) (isHeld ? this.#heldTags : this.#tags).add(tag);
-    if (!isHeld && !line.refusal) this.#lines.push(line);
-    return line;
+    file.lines.push(line);
+    if (line.refusal) return;
+    if (this.failure || file.isBlocked || waitsFor(line, this.#heldTags)) return this.#hold(line);
+    for (const tag of line.tags) this.#tags.add(tag);
+    this.#lines.push([file, line]);
+  }
+
+  #hold(line: Line): void {
+    this.hasHeldLines = true;
+    for (const tag of line.tags) this.#heldTags.add(tag);
   }
 
   async #flush(): Promise<void> {
@@ -74,24 +88,36 @@ export class Pass {
     this.#tags.clear();
     this.#read = { lines: 0, characters: 0 };
     const began = performance.now();
-    const answers = lines.length ? await post(lines.map(({ json }) => json)) : [];
+    const answers = lines.length ? await sendSpooled(lines.map(([, line]) => line.json)) : [];
     this.networkMs += performance.now() - began;
-    for (const [i, answer] of answers.entries()) this.#record(lines[i] as Line, answer);
-    await inGroups(this.#files.splice(0), (file) => this.#finish(...file).catch(this.#holdFile));
-    const failure = answers.find(endsPass);
-    if (failure) throw failure.error;
+    this.failure ??= findGeneralFailure(answers);
+    for (const [i, [file, line]] of lines.entries()) this.#record(file, line, answers[i] as Answer);
+    await inGroups(this.#files.splice(0), (file) => this.#finish(file).catch(this.#holdFile));
   }
 
-  #record(line: Line, answer: Answer): void {
-    line.stored = "id" in answer;
-    if ("id" in answer) return;
-    const { code, message } = answer.error;
-    if (REFUSED_CODES.includes(code)) line.refusal = `${code}: ${message}`;
-    if (line.refusal) return;
-    this.hasHeldLines = true;
-    for (const tag of line.tags) this.#heldTags.add(tag);
-    if (code === "bad_answer" || !reachedNoBroker(answer))
-      log("error", `jobs wait in ${this.folder.path}: ${code}: ${message}`, code);
+  #record(file: ReadFile, line: Line, answer: Answer): void {
+    if ("id" in answer) {
+      line.stored = true;
+      if (!answer.duplicate) this.onStored(file.name);
+    } else if (isRefused(answer)) {
+      line.refusal = `${answer.error.code}: ${answer.error.message}`;
+    } else {
+      this.#hold(line);
+      if (answer.isHeld) this.#noteCause(file, answer);
+    }
+  }
+
+  #noteCause(file: ReadFile, failure: Failure): void {
+    file.heldBy = failure;
+    if (isFromProxy(failure)) this.blocked.add(file.name, failure);
+    else if (failure.temporary) this.isWorthRetrying = true;
+  }
+
+  #reportHeld(name: string, { error: { code, message } }: Failure): void {
+    const count = (this.#heldFilesByCode.get(code) ?? 0) + 1;
+    this.#heldFilesByCode.set(code, count);
+    const text = `jobs wait in ${this.folder.pathOf(name)}: ${code}: ${message}`;
+    if (count <= NAMED_FILES_MAX) log("error", text, `${code} ${count}`);
   }
 
   /** On a full disk, delivering the later files is what makes room. */
@@ -101,7 +127,8 @@ export class Pass {
     log("error", `jobs wait in ${this.folder.path}: ${message}`, "file");
   };
 
-  async #finish(name: string, lines: Line[]): Promise<void> {
+  async #finish({ name, lines, heldBy }: ReadFile): Promise<void> {
+    if (heldBy) this.#reportHeld(name, heldBy);
     if (!lines.length) return this.folder.refuse(name, [UNFIT]);
     const refused = lines.filter(({ refusal }) => refusal);
     const reasons = refused.map(({ refusal }) => String(refusal));

@@ -13,7 +13,7 @@ const ABANDONED_MS = 3_600_000;
 const RUN_LENGTH = 20_000;
 const GROUP_SIZE = 16;
 
-const timeOf = (name: string) => Number(name.slice(0, 16));
+export const timeOf = (name: string) => Number(name.slice(0, 16));
 export const ageMsOf = (name: string) => Math.max(0, Date.now() - Math.floor(timeOf(name) / 1000));
 const randomWriter = () => crypto.randomUUID().slice(0, 8);
 const bytesOf = (name: string) => Number.parseInt(name.slice(name.lastIndexOf("-") + 1), 10);
@@ -32,6 +32,14 @@ export function reserveTime(count: number): number {
 /** Another process may deliver a file at any time. */
 export function ignoreMissing(error: unknown): undefined {
   if (!["ENOENT", "ENOTDIR"].includes(Object(error).code)) throw error;
+}
+
+function orElse<Value>(read: () => Value, fallback: Value): Value {
+  try {
+    return read();
+  } catch {
+    return fallback;
+  }
 }
 
 async function* namesIn(path: string): AsyncGenerator<string> {
@@ -104,6 +112,11 @@ export class Folder {
     return name !== undefined && fs.existsSync(this.pathOf(name));
   }
 
+  /** Whether the file is from this process. */
+  hasWritten(name: string): boolean {
+    return NAME.test(name) && name.split("-")[1] === this.#writer;
+  }
+
   #statIfOwn(name: string): fs.Stats | undefined {
     const stats = fs.lstatSync(this.pathOf(name), { throwIfNoEntry: false });
     if (!stats || (stats.isFile() && stats.uid === (process.geteuid?.() ?? 0))) return stats;
@@ -127,11 +140,16 @@ export class Folder {
     return lines.length <= FILE_MAX_LINES ? lines.filter((raw) => !BLANK.test(raw)) : [];
   }
 
-  async hasFileBefore(time: number): Promise<boolean> {
+  /** Yields the files of this user, in no order. */
+  async *namesBefore(time: number): AsyncGenerator<string> {
     try {
       for await (const name of namesIn(this.path))
-        if (NAME.test(name) && timeOf(name) < time && this.#statIfOwn(name)) return true;
+        if (NAME.test(name) && timeOf(name) < time && this.#statIfOwn(name)) yield name;
     } catch {} // the next survey logs the error
+  }
+
+  async hasFileBefore(time: number): Promise<boolean> {
+    for await (const _ of this.namesBefore(time)) return true;
     return false;
   }
 
@@ -225,6 +243,16 @@ export class Folder {
         fs.closeSync(fd);
       } catch {} // another process has delivered it
     }
+  }
+
+  countWrittenJobsSync(): number {
+    const names = orElse(() => fs.readdirSync(this.path), []);
+    let jobs = 0;
+    for (const name of names.filter((one) => this.hasWritten(one))) {
+      const text = orElse(() => fs.readFileSync(this.pathOf(name), "latin1"), "");
+      jobs += text.split("\n").length - 1;
+    }
+    return jobs;
   }
 
   async remove(name: string): Promise<void> {

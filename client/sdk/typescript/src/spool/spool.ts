@@ -1,6 +1,7 @@
 // The spool: a submit that muster cannot take becomes a file, which is delivered later.
 import { resolve } from "node:path";
 import { MusterError } from "../errors.js";
+import { concernsAllJobs } from "../failure.js";
 import { checkSettings } from "../http.js";
 import type { SpoolMode } from "../options.js";
 import { checkPayloadSize } from "../payload.js";
@@ -87,11 +88,13 @@ export class Spool {
     if (openEntries(submits).length) await this.#spool(submits, cause);
   }
 
+  /** Gives each request a single try. Stops at an error that concerns all jobs, and returns it. */
   async #trySending(submits: Submit[]): Promise<Error | undefined> {
     let waitedMs = performance.now() - (submits[0]?.began ?? 0);
     for (const part of splitIntoRequests(openEntries(submits))) {
-      const error = await tryEachUrl(part, false, Math.max(TRY_MS - waitedMs, TRY_MS / 4));
-      if (error) return error;
+      const failure = await tryEachUrl(part, false, Math.max(TRY_MS - waitedMs, TRY_MS / 4));
+      if (failure && concernsAllJobs(failure)) return failure.error;
+      if (failure && part[0]?.grouped) break; // later jobs must not overtake these
       waitedMs = 0;
     }
     return undefined;

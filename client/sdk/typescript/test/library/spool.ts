@@ -46,32 +46,31 @@ describe("the spool", () => {
     fs.mkdirSync(MUSTER_SPOOL);
     fs.writeFileSync(`${cwd}/app.js`, `${PRELUDE}\n(async () => { ${script} })();`);
     const options = { cwd, env: { MUSTER_SPOOL, MUSTER_URL, ...env }, timeout: 60_000 };
-    const { stdout } = await promisify(execFile)(process.execPath, ["app.js"], options);
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, ["app.js"], options);
     const files = fs.readdirSync(MUSTER_SPOOL).filter((name) => name.endsWith(".jsonl"));
-    return { printed: stdout && JSON.parse(stdout), stored, files };
+    return { printed: stdout && JSON.parse(stdout), stored, files, stderr };
   }
 
   test("a script delivers its jobs before it ends", async (t) => {
-    // On a busy machine, the second at exit could be too short, so its clock stands still.
-    const { stored, files } = await run(
-      t,
-      `performance.now = () => 0;
-      await echo.submit(1, always);`,
-    );
+    const { stored, files } = await run(t, "await echo.submit(1, always)");
     assert.deepEqual([stored, files], [[1], []]);
   });
 
-  test("a delivery that hangs does not keep the process alive", async (t) => {
-    const { files } = await run(t, "await echo.submit(1, always)", { unanswered: Infinity });
+  test("a delivery that hangs keeps the process alive only until the timeout", async (t) => {
+    const script = `await echo.submit(1, always);
+      setTimeout(() => muster.configure({ timeout: "1ms" }), 200);`;
+    const { files } = await run(t, script, { unanswered: Infinity });
     assert.equal(files.length, 1);
   });
 
-  test("only process.exit() syncs on the event loop, and nothing lists there", async (t) => {
-    const { printed, files } = await run(
+  test("only process.exit() syncs and lists on the event loop", async (t) => {
+    const { printed, files, stderr } = await run(
       t,
       `const calls = [];
-      for (const name of ["fsyncSync", "fdatasyncSync", "readdirSync", "opendirSync"])
-        fs[name] = () => calls.push(name);
+      for (const name of ["fsyncSync", "fdatasyncSync", "readdirSync", "opendirSync"]) {
+        const call = fs[name];
+        fs[name] = (...args) => calls.push(name) && call(...args);
+      }
       await echo.submit(1, { groupKey: "g", ordered: true });
       await muster.spoolStatus();
       await echo.submit(2, always);
@@ -79,7 +78,9 @@ describe("the spool", () => {
       process.on("exit", () => print(calls)).exit();`,
       { unanswered: Infinity },
     );
-    assert.deepEqual([printed, files.length], [["exit", "fsyncSync", "fsyncSync"], 2]);
+    assert.deepEqual(printed, ["exit", "fsyncSync", "fsyncSync", "readdirSync"]);
+    assert.equal(files.length, 2);
+    assert.match(stderr, /exiting with 2 of its jobs.*without process\.exit/);
   });
 
   test("unawaited submits keep their order, also through two copies of the package", async (t) => {

@@ -8,6 +8,8 @@ module Muster
       IDLE_POLLS = 20 # of GATHER each, before a look for the files of other processes
       REST_PER_FILE = 0.0005 # seconds; about five times what a pass spends on a file that stays
       REST = (1..10) # seconds after a pass that left files behind
+      REST_AT_EXIT = 0.5 # seconds
+      OLD_AGE = 300 # seconds
       HURRY = 1 # seconds
       SYNC_INTERVAL = 0.5 # seconds
       MAX_UNSYNCED = 1000
@@ -27,6 +29,7 @@ module Muster
         @folder = folder
         @log = log
         @unsynced = []
+        @blocked = BlockedFiles.new
         repeat_in_thread("muster spool") { wait_and_deliver }
         repeat_in_thread("muster spool sync") { wait_and_sync }
       end
@@ -58,8 +61,7 @@ module Muster
       def syncs_overdue? = @unsynced.size > MAX_UNSYNCED
 
       # Gives the delivery a moment to make the block true. Returns whether it has.
-      def hurry_until
-        deadline = HTTP::Deadline.new(HURRY)
+      def hurry_until(deadline = HTTP::Deadline.new(HURRY))
         until (done = yield) || deadline.over?
           wake
           sleep GATHER
@@ -95,24 +97,53 @@ module Muster
         end
       end
 
-      def wait_and_deliver
-        @stuck ? sleep((@folder.usage.files * REST_PER_FILE).clamp(REST)) : wait_until_woken
-        @woken = false
-        deliver if in_use?
+      def rest
+        seconds = (@folder.usage.files * REST_PER_FILE).clamp(REST)
+        (seconds / REST_AT_EXIT).round.times do
+          sleep REST_AT_EXIT
+          break if @exit
+        end
       end
 
-      # A pass that returns with held lines is stuck, but ends an outage too: muster has answered.
-      def deliver
-        @folder.prepare if @submitted
+      def wait_and_deliver
+        @stuck ? rest : wait_until_woken
+        @woken = false
+        try_pass if in_use?
+      end
+
+      def try_pass
+        exit_wait = @exit # an earlier pass may miss the files that the exit waits for
         was_spooling = @spooling
-        newest = @folder.survey.newest
-        @stuck = newest && @folder.lock.if_free { !Pass.new(@client, @folder, @log).call(newest) }
-        end_outage if was_spooling && (@stuck || caught_up?(newest))
+        survey = @folder.survey
+        pass = deliver(survey.newest)
+        # A pass that returns with held lines is stuck, but ends an outage too: muster has answered.
+        end_outage if was_spooling && (@stuck || caught_up?(survey.newest))
+        exit_wait&.futile = @stuck && !pass.worth_retrying?
         @client.max_payload
       rescue StandardError => e
-        begin_outage(e) if e.is_a?(HTTP::Failure) && @folder.include?(@last_written)
-        @stuck = true # only now, or an exit would not wait for the line in the log
-        raise unless e.is_a?(HTTP::Failure)
+        @stuck = true
+        report_failure(e, exit_wait)
+      ensure
+        report_if_old(survey&.oldest, e)
+      end
+
+      def deliver(newest)
+        @folder.prepare if @submitted
+        pass = Pass.new(@client, @folder, @log, @blocked) { @exit&.note_stored(_1) }
+        @folder.lock.if_free { pass.call(newest) } if newest
+        @stuck = pass.held_lines?
+        pass
+      end
+
+      def report_failure(error, exit_wait)
+        failure = error if error.is_a?(HTTP::Failure)
+        begin_outage(failure) if failure && @folder.include?(@last_written)
+        @log.stuck(error) unless failure&.temporary
+        exit_wait&.futile = !failure&.may_spool?
+      end
+
+      def report_if_old(oldest, cause)
+        @log.old(oldest, cause) if @folder.include?(oldest) && Folder.age(oldest) >= OLD_AGE
       end
 
       # Only files from before the pass count. Under steady traffic, there are always newer ones.
@@ -139,10 +170,20 @@ module Muster
       end
 
       def finish
-        before = [Folder.now, @last_written.to_i].max
-        hurry_until { (@stuck && @spooling) || !@folder.files?(before:) } if in_use?
+        deliver_at_exit if in_use?
+      ensure
         log_errors { sync(@unsynced.dup) }
+        log_errors { @log.left_at_exit(@folder.count_jobs_written_here) }
         @submitted = false # a later hook of the application may submit more
+      end
+
+      # The files of other processes get only a moment.
+      def deliver_at_exit
+        moment = HTTP::Deadline.new(HURRY)
+        before = [Folder.now, @last_written.to_i].max
+        @exit = ExitWait.new(@folder, before)
+        @exit.wait { wake }
+        hurry_until(moment) { @exit.futile || !@folder.files?(before:) }
       end
     end
   end

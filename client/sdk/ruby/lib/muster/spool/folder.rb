@@ -44,6 +44,7 @@ module Muster
       def join(name) = "#{path}/#{name}"
       def include?(name) = name && File.exist?(join(name))
       def own?(name) = if_present { File.lstat(join(name)).then { _1.file? && _1.owned? } }
+      def written_here?(name) = name.split("-")[1] == @writer
       def names = Enumerator.new { each_name(&_1) }
       def files?(before: Float::INFINITY) = names.any? { _1.to_i <= before && own?(_1) }
 
@@ -87,6 +88,12 @@ module Muster
                         Dir.glob("refused/*.jsonl", base: path).size)
       end
 
+      def count_jobs_written_here
+        names.sum do |name|
+          written_here?(name) ? if_present { File.binread(join(name)).count("\n") }.to_i : 0
+        end
+      end
+
       # Makes the folder if it is missing, and reports a bad one before an outage needs it.
       def prepare
         FileUtils.mkdir_p(path, mode: 0o700)
@@ -95,11 +102,12 @@ module Muster
         @log.cannot_take(e)
       end
 
-      # Writes a new file for a submit that began at `time`, and returns its name.
-      def add(text, time, sync:)
+      # Writes a new file for a submit that began at `time`, and returns its name. Yields as soon
+      # as the file can be delivered.
+      def add(text, time, sync:, &on_rename)
         check_room(text.bytesize)
         name = new_name(text, time)
-        write_atomically(name, text, sync:)
+        write_atomically(name, text, sync:, &on_rename)
         @added.add(1, text.bytesize)
         usage.add(1, text.bytesize)
         name
@@ -172,6 +180,7 @@ module Muster
         write(hidden, text)
         sync(hidden) if sync
         renamed = File.rename(join(hidden), join(name))
+        yield if block_given?
         sync(".") if sync
       ensure
         FileUtils.rm_f(join(hidden)) unless renamed

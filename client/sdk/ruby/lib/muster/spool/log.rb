@@ -5,6 +5,7 @@ module Muster
     # Tells the application's log what happens to the spool, without flooding it.
     class Log
       REPEAT = 60 # seconds
+      MAX_NAMED_FILES = 3 # for each error code
 
       def initialize(path)
         @path = path
@@ -21,7 +22,25 @@ module Muster
 
       def stuck(error)
         topic = error.is_a?(Error) ? error.code : error.class
-        throttled(topic, "jobs wait in #{@path}: #{topic}: #{error.message}")
+        throttled(topic, "the spool #{@path} is stuck: #{topic}: #{error.message}")
+      end
+
+      # `rank` counts the files that this pass has held with the same code.
+      def held(name, failure, rank)
+        text = "jobs wait in #{@path}/#{name}: #{failure.code}: #{failure.message}"
+        throttled([failure.code, rank], text) if rank <= MAX_NAMED_FILES
+      end
+
+      def old(name, cause)
+        text = "spooled jobs have been waiting for #{Folder.age(name).div(60)} minutes"
+        throttled(:age, [text, "the oldest is in #{@path}/#{name}", *cause&.message].join(": "))
+      end
+
+      def left_at_exit(jobs)
+        return if jobs.zero?
+
+        write(:error, "this process is exiting with #{jobs} of its jobs still in the spool " \
+                      "#{@path}; they will not run until another process delivers that folder")
       end
 
       def cannot_take(error) = throttled(:write, "the spool #{@path} cannot take jobs: #{error}")

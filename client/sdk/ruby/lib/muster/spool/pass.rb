@@ -6,35 +6,53 @@ module Muster
   class Spool
     # One pass that sends the spool's files to muster, oldest first and in bulk.
     class Pass
-      # The lines of the next request, their size and tags, and the files that end in it.
+      # The lines of the next request, each with its file, their size and tags, and the files that
+      # end in it.
       Request = Struct.new(:lines, :bytes, :tags, :files)
+      ReadFile = Struct.new(:name, :lines, :held_by)
 
-      def initialize(client, folder, log)
+      # The block gets the name of the file for each job that muster did not have yet.
+      def initialize(client, folder, log, blocked, &on_stored)
         @client = client
         @folder = folder
         @log = log
+        @blocked = blocked
+        @on_stored = on_stored
         @held_tags = Set.new
+        @held_files = Hash.new(0) # by error code
         begin_request
       end
 
+      def held_lines? = @held
+      # Whether what holds a line may pass by itself.
+      def worth_retrying? = @worth_retrying
+
       # Delivers the files up to `newest`, from an earlier listing: one made during writes can see a
-      # file but miss an older one. Returns whether no line is held, or raises.
+      # file but miss an older one. Raises a failure that concerns all lines, after it has deleted
+      # those that were stored.
       def call(newest)
         raise Errno::EACCES, @folder.path unless File.writable?(@folder.path)
 
-        @folder.each_in_order { add_file(_1) if _1 <= newest }
+        @blocked.forget_if_due
+        @folder.each_in_order do |name|
+          break if @failure || name > newest
+
+          add_file(name)
+        end
         send_request
-        !@held
+        raise @failure if @failure
       end
 
       private
 
-      def begin_request = @request = Request.new([], 0, Set.new, {})
+      def begin_request = @request = Request.new({}, 0, Set.new, [])
 
       def add_file(name)
         lines = read_or_refuse(name)&.map { Line.new(_1, Folder.age(name)) } or return
-        lines.each { add_line(_1) }
-        @request.files[name] = lines
+        file = ReadFile.new(name, lines, @blocked.failure_of(name))
+        lines.select(&:due?).each { hold(_1) } if file.held_by
+        lines.each { add_line(file, _1) }
+        @request.files << file
       end
 
       def read_or_refuse(name)
@@ -52,38 +70,49 @@ module Muster
         @log.stuck(e)
       end
 
-      def add_line(line)
+      def add_line(file, line)
         bytes = (line.json || line.text).bytesize + 1
         full = @request.lines.size == Outbox::MAX_LINES ||
                @request.bytes + bytes > Outbox::MAX_BYTES
         send_request if full || line.follows?(@request.tags)
         hold(line) if line.follows?(@held_tags)
-        @request.lines << line
+        @request.lines[line] = file
         @request.bytes += bytes
         @request.tags.merge(line.tags) if line.due?
       end
 
       def send_request
-        @request.lines.select(&:due?).then { post(_1) if _1.any? }
-        @request.files.each { |name, lines| hold_on_file_error { finish_file(name, lines) } }
+        due = @request.lines.keys.select(&:due?)
+        post(due) if due.any? && !@failure
+        @request.files.each { |file| hold_on_file_error { finish_file(*file) } }
         begin_request
       end
 
-      # If a request is refused as a whole, single lines show which one is to blame.
       def post(lines)
         answers = @client.post_spooled(lines.map(&:json))
-        refused_whole = answers.size < lines.size && [400, 413].include?(answers.last.status)
-        return lines.each { post([_1]) } if refused_whole
-
-        lines.zip(answers) { |line, answer| apply_answer(line, answer || answers.last) }
+        @failure = Sender.general_failure(answers)
+        lines.zip(answers) { |line, answer| record(@request.lines[line], line, answer) }
       end
 
-      def apply_answer(line, answer)
-        return line.state = :stored if answer.is_a?(Submitted)
-        return line.refuse(answer) if answer.refused?
+      def record(file, line, answer)
+        if answer.is_a?(Submitted)
+          line.state = :stored
+          @on_stored.call(file.name) unless answer.duplicate
+        elsif answer.refused?
+          line.refuse(answer)
+        else
+          hold(line)
+          note_cause(file, answer) if answer.held?
+        end
+      end
 
-        @log.stuck(answer) unless answer.no_broker?
-        answer.held? ? hold(line) : raise(answer)
+      def note_cause(file, failure)
+        file.held_by = failure
+        if failure.from_proxy?
+          @blocked.add(file.name, failure)
+        elsif failure.temporary
+          @worth_retrying = true
+        end
       end
 
       def hold(line)
@@ -92,7 +121,8 @@ module Muster
         @held_tags.merge(line.tags)
       end
 
-      def finish_file(name, lines)
+      def finish_file(name, lines, held_by)
+        @log.held(name, held_by, @held_files[held_by.code] += 1) if held_by
         left = lines.reject { _1.state == :stored }
         refused = left.select(&:reason)
         hold_on_file_error do

@@ -1,0 +1,57 @@
+"""At its exit, a process waits for its own spooled jobs, since its disk may not outlive it."""
+import logging
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from .._config import config
+from .folder import Folder, log, stamp_of
+
+_POLL_PAUSE = 0.02  # seconds
+_PAUSE_PER_FILE = 0.00005  # long listings must not slow down the delivery
+
+
+class ExitWait:
+    def __init__(self, folder: Folder) -> None:
+        self._folder = folder
+        self._before = folder.next_stamp(time.time())  # other threads may never stop submitting
+        self._progress_at = time.monotonic()
+        self.is_futile = False  # only somebody's action can free the remaining jobs
+
+    def note_stored(self, name: str) -> None:
+        """A job of this file has been stored. One file can take a thousand requests."""
+        if stamp_of(name) < self._before:
+            self._progress_at = time.monotonic()
+
+    def wait(self, wake: Callable[[], None]) -> None:
+        """Returns when the jobs are delivered, or have made no progress for a whole timeout."""
+        files = self._count_backlog()
+        while files and not self.is_futile and not self._has_timed_out():
+            wake()
+            time.sleep(_POLL_PAUSE + files * _PAUSE_PER_FILE)
+            if (left := self._count_backlog()) < files:  # another process may be delivering
+                self._progress_at = time.monotonic()
+            files = left
+
+    def _has_timed_out(self) -> bool:
+        return time.monotonic() - self._progress_at >= config.timeout
+
+    def _count_backlog(self) -> int:
+        """Counts the files from before the exit, or returns 0 if this process wrote none."""
+        files, has_own = 0, False
+        with suppress(OSError):
+            for name in self._folder.names():
+                if stamp_of(name) < self._before:
+                    files += 1
+                    has_own = has_own or self._folder.has_written(name)
+        return files if has_own else 0
+
+
+def report_jobs_left(folder: Folder) -> None:
+    jobs = 0
+    with suppress(OSError, ValueError):
+        for name in filter(folder.has_written, folder.names()):
+            jobs += sum(1 for line in folder.read(name).splitlines() if line)
+    if jobs:
+        log(logging.ERROR, f"this process is exiting with {jobs} of its jobs still in the spool "
+            f"{folder.path}; they will not run until another process delivers that folder")

@@ -1,0 +1,68 @@
+# frozen_string_literal: true
+
+module Muster
+  class HTTP
+    # What a failed request means for its jobs. proto/vectors/submit_answers.txt has the rules.
+    class Failure < Error
+      # muster will never take the job.
+      REFUSED = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict
+                   too_few_members].freeze
+      # A limit or the token forbids the job, and the application should learn that at once.
+      FORBIDDEN = %w[denied too_many_lanes queue_full].freeze
+      PERMANENT = (REFUSED + FORBIDDEN).freeze
+      # muster may take this job later, and others now.
+      HELD = (FORBIDDEN + %w[parked_full shard_away unknown_field]).freeze
+      OUTAGE = %w[unreachable no_broker handshake disk_reserve disk_full].freeze
+      # muster web gives these three without asking a broker.
+      FROM_BROKER = (REFUSED + HELD - %w[invalid too_big denied]).freeze
+      WRONG_TOKEN_OR_HOST = [401, 421].freeze
+      TRY_LATER = [408, 429].freeze
+      # The part of muster's message that says whether one request stored the job. It is removed,
+      # because a SubmitError says that about all tries together.
+      STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
+
+      # The request is retried if it is `temporary`, and may have taken effect if it is `in_doubt`.
+      # `status` is nil unless muster web itself has answered.
+      attr_reader :temporary, :in_doubt, :status
+      attr_writer :held
+
+      # For an error that muster web has reported.
+      def self.from_error(code, message, status: 500)
+        may_spool = status >= 500 && !PERMANENT.include?(code)
+        temporary = may_spool && code != "parked_full" # that needs an operator
+        held = HELD.include?(code) && !WRONG_TOKEN_OR_HOST.include?(status)
+        new(message.sub(STORED_CLAUSE, ""),
+            code:, temporary:, in_doubt: code == "timeout", may_spool:, held:, status:)
+      end
+
+      # For an answer that is not muster web's, such as a proxy's error page.
+      def self.bad_answer(url, status)
+        in_doubt = !status.between?(300, 499)
+        new("#{url} answered with status #{status}, but not as muster web does",
+            code: "bad_answer", temporary: in_doubt || TRY_LATER.include?(status), in_doubt:,
+            held: status < 500 && !TRY_LATER.include?(status))
+      end
+
+      def initialize(message, code:, temporary:, in_doubt:, may_spool: true, held: false,
+                     status: nil)
+        super(message, code:)
+        @temporary = temporary
+        @in_doubt = in_doubt
+        @may_spool = may_spool
+        @held = held
+        @status = status
+      end
+
+      # Whether a spooled job waits while others pass it.
+      def held? = @held
+      def may_spool? = @may_spool
+      def refused? = REFUSED.include?(code)
+      def concerns_all_jobs? = !held? && !refused?
+      def outage? = in_doubt || OUTAGE.include?(code)
+      def ends_outage? = FROM_BROKER.include?(code)
+      def from_proxy? = code == "bad_answer"
+      def shard_away? = code == "shard_away"
+      def unsent? = code == "unreachable" && !in_doubt
+    end
+  end
+end

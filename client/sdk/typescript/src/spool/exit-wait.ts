@@ -1,0 +1,58 @@
+// At its exit, a process waits for its own spooled jobs, since its disk may not outlive it.
+import { setTimeout as sleep } from "node:timers/promises";
+import { timeoutMs } from "../state.js";
+import { type Folder, reserveTime, timeOf } from "./folder.js";
+import { log } from "./log.js";
+
+const POLL_MS = 20;
+/** Long listings must not slow down the delivery. */
+const PAUSE_PER_FILE_MS = 0.05;
+
+export class ExitWait {
+  /** Only somebody's action can free the remaining jobs. */
+  isFutile = false;
+  /** Later files do not count, since a timer may never stop submitting. */
+  readonly before = reserveTime(0);
+  #progressAt = performance.now();
+
+  constructor(private readonly folder: Folder) {}
+
+  /** A job of this file has been stored. One file can take a thousand requests. */
+  noteStored(name: string): void {
+    if (timeOf(name) < this.before) this.#progressAt = performance.now();
+  }
+
+  /** Resolves when the jobs are delivered, or have made no progress for a whole timeout. */
+  async wait(wake: () => void): Promise<void> {
+    let files = await this.#countBacklog();
+    while (files && !this.isFutile && performance.now() - this.#progressAt < timeoutMs()) {
+      wake();
+      await sleep(POLL_MS + files * PAUSE_PER_FILE_MS);
+      const left = await this.#countBacklog();
+      if (left < files) this.#progressAt = performance.now(); // another process may be delivering
+      files = left;
+    }
+  }
+
+  /** Counts the files from before the exit, or returns 0 if this process wrote none. */
+  async #countBacklog(): Promise<number> {
+    let files = 0;
+    let hasOwn = false;
+    for await (const name of this.folder.namesBefore(this.before)) {
+      files++;
+      hasOwn ||= this.folder.hasWritten(name);
+    }
+    return hasOwn ? files : 0;
+  }
+}
+
+export function reportJobsLeft(folder: Folder, hasWaited: boolean): void {
+  const jobs = folder.countWrittenJobsSync();
+  if (!jobs) return;
+  const advice = hasWaited ? "" : " (to wait for them, end without process.exit())";
+  log(
+    "error",
+    `this process is exiting with ${jobs} of its jobs still in the spool ${folder.path}; ` +
+      `they will not run until another process delivers that folder${advice}`,
+  );
+}
