@@ -21,6 +21,7 @@ require_relative "muster/dev_sources"
 module Muster
   autoload :Database, "#{__dir__}/muster/database"
   autoload :Fake, "#{__dir__}/muster/fake"
+  autoload :JobLogger, "#{__dir__}/muster/job_logger"
   autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"
   autoload :OptionRules, "#{__dir__}/muster/option_rules"
   autoload :Page, "#{__dir__}/muster/page"
@@ -93,10 +94,7 @@ module Muster
     def in_handler? = worker? || !current_run.nil?
 
     # Writes to the log of the current job, and outside of jobs to standard error.
-    def logger
-      require_relative "muster/require_logger" unless @logger
-      @logger ||= Logger.new(Run::LogDevice)
-    end
+    def logger = @logger ||= JobLogger.new
 
     # Keeps submits in memory: during the block, or without one until Fake#restore.
     def fake(inline: false)

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "socket"
+require_relative "fair_lock"
 
 module Muster
   # The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
@@ -10,7 +11,7 @@ module Muster
       address = ENV.delete("MUSTER_CHANNEL")
       @socket = connect(address, ENV.delete("MUSTER_CHANNEL_SOCKET")).binmode
       @socket.close_on_exec = true
-      @lock = Mutex.new
+      @lock = FairLock.new
       token = ENV.fetch("MUSTER_CHANNEL_TOKEN", nil) if remote?
       write({ **hello, token: }.compact)
       @unsent = Queue.new

@@ -12,12 +12,6 @@ module Muster
     MAX_VALUE = 15 << 20 # bytes; the worker would end the process for a much longer line
     LIBRARY_FRAME = %r{\A\tfrom (#{Regexp.escape(__dir__)}|.*/sidekiq-[\d.]+/lib/)}
 
-    # Where Muster.logger writes.
-    module LogDevice
-      def self.write(text) = (Muster.current_run || $stderr).write(text)
-      def self.close = nil
-    end
-
     # Why the worker has asked the job to stop: "timeout", "cancel", "abandon", "drain", or nil.
     attr_reader :stop_reason
 
