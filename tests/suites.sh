@@ -75,8 +75,8 @@ run_subject() {
     need $BUILD_PACKAGES $UNIT_PACKAGES $(subject_packages "$subject")
     case $subject in web | postgres | sdk) need_browser ;; esac
     [ "$subject" != sdk ] || { need_npm $SDK && need_npm $BULLMQ_APPS; }
-    # Their tests measure the memory of programs without sanitizers, or pack them.
-    case $subject in broker | release | sdk) build_plain programs ;; esac
+    # Their tests also run, measure or pack the programs without sanitizers.
+    case $subject in broker | docs | release | sdk | web) build_plain programs ;; esac
     configure_sanitized
     ninja -C build/sanitize
     run_ctest build/sanitize -L "^$subject\$" "$@"

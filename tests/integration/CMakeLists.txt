@@ -13,6 +13,12 @@ set(long conformance conformance_steps crash_loop data_sync django nextjs packag
          sidekiq sidekiq_kills sidekiq_unchanged celery celery_compared celery_kills celery_move
          web_events web_history web_lost web_views slow_links hung_broker random_stalls slow_storage)
 
+# These test the manual, the libraries and the page's scripts, so they save time with the programs
+# without sanitizers. Conformance on the system's runtimes keeps the sanitizers.
+set(unsanitized_subjects docs sdk)
+set(page_tests web_browser web_lost web_page_large web_page_steps web_pictures web_reports
+               web_search web_views)
+
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
 foreach(release FIRST SECOND THIRD FOURTH FIFTH)
   add_test(NAME build_release.${release}
@@ -24,31 +30,50 @@ foreach(release FIRST SECOND THIRD FOURTH FIFTH)
                ENVIRONMENT_MODIFICATION MUSTER_BIN=set:${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endforeach()
 
-# muster_integration(NAME...): a test for each test_NAME.py, with its folder's name as a label.
-# The name FILE.CLASS runs one class of test_FILE.py.
-function(muster_integration)
+# muster_integration_test(TEST NAME [VARIABLE=set:VALUE...]): TEST runs test_NAME.py, and has its
+# folder's name as a label. The name FILE.CLASS runs one class of test_FILE.py.
+function(muster_integration_test test name)
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME subject)
+  string(REPLACE "." ";" class ${name})
+  list(POP_FRONT class file)
+  add_test(NAME ${test}
+           COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py
+                   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
+  set(environment PYTHONPATH=set:${CMAKE_CURRENT_FUNCTION_LIST_DIR}
+                  TEST_BUILD=set:${CMAKE_BINARY_DIR} ${ARGN})
+  if((subject IN_LIST unsanitized_subjects OR file IN_LIST page_tests)
+     AND NOT test MATCHES "^integration.conformance")
+    list(APPEND environment PREFER_PLAIN_PROGRAMS=set:1)
+  endif()
+  set_tests_properties(${test} PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77
+                                          COST 10 ENVIRONMENT_MODIFICATION "${environment}")
+  if(file IN_LIST short_suite)
+    set_property(TEST ${test} APPEND PROPERTY LABELS short)
+  endif()
+  if(file IN_LIST long)
+    set_tests_properties(${test} PROPERTIES COST 50)
+  endif()
+  file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
+  string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH" releases "${imported}")
+  list(TRANSFORM releases PREPEND release_)
+  set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED "${releases}")
+  muster_test_threads(${test})
+endfunction()
+
+# muster_current(NAME...): the tests current.NAME, on the runtimes of lib/runtimes.py
+function(muster_current)
   foreach(name IN LISTS ARGN)
-    string(REPLACE "." ";" class ${name})
-    list(POP_FRONT class file)
-    add_test(NAME integration.${name}
-             COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py
-                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
-    set_tests_properties(
-      integration.${name}
-      PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77 COST 10
-                 ENVIRONMENT_MODIFICATION PYTHONPATH=set:${CMAKE_CURRENT_FUNCTION_LIST_DIR})
-    if(file IN_LIST short_suite)
-      set_property(TEST integration.${name} APPEND PROPERTY LABELS short)
+    muster_integration_test(current.${name} ${name} CURRENT_RUNTIMES=set:1)
+  endforeach()
+endfunction()
+
+# muster_integration(NAME...): the tests integration.NAME, and for conformance also current.NAME
+function(muster_integration)
+  foreach(name IN LISTS ARGN)
+    muster_integration_test(integration.${name} ${name})
+    if(name MATCHES "^conformance")
+      muster_current(${name})
     endif()
-    if(file IN_LIST long)
-      set_tests_properties(integration.${name} PROPERTIES COST 50)
-    endif()
-    file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
-    string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH" releases "${imported}")
-    list(TRANSFORM releases PREPEND release_)
-    set_tests_properties(integration.${name} PROPERTIES FIXTURES_REQUIRED "${releases}")
-    muster_test_threads(integration.${name})
   endforeach()
 endfunction()
 

@@ -5,6 +5,8 @@ import subprocess
 import sys
 import unittest
 
+from lib import runtimes
+
 INSIDE = "MUSTER_TEST_OWN_NETWORK"
 SKIPPED = 77  # as an exit status, for ctest
 
@@ -40,6 +42,17 @@ def enter_own_network():
         os.execvp(command[0], [*command, sys.executable, "-B", *sys.argv])
 
 
+def use_current_runtimes() -> None:
+    """Without them, the file is skipped, or fails if REQUIRE_RUNTIMES is set."""
+    if runtimes.BIN.exists():
+        runtimes.activate()
+    elif os.environ.get("REQUIRE_RUNTIMES"):
+        sys.exit(runtimes.MISSING)
+    else:
+        print(f"skipped: {runtimes.MISSING}")
+        sys.exit(SKIPPED)
+
+
 def main(browser=False, downloads=False):
     """Runs the file's tests, and exits.
     `browser`: Chromium drops what it is loading or sending when any interface of the machine
@@ -56,6 +69,10 @@ def main(browser=False, downloads=False):
         os.environ["MUSTER_BIN"] = os.path.abspath(sys.argv.pop(1))
     if "MUSTER_BIN" not in os.environ:
         sys.exit("usage: test_x.py BIN_FOLDER: where musterd, muster-worker and muster are")
+    if os.environ.get("PREFER_PLAIN_PROGRAMS") and os.environ.get("PLAIN_PROGRAMS"):
+        os.environ["MUSTER_BIN"] = os.environ["PLAIN_PROGRAMS"]
+    if os.environ.get("CURRENT_RUNTIMES"):
+        use_current_runtimes()
     sys.dont_write_bytecode = True
     result = unittest.main(module="__main__", verbosity=2, testRunner=Runner, exit=False).result
     if not result.wasSuccessful():

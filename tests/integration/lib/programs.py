@@ -86,9 +86,15 @@ def preloaded(library, **more):
     return {"LD_PRELOAD": name, "LD_LIBRARY_PATH": folder, "ASAN_OPTIONS": options, **more}
 
 
+def preload_library(name: str) -> pathlib.Path:
+    """The library that is built from tests/lib/NAME.c. ctest names its build, since the programs
+    may come from one without tests."""
+    return pathlib.Path(os.environ.get("TEST_BUILD") or bin_folder().parent, f"tests/lib{name}.so")
+
+
 def preload(name: str, **variables: str) -> dict[str, str]:
-    """The same for a library that is built from tests/lib/NAME.c."""
-    return preloaded(str(bin_folder().parent / "tests" / f"lib{name}.so"), **variables)
+    """The environment for a program that preloads tests/lib/NAME.c."""
+    return preloaded(str(preload_library(name)), **variables)
 
 
 def die_with_us():

@@ -4,7 +4,7 @@ import os
 import struct
 import time
 
-from lib.programs import bin_folder, preloaded
+from lib.programs import preload_library, preloaded
 
 
 class Clock:
@@ -19,7 +19,7 @@ class Clock:
         os.close(self.file)
 
     def environment(self):
-        library = bin_folder().parent / "tests" / "libwall_clock.so"
+        library = preload_library("wall_clock")
         return preloaded(str(library), WALL_CLOCK=str(self.path))
 
     def now(self):

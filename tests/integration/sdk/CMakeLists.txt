@@ -1,4 +1,5 @@
 muster_integration(conformance conformance_apps django nextjs python rails readme ruby sdk_command sdk_page sdk_unit)
+muster_current(ruby.Unit runtimes sdk_unit)
 muster_integration(celery.Tasks celery.Workers celery.OlderTasks celery.OlderWorkers)
 muster_integration(celery_compared celery_kills celery_move.Newest celery_move.Installed)
 muster_integration(bullmq bullmq_compared bullmq_kills)

@@ -1,10 +1,11 @@
 #!/bin/sh
-# Gets the frameworks that Debian 12 is too old for; their tests are skipped without them.
+# Gets the frameworks and runtimes that Debian 12 is too old for, or their tests are skipped.
 # It installs nothing and needs no rights. A download that fails is reported, and is no error.
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/django5/  Django 5.2, likewise
 #   build/frameworks/drivers/  Django 5.2, SQLAlchemy and PostgreSQL's drivers, likewise
 #   build/frameworks/celery/   the newest Celery, likewise
+#   build/frameworks/runtimes/ current versions of Ruby, Node.js and Python, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 #   build/frameworks/cron/     sidekiq-cron for Sidekiq 6: Debian 12's packages, unpacked
 # usage: frameworks.sh
@@ -21,6 +22,10 @@ PYTHON='django=6.0 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest
 
 # from_conda_forge FOLDER PACKAGE...
 from_conda_forge() {
+    if ! command -v micromamba >/dev/null; then
+        echo "micromamba is not installed; install it, and run this script again"
+        return 1
+    fi
     timeout $DOWNLOAD_S micromamba create --quiet --yes --override-channels --channel conda-forge \
         --prefix "$@"
 }
@@ -41,6 +46,11 @@ get_drivers() {
 
 get_celery() {
     from_conda_forge "$1" celery redis-py gevent sentry-sdk sqlalchemy pytest
+}
+
+# tests/integration/lib/runtimes.py checks these versions.
+get_runtimes() {
+    from_conda_forge "$1" ruby=3.4 nodejs=24 python=3.14 pytest pydantic=2
 }
 
 # Sentry for Sidekiq 7 is kept apart, since the tests of Rails use the installed one.
@@ -79,3 +89,4 @@ provide python "Django 6"
 provide django5 "Django 5.2"
 provide drivers "SQLAlchemy"
 provide celery "the newest Celery"
+provide runtimes "current Ruby, Node.js and Python"

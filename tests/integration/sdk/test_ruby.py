@@ -99,9 +99,11 @@ def setUpModule():
 
 class Unit(unittest.TestCase):
     def test_library(self):
-        for test in "library", "application", "steps", "page", "http", "spool", "open_telemetry":
-            self.assertRegex(sdk.run_for_stdout(*RUBY, LIBRARY / f"test/{test}_test.rb"),
-                             r"(?m)^[1-9]\d* runs")
+        tests = sorted(LIBRARY.glob("test/*_test.rb"))
+        self.assertTrue(tests)
+        for test in tests:
+            with self.subTest(test.name):
+                self.assertRegex(sdk.run_for_stdout(*RUBY, test), r"(?m)^[1-9]\d* runs")
 
 
 class Page(Case):

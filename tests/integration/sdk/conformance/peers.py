@@ -21,6 +21,8 @@ class Lines:
     """Starts a subject, and exchanges lines of JSON with it. `redirect` tells the shell where the
     subject gets the socket, which is standard input at first."""
 
+    ensure_ascii = False
+
     def __init__(self, cluster, command, redirect, environment, name="subject"):
         self.socket, theirs = socket.socketpair()
         with theirs:
@@ -32,7 +34,7 @@ class Lines:
         cluster.peers.append(self)
 
     def send(self, line, split=False):
-        data = json.dumps(line, ensure_ascii=False).encode() + b"\n"
+        data = json.dumps(line, ensure_ascii=self.ensure_ascii).encode() + b"\n"
         if not split:
             self.socket.sendall(data)
         for byte in data if split else ():
@@ -51,6 +53,8 @@ class Lines:
 
 class Client(Lines):
     """Sends commands to `subject client` or `subject fake`."""
+
+    ensure_ascii = True  # In Node.js 24, the subject's readline also ends a line at U+2028.
 
     def __init__(self, cluster, command, name="subject", **environment):
         super().__init__(cluster, command, ">&0", environment, name)
