@@ -13,7 +13,7 @@ muster_integration(hung_jobs large_args python_spool python_worker queue_counts 
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries)
 muster_integration(released_frameworks released_spool)
 muster_integration(conformance_spool_expiry moving_bulk)
-muster_integration(conformance_answers conformance_spool_stuck)
+muster_integration(conformance_answers conformance_spool_stuck sdk_refusals)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
