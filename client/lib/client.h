@@ -4,7 +4,7 @@
  * A handle has a route for each broker, with a session, a socket and a state machine. One thread
  * drives all of them. Jobs are collected in one outbox or, if their idempotency keys belong to one
  * of several brokers, in the outbox of its route; those with a group or unique key have an outbox
- * for the lowest shard. Each batch goes to one route and stays there.
+ * for the lowest shard. Each batch goes to one route and stays there, unless it is withdrawn.
  *
  * client.c creates and destroys handles, submitting.c submits, calls.c asks one broker, question.c
  * several, requests.c has the questions, client_io.c is the thread, route.c handles one broker, and

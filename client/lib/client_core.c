@@ -93,6 +93,12 @@ void client_core_submit(struct client_core *c, struct client_submit *s, uint64_t
     c->unsettled_bytes += s->bytes;
 }
 
+void client_core_renumber(struct client_core *c)
+{
+    LIST_FOREACH (it, &c->submits)
+        submit_of(it)->number = c->next_number++;
+}
+
 void client_core_request(struct client_core *c, struct client_request *r, uint64_t now_ms)
 {
     begin_waiting(c, now_ms);

@@ -4,6 +4,7 @@
 #include <zmq.h>
 
 #include "client/lib/client.h"
+#include "client/lib/withdraw.h"
 #include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
@@ -104,7 +105,7 @@ static bool may_take(const struct client *c, const struct route *r)
 static bool has_room(const struct route *r, const struct outbox_batch *b)
 {
     const struct outbox *o = b->outbox;
-    return client_core_has_room(&r->core, outbox_batch_bytes(b)) &&
+    return client_core_has_room(&r->core, outbox_batch_bytes(b)) && !withdraw_is_draining(r) &&
            (outbox_is_closed(o, b) || b->opened_after <= client_core_gate(&r->core, o->taken));
 }
 

@@ -59,8 +59,7 @@ void outbox_fini(struct outbox *o)
 static bool template_fits(const struct outbox_template *t, const struct new_job *job)
 {
     return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
-           t->fail_fast == job->fail_fast &&
-           (t->in_order ? t->sequence == job->sequence : !job->in_order) &&
+           t->fail_fast == job->fail_fast && (t->in_order || !job->in_order) &&
            t->source.hash == job->source.hash && strcmp(t->kind, job->kind) == 0 &&
            job_options_equal(&t->options, &job->options) &&
            (job->within ? access_same(&t->within, job->within) : !t->within.count);
@@ -91,7 +90,6 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     t->source = job->source;
     t->in_order = job->in_order || job->source.hash || job_options_need_submit_order(&job->options);
     t->fail_fast = job->fail_fast;
-    t->sequence = t->in_order ? job->sequence : NULL;
     return 0;
 }
 
@@ -157,7 +155,7 @@ void outbox_give_back(struct outbox_batch *b)
         buf_clear(&b->columns[i].values, kept);
     }
     buf_clear(&b->frame, kept);
-    b->count = b->awaited = b->unanswered_copies = 0;
+    b->count = b->awaited = b->unanswered_copies = b->routes_passed = 0;
     b->bytes = 0;
     b->listening = false;
     list_push_front(&o->spare, &b->link);
@@ -356,30 +354,59 @@ static void cut(struct buf *column, size_t at, size_t bytes)
     column->len -= bytes;
 }
 
-/* Cuts one job's bytes out of a column, and their length out of that of lengths. */
-static size_t cut_value(struct buf *lengths, struct buf *values, uint32_t index)
+struct slice outbox_value(const struct outbox_column *column, uint32_t index)
 {
-    size_t at = 0, len = slice_u32_at(buf_slice(lengths), index);
+    struct slice lengths = buf_slice(&column->lengths);
+    size_t at = 0, len = slice_u32_at(lengths, index);
     for (uint32_t i = 0; i < index; i++)
-        at += slice_u32_at(buf_slice(lengths), i);
-    if (len)
-        cut(values, at, len);
-    cut(lengths, index * sizeof(uint32_t), sizeof(uint32_t));
-    return len;
+        at += slice_u32_at(lengths, i);
+    return len ? slice_of(column->values.data + at, len) : SLICE_EMPTY;
 }
 
-static void remove_job(struct outbox_batch *b, uint32_t index)
+/* Cuts one job's value out of a column, and returns its length. */
+static size_t cut_value(struct outbox_column *column, uint32_t index)
 {
-    struct outbox *o = b->outbox;
+    struct slice value = outbox_value(column, index);
+    if (value.len)
+        cut(&column->values, (size_t)(value.data - column->values.data), value.len);
+    cut(&column->lengths, index * sizeof(uint32_t), sizeof(uint32_t));
+    return value.len;
+}
+
+/* Returns the bytes that the job took. */
+static size_t remove_job(struct outbox_batch *b, uint32_t index)
+{
     size_t less = lengths_bytes(&b->template.options);
     for (size_t i = 0; i < OUTBOX_COLUMNS; i++)
         if (b->columns[i].lengths.len)
-            less += cut_value(&b->columns[i].lengths, &b->columns[i].values, index);
-    assert(less <= b->bytes && b->bytes <= o->bytes);
+            less += cut_value(&b->columns[i], index);
+    assert(less <= b->bytes);
     b->count--;
     memmove(b->jobs + index, b->jobs + index + 1, (b->count - index) * sizeof *b->jobs);
     b->bytes -= less;
-    o->bytes -= less;
+    return less;
+}
+
+struct outbox_batch *outbox_split(struct outbox_batch *b, const bool selected[BATCH_JOBS_MAX])
+{
+    struct outbox_batch *part = batch_new(b->outbox);
+    if (!part)
+        return NULL;
+    for (uint32_t i = 0; i < b->count; i++) {
+        if (!reserve_job(part)) {
+            outbox_give_back(part);
+            return NULL;
+        }
+        if (selected[i])
+            part->jobs[part->count++] = b->jobs[i];
+    }
+    part->listening = b->listening;
+    part->template.notify = false;
+    for (uint32_t i = b->count; i-- > 0;)
+        if (selected[i])
+            (void)remove_job(b, i);
+    b->submit.count = b->count;
+    return part;
 }
 
 static struct outbox_batch *remove_from(struct list *batches, muster_ack_fn *on_ack,
@@ -390,7 +417,8 @@ static struct outbox_batch *remove_from(struct list *batches, muster_ack_fn *on_
         for (uint32_t i = 0; i < b->count; i++) {
             if (b->jobs[i].user != user || b->jobs[i].on_ack != on_ack)
                 continue;
-            remove_job(b, i);
+            assert(b->bytes <= b->outbox->bytes);
+            b->outbox->bytes -= remove_job(b, i);
             return b;
         }
     }

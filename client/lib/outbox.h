@@ -28,7 +28,6 @@ struct outbox_template {
     struct access within;     /* a copy of the job's */
     size_t within_bytes;      /* of that, in the SUBMIT */
     bool notify, temporary_keys, in_order, fail_fast;
-    struct sequence *sequence; /* only with in_order */
     char kind[NAME_MAX_BYTES + 1];
     struct buf texts; /* of the options */
 };
@@ -69,7 +68,8 @@ struct outbox_batch {
     struct buf frame;                             /* encoded: set by whoever sends it first */
     struct outbox_verdict verdict;
     uint32_t unanswered_copies; /* how often it was sent, less the BUSYs for it */
-    bool sent_early; /* in_order: its last copy went before all earlier SUBMITs were settled */
+    uint32_t routes_passed;     /* how many brokers had no room for it, or were skipped */
+    bool sent_early; /* fail_fast and in_order: earlier SUBMITs were open when it was last sent */
     struct outbox_job *jobs;
     uint32_t jobs_cap;
     size_t bytes; /* in the outbox's `bytes` */
@@ -114,10 +114,15 @@ struct outbox_batch *outbox_peek(const struct outbox *o);
 bool outbox_is_closed(const struct outbox *o, const struct outbox_batch *b);
 /* Takes that batch out; it is the caller's until outbox_give_back(). */
 void outbox_take(struct outbox *o, struct outbox_batch *b);
+/* Removes the selected jobs from a batch that was taken. Returns another taken batch that has only
+ * their callbacks; NULL when out of memory, and then nothing has changed. */
+struct outbox_batch *outbox_split(struct outbox_batch *b, const bool selected[BATCH_JOBS_MAX]);
 void outbox_give_back(struct outbox_batch *b);
 /* Closes all that is open, so that outbox_peek() finds it. */
 void outbox_close_all(struct outbox *o);
 
+/* Returns one job's value in a column that is not empty. */
+struct slice outbox_value(const struct outbox_column *column, uint32_t index);
 /* Bytes that its SUBMIT will count against the window. */
 size_t outbox_batch_bytes(const struct outbox_batch *b);
 /* Fills in the SUBMIT; slices borrow from the batch. */

@@ -6,7 +6,7 @@
 #include <zmq.h>
 
 #include "client/lib/question.h"
-#include "client/lib/withdraw/withdraw.h"
+#include "client/lib/withdraw.h"
 #include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
@@ -76,7 +76,7 @@ static void send_submit(struct route *r, struct outbox_batch *b, uint64_t confir
         client_core_refuse(&r->core, &b->submit, MUSTER_EUNKNOWN_TYPE, slice_str(too_new));
         return;
     }
-    if (withdraw_on_send(&r->core, b))
+    if (withdraw_on_send(r, b))
         return;
     if (b->template.in_order) /* only `confirmed` tells that an earlier SUBMIT was refused */
         buf_reset(&b->frame);
@@ -107,7 +107,9 @@ static void on_acked(struct route *r, const struct client_action *a)
 static void on_refused(struct route *r, const struct client_action *a)
 {
     struct verdict v = {.error = a->error, .text = a->text};
-    told_batch(r, batch_of(a->submit), &v);
+    struct outbox_batch *b = batch_of(a->submit);
+    if (!withdraw_to_next_route(r, b, a->error))
+        told_batch(r, b, &v);
     client_lock(r->client);
     client_wake(r->client); /* if no message caused this, the next batch needs another turn */
     client_unlock(r->client);
@@ -130,7 +132,7 @@ static void show_trouble(struct route *r)
 
 static void on_deferred(struct route *r, const struct client_action *a)
 {
-    if (withdraw_on_busy(&r->core, batch_of(a->submit), a->error))
+    if (withdraw_on_busy(r, batch_of(a->submit), a->error))
         return;
     bool behind = a->submit->number > client_core_confirmed(&r->core) + 1;
     if (behind && batch_of(a->submit)->template.in_order)
@@ -326,7 +328,7 @@ void route_carry_out(struct route *r, uint64_t now_ms)
     struct client_action action;
     while (client_core_next(&r->core, now_ms, &action))
         apply(r, &action, now_ms);
-    withdraw_resume_next(&r->core);
+    withdraw_resend_held(r);
 }
 
 static void receive_frame(struct route *r, zmq_msg_t *frame)

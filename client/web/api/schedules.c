@@ -282,7 +282,8 @@ static void continue_trigger(struct request *r, enum trigger_step step)
         ask_trigger_ledger_row(r);
         break;
     case TRIGGER_FULL:
-        answer_problem(r, MUSTER_EFULL, "the broker has no room for the job");
+        answer_problem(r, MUSTER_EFULL,
+                       "the broker has no room for the job; see `muster health` for the reason");
         break;
     case TRIGGER_UNREADABLE:
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");

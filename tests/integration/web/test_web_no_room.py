@@ -1,11 +1,14 @@
 """muster web reports at once that a broker has no room for a job. It says "not stored" only if the
 job will never be stored, and no job of an upload overtakes a refused one that it must follow."""
 import json
+import resource
+from collections.abc import Iterator
 
 from lib.main import main
 from lib.programs import wait_for
 from lib.relay import Link
 from lib.released import FIFTH, Mixed
+from lib.shards import ShardsCase, shard_of
 from lib.web import Answer, WebCase
 
 HUGE_RESERVE = "1000000GiB"
@@ -32,7 +35,7 @@ def outcomes(answer: Answer) -> list[str]:
 class NoRoom(WebCase):
     """The queue `full` is parked_full until make_room()."""
 
-    settings = {"parked-bytes": 1}
+    settings = {"parked-bytes": 1, "max-payload": "1MiB"}
     flags = (PATIENT,)
     queues = ("full",)
     kinds = {"bad": "exit 65"}
@@ -74,6 +77,24 @@ class Refusals(NoRoom):
         self.make_room()
         self.assert_stays_empty("full")
 
+    def test_disk_full(self) -> None:
+        """The broker's writes fail for a large job, although it has found room for it."""
+        used = self.cluster.client().stats()["disk_used_bytes"]
+        resource.prlimit(self.cluster.broker.pid, resource.RLIMIT_FSIZE, (used + 300_000,) * 2)
+        answer = self.ask("POST", "/v1/jobs", job("ok", args="x" * 900_000))
+        self.assert_problem(answer, 503, "disk_full", "free some disk space", NOT_STORED)
+        self.restart_broker()
+        self.assert_stays_empty("ok")
+
+    def test_known_idempotency_key(self) -> None:
+        """A refusal is about one request, and changes nothing about an earlier one."""
+        keyed = job("ok", idempotency_key="k")
+        first = self.post("/v1/jobs", keyed, status=201)
+        self.restart_broker(disk_reserve=HUGE_RESERVE)
+        self.assert_problem(self.ask("POST", "/v1/jobs", keyed), 503, "disk_reserve")
+        self.restart_broker()
+        self.assertEqual(self.post("/v1/jobs", keyed)["id"], first["id"])
+
     def test_disk_reserve(self) -> None:
         self.restart_broker(disk_reserve=HUGE_RESERVE)
         self.assert_refused("ok", "disk_reserve", "free some disk space")
@@ -114,15 +135,22 @@ class Order(NoRoom):
         self.upload([job("ok", args=3)], "?in_order=true")
         self.assertEqual(self.stored("ok"), [1, 3])
 
+    def test_other_groups_in_the_same_submit_are_stored(self) -> None:
+        jobs = [job("full", batch="a"), ordered("ok", "held", after="a")]
+        jobs += [ordered("ok", group, args=n) for n in range(300) for group in ("held", "g")]
+        self.assertEqual(outcomes(self.upload(jobs))[2:], ["parked_full", "stored"] * 300)
+        self.assertEqual(self.stored("ok"), list(range(300)))
+
     def test_ordered_jobs_between_many_refused_ones(self) -> None:
         jobs = [ordered(queue, args=n) for n in range(200) for queue in ("full", "ok")]
         self.assertEqual(outcomes(self.upload(jobs)), ["parked_full", "stored"] * 200)
         self.assertEqual(self.stored("ok"), list(range(200)))
+        self.assertLess(self.cluster.client().stats()["submits"], 3 * len(jobs), "few are resent")
 
     def test_room_returns_during_an_upload(self) -> None:
         chained = [ordered("full"), job("full", unique_key="u", debounce="1h")]
 
-        def body():
+        def body() -> Iterator[bytes]:
             yield ndjson([*chained, job("full", batch="a"), job("ok", after="none", expect=0)])
             wait_for(lambda: self.stored("ok"), "the first lines are settled")
             self.make_room()
@@ -164,7 +192,41 @@ class Resent(NoRoom):
         self.assertIn("may have been stored", error["message"])
 
 
-class OtherClients(NoRoom):
+class Shards(ShardsCase):
+    def start_web_with_full_disks(self, *shards: int) -> None:
+        for shard in shards:
+            self.brokers[shard].kill()
+            self.start_shard(shard, disk_reserve=HUGE_RESERVE)
+        self.start_web_for_all_shards(PATIENT)
+
+    def test_only_jobs_without_a_key_move_to_a_shard_with_room(self) -> None:
+        key = self.find_key_for_shard(2)
+        self.start_web_with_full_disks(0, 2)
+        ids = [self.post("/v1/jobs", job("default"), status=201)["id"] for _ in range(6)]
+        self.assertEqual({shard_of(one) for one in ids}, {1})
+        for bound in job("default", idempotency_key=key), job("default", group_key="g"):
+            self.assert_problem(self.ask("POST", "/v1/jobs", bound), 503, "disk_reserve")
+
+    def test_no_shard_has_room(self) -> None:
+        self.start_web_with_full_disks(0, 1, 2)
+        self.assert_problem(self.ask("POST", "/v1/jobs", job("default")), 503, "disk_reserve")
+
+
+class Lanes(NoRoom):
+    def test_too_many_kinds(self) -> None:
+        self.upload([job("many", kind=f"k{n}") for n in range(100_000)])
+        self.assert_problem(self.ask("POST", "/v1/jobs", job("ok")), 409, "too_many_lanes",
+                            NOT_STORED)
+        self.post("/v1/jobs", ordered("many", kind="k0"), status=201)
+
+
+class OtherSubmitters(NoRoom):
+    def test_schedule(self) -> None:
+        self.muster("schedule", "put", "s", "--every=1h", "--kind=work", "--queue=full")
+        self.assert_problem(self.ask("POST", "/v1/schedules/s/trigger"), 503, "full", "no room")
+        self.make_room()
+        self.assert_stays_empty("full")
+
     def test_command_line_keeps_retrying(self) -> None:
         self.cluster.start_muster("submit", PATIENT, "submit", "work", "1", "--queue=full")
         wait_for(lambda: "refused for now" in self.cluster.broker.log(), "the broker's BUSY")

@@ -73,9 +73,10 @@ static void on_submit(struct auto_broker *b, const struct msg *m)
     if (refuses)
         b->refused = s->number;
     if (refuses || (s->in_order && s->confirmed < b->refused) || decrement_if_positive(&b->busy)) {
+        const char *reason = b->disk_full ? "disk_full" : "busy";
         struct msg y = {.type = MSG_BUSY};
         y.busy = (struct msg_busy){
-            .number = s->number, .reason = slice_str("busy"), .retry_ms = !refuses};
+            .number = s->number, .reason = slice_str(reason), .retry_ms = !refuses};
         send_answer(b, &y);
         return;
     }

@@ -18,11 +18,12 @@ struct auto_broker {
     atomic_int unknown; /* answer this many messages with UNKNOWN, and forget the route */
     atomic_int lose;    /* take this many SUBMITs, and forget the route before they are answered */
     atomic_int busy;    /* answer this many SUBMITs with BUSY, to be tried again at once */
-    atomic_int waits;   /* answer this many WAITs before their job has ended */
-    atomic_bool end_jobs; /* tell the end of jobs that ask for it, before the acknowledgement */
-    atomic_bool one_id;   /* acknowledge all jobs under the id 256 */
-    atomic_bool mute;     /* answer nothing */
-    atomic_bool old;      /* have no capabilities */
+    atomic_bool disk_full; /* the reason of those BUSYs */
+    atomic_int waits;      /* answer this many WAITs before their job has ended */
+    atomic_bool end_jobs;  /* tell the end of jobs that ask for it, before the acknowledgement */
+    atomic_bool one_id;    /* acknowledge all jobs under the id 256 */
+    atomic_bool mute;      /* answer nothing */
+    atomic_bool old;       /* have no capabilities */
     /* refuse this many SUBMITs for good; those `in_order` are BUSY until that is confirmed */
     atomic_int refuse;
     /* Counts of what the broker has received. */

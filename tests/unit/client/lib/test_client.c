@@ -115,6 +115,12 @@ static void test_busy_is_tried_again(void **state)
     assert_int_equal(broker.jobs, 5000);
 }
 
+static void test_full_disk_is_tried_again(void **state)
+{
+    broker.disk_full = true;
+    test_busy_is_tried_again(state);
+}
+
 static void test_end_is_told_also_before_the_acknowledgement(void **state)
 {
     (void)state;
@@ -367,6 +373,7 @@ int main(void)
         TEST(test_one_job_waits_for_nobody),
         TEST(test_nothing_is_lost_or_doubled_when_the_route_is_forgotten),
         TEST(test_busy_is_tried_again),
+        TEST(test_full_disk_is_tried_again),
         TEST(test_end_is_told_also_before_the_acknowledgement),
         TEST(test_one_id_for_many_jobs),
         TEST(test_full_window_blocks_or_says_so),

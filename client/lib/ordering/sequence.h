@@ -3,9 +3,10 @@
  * the callbacks of its batch, and the ordered jobs with its group or unique key.
  *
  * Only the handle's thread uses a sequence until all of its jobs are answered. */
-#ifndef CLIENT_LIB_WITHDRAW_SEQUENCE_H
-#define CLIENT_LIB_WITHDRAW_SEQUENCE_H
+#ifndef CLIENT_LIB_ORDERING_SEQUENCE_H
+#define CLIENT_LIB_ORDERING_SEQUENCE_H
 
+#include "proto/base/limits.h"
 #include "proto/base/map.h"
 
 struct outbox_batch;
@@ -26,7 +27,9 @@ void sequence_init(struct sequence *s, bool strict);
 void sequence_fini(struct sequence *s);
 /* Records in the sequence of each job that it was withdrawn with this error. */
 void sequence_record_gaps(const struct outbox_batch *b, int error);
-/* Returns the error of a withdrawn job that one of these must follow, or 0. */
-int sequence_check(const struct outbox_batch *b);
+/* Marks the jobs that must follow a withdrawn one, and records them as withdrawn too. Returns their
+ * number, and sets *ret_error to the reason if there are any. */
+uint32_t sequence_find_followers(const struct outbox_batch *b, bool ret[BATCH_JOBS_MAX],
+                                 int *ret_error);
 
 #endif
