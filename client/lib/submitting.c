@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "client/lib/client.h"
-#include "client/lib/rendezvous_hash.h"
+#include "client/lib/placement/rendezvous_hash.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/utf8.h"
 #include "proto/wire/wire.h"

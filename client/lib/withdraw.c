@@ -7,7 +7,7 @@
 #include "client/lib/withdraw.h"
 
 #include "client/lib/client.h"
-#include "client/lib/ordering/sequence.h"
+#include "client/lib/placement/sequence.h"
 #include "proto/base/os/clock.h"
 
 #define FOLLOWER_TEXT "the job must follow an earlier one that was refused"

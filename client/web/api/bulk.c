@@ -13,7 +13,7 @@
 #include "client/input/idempotency_keys.h"
 #include "client/input/ndjson.h"
 #include "client/lib/client.h"
-#include "client/lib/ordering/sequence.h"
+#include "client/lib/placement/sequence.h"
 #include "client/web/api/submit.h"
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "client/lib/client.h"
-#include "client/lib/rendezvous_hash.h"
+#include "client/lib/placement/rendezvous_hash.h"
 #include "proto/base/map.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"

@@ -1,8 +1,8 @@
 /* rendezvous_hash.h: decides which of several brokers an idempotency key belongs to: the one with
  * the highest weight for that key (rendezvous hashing). So the order of the brokers does not
  * matter, and adding a broker moves only the keys that now belong to it. */
-#ifndef CLIENT_LIB_RENDEZVOUS_HASH_H
-#define CLIENT_LIB_RENDEZVOUS_HASH_H
+#ifndef CLIENT_LIB_PLACEMENT_RENDEZVOUS_HASH_H
+#define CLIENT_LIB_PLACEMENT_RENDEZVOUS_HASH_H
 
 #include "proto/base/slice.h"
 

@@ -1,5 +1,5 @@
 /* rendezvous_hash.c: computes the weights with hash_bytes(). */
-#include "client/lib/rendezvous_hash.h"
+#include "client/lib/placement/rendezvous_hash.h"
 
 #include <endian.h>
 

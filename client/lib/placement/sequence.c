@@ -1,5 +1,5 @@
 /* sequence.c: remembers the batches, groups and unique keys of withdrawn jobs. */
-#include "client/lib/ordering/sequence.h"
+#include "client/lib/placement/sequence.h"
 
 #include <stdlib.h>
 

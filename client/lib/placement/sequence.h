@@ -3,8 +3,8 @@
  * the callbacks of its batch, and the ordered jobs with its group or unique key.
  *
  * Only the handle's thread uses a sequence until all of its jobs are answered. */
-#ifndef CLIENT_LIB_ORDERING_SEQUENCE_H
-#define CLIENT_LIB_ORDERING_SEQUENCE_H
+#ifndef CLIENT_LIB_PLACEMENT_SEQUENCE_H
+#define CLIENT_LIB_PLACEMENT_SEQUENCE_H
 
 #include "proto/base/limits.h"
 #include "proto/base/map.h"
