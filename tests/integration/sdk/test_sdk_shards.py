@@ -1,17 +1,25 @@
 #!/usr/bin/env python3
 """Submits of every library while one of three brokers is away."""
+import os
 import signal
+import unittest
 
 from conformance import peers
 from conformance.outage import App, in_each_language
 from conformance.proxy import LAST_TRY, RetryProxy
+from lib import celery
 from lib.main import main
+from lib.pages import TOP
 from lib.programs import wait_for
 from lib.shards import ShardsCase, shard_of
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 TIMEOUT_S = 300
 RESERVE_S = 0.25  # With so little time left, a library begins no request: it might end in doubt.
+SEND_TASKS = f"""import celery
+app = celery.Celery(broker="{celery.MUSTER}")
+for _ in range(100):
+    app.send_task("mail")"""
 
 
 class ShardAway(ShardsCase):
@@ -195,6 +203,18 @@ class WithSpool(ShardsCase):
             return all("id" in one for one in told)
         process = app.start(MUSTER_URL=self.url)
         wait_for(spools_only_the_grouped_job, "all plain jobs find a live shard")
+
+    @unittest.skipUnless(os.path.exists(celery.NEWEST), "frameworks.sh has not been run")
+    def test_celery_tasks_go_to_the_others(self):
+        def stores_all(spool):
+            before = len(self.get("/v1/jobs?limit=1000")["jobs"])
+            program = self.cluster.start("celery", [celery.NEWEST, "-c", SEND_TASKS], {
+                "PYTHONPATH": f"{TOP}/client/sdk/python", "MUSTER_URL": self.url,
+                "MUSTER_SPOOL": spool})
+            self.assertEqual(program.wait(), 0, program.log())
+            return len(self.get("/v1/jobs?limit=1000")["jobs"]) - before == 100
+        self.assertTrue(stores_all(""))
+        wait_for(lambda: stores_all(str(self.cluster.folder / "spool")), "no task is spooled")
 
     def test_jobs_in_doubt_and_spooled_jobs_keep_their_keys(self):
         apps = [App(self, language) for language in SUBJECTS]
