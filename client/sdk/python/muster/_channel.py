@@ -9,6 +9,7 @@ from contextlib import suppress
 from urllib.parse import urlsplit
 
 from ._errors import InvalidError, MusterError
+from ._fair_lock import FairLock
 from ._run import Line
 from ._values import to_json
 
@@ -56,7 +57,8 @@ class Channel:
         self._unsent: deque[bytes] = deque()
         # The latest progress by token; None outside of a pause.
         self._held_progress: dict[str, Line] | None = None
-        self._lock = threading.RLock()
+        self._progress_lock = threading.RLock()
+        self._send_lock = FairLock()
         os.register_at_fork(after_in_child=self._socket.close)
 
     @property
@@ -96,7 +98,7 @@ class Channel:
         """
         if self.is_forked:  # a forked child would write into its parent's lines
             return
-        with self._lock:
+        with self._progress_lock:
             if "progress" in line:
                 if self._held_progress is not None:
                     self._held_progress[line["token"]] = line
@@ -106,19 +108,19 @@ class Channel:
                 timer.daemon = True
                 timer.start()
             self._buffer_line(line)
-            self.flush()
+        self.flush()
 
     def _send_held_progress(self) -> None:
-        with self._lock:
+        with self._progress_lock:
             held, self._held_progress = self._held_progress or {}, None
             for line in held.values():
                 self._buffer_line(line)
-            self.flush()
+        self.flush()
 
     def buffer_answer(self, line: Line) -> None:
         """Buffers a job's last line, with any progress that was held back, until flush()."""
         if self._held_progress is not None:
-            with self._lock:
+            with self._progress_lock:
                 line = {**(self._held_progress or {}).pop(line["token"], {}), **line}
         self._buffer_line(line)
 
@@ -133,6 +135,9 @@ class Channel:
         self._unsent.append(f"{to_json(line)}\n".encode(errors="replace"))
 
     def flush(self) -> None:
-        with self._lock, suppress(ConnectionError):  # the reading thread notices a closed socket
+        self._send_lock.call(self._send_unsent)
+
+    def _send_unsent(self) -> None:
+        with suppress(ConnectionError):  # the reading thread notices a closed socket
             if count := len(self._unsent):
                 self._socket.sendall(b"".join([self._unsent.popleft() for _ in range(count)]))

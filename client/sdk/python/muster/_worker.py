@@ -31,6 +31,13 @@ SLOTS = 10
 class _JobLogHandler(logging.Handler):
     """Writes each log record to the log of the job whose thread or task made it."""
 
+    def handle(self, record: logging.LogRecord) -> bool:
+        """Omits the handler's lock, which a job that logs in a loop would keep from the others."""
+        accepted = self.filter(record)  # since Python 3.12, this may be a changed record
+        if accepted:
+            self.emit(accepted if isinstance(accepted, logging.LogRecord) else record)
+        return bool(accepted)
+
     def emit(self, record: logging.LogRecord) -> None:
         if run := running.get(None):
             try:
