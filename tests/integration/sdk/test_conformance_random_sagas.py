@@ -1,6 +1,7 @@
 """A property test of sagas. Their steps fail, hang, are cancelled and run side by side, while
 processes are killed. No step may run after its compensation has begun, and each run must see the
-outcomes that earlier runs saw. MUSTER_SEED is the first seed, and MUSTER_SEEDS is their number."""
+outcomes that earlier runs saw, in the same order. MUSTER_SEED is the first seed, and MUSTER_SEEDS
+is their number."""
 import itertools
 import json
 import os
@@ -9,8 +10,9 @@ import signal
 from typing import Any
 
 from conformance.sagas import can_give_up, truthy
-from conformance.scripts import (HANG, NOT_JSON, PARK, THROW, Action, call, catch, first_times,
-                                 give_up, in_turn, nap, note, pause, run, together, value, wait)
+from conformance.scripts import (HANG, NOT_JSON, PARK, RETURNED, THROW, Action, call, catch,
+                                 first_times, give_up, in_turn, nap, note, pause, run, together,
+                                 value, wait)
 from lib.kills import Kills
 from lib.main import main
 from lib.programs import wait_for
@@ -32,6 +34,7 @@ class Saga:
         # A short run_timeout would race with the handler that gives up.
         self.may_hang = not gives_up
         self.script = [self.make_stage(stage) for stage in "abc"[:chance.randint(1, 3)]]
+        self.script.insert(chance.randint(0, len(self.script)), self.make_bookings())
         if gives_up:
             work = self.at_first(THROW, note("z.1.works"))
             self.script.append(give_up("z.1", work, in_turn(run("undo-z"), self.make_wait())))
@@ -48,7 +51,23 @@ class Saga:
         body = together(*branches) if len(branches) > 1 else branches[0]
         undo = run(f"undo-{stage}", self.chance.choice([None, self.at_first(THROW)]))
         compensation = in_turn(self.make_interruption(), undo, self.make_interruption())
-        return in_turn(note(stage, catch(body, then=compensation)), self.make_interruption())
+        return in_turn(note(stage, catch(body, then=compensation)),
+                       note(f"order-{stage}", RETURNED), self.make_interruption())
+
+    def make_bookings(self) -> Action:
+        """Branches that pause between their steps, which a StepError would not wait for. So none
+        of these steps fails for good."""
+        branches = [in_turn(*(self.make_booking() for _ in range(self.chance.randint(1, 2))))
+                    for _ in range(self.chance.randint(2, 4))]
+        return in_turn(together(*branches), note("order-bookings", RETURNED), self.make_wait())
+
+    def make_booking(self) -> Action:
+        early, late, work = (self.chance.choice([value(None), pause(1), pause(20)])
+                             for _ in range(3))
+        if self.chance.random() < 0.15:
+            work = self.at_first(THROW, work)
+        options = self.chance.choice([{}, {"attempts": 10}])
+        return in_turn(self.at_first(early, late), run(self.new_name("book"), work, **options))
 
     def make_step(self, stage: str) -> Action:
         name, attempts = self.new_name(stage), self.chance.choice([None, 1, 1, 2])

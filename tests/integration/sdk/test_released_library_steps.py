@@ -9,8 +9,8 @@ from postgres.test_postgres import Shared
 from conformance import sagas
 from conformance.cases import Has
 from conformance.sagas import wait_any
-from conformance.scripts import (DECLINED, NOT_JSON, THROW, await_file, call, catch, completed, nap,
-                                 run, wait)
+from conformance.scripts import (DECLINED, NOT_JSON, RETURNED, THROW, await_file, call, catch,
+                                 completed, in_turn, joined, nap, note, pause, run, together, wait)
 from lib.main import main
 from lib.programs import wait_for
 from lib.released import FIFTH, FOURTH, THIRD, Mixed, copy_library_tests, prepare_subject
@@ -75,6 +75,29 @@ class OldLibraries(RealCase):
             self.assertFits(self.wait_ended(client, job),
                             {"state": "parked", "error": {"message": Has("charge")}})
             self.assertEqual(self.read_notes(job), ["begin charge", "end charge"])
+            self.assertEqual(self.worker.stop(), 0)
+
+    def test_parallel_steps_replay_as_the_release_saw_them(self) -> None:
+        bookings = together(run("flight", await_file(self.gate), attempts=3),
+                            in_turn(run("hotel"), run("car")))
+        failures = joined(run("b", THROW, attempts=1),
+                          run("a", in_turn(pause(50), THROW), attempts=1))
+        for language, subject in SUBJECTS.items():
+            self.gate.unlink(missing_ok=True)
+            self.start_worker(prepare_subject(copy_library_tests(FIFTH, False), language))
+            client = self.start_client(subject)
+            job = self.submit_script(client, bookings, note("error", catch(failures)), wait("go"),
+                                     run("pay"), RETURNED, max_attempts=1)
+            wait_for(lambda job=job: "end car" in self.read_notes(job), "the car is booked")
+            self.gate.touch()
+            self.wait_asleep(job)
+            self.assertEqual(self.worker.stop(), 0)
+            self.start_worker(subject)
+            client.ask("signal", id=job, name="go")
+            self.assertEqual(self.wait_ended(client, job)["result"][-1],
+                             ["hotel", "car", "flight", "pay"])
+            self.assert_runs_agree(job)
+            self.assert_no_step_repeated(job)
             self.assertEqual(self.worker.stop(), 0)
 
 

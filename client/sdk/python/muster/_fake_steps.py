@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import copy
+import time
 from collections.abc import Callable
 from datetime import datetime, timedelta, timezone
 from typing import Any
@@ -15,16 +16,19 @@ class FakeSteps:
     def __init__(self, find: Callable[[str], JobInfo]) -> None:
         self._find_job = find
         self.awaited: dict[str, StepInfo] = {}  # by the ID of the job that waits
+        self._times: dict[tuple[str, str], Row] = {}  # by the job's ID and the step's name
+        self._now = 0.0
 
     def read_rows(self, id: str) -> list[Row]:
-        return [*map(_as_row, self._find_job(id).steps)]
+        return [self._as_row(id, step) for step in self._find_job(id).steps]
 
     def write_row(self, id: str, change: Row) -> Row:
         step = self._find_or_add_step(id, change["name"], change["type"])
         if step.type != change["type"]:
             raise MusterError(f"step {step.name}: it was stored as {step.type}; rename it")
         if step.state != "open":
-            return _as_row(step)
+            return self._as_row(id, step)
+        self._record_times(id, step, change.get("took_ms", 0))
         is_counted = run_error_code(vars(step)) in (TRYING, LAST_TRY, GIVEN_UP)
         if step.type == "run" and not is_counted:
             step.tries += 1
@@ -38,10 +42,21 @@ class FakeSteps:
             self.awaited[id] = step
         if "timeout_ms" in change and not step.until:
             step.until = datetime.now(timezone.utc) + timedelta(milliseconds=change["timeout_ms"])
-        row = _as_row(step) | {"left_ms": 0}
+        row = self._as_row(id, step) | {"left_ms": 0}
         if step.type == "sleep":  # the sleep takes no time, but the job is still replayed
             _set_outcome(step, "done")
         return row
+
+    def _record_times(self, id: str, step: StepInfo, took_ms: int) -> None:
+        """These times order the steps, so they advance even if a test has frozen the clock."""
+        now = self._now = max(time.monotonic(), self._now + 1e-6)
+        if not step.tries:
+            self._times[id, step.name] = {"started_at": now - took_ms / 1000}
+        self._times[id, step.name]["ended_at"] = now
+
+    def _as_row(self, id: str, step: StepInfo) -> Row:
+        times = self._times.get((id, step.name), {})
+        return vars(step) | times | {"result": copy.deepcopy(step.result)}
 
     def apply_signal(self, id: str, signal: dict[str, Any]) -> bool:
         """Closes a step with a signal. Returns whether the signal is a duplicate."""
@@ -115,7 +130,3 @@ class FakeSteps:
 def _set_outcome(step: StepInfo, state: Any, result: Any = None, error: Any = None) -> None:
     step.state, step.result, step.error = state, copy.deepcopy(result), error
     step.ended_at = None if state == "open" else datetime.now(timezone.utc)
-
-
-def _as_row(step: StepInfo) -> Row:
-    return vars(step) | {"result": copy.deepcopy(step.result)}

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from ._errors import InvalidError, Snooze
+from ._step_order import Row as Row, StepOrder
 
-Row = dict[str, Any]  # a step, as muster's JSON has it
 Task = asyncio.Task[Any]
 
 # Marks: reserved error codes by which the row of a run() remembers more than its state.
@@ -38,7 +38,8 @@ class Abort(NamedTuple):
 class StepTask:
     """Tracks whether the current task is cancelled while it is in a step."""
 
-    def __init__(self) -> None:
+    def __init__(self, earlier_returns: int = 0) -> None:
+        self.earlier_returns = earlier_returns  # how many steps had returned when this one began
         self.cancel: asyncio.CancelledError | None = None  # once it has arrived
         self._count_cancels = getattr(current_task(), "cancelling", lambda: 0)  # new in Python 3.11
         self._earlier_cancels = self._count_cancels()
@@ -59,6 +60,7 @@ class Journal:
         self.ending: Exception | None = None  # replaces whatever the handler returns or raises
         self.has_worked = False
         self.is_closed = False  # the handler has ended
+        self.order = StepOrder()
         self.began = time.monotonic()
         self.tasks: dict[Task | None, StepTask] = {}  # those that are in a step
         self.aborts: dict[str, Abort] = {}  # by step, until it is stored as given up
@@ -75,7 +77,8 @@ class Journal:
 
     def is_error_due(self, name: str) -> bool:
         """Held errors are raised in the order of their names, which is the same in every run."""
-        return self.idle.done() and name == min(self.held_errors.copy())
+        is_quiet = self.idle.done() and not self.order.is_busy()
+        return is_quiet and name == min(self.held_errors.copy())
 
     def has_other_threads(self) -> bool:
         """Whether a thread is alive that has been in a step, or that the run may have started."""

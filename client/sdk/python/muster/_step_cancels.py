@@ -10,6 +10,7 @@ import re
 import threading
 import time
 from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any
 
@@ -22,6 +23,7 @@ from ._step_runner import Begin, Convert, StepRunner, T
 from ._time_limits import TimeLimit, list_limits, list_owners
 
 _CANCEL_MARGIN = 5  # seconds by which a replay may cancel a step later than the first run did
+_HEAD_START = 10  # iterations of the loop, in which a value passes through wait() or gather()
 _CANCELLED = re.compile(r"\w+: cancelled within (?P<seconds>\d+) s( by time limit (?P<limit>\d+))?")
 
 
@@ -38,18 +40,23 @@ def _sleep(seconds: float) -> Awaitable[object]:
     return asyncio.sleep(seconds)
 
 
+async def _spin_loop() -> None:
+    for _ in range(_HEAD_START):
+        await asyncio.sleep(0)
+
+
 class AsyncStepRunner(StepRunner):
     _is_async = True
 
     async def _perform_step(self, name: str, type: str, begin: Begin, convert: Convert) -> Any:
         """First lets the steps end that the handler has cancelled without awaiting them."""
         tasks, task = self._journal.tasks, current_task()
-        tasks[task] = own = StepTask()
+        tasks[task] = own = StepTask(self._journal.order.returns)
         try:
             if len(tasks) > 1 and not hasattr(task, "cancelling"):
-                await self._pause(0)  # Python 3.10 shows a cancel only once it has arrived
+                await self.pause(0)  # Python 3.10 shows a cancel only once it has arrived
             while not own.cancel and any(step.is_cancelled() for step in list(tasks.values())):
-                await self._pause(POLL_PAUSE)
+                await self.pause(POLL_PAUSE)
             return await super()._perform_step(name, type, begin, convert)
         except asyncio.CancelledError as cancel:
             self._journal.cancels[cancel] = name
@@ -57,16 +64,27 @@ class AsyncStepRunner(StepRunner):
         finally:
             tasks.pop(task, None)
 
-    async def _finish_step(self, row: Row, convert: Convert) -> Row:
-        """Ends the run if a closed step was cancelled, since no later run would see that cancel."""
-        name, row = row["name"], await super()._finish_step(row, convert)
-        if row["state"] == "open" or not self._journal.current_step_task().is_cancelled():
-            return row
+    async def _take_turn(self, row: Row) -> None:
+        """A closed step raises a cancel only if every later run will see that cancel too."""
+        name, own = row["name"], self._journal.current_step_task()
+        was_cancelled = own.is_cancelled()
+        await super()._take_turn(row)
+        if row["state"] == "open" or not own.is_cancelled():
+            return
         self._run.raise_if_stopped()
         replayed = self._load_rows()[name]
-        if replayed and replayed["state"] != "open":  # this may recur, so it uses an attempt
+        if not replayed or replayed["state"] == "open":
+            raise Snooze("100ms")
+        if own.cancel and await self._has_lost_race(own):
+            raise own.cancel
+        if was_cancelled:  # this may recur, so it uses an attempt
             raise TimeoutError(f"step {name}: it was cancelled before its stored outcome was read")
-        raise Snooze("100ms")
+        # Only the wait for its turn has made the step late, so it returns its value.
+
+    async def _has_lost_race(self, own: StepTask) -> bool:
+        """Whether another step has returned first, and no time limit explains the cancel."""
+        is_overtaken = self._journal.order.returns > own.earlier_returns + 1
+        return is_overtaken and not any(limit.is_expiring for limit in await self._list_limits())
 
     async def _note_abort(self, name: str, error: BaseException) -> None:
         if not isinstance(error, asyncio.CancelledError):
@@ -107,10 +125,11 @@ class AsyncStepRunner(StepRunner):
         for poll in range(round((seconds + _CANCEL_MARGIN) / POLL_PAUSE)):  # clocks may be frozen
             if own.cancel:
                 break
-            if self._journal.is_closed or self._journal.ending is not None:
+            if self.is_run_over():
                 await self._end_run(name)
-            await self._pause(POLL_PAUSE)
+            await self.pause(POLL_PAUSE)
             if limit_number and poll == 0:  # the pause has let the limit's other steps replay
+                await self._journal.order.await_quiet(self)
                 limits = await self._list_limits()
                 with suppress(IndexError, RuntimeError, asyncio.InvalidStateError):  # it has ended
                     limits[limit_number - 1].expire()
@@ -147,9 +166,15 @@ class AsyncStepRunner(StepRunner):
         return await self._defer_cancel(asyncio.wrap_future(
             get_outbox().step_threads.submit(lambda: context.run(function, *args))))
 
-    async def _pause(self, seconds: float) -> None:
+    async def pause(self, seconds: float) -> None:
         self._run.raise_if_stopped()
         await self._defer_cancel(_sleep(seconds))
+
+    async def await_future(self, future: Future[None]) -> None:
+        await self._defer_cancel(asyncio.wrap_future(future))
+
+    async def let_tasks_run(self) -> None:
+        await self._defer_cancel(_spin_loop())
 
     async def _defer_cancel(self, awaitable: Awaitable[T]) -> T:
         """Awaits it to its end, and keeps a cancel for later. Only a stop of the job interrupts."""

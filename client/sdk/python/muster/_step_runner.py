@@ -4,6 +4,7 @@ import inspect
 import logging
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from concurrent.futures import Future
 from contextlib import ExitStack, suppress
 from datetime import datetime, timedelta, timezone
 from functools import partial
@@ -179,13 +180,25 @@ class StepRunner:
             try:
                 if self._journal.ending is None:
                     self._check_name_and_nesting(name)
+                    self._journal.order.begin_step(current_task())
                     await self._await_other_threads(name)
                     running.enter_context(self._journal.track_step(name, type))
                     row = await self._replay_or_perform(name, type, begin)
-                    return await self._finish_step(row, convert)
+                    row = await self._finish_step(row, convert)
+                    running.close()  # a step that only awaits its turn does not overlap a wait
+                    await self._take_turn(row)
+                    return row
             except Exception as error:
                 self._journal.set_ending_exception(_misuse_to_park(name, error))
         return None
+
+    async def _take_turn(self, row: Row) -> None:
+        journal = self._journal
+        try:
+            if not self._would_block_loop():
+                await journal.order.await_turn(row["name"], not journal.idle.done(), self)
+        finally:
+            journal.order.end_turn(row["name"], current_task())
 
     def _check_name_and_nesting(self, name: str) -> None:
         check_step_name(name)
@@ -199,7 +212,9 @@ class StepRunner:
     def _load_rows(self) -> dict[str, Row | None]:
         with self._journal.loading:
             if self._journal.rows is None:
-                self._journal.rows = {row["name"]: row for row in read_step_rows(self._run)}
+                rows = read_step_rows(self._run)
+                self._journal.order.load(rows)
+                self._journal.rows = {row["name"]: row for row in rows}
             return self._journal.rows
 
     async def _replay_or_perform(self, name: str, type: str, begin: Begin) -> Row:
@@ -246,8 +261,9 @@ class StepRunner:
         journal, is_handler = self._journal, self._run._is_in_handler()
         journal.held_errors.add(name)
         while journal.ending is None and not self._would_block_loop():
+            await journal.order.await_quiet(self)
             idle, was_due = journal.idle, journal.is_error_due(name)
-            await self._pause(0 if was_due and is_handler else 2 * POLL_PAUSE)
+            await self.pause(0 if was_due and is_handler else 2 * POLL_PAUSE)
             if was_due and idle is journal.idle and journal.is_error_due(name):
                 break
         journal.held_errors.remove(name)
@@ -265,7 +281,7 @@ class StepRunner:
             return
         while quiet < _THREAD_PATIENCE and journal.has_other_threads():
             idle = journal.idle
-            await self._pause(POLL_PAUSE)
+            await self.pause(POLL_PAUSE)
             quiet = quiet + POLL_PAUSE if idle.done() and idle is journal.idle else 0
         journal.has_failed_in_thread = False
 
@@ -304,7 +320,7 @@ class StepRunner:
             await self._write_mark(name, "open", TRYING if tries < attempts else LAST_TRY, "")
         began = time.monotonic()
         value, error = await self._call_work(name, work)
-        took_ms = round(1000 * (time.monotonic() - began))
+        took_ms = int(1000 * (time.monotonic() - began))
         if error is not None:
             is_last = attempts is not None and (
                 tries >= attempts or self._run._is_parked_by(unwrap_control_error(error)))
@@ -366,16 +382,19 @@ class StepRunner:
 
     async def _write_row(self, name: str, type: str, state: str, **more: object) -> Row:
         change: Row = {"name": name, "type": type, "state": state, **more}
-        row = await self._call_blocking(write_step_row, self._run, change)
+        row = await self._call_blocking(self._send_change, change)
         news = "waiting" if row["state"] == "open" else row["state"]
         self._run.log(f"step {name}: {'failed' if 'error' in more else news}")
         return row
 
     async def _write_mark(self, name: str, state: str, code: str, message: str, **more: Any) -> Row:
         """Writes an error that is the library's own, and so is not logged as a failure."""
-        return await self._call_blocking(write_step_row, self._run, {
+        return await self._call_blocking(self._send_change, {
             "name": name, "type": "run", "state": state, **more,
             "error": {"code": code, "message": message[:_REASON_MAX]}})
+
+    def _send_change(self, change: Row) -> Row:
+        return self._journal.order.track_write(partial(write_step_row, self._run, change))
 
     async def _call_blocking(self, function: Callable[..., T], *args: object) -> T:
         """Calls a function that waits for muster."""
@@ -384,5 +403,14 @@ class StepRunner:
     async def _await_parallel_steps(self) -> None:
         """Does nothing here: threads are not cancelled, so the run waits for them at its end."""
 
-    async def _pause(self, seconds: float) -> None:
+    async def pause(self, seconds: float) -> None:
         self._run.sleep(seconds)
+
+    async def await_future(self, future: Future[None]) -> None:
+        future.result()
+
+    async def let_tasks_run(self) -> None:
+        """Does nothing here, since there is no event loop."""
+
+    def is_run_over(self) -> bool:
+        return self._journal.is_closed or self._journal.ending is not None

@@ -18,6 +18,7 @@ export class FakeSteps {
   readonly #rows = new Map<string, Row>();
   /** The wait or call with which the last run has ended. */
   #awaited = "";
+  #time = 0;
 
   constructor(job: JobInfo) {
     this.#job = job;
@@ -36,8 +37,8 @@ export class FakeSteps {
     return Array.from(this.#rows.values(), copyRow);
   }
 
-  write({ name, type, state, timeout_ms, signals, ...outcome }: StepChange): Row {
-    let row = this.#rows.get(name) ?? this.#newRow(name, type, timeout_ms);
+  write({ name, type, state, timeout_ms, signals, took_ms, ...outcome }: StepChange): Row {
+    let row = this.#rows.get(name) ?? this.#newRow(name, type, timeout_ms, took_ms);
     if (row.state !== "open") return copyRow(row);
     if (signals?.some((signal) => (this.#rows.get(signal)?.type ?? "wait") !== "wait"))
       throw invalidError("one of its signals has the name of a run, sleep or call");
@@ -91,8 +92,15 @@ export class FakeSteps {
     if (this.blockingStep) this.#updateRow(this.blockingStep, "timeout", {});
   }
 
-  #newRow(name: string, type: Row["type"], timeoutMs?: number): Row {
+  /** The clock that orders the steps. It advances even if a test has frozen the time. */
+  #now(): number {
+    this.#time = Math.max(performance.now(), this.#time + 0.001);
+    return this.#time;
+  }
+
+  #newRow(name: string, type: Row["type"], timeoutMs?: number, tookMs = 0): Row {
     return {
+      ...{ started_at: this.#now() - tookMs, ended_at: 0 },
       ...{ name, type, state: "open", tries: 0, result: null, error: null },
       ...{ origin: String(this.#rows.size + 1), left_ms: timeoutMs ?? 0 },
       ...{ startedAt: isoTimeAfter(0), endedAt: null },
@@ -103,6 +111,7 @@ export class FakeSteps {
   #updateRow(old: Row, state: Row["state"], { result = "null", error }: StepOutcome): Row {
     const endedAt = state === "open" ? null : isoTimeAfter(0);
     const row = { ...old, state, endedAt, result: decode(result), error: error ?? null };
+    row.ended_at = this.#now();
     this.#rows.set(row.name, row);
     this.#job.steps = [...this.#rows.values()];
     return row;

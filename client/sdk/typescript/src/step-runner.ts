@@ -11,6 +11,7 @@ import type { AnyJob, StoredResult } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkCount, type JobOptions } from "./options.js";
 import type { JobRun } from "./run.js";
+import { letBranchesRun, StepOrder } from "./step-order.js";
 import { unstoredValue } from "./step-value.js";
 import type { CallOptions, IfFailed, RunOptions, StepChange, StepRow, Steps } from "./steps.js";
 import { checkSignals, checkStepName, MARKS, nextTry, type Work } from "./steps.js";
@@ -34,7 +35,6 @@ const KEYS_ROW = "muster.keys";
 const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
 const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
 const currentWork = new AsyncLocalStorage<RunningWork>();
-const { nextTick } = process; // before a test installs fake timers
 
 const neverSettles = () => new Promise<never>(() => {});
 
@@ -76,6 +76,7 @@ export class StepRunner implements Steps {
   readonly #working = new Set<RunningWork>();
   /** For each failed step whose StepError is held back: the function that lets it go. */
   readonly #heldErrors = new Map<string, () => void>();
+  readonly #order = new StepOrder(() => this.#closed);
   #rows: Promise<Map<string, StepRow>> | undefined;
   #newRows = 0;
   /** Whether the step that began last is a sleep, wait or call. */
@@ -90,7 +91,7 @@ export class StepRunner implements Steps {
   /** Lets no more steps begin, and resolves when the running ones are stored. */
   close(): Promise<unknown> {
     this.#closed = true;
-    return Promise.all(this.#pending);
+    return Promise.all(this.#pending).then(() => this.#order.awaitQuiet());
   }
 
   async run<Value>(name: string, work: Work<Value>, { attempts }: RunOptions = {}) {
@@ -184,6 +185,7 @@ export class StepRunner implements Steps {
     const row = await outcome;
     this.#pending.delete(outcome);
     if (!row) return neverSettles();
+    await this.#order.takeTurn(name, this.#pending.size > 0);
     if (row.state !== "failed") return row;
     if (type === "run" && row.error?.code === MARKS.unstored)
       return { ...row, result: unstoredValue(name, row.error.message) };
@@ -200,8 +202,9 @@ export class StepRunner implements Steps {
   async #releaseHeldErrors(): Promise<void> {
     while (this.#heldErrors.size && !this.#closed) {
       await Promise.all(this.#pending);
-      await new Promise((resolve) => nextTick(resolve)); // other branches may begin a step
-      if (this.#pending.size || this.#closed) continue;
+      await this.#order.awaitQuiet();
+      await letBranchesRun(); // they may begin a step
+      if (this.#pending.size || this.#order.isBusy || this.#closed) continue;
       const [first = ""] = [...this.#heldErrors.keys()].sort();
       this.#heldErrors.get(first)?.();
       this.#heldErrors.delete(first);
@@ -258,7 +261,7 @@ export class StepRunner implements Steps {
     const key = `${this.#run.id}${keys?.type === "run" ? `.${keys.result}` : ""}/${name}`;
     const began = performance.now();
     const write = (change: Omit<StepChange, "name" | "type">) => {
-      const took_ms = Math.round(performance.now() - began);
+      const took_ms = Math.floor(performance.now() - began);
       return this.#writeRow({ name, type: "run", took_ms, ...change });
     };
     let value: unknown;
@@ -310,12 +313,14 @@ export class StepRunner implements Steps {
 
   #writeRow(change: StepChange): Promise<StepRow> {
     const write = () => currentBackend().writeStep(this.#run, change).catch(this.#stopIfOutdated);
-    return parkIfRefused(change.name, write);
+    return this.#order.trackWrite(parkIfRefused(change.name, write));
   }
 
   async #loadRows(): Promise<Map<string, StepRow>> {
     try {
-      return new Map((await currentBackend().replay(this.#run)).map((row) => [row.name, row]));
+      const rows = await currentBackend().replay(this.#run);
+      this.#order.load(rows);
+      return new Map(rows.map((row) => [row.name, row]));
     } catch (error) {
       const { code, message } = error as MusterError;
       if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);

@@ -80,6 +80,9 @@ export interface StepRow extends Omit<StepInfo, "startedAt" | "endedAt" | "until
   origin: string;
   /** For an open sleep, wait or call: how long to snooze. */
   left_ms: number | null;
+  /** Only for comparing steps that have ended: ISO times from muster, or numbers from the fake. */
+  started_at: string | number;
+  ended_at: string | number;
 }
 
 /** What ends a step: a result as JSON, or an error. */

@@ -5,6 +5,7 @@ from conformance.cases import VALUES, Has
 
 Action = dict[str, Any]
 THROW, PARK, NOT_JSON = {"do": "throw"}, {"do": "park"}, {"do": "not_json"}
+RETURNED = {"do": "returned"}
 HANG = {"do": "hold", "file": "a file that never exists"}
 
 

@@ -5,6 +5,7 @@ require_relative "steps/call"
 require_relative "steps/collector"
 require_relative "steps/conversion"
 require_relative "steps/giving_up"
+require_relative "steps/order"
 require_relative "steps/tries"
 
 module Muster
@@ -165,7 +166,9 @@ module Muster
     # Returns the stored row, which need not be what was sent.
     def write_row(row, state: "open", **fields)
       fields.merge!(row.slice(:name, :type), state:)
-      stored = Steps.park_if_refused(row[:name]) { Muster.backend.write_step(@run, fields) }
+      stored = @tracker.track_write do
+        Steps.park_if_refused(row[:name]) { Muster.backend.write_step(@run, fields) }
+      end
       state_for_log(stored, fields[:took_ms])&.then { @run.log("step #{row[:name]}: #{_1}") }
       stored
     end

@@ -185,6 +185,22 @@ test("each run gets the same StepError, after the steps of other branches", asyn
   assert.deepEqual(seen, ["d", "a", "a"]);
 });
 
+test("the same step wins a race in each run, even with frozen clocks and timers", async (t) => {
+  using _ = fakeJobs();
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  t.mock.method(performance, "now", () => 1000);
+  const nested = async <T>(inner: Promise<T>) => (await Promise.all([inner]))[0];
+  const winners: string[] = [];
+  await resultOf(async ({ step }) => {
+    const slow = step.run("slow", () => setImmediate("slow"), { attempts: 2 });
+    const quick = step.run("quick", () => "quick", { attempts: 2 });
+    winners.push(await Promise.race([slow, nested(nested(quick))]));
+    if (winners.length === 1) await slow; // a stored loser does not overlap the wait
+    await step.wait("replay", { timeout: "1s" });
+  });
+  assert.deepEqual(winners, ["quick", "quick"]);
+});
+
 test("failed steps may be awaited in turn without an unhandled rejection", async () => {
   using _ = fakeJobs();
   await resultOf(async ({ step }) => {

@@ -192,6 +192,7 @@ class Script:
 
     run: muster.Run
     file: Path
+    returned: list = dataclasses.field(default_factory=list)
 
     def perform(self, action):
         return getattr(self, f"do_{action['do']}")(**action)
@@ -205,6 +206,7 @@ class Script:
             self.append_note(f"begin {key}")
             return self.perform(work)
         value = self.run.steps.run(name, perform, attempts=attempts)
+        self.returned.append(name)
         self.append_note(f"end {self.run.id}/{name}")
         return value
 
@@ -282,6 +284,9 @@ class Script:
         action = actions.get("then" if count <= times else "else")
         return action and self.perform(action)
 
+    def do_returned(self, **_):
+        return self.returned.copy()
+
     def do_value(self, value, **_):
         return value
 
@@ -318,7 +323,7 @@ class Script:
 
 @muster.job("steps")
 def perform_script(script, file: Path):
-    return [Script(muster.current(), file).perform(action) for action in script]
+    return Script(muster.current(), file).do_all(script)
 
 
 muster.job("picky_steps", retry_only=ConnectionError)(perform_script.function)

@@ -5,6 +5,7 @@ class Script
   def initialize(run, file)
     @run = run
     @file = file
+    @returned = []
   end
 
   def perform(action) = send(:"do_#{action["do"]}", action)
@@ -20,6 +21,7 @@ class Script
       append_note("begin #{key}")
       perform(action["work"])
     end
+    @returned << action["name"]
     append_note("end #{@run.id}/#{action["name"]}")
     value
   end
@@ -97,6 +99,7 @@ class Script
     perform(action[File.readlines(@file).count("#{line}\n") <= action["times"] ? "then" : "else"])
   end
 
+  def do_returned(_action) = @returned.dup
   def do_value(action) = action["value"]
   def do_all(action) = action["actions"].map { perform(_1) }
   def do_date(_action) = { at: Time.utc(2026, 1, 2, 3, 4, 5) }

@@ -35,6 +35,7 @@ async function awaitFile(file, signal) {
 
 const [role, value, settings = "{}"] = process.argv.slice(2);
 const met = [];
+const returnedByRun = new WeakMap();
 
 function stepErrorAsJson(value) {
   if (!(value instanceof StepError)) return value;
@@ -48,10 +49,13 @@ async function performAction(action, file, run) {
   const { name, kind, args, options = {} } = action;
   const inner = (next) => performAction(next, file, run);
   const note = (line) => appendFileSync(file, `${line}\n`);
+  const returned = () => returnedByRun.get(run) ?? [];
   const actions = {
+    returned,
     async run() {
       const work = ({ key }) => note(`begin ${key}`) ?? inner(action.work);
       const value = await step.run(name, work, { attempts: action.attempts });
+      returnedByRun.set(run, [...returned(), name]);
       note(`end ${id}/${name}`);
       return value;
     },

@@ -34,7 +34,18 @@ module Muster
 
       private
 
-      def copy_row(row) = { **row, result: Values.copy(row[:result]), left_ms: 0 }
+      def copy_row(row)
+        { **row, **step_times.fetch(row, {}), result: Values.copy(row[:result]), left_ms: 0 }
+      end
+
+      def step_times = @step_times ||= {}.compare_by_identity
+
+      # These times order the steps, so they advance even if a test has frozen the clock.
+      def record_times(row, took_ms)
+        @step_time = [Process.clock_gettime(Process::CLOCK_MONOTONIC), @step_time.to_f + 1e-6].max
+        step_times[row] ||= { started_at: @step_time - (took_ms.to_f / 1000) }
+        step_times[row][:ended_at] = @step_time
+      end
 
       def waits_for_parked_children?(job)
         job.collector? && !job.args["if_failed"] &&
@@ -61,6 +72,7 @@ module Muster
       end
 
       def update_row(row, fields)
+        record_times(row, fields[:took_ms])
         tried = fields[:took_ms] || Muster::Steps::TRY_CODES.include?(fields.dig(:error, :code))
         row[:tries] += 1 if tried && !Muster::Steps::CODES.include?(row.dig(:error, :code))
         row.merge!(state: fields[:state], result: Values.copy(fields[:result]),

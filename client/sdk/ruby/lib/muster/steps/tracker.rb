@@ -14,6 +14,7 @@ module Muster
         @run = run
         @lock = Mutex.new
         @idle = ConditionVariable.new
+        @order = Order.new(@lock) { @ending || @closed }
         @used = {}
         @active = {} # the rows of the steps in progress, by fiber
         @held = [] # the names of the steps whose StepError is held back
@@ -25,6 +26,7 @@ module Muster
       def key(name) = "#{[@run.id, *@rows.dig("muster.keys", :result)].join(".")}/#{name}"
       # The rows of the steps whose errors have reached the handler, by those errors.
       def received = @lock.synchronize { @received.dup }
+      def track_write(&write) = @order.track_write(&write)
 
       # Yields the step's row, and returns it. Raises Halt instead if the run has to end:
       # because the block has raised, or another step has.
@@ -32,6 +34,7 @@ module Muster
         row = @lock.synchronize { begin_step(name, type) || halt(name, @ending) }
         @lock.synchronize { await_given_up_steps(row) } if row[:state] == "open"
         yield row unless @ending
+        @lock.synchronize { await_turn(row) unless @ending }
         returned = true
         row
       rescue Exception => e # rubocop:disable Lint/RescueException
@@ -78,11 +81,20 @@ module Muster
       def halt(name, cause) = raise(Halt, "the run ends at step #{Values.to_utf8(name)}", cause:)
       def thread_killed? = Thread.current.status == "aborting"
 
+      # A step that only awaits its turn is no longer active, so it does not overlap a wait.
+      def await_turn(row)
+        @idle.broadcast if @active.delete(Fiber.current)
+        @order.await_turn(row[:name], others_are_running: @active.any?)
+      end
+
       def quiet_for_a_turn?
         @idle.wait(@lock) until @active.empty?
+        @order.await_quiet
+        return false if @active.any?
+
         before = [@used.size, @held.size]
         @lock.sleep(@threads.any? ? TURN : 0)
-        before == [@used.size, @held.size]
+        before == [@used.size, @held.size] && !@order.busy?
       end
 
       # The handler may have got one thread's error without joining the other threads.
@@ -106,7 +118,8 @@ module Muster
       # is limited, since a deploy may have removed that step.
       def await_given_up_steps(row)
         ahead = (@given_up ||= @rows.values.select { Steps.given_up?(_1) }) - @received.values
-        return if ahead.empty? || ahead.include?(row)
+        return if ahead.empty?
+        return @order.await_quiet if ahead.include?(row) # stored steps return before it halts them
 
         @lock.sleep(TURN) until @ending || (@patience ||= HTTP::Deadline.new(PATIENCE)).over?
       end
@@ -115,7 +128,7 @@ module Muster
       def error_for_jump(row)
         return Steps.misuse_error(row[:name], JUMPED) unless thread_killed?
 
-        @received[Halt.new("its thread was killed")] = row
+        @received[Halt.new("its thread was killed")] = row if row[:state] == "open"
         nil
       end
 
@@ -125,7 +138,8 @@ module Muster
         return if @closed || @ending
 
         name = Steps.park_if_refused(name) { Steps.to_name(name) }
-        @rows ||= Muster.backend.read_step_rows(@run).to_h { [_1[:name], _1] }
+        @rows ||= load_rows
+        @order.begin_step
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
         @threads[Thread.current] = true unless Muster.current_run
         await_other_threads if may_compensate?(row)
@@ -139,7 +153,14 @@ module Muster
         nil
       end
 
+      def load_rows
+        rows = Muster.backend.read_step_rows(@run)
+        @order.load(rows)
+        rows.to_h { [_1[:name], _1] }
+      end
+
       def end_step(row, error)
+        @order.end_turn(row[:name])
         @ending_row = row if error && !@ending
         @ending ||= error
         @idle.broadcast if @active.delete(Fiber.current)

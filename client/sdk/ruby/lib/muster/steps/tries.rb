@@ -20,9 +20,9 @@ module Muster
 
       def run_and_store_work(row, attempts, &work)
         last = attempts && announce_try(row, attempts)
-        start = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond)
+        start = Process.clock_gettime(Process::CLOCK_MONOTONIC)
         result, error = call_work(row[:name], &work)
-        took_ms = Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond) - start
+        took_ms = ((Process.clock_gettime(Process::CLOCK_MONOTONIC) - start) * 1000).floor
         return store_value(row, result, took_ms) unless error
 
         row[:has_tries_left] = attempts && !last && !error.is_a?(Park)
