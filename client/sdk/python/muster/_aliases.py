@@ -1,8 +1,9 @@
 """Translates JSON from the keys that Pydantic's models write to the keys that they read."""
 from contextlib import suppress
 from types import UnionType
-from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
+from ._annotations import aliased_type, hints_of
 from ._models import ROOT, fields_of, input_paths, output_key
 
 
@@ -49,15 +50,17 @@ def _choices(*hints: Any) -> list[Any]:
             found += _choices(*get_args(hint))
         elif getattr(hint, "__pydantic_root_model__", False):
             found += _choices(fields_of(hint)["root"].annotation)
+        elif aliased := aliased_type(hint):
+            found += _choices(aliased)
         else:
-            found += _choices(hint.__value__) if hasattr(hint, "__value__") else [hint]
+            found.append(hint)
     return found
 
 
 def _hints_by_key(cls: Any) -> dict[str, Any]:
     with suppress(NameError, AttributeError, TypeError):  # not a class, or its hints are undefined
         return {output_key(cls, name): field.annotation
-                for name, field in fields_of(cls).items()} or get_type_hints(cls)
+                for name, field in fields_of(cls).items()} or hints_of(cls)
     return {}
 
 

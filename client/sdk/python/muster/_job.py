@@ -13,6 +13,7 @@ from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
+from ._annotations import hints_of, signature_of
 from ._client import Submission, Submitted, evaluate_options
 from ._errors import ArgsError, InvalidError, Park
 from ._info import parse_failure_meta
@@ -21,7 +22,7 @@ from ._options import (
     options_from_celery,
 )
 from ._run import current
-from ._values import dump_lossless, dump_result, hints_of, load, signature_of
+from ._values import dump_lossless, dump_result, load
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

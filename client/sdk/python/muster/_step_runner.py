@@ -10,6 +10,7 @@ from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
+from ._annotations import return_hint_of
 from ._calls import cancel_children, check_child, load_outcomes, submit_call_jobs, to_step_error
 from ._client import Submission
 from ._config import config
@@ -23,7 +24,7 @@ from ._options import Duration, to_milliseconds
 from ._rows import check_step_name, list_atomic_blocks, read_step_rows, write_step_row
 from ._run import _REASON_MAX, POLL_PAUSE, Run, error_code_and_message
 from ._step_values import Unstored, dump_step_value
-from ._values import hints_of, load
+from ._values import load
 
 T = TypeVar("T")
 Begin = Callable[[Row | None], Awaitable[Row]]  # gets the step's open row, and returns the new one
@@ -49,13 +50,6 @@ def _timeout_field(duration: Duration | datetime) -> Row:
     # The time until a deadline is negative when a run computes it again after the wait.
     left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
     return {"timeout_ms": to_milliseconds(left, "the time")}
-
-
-def _return_annotation(work: Any) -> Any:
-    function = work.func if isinstance(work, partial) else work
-    if "return" not in getattr(function, "__annotations__", ()):
-        return Any
-    return hints_of.__wrapped__(function).get("return", Any)  # the cache would keep closures
 
 
 def _prepare_child(job: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterable[Any]:
@@ -89,7 +83,7 @@ class StepRunner:
         self._run, self._journal = run, journal
 
     async def run(self, name: str, work: Callable[[str], object], attempts: int | None) -> Any:
-        hint = _return_annotation(work)
+        hint = return_hint_of(work)
         begin = partial(self._try_work, name, work, attempts, hint)
         return await self._perform_step(name, "run", begin,
                                         lambda row: load(row["result"], hint, "the value"))

@@ -2,12 +2,9 @@
 
 `where` names a value for errors, such as "image.resize: sizes[2].width".
 """
-import functools
-import inspect
 import json
 import math
 import re
-import sys
 from collections import abc
 from contextlib import suppress
 from datetime import date, time
@@ -15,10 +12,11 @@ from decimal import Decimal
 from enum import Enum
 from pathlib import PurePath
 from types import NoneType, UnionType
-from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Union, get_args, get_origin
 from uuid import UUID
 
 from ._aliases import translate_keys
+from ._annotations import aliased_type, hints_of
 from ._errors import InvalidError
 from ._models import (
     dump_model, dump_with_unset, field_values_of, input_paths, is_model, load_model, walk_fields,
@@ -33,27 +31,6 @@ _Writer = abc.Callable[[Any], Any]  # turns a model into JSON
 _UNSET_WRITERS: list[_Writer] = [dump_with_unset, lambda model: dump_with_unset(model, False)]
 
 to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
-
-if sys.version_info >= (3, 14):  # its annotations are lazy, and may name what is not defined
-    from annotationlib import Format
-    signature_of = functools.partial(inspect.signature, annotation_format=Format.FORWARDREF)
-    _type_hints = functools.partial(get_type_hints, format=Format.FORWARDREF)
-else:
-    signature_of, _type_hints = inspect.signature, get_type_hints
-
-
-@functools.lru_cache(maxsize=4096)
-def hints_of(annotated: Any) -> dict[str, Any]:
-    """Returns the annotations. A name that only the type checker knows counts as Any."""
-    unknown: dict[str, Any] = {}
-    while True:
-        try:
-            return _type_hints(annotated, localns=unknown or None)
-        except (NameError, AttributeError, TypeError) as error:
-            name = getattr(error, "name", None)
-            if not isinstance(error, NameError) or not name or name in unknown:
-                return {}
-            unknown[name] = Any
 
 
 def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) -> Any:
@@ -108,7 +85,7 @@ def load(data: Any, hint: Any, where: str) -> Any:
             with suppress(InvalidError):
                 return load(data, choice, where)
         return load(data, choices[-1], where)
-    if underlying := getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None):
+    if underlying := getattr(hint, "__supertype__", None) or aliased_type(hint):
         return load(data, underlying, where)  # the type behind a NewType or a `type` statement
     try:
         return _convert_to_type(data, origin, inner, where)
