@@ -8,7 +8,8 @@ muster_integration(layer_reads.Bullmq layer_reads.Celery layer_reads.Sidekiq)
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
 muster_integration(conformance_outage conformance_spool conformance_spool_bad_input
                    conformance_spool_kills)
-muster_integration(conformance_random_sagas conformance_sagas conformance_step_order)
+muster_integration(conformance_random_sagas conformance_sagas conformance_step_order
+                   conformance_step_outage)
 muster_integration(hung_jobs large_args python_spool python_worker queue_counts saga_page web_servers)
 muster_integration(released_conformance.NewLibraries released_conformance.OldLibraries)
 muster_integration(released_frameworks released_no_room released_spool)

@@ -13,6 +13,7 @@ from ._client import (
 )
 from ._config import config
 from ._errors import InvalidError, MusterError, Snooze, StepError
+from ._failure import failure_from_error
 from ._http import request
 from ._info import JobFailure
 from ._job import Job
@@ -25,7 +26,8 @@ T = TypeVar("T")
 
 # A queue's default limits must not end a collector, or its caller would wait forever.
 _NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
-_TEMPORARY_CODES = "unreachable", "no_broker", "shard_away", "shutting_down", "busy", "timeout"
+_BUSY_CODES = "shard_away", "shutting_down", "busy"  # a call waits for these as for an outage
+_GATEWAY_DOWN = re.compile(r"status 5\d\d")  # in the message of a bad_answer
 _NO_RESULTS = ("batch_failed", "child_failed", "hidden_result", "invalid", "invalid_result",
                "too_big")
 _NO_LONGER_WAITING = "not_found", "gone", "wrong_state", "too_late", "key_conflict"
@@ -113,27 +115,29 @@ def _is_job_ordered(id: str) -> bool:
 
 
 def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission[Any]],
-                     if_failed: str) -> None:
-    """Submits the children and the collector, unless an earlier run has.
-
-    It retries while muster is unreachable.
-    """
+                     if_failed: str) -> bool:
+    """Submits the children and the collector, unless an earlier try has. False in an outage."""
     batch = f"{run.id}/{origin}"
-    while True:
-        try:
-            info = _unless_obsolete(get_batch, batch)
-            if not info or info.state == "open":  # the collector comes last, and seals the batch
-                _refuse_own_ordered_group(run, children)
-                ids = _submit_children(batch, children, if_failed)
-                _submit_collector(run, name, batch, ids, if_failed)
-            return
-        except MusterError as error:
-            if error.code == "key_conflict":
-                raise InvalidError("an earlier run has called other jobs; compute their args "
-                                   "in a step") from error
-            if error.code not in _TEMPORARY_CODES:
-                raise
-        run.raise_if_stopped()
+    try:
+        info = _unless_obsolete(get_batch, batch)
+        if not info or info.state == "open":  # the collector comes last, and seals the batch
+            _refuse_own_ordered_group(run, children)
+            ids = _submit_children(batch, children, if_failed)
+            _submit_collector(run, name, batch, ids, if_failed)
+        return True
+    except MusterError as error:
+        if error.code == "key_conflict":
+            raise InvalidError("an earlier run has called other jobs; compute their args "
+                               "in a step") from error
+        if not _is_temporary(error):
+            raise
+        return False
+
+
+def _is_temporary(error: MusterError) -> bool:
+    if error.code == "bad_answer":
+        return bool(_GATEWAY_DOWN.search(str(error)))
+    return error.code in _BUSY_CODES or failure_from_error(error.code, "").is_outage
 
 
 def _submit_children(batch: str, children: list[Submission[Any]], if_failed: str) -> list[str]:

@@ -32,6 +32,7 @@ Convert = Callable[[Row], object]  # turns a row that is done into the handler's
 
 _STEPS_MAX, _SIGNALS_MAX = 1000, 16
 _THREAD_PATIENCE = 1  # seconds without a step, after which a thread counts as idle, as in a pool
+_RETRY_PAUSE = 0.5  # seconds between the submits of a call, which fail fast during an outage
 _CALL_TIMEOUT = {"code": "timeout", "message": "its jobs have not ended in time"}
 _current_step = contextvars.ContextVar[tuple[Journal | None, str]](
     "muster.step", default=(None, ""))
@@ -137,11 +138,12 @@ class StepRunner:
             if not row and not children:
                 return await self._write_row(name, "call", "done", result=[])
             more = {} if timeout is None else _timeout_field(timeout)
-            row = await self._write_row(name, "call", "open", **more)
-            if row["state"] == "open":
-                await self._call_blocking(submit_call_jobs, self._run, name, row["origin"],
-                                          children, if_failed)
-            return row
+            while True:  # each try writes the row, to learn how much of the timeout is left
+                row = await self._write_row(name, "call", "open", **more)
+                if row["state"] != "open" or await self._call_blocking(
+                        submit_call_jobs, self._run, name, row["origin"], children, if_failed):
+                    return row
+                await self.pause(_RETRY_PAUSE)
         return await self._perform_step(name, "call", open_row_and_submit_jobs,
                                         partial(load_outcomes, children, if_failed))
 

@@ -161,11 +161,13 @@ export class StepRunner implements Steps {
       const groups = listChildren(options);
       if (!stored && !groups[0]?.args.length)
         return this.#writeRow({ name, type: "call", state: "done", result: "[]" });
-      for (const group of groups) await calls.refuseOwnOrderedGroup(this.#run, group);
-      const row = await this.#writeOpenRow(name, "call", timeout);
-      if (row.state === "open")
-        await calls.submitChildrenAndCollector(this.#run, row, groups, ifFailed);
-      return row;
+      return calls.retryThroughOutage(this.#run, async () => {
+        for (const group of groups) await calls.refuseOwnOrderedGroup(this.#run, group);
+        const row = await this.#writeOpenRow(name, "call", timeout);
+        if (row.state === "open")
+          await calls.submitChildrenAndCollector(this.#run, row, groups, ifFailed);
+        return row;
+      });
     };
     const row = await this.#performStep(name, "call", (r) => parkIfRefused(name, () => submit(r)));
     return (ifFailed === "return" ? calls.withStepErrors(row) : row.result) as Results;

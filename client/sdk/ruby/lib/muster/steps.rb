@@ -118,9 +118,7 @@ module Muster
         # The list of an earlier run may have had jobs.
         next write_row(row, state: "done", result: []) if call.empty? && !row[:origin]
 
-        stored = write_row(row, **timeout_of(row, timeout))
-        Steps.park_if_refused(name) { call.submit(stored) } if stored[:state] == "open"
-        stored
+        Steps.park_if_refused(name) { call.submit { write_row(row, **timeout_of(row, timeout)) } }
       end
       if_failed.to_s == "return" ? results.map { Call.outcome(name, _1) } : results
     end

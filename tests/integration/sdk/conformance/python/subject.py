@@ -446,6 +446,8 @@ def read_commands():
 if ROLE == "work":
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     settings = json.loads(sys.argv[3]) if sys.argv[3:] else {}
+    if "timeout" in settings:
+        muster.configure(timeout=settings["timeout"])
     for number, steps in enumerate(settings.get("hooks", []), 1):
         muster.add_hook(ScriptedHook(number, steps, settings["file"]))
     muster.work(slots=int(sys.argv[2]), queue_slots=settings.get("queue_slots"))

@@ -232,6 +232,7 @@ if role == "work"
   Muster.config.slots = Integer(value)
   settings = JSON.parse(settings || "{}")
   Muster.config.queue_slots = settings["queue_slots"].to_h
+  Muster.config.timeout = settings["timeout"] if settings["timeout"]
   settings["hooks"]&.each&.with_index(1) do |plan, number|
     Muster.config.hooks << Hook.new(number, plan, settings["file"])
   end

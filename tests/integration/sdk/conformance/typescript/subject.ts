@@ -298,8 +298,9 @@ async function answerCommand(line) {
 
 if (role === "work") {
   process.on("SIGTERM", () => process.exit());
-  const { queue_slots: queueSlots, hooks = [], file } = JSON.parse(settings);
+  const { queue_slots: queueSlots, hooks = [], file, timeout } = JSON.parse(settings);
   configure({
+    timeout,
     hooks: hooks.map(({ start, stop }, i) => ({
       start: makeScriptedHook(file, i + 1, "start", start),
       stop: makeScriptedHook(file, i + 1, "stop", stop),

@@ -6,6 +6,9 @@ module Muster
     class Call
       MODES = %w[wait throw return].freeze
       BATCH = %r{\A[0-9a-z]{13}/\d+\.\d+\z} # the caller's ID, and the origin of its step
+      BUSY = %w[shard_away shutting_down busy].freeze # a call waits for these as for an outage
+      GATEWAY_DOWN = /status 5\d\d/ # in the message of a bad_answer
+      RETRY_PAUSE = 0.5 # seconds; submits fail fast during an outage
 
       # Fails the row of a call that has timed out, once all of its jobs have stopped.
       def self.time_out(run, row)
@@ -44,8 +47,9 @@ module Muster
         @run = run
         @if_failed = if_failed unless if_failed == "wait"
         # A parked child could be retried after its caller has compensated for it.
-        options = { discard_failed: true, **options } if @if_failed
-        @children = list.map { build_submission(options, *_1) }.to_a
+        @options = @if_failed ? { discard_failed: true, **options } : options
+        @list = list.to_a
+        @children = build_children
         return unless @children.any? { in_callers_group?(_1.options) } && ordered_caller?
 
         raise Error, "it would wait forever for a job in its own ordered group; use another group"
@@ -53,22 +57,50 @@ module Muster
 
       def empty? = @children.empty?
 
-      # Submits the children and the collector. The row's origin determines the batch and all keys,
-      # so this is safe to repeat.
-      def submit(row)
+      # Submits the children and the collector, and returns the step's row. The block writes that
+      # row before each try, since the call may time out during an outage.
+      def submit
+        retry_through_outage do
+          row = yield
+          submit_once(row, @children || build_children) if row[:state] == "open"
+          row
+        ensure
+          @children = nil # the hooks may have changed them
+        end
+      end
+
+      private
+
+      def retry_through_outage
+        yield
+      rescue Error => e
+        raise unless temporary?(e)
+
+        @run.sleep(RETRY_PAUSE)
+        retry
+      end
+
+      def temporary?(error)
+        return error.message.match?(GATEWAY_DOWN) if error.code == "bad_answer"
+
+        BUSY.include?(error.code) || HTTP::Failure.from_error(error.code, "").outage?
+      end
+
+      # The row's origin determines the batch and all keys, so this is safe to repeat.
+      def submit_once(row, children)
         batch = "#{@run.id}/#{row[:origin]}"
         return if Collector.unless_obsolete { Muster.batch(batch).state != "open" } # it is sealed
 
-        @children.each.with_index(1) do |child, number|
+        children.each.with_index(1) do |child, number|
           child.options.merge!(batch:, keep_result: true, idempotency_key: "#{batch}/#{number}",
                                idempotency_until: nil, sql: nil)
         end
-        ids = SubmitManyError.raise_if_any(Muster.submit_all(@children)).map(&:id)
+        ids = SubmitManyError.raise_if_any(Muster.submit_all(children)).map(&:id)
         args = { id: @run.id, name: row[:name], ids:, if_failed: @if_failed }.compact
         Collector.submit(args, batch, queue: @run.queue, priority: Muster.find(@run.id).priority)
       end
 
-      private
+      def build_children = @list.map { build_submission(@options, *_1) }
 
       def build_submission(shared, job, args = {}, own = {})
         options = shared.merge(own).transform_keys(Job::Submitter::ALIASES)
@@ -85,7 +117,7 @@ module Muster
 
       # A unique key without a group is an ordered group.
       def ordered_caller?
-        job = Muster.find(@run.id)
+        job = retry_through_outage { Muster.find(@run.id) }
         job.ordered || job.unique_key == job.group_key
       end
     end
