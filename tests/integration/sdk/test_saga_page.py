@@ -45,8 +45,13 @@ class Saga(WebCase):
                            "--alias:muster-jobs/worker=./src/worker.ts", cwd=sdk.LIBRARY)
         self.cluster.start_worker(f"--app=exec node {folder}/main.cjs {backoff}",
                                   environment={"MUSTER_URL": self.url, "ORDERS": str(folder)})
-        job_id = sdk.run_for_stdout("node", folder / "main.cjs", backoff, self.url).strip()
+        return self.submit_saga(backoff)
+
+    def submit_saga(self, backoff="fixed:1ms"):
+        program = self.cluster.folder / "main.cjs"
+        job_id = sdk.run_for_stdout("node", program, backoff, self.url).strip()
         self.path = f"/v1/jobs/{job_id}"
+        return job_id
 
     def refuse(self, work):
         (self.cluster.folder / "7.refuse").write_text(work)
@@ -98,6 +103,18 @@ class Saga(WebCase):
         self.expect_work("charge ask")
         self.post(f"{self.path}/cancel")
         self.expect_end("cancelled", "charge ask stop refund apologize")
+
+    def test_a_cancelled_duplicate_undoes_only_its_own_work(self):
+        first = self.place_order()
+        self.signal("approved")
+        self.expect_end("completed", "charge ask ship")
+        duplicate = self.submit_saga()
+        self.expect_work("charge ask ship charge ask")
+        self.post(f"{self.path}/cancel")
+        self.expect_end("cancelled", "charge ask ship charge ask stop refund apologize")
+        for job, work in (first, "charge ship"), (duplicate, "charge stop refund"):
+            notes = self.cluster.folder / f"{job}.notes"
+            self.assertEqual(notes.read_text().split(), work.split())
 
     def test_cancelled_while_the_shipment_is_pending(self):
         def find_failed_shipments():

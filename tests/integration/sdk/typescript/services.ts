@@ -9,18 +9,27 @@ async function perform(order: number, work: string) {
   return { work, at: new Date(0) };
 }
 
+type Sale = { order: number; reference: string };
+
+/** Also notes the work in the file REFERENCE.notes. */
+async function performFor({ order, reference }: Sale, work: string) {
+  const done = await perform(order, work);
+  appendFileSync(`${process.env.ORDERS}/${reference}.notes`, `${work}\n`);
+  return done;
+}
+
 const chargedKeys = new Set<string>();
 
 export const payments = {
-  async charge(order: number, key: string) {
-    if (!chargedKeys.has(key)) await perform(order, "charge");
+  async charge(sale: Sale, key: string) {
+    if (!chargedKeys.has(key)) await performFor(sale, "charge");
     chargedKeys.add(key);
   },
-  refundAll: (order: number) => perform(order, "refund"),
+  refund: (sale: Sale) => performFor(sale, "refund"),
 };
 export const warehouse = {
-  ship: (order: number) => perform(order, "ship").then(() => "shipped"),
-  stopShipment: (order: number) => perform(order, "stop"),
+  ship: (sale: Sale) => performFor(sale, "ship").then(() => "shipped"),
+  stopShipment: (sale: Sale) => performFor(sale, "stop"),
 };
 export const mail = {
   askForApproval: (order: number, _jobId: string) => perform(order, "ask"),
