@@ -5,7 +5,7 @@
 begin
   require "logger"
 rescue LoadError
-  require "rubygems" # in case of --disable-gems
+  require "rubygems" unless defined?(Gem) # --disable-gems
   folders = Gem.default_path.flat_map { Dir.glob("#{_1}/gems/logger-[0-9]*/lib") }
   $LOAD_PATH.push(folders.last || raise)
   require "logger"
