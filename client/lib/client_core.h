@@ -141,7 +141,7 @@ bool client_core_has_room(const struct client_core *c, size_t bytes);
 /* Accepts a SUBMIT, for which there must be room, and numbers it. It is linked here until ACKED or
  * REFUSED returns it. */
 void client_core_submit(struct client_core *c, struct client_submit *s, uint64_t now_ms);
-/* Gives all SUBMITs new numbers, without gaps. Every copy that was sent must have had its BUSY. */
+/* Gives all SUBMITs new numbers, without gaps. Every copy must have been answered with BUSY. */
 void client_core_renumber(struct client_core *c);
 /* Accepts a request. It is linked here until REPLIED or DROPPED returns it. */
 void client_core_request(struct client_core *c, struct client_request *r, uint64_t now_ms);

@@ -28,7 +28,7 @@ int new_job_from_public(const struct muster_job *job, struct new_job *ret)
     ret->source = (struct job_source){0};
     ret->within = NULL;
     ret->sequence = NULL;
-    ret->temporary_key = ret->in_order = ret->awaited = ret->fail_fast = false;
+    ret->temporary_key = ret->in_order = ret->awaited = ret->withdrawable = false;
     ret->nonblocking = job->nonblocking;
     ret->on_ack = job->on_ack;
     ret->on_end = job->on_end;

@@ -29,8 +29,8 @@ struct new_job {
     bool awaited;                /* a thread waits for its acknowledgement */
     /* If the broker has no room for the job, withdraw it and report the reason. The error is
      * MUSTER_ETIMEOUT if it may have been stored all the same. */
-    bool fail_fast;
-    struct sequence *sequence; /* with fail_fast: see sequence.h; may be NULL */
+    bool withdrawable;
+    struct sequence *sequence; /* if withdrawable: see sequence.h; may be NULL */
     muster_ack_fn *on_ack;
     muster_end_fn *on_end;
     void *user;

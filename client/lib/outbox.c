@@ -59,7 +59,7 @@ void outbox_fini(struct outbox *o)
 static bool template_fits(const struct outbox_template *t, const struct new_job *job)
 {
     return t->notify == (job->on_end != NULL) && t->temporary_keys == job->temporary_key &&
-           t->fail_fast == job->fail_fast && (t->in_order || !job->in_order) &&
+           t->withdrawable == job->withdrawable && (t->in_order || !job->in_order) &&
            t->source.hash == job->source.hash && strcmp(t->kind, job->kind) == 0 &&
            job_options_equal(&t->options, &job->options) &&
            (job->within ? access_same(&t->within, job->within) : !t->within.count);
@@ -89,7 +89,7 @@ static int template_set(struct outbox_template *t, const struct new_job *job)
     t->temporary_keys = job->temporary_key;
     t->source = job->source;
     t->in_order = job->in_order || job->source.hash || job_options_need_submit_order(&job->options);
-    t->fail_fast = job->fail_fast;
+    t->withdrawable = job->withdrawable;
     return 0;
 }
 
@@ -168,7 +168,7 @@ size_t outbox_batch_bytes(const struct outbox_batch *b)
            b->template.within_bytes + b->bytes;
 }
 
-/* Of all that template_fits() compares, except for what rarely is the only difference. */
+/* Hashes what template_fits() compares, except for fields that are rarely the only difference. */
 static uint64_t hash_of(const struct new_job *job)
 {
     uint64_t flags = (job->on_end ? 2u : 0u) | (job->temporary_key ? 1u : 0u);

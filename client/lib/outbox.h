@@ -27,7 +27,7 @@ struct outbox_template {
     struct job_source source; /* with the position of the first job, and the seal of the last */
     struct access within;     /* a copy of the job's */
     size_t within_bytes;      /* of that, in the SUBMIT */
-    bool notify, temporary_keys, in_order, fail_fast;
+    bool notify, temporary_keys, in_order, withdrawable;
     char kind[NAME_MAX_BYTES + 1];
     struct buf texts; /* of the options */
 };
@@ -69,7 +69,8 @@ struct outbox_batch {
     struct outbox_verdict verdict;
     uint32_t unanswered_copies; /* how often it was sent, less the BUSYs for it */
     uint32_t routes_passed;     /* how many brokers had no room for it, or were skipped */
-    bool sent_early; /* fail_fast and in_order: earlier SUBMITs were open when it was last sent */
+    bool
+        sent_early; /* withdrawable and in_order: earlier SUBMITs were open when it was last sent */
     struct outbox_job *jobs;
     uint32_t jobs_cap;
     size_t bytes; /* in the outbox's `bytes` */

@@ -26,7 +26,7 @@ static bool is_lack_of_room(int error)
 }
 
 /* BUSY does not say which copy of a SUBMIT it answers, so one without an answer may be stored. */
-static void withdraw_all(struct route *r, struct outbox_batch *b, int error, const char *why)
+static void withdraw_submit(struct route *r, struct outbox_batch *b, int error, const char *why)
 {
     sequence_record_gaps(b, error);
     client_core_refuse(&r->core, &b->submit, b->unanswered_copies ? MUSTER_ETIMEOUT : error,
@@ -39,7 +39,7 @@ static bool withdraw_followers(struct route *r, struct outbox_batch *b)
 {
     bool followers[BATCH_JOBS_MAX];
     int error = 0;
-    uint32_t count = sequence_find_followers(b, followers, &error);
+    uint32_t count = sequence_mark_followers(b, followers, &error);
     if (count == 0)
         return false;
     struct outbox_batch *part = NULL;
@@ -51,7 +51,7 @@ static bool withdraw_followers(struct route *r, struct outbox_batch *b)
     if (part)
         told_batch(r, part, &(struct verdict){.error = error, .text = slice_str(FOLLOWER_TEXT)});
     else
-        withdraw_all(r, b, error, FOLLOWER_TEXT);
+        withdraw_submit(r, b, error, FOLLOWER_TEXT);
     return !part;
 }
 
@@ -61,15 +61,15 @@ bool withdraw_on_busy(struct route *r, struct outbox_batch *b, int error)
         b->unanswered_copies--;
     if (b->sent_early)
         b->submit.retry_at_ms = HELD;
-    if (!b->template.fail_fast || !is_lack_of_room(error))
+    if (!b->template.withdrawable || !is_lack_of_room(error))
         return false;
-    withdraw_all(r, b, error, err_text(error));
+    withdraw_submit(r, b, error, err_text(error));
     return true;
 }
 
 bool withdraw_on_send(struct route *r, struct outbox_batch *b)
 {
-    bool may_follow = b->template.fail_fast && b->template.in_order;
+    bool may_follow = b->template.withdrawable && b->template.in_order;
     if (may_follow && withdraw_followers(r, b))
         return true;
     b->unanswered_copies++;

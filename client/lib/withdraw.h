@@ -1,5 +1,5 @@
 /* withdraw.h: gives up SUBMITs that the broker has no room for, instead of resending them until it
- * has. This applies to jobs with `fail_fast`, and runs in the handle's thread. */
+ * has. This applies to jobs with `withdrawable`, and runs in the handle's thread. */
 #ifndef CLIENT_LIB_WITHDRAW_H
 #define CLIENT_LIB_WITHDRAW_H
 

@@ -99,7 +99,7 @@ static int check_job(const struct outbox_batch *b, uint32_t index)
     return error;
 }
 
-uint32_t sequence_find_followers(const struct outbox_batch *b, bool ret[BATCH_JOBS_MAX],
+uint32_t sequence_mark_followers(const struct outbox_batch *b, bool ret[BATCH_JOBS_MAX],
                                  int *ret_error)
 {
     uint32_t count = 0;

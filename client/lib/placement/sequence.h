@@ -29,7 +29,7 @@ void sequence_fini(struct sequence *s);
 void sequence_record_gaps(const struct outbox_batch *b, int error);
 /* Marks the jobs that must follow a withdrawn one, and records them as withdrawn too. Returns their
  * number, and sets *ret_error to the reason if there are any. */
-uint32_t sequence_find_followers(const struct outbox_batch *b, bool ret[BATCH_JOBS_MAX],
+uint32_t sequence_mark_followers(const struct outbox_batch *b, bool ret[BATCH_JOBS_MAX],
                                  int *ret_error);
 
 #endif

@@ -140,7 +140,7 @@ int submit_send(struct web *w, struct new_job *job, char *why, size_t why_size)
     if (error)
         return error;
     job->nonblocking = true;
-    job->fail_fast = true;
+    job->withdrawable = true;
     error = status.connected ? client_submit(w->client, job) : MUSTER_EFULL;
     if (error != MUSTER_ETOOBIG)
         return error;

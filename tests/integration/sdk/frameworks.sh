@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gets the frameworks and runtimes that Debian 12 is too old for, or their tests are skipped.
+# Gets the frameworks and runtimes that Debian 12 is too old for. Without them, tests are skipped.
 # It installs nothing and needs no rights. A download that fails is reported, and is no error.
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/django5/  Django 5.2, likewise

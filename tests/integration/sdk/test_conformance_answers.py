@@ -147,6 +147,16 @@ class Answers(OutageCase):
                 self.check_delivery(fresh, process, row)
 
     @in_each_language
+    def test_no_later_request_overtakes_jobs_that_found_no_room(self, app: App) -> None:
+        [row] = (one for one in ROWS if one.code == "parked_full")
+        app.gateway.switch(functools.partial(give_answer, row))
+        ordered = {"queue": app.name, "group_key": "g", "ordered": True}
+        jobs = [*[[MARKED, ordered]] * 1000, ["follower", ordered], ["plain", {"queue": app.name}]]
+        told = app.start(MUSTER_SPOOL="").ask("submit_mixed", kind="echo", args=jobs)
+        self.assert_thrown(told[1000], row)
+        self.assertEqual(app.stored(), ["plain"])
+
+    @in_each_language
     def test_a_read_that_the_broker_does_not_know_is_not_retried(self, app: App) -> None:
         app.gateway.switch(lambda request: request.write_problem(501, "unknown_type"))
         self.assertFits(app.start(MUSTER_SPOOL="").ask("get", id="0" * 13),

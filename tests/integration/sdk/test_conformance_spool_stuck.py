@@ -35,6 +35,7 @@ class Exit(OutageCase):
             process.spool(number, **ORDERED)
         process.close()
         app.gateway.await_tries(0, app.gateway.tries_of(0) + 4)
+        process.await_log("waiting to deliver spooled jobs before exiting")
         app.gateway.switch("forward")
         self.assert_exits_leaving(process, 0)
         self.assertEqual((app.files(), app.stored()), ([], list(range(5))))
@@ -95,6 +96,41 @@ class Exit(OutageCase):
 
 
 class Proxies(OutageCase):
+    @in_each_language
+    def test_an_outage_during_the_search_strands_no_other_job(self, app: App) -> None:
+        def fail_once(request: GatewayRequest) -> None:
+            if b"harmless" in request.body and SUSPECT.encode() not in request.body:
+                app.gateway.switch(firewall)
+                request.reply_no_broker()
+            else:
+                firewall(request)
+        app.gateway.switch(fail_once)
+        process = app.start()
+        process.try_submit([SUSPECT, "harmless"], "submit_many", spool="always")
+        process.close()
+        self.assertEqual((process.program.wait(), app.stored()), (0, ["harmless"]))
+
+    @in_each_language
+    def test_only_real_followers_wait(self, app: App) -> None:
+        app.gateway.switch(firewall)
+        waiting = (app.line(SUSPECT, batch=app.name, **ORDERED) + app.line("next", **ORDERED)
+                   + app.line("callback", after=[app.name]))
+        file = app.leave_file(
+            waiting + app.line("another queue", queue=f"{app.name}-2", **ORDERED)
+            + app.line("a group with the batch's name", group_key=app.name, ordered=True)
+            + app.line("another member", batch=app.name, group_key="h", ordered=True))
+        app.start()
+        wait_for(lambda: file.read_bytes() == waiting, file.read_text)
+
+    @in_each_language
+    def test_a_proxy_that_refuses_the_bulk_route(self, app: App) -> None:
+        app.gateway.switch(lambda request: (request.reply_404 if "/bulk" in request.path
+                                            else request.forward)())
+        app.leave_file(b"".join(map(app.line, range(5))))
+        app.start()
+        app.await_files()
+        self.assertEqual(app.stored(), list(range(5)))
+
     @in_each_language
     def test_refused_jobs_hold_up_no_other(self, app: App) -> None:
         app.gateway.switch(firewall)
@@ -164,7 +200,7 @@ class Age(OutageCase):
         wait_for(lambda: process.program.log().count(OLD) == 2, "a second error")
 
     @in_each_language
-    def test_an_old_job_that_is_delivered_is_none(self, app: App) -> None:
+    def test_an_old_job_that_is_delivered_logs_no_error(self, app: App) -> None:
         app.leave_file(app.line("old"), age_s=600)
         process = app.start(MUSTER_URL=self.url)
         app.await_files()

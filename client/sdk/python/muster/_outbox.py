@@ -22,7 +22,7 @@ BYTES_MAX = 1 << 20  # small for muster web, and for nginx's default
 _COLLECT_MAX = 0.02  # seconds
 _FAIL_FAST_LIMIT = 0.5 - _COLLECT_MAX
 _SPOOL_TRY_LIMIT = 1 - _COLLECT_MAX
-GROUPING = "group_key", "unique_key", "batch", "after"
+_GROUPING = "group_key", "unique_key", "batch", "after"
 _INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io")
 
 
@@ -38,7 +38,7 @@ class Entry:
         self.has_temporary_key = has_generated_key and not spool  # a spooled job outlasts it
         self.can_merge = not has_generated_key or "unique_key" in job
         # A grouped job always goes to the lowest shard, whatever its key is.
-        self.grouped = any(map(job.get, GROUPING))
+        self.grouped = any(map(job.get, _GROUPING))
         self.may_change_key = has_generated_key and not self.grouped
         self.may_exist = False
         self.given_up = False
@@ -195,6 +195,17 @@ def _is_single_broker_failure(part: list[Entry], failure: MusterError) -> bool:
         failure.code != "no_broker" and any(isinstance(entry.outcome, dict) for entry in part))
 
 
+def _refuse_groups_behind(part: list[Entry], entries: list[Entry]) -> None:
+    """Jobs of groups and batches must not overtake one that its caller may submit again."""
+    outcomes = (entry.outcome for entry in part if entry.grouped)
+    failure = next((one for one in outcomes if getattr(one, "code", None) == "parked_full"), None)
+    if not failure:
+        return
+    for entry in entries:
+        if entry.grouped and entry.outcome is _INTERRUPTED:
+            entry.outcome = failure
+
+
 def _send_submits(posts: list[Post], keys: Iterator[str], patience: Patience,
                   wait_for_shards: bool) -> list[Post]:
     """Sends the entries of all posts. Returns the posts that still wait for a shard."""
@@ -218,6 +229,8 @@ def _send_submits(posts: list[Post], keys: Iterator[str], patience: Patience,
                     entry.outcome = error
             if ends_all:
                 break
+        if len(request) < len(entries):
+            _refuse_groups_behind(part, entries)
         hold_groups = hold_groups or any(entry.grouped and entry.is_pending() for entry in part)
     return [post for post in posts if any(map(Entry.is_pending, post[0]))]
 

@@ -57,6 +57,8 @@ export interface Entry {
   /** A grouped job always goes to the lowest shard, whatever its key is. */
   grouped: boolean;
   settled: false | "stored" | "failed";
+  /** Why its last try has failed. */
+  error?: MusterError;
   settle(outcome: Outcome): void;
 }
 
@@ -157,6 +159,7 @@ async function sendOnce(call: Call, entries: Entry[], temporary: boolean): Promi
       continue;
     }
     entry.mayExist ||= answer.inDoubt;
+    entry.error = answer.error;
     if (answer.temporary || (call.options.singleTry && answer.maySpool))
       again.push([entry, answer]);
     else failUnsettled([entry], answer.error);
@@ -196,6 +199,7 @@ async function sendUntilSettled(
   // During an outage, one job at a time probes whether a broker answers.
   for (const entry of entries) {
     if (!failsFast()) break;
+    if (entry.settled) continue;
     const failure = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
     if (!failure || !failsFast()) continue;
     outage.recordFailedTry(failure.error).catch(() => {}); // the next submit reports a wrong setting
@@ -248,6 +252,14 @@ function isSingleBrokerFailure(part: readonly Entry[], { code }: MusterError): b
   return code === "shard_away" || (code !== "no_broker" && someStored);
 }
 
+/** Jobs of groups and batches must not overtake one that its caller may submit again. */
+function refuseGroupsBehind(part: readonly Entry[], entries: Entry[], { inOrder }: Mode): void {
+  const keepsOrder = ({ grouped }: Entry) => grouped || inOrder;
+  const failed = part.filter((entry) => entry.settled === "failed" && keepsOrder(entry));
+  const error = failed.find((entry) => entry.error?.code === "parked_full")?.error;
+  if (error) failUnsettled(entries.filter(keepsOrder), error);
+}
+
 /**
  * Sends one request after the other, which keeps the jobs in order. Those of a shard that is away
  * get a second pass, so that they hold up no others.
@@ -265,6 +277,7 @@ export async function sendAllInOrder(
     );
     if (lastError && (waitForShards || !isSingleBrokerFailure(part, lastError)))
       return failUnsettled(entries, lastError);
+    if (end < open.length) refuseGroupsBehind(part, entries, mode);
     const held = part.some(({ grouped, settled }) => grouped && !settled);
     // Later jobs of groups must not overtake one that waits or is in doubt.
     if (held) open = open.filter(({ grouped }, i) => i < end || !grouped);

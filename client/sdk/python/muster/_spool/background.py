@@ -11,7 +11,7 @@ from .._config import config
 from .._failure import Failure
 from .._http import connection_pool
 from .._precheck import refresh_max_payload
-from .blocked_files import BlockedFiles
+from .blocked_lines import BlockedLines
 from .delivery import Pass
 from .exit_wait import ExitWait, report_jobs_left
 from .folder import Folder, age_of, log
@@ -33,7 +33,7 @@ class Background:
         self.is_spooling = self._has_submitted = False
         self._is_stuck = False  # the last pass has failed, or has held jobs
         self._newest_own = ""
-        self._blocked = BlockedFiles()
+        self._blocked = BlockedLines()
         self._exit: ExitWait | None = None
         self._unsynced: set[str] = set()
         self._wake = Event()

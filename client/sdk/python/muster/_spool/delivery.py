@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from .._failure import Failure
 from .._outbox import BYTES_MAX, LINES_MAX, Answer
-from .blocked_files import BlockedFiles
+from .blocked_lines import BlockedLines
 from .folder import Folder
 from .line import Line
 from .sender import find_general_failure, send_spooled
@@ -15,10 +15,9 @@ _NAMED_FILES_MAX = 3  # in the log, for each error code
 
 
 class _File:
-    def __init__(self, name: str, blocked_by: Failure | None) -> None:
+    def __init__(self, name: str) -> None:
         self.name, self.size = name, 0
-        self.is_blocked = blocked_by is not None
-        self.held_by = blocked_by
+        self.held_by: Failure | None = None
         self.held, self.refused = bytearray(), bytearray()
         self.reasons: list[str] = []
 
@@ -28,12 +27,12 @@ class _File:
 
 
 class Pass:
-    def __init__(self, folder: Folder, blocked: BlockedFiles,
+    def __init__(self, folder: Folder, blocked: BlockedLines,
                  on_stored: Callable[[str], None]) -> None:
         """`on_stored` gets the name of the file for each job that muster did not have yet."""
         self._folder, self._blocked, self._on_stored = folder, blocked, on_stored
         self.has_held_lines = False
-        self.is_worth_retrying = False  # what holds a line may pass by itself
+        self.is_worth_retrying = False  # a line is held for a reason that may clear up on its own
         self._failure: Failure | None = None
         self._held_files: Counter[str] = Counter()  # by error code
         self._held_tags: set[str] = set()
@@ -59,7 +58,7 @@ class Pass:
 
     def _add_file(self, name: str) -> None:
         if data := self._read_or_refuse(name):
-            file = _File(name, self._blocked.failure_of(name))
+            file = _File(name)
             for text in filter(bytes.strip, io.BytesIO(data)):
                 self._add_line(file, text)
             self._read_files.append(file)
@@ -89,9 +88,11 @@ class Pass:
         except Exception as error:  # no damaged line may end the pass
             file.refuse(text, error)
         else:
-            if line.follows and line.tags & self._tags:
+            if line.awaited_tags & self._tags:
                 self._flush()
-            if self._failure or file.is_blocked or line.follows and line.tags & self._held_tags:
+            if refusal := self._blocked.failure_of(text):
+                file.held_by = refusal
+            if refusal or self._failure or line.awaited_tags & self._held_tags:
                 self._hold(file, line)
             else:
                 self._lines.append((file, line))
@@ -124,12 +125,12 @@ class Pass:
         else:
             self._hold(file, line)
             if answer.is_held:
-                self._note_cause(file, answer)
+                self._note_cause(file, line, answer)
 
-    def _note_cause(self, file: _File, failure: Failure) -> None:
+    def _note_cause(self, file: _File, line: Line, failure: Failure) -> None:
         file.held_by = failure
         if failure.is_from_proxy:
-            self._blocked.add(file.name, failure)
+            self._blocked.add(line.text, failure)
         elif failure.temporary:
             self.is_worth_retrying = True
 

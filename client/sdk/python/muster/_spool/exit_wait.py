@@ -1,4 +1,4 @@
-"""At its exit, a process waits for its own spooled jobs, since its disk may not outlive it."""
+"""Before it exits, a process waits for its spooled jobs, since its disk may not outlive it."""
 import logging
 import time
 from collections.abc import Callable
@@ -8,6 +8,7 @@ from .._config import config
 from .folder import Folder, log, stamp_of
 
 _POLL_PAUSE = 0.02  # seconds
+_SILENT_TIME = 1
 _PAUSE_PER_FILE = 0.00005  # long listings must not slow down the delivery
 
 
@@ -16,7 +17,7 @@ class ExitWait:
         self._folder = folder
         self._before = folder.next_stamp(time.time())  # other threads may never stop submitting
         self._progress_at = time.monotonic()
-        self.is_futile = False  # only somebody's action can free the remaining jobs
+        self.is_futile = False  # the remaining jobs need an operator
 
     def note_stored(self, name: str) -> None:
         """A job of this file has been stored. One file can take a thousand requests."""
@@ -26,7 +27,11 @@ class ExitWait:
     def wait(self, wake: Callable[[], None]) -> None:
         """Returns when the jobs are delivered, or have made no progress for a whole timeout."""
         files = self._count_backlog()
+        warn_at = time.monotonic() + _SILENT_TIME
         while files and not self.is_futile and not self._has_timed_out():
+            if time.monotonic() >= warn_at:  # the process may be killed before it can report
+                self._folder.report("waiting to deliver spooled jobs before exiting",
+                                    self._folder.path, logging.WARNING)
             wake()
             time.sleep(_POLL_PAUSE + files * _PAUSE_PER_FILE)
             if (left := self._count_backlog()) < files:  # another process may be delivering

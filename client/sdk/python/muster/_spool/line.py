@@ -5,7 +5,6 @@ from typing import Any
 
 from .._errors import MusterError
 from .._options import to_milliseconds
-from .._outbox import GROUPING
 from .folder import age_of
 
 _END_OF_OPTIONS = re.compile(rb'(?:,\s*)?"args":|}\s*$')
@@ -15,6 +14,10 @@ _DROPPED_ON_EXPIRY = ("at", "ordered", "skip_parked", "unique_key", "unique_unti
 
 def follows_others(job: dict[str, Any]) -> bool:
     return any(map(job.get, ("ordered", "debounce", "after")))
+
+
+def _tags(prefix: str, names: object) -> set[str]:
+    return {f"{prefix} {name}" for name in (names if isinstance(names, list) else [names]) if name}
 
 
 def _durations_ms(options: dict[str, Any]) -> dict[str, int]:
@@ -33,7 +36,7 @@ def _split_timed_options(text: bytes) -> tuple[dict[str, Any], bytes] | None:
 def _as_expired(options: dict[str, Any]) -> dict[str, Any]:
     """Makes a job expire before it is due, and keeps it from merging with a live one.
 
-    Its group still leads it to the broker that knows its idempotency key.
+    Its group still routes it to the broker that knows its idempotency key.
     """
     kept = {name: value for name, value in options.items() if name not in _DROPPED_ON_EXPIRY}
     if group := options.get("group_key") or options.get("unique_key"):
@@ -49,7 +52,7 @@ def _aged(options: dict[str, Any], age_ms: int) -> dict[str, Any]:
 
 
 class Line:
-    """A line that `follows` waits for the earlier lines that share one of its `tags`."""
+    """A line waits for the earlier lines whose `tags` include one of its `awaited_tags`."""
 
     def __init__(self, file_name: str, text: bytes) -> None:
         job = json.loads(text.decode())
@@ -57,9 +60,12 @@ class Line:
             raise MusterError("the line is not a JSON object with kind and idempotency_key")
         self.file_name, self.text = file_name, text
         self._parts = _split_timed_options(text) if _durations_ms(job) else None
-        self.follows = follows_others(_aged(job, self._age_ms()) if self._parts else job)
-        self.tags = {str(tag) for value in map(job.get, GROUPING) if value
-                     for tag in (value if isinstance(value, list) else [value])}
+        queue = job.get("queue") or "default"
+        keys = _tags(f"key {queue}", [job.get("group_key"), job.get("unique_key")])
+        awaited = keys | _tags("batch", job.get("after"))
+        follows = follows_others(_aged(job, self._age_ms()) if self._parts else job)
+        self.awaited_tags = awaited if follows else set()
+        self.tags = awaited | _tags("batch", job.get("batch"))
 
     @property
     def body(self) -> bytes:

@@ -1,7 +1,7 @@
 """Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame."""
 from .._failure import Failure
 from .._http import Call
-from .._outbox import Answer, send_lines
+from .._outbox import BYTES_MAX, Answer, send_lines
 
 # No firewall objects to this line, and muster web refuses it without asking a broker.
 _HARMLESS_LINE = b'{"kind":"","idempotency_key":"probe","args":null}'
@@ -53,4 +53,6 @@ def _send_halves(lines: list[bytes]) -> list[Answer]:
 
 
 def _post(call: Call, lines: list[bytes]) -> list[Answer]:
-    return send_lines(call, lines, bulk=True, temporary_key=False)
+    # Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
+    is_bulk = len(lines) > 1 or len(lines[0]) > BYTES_MAX
+    return send_lines(call, lines, bulk=is_bulk, temporary_key=False)

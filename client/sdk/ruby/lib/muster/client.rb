@@ -143,7 +143,16 @@ module Muster
 
         held, entries = partition_blocked_group_jobs(part, entries.drop(part.size))
         (part + held).each { _1.fail_unless_settled(failure) } if failure
+        entries = refuse_groups_behind(part, entries) if entries.any?
       end
+    end
+
+    # Jobs of groups and batches must not overtake one that its caller may submit again. Returns
+    # those of `rest` that can still be sent.
+    def refuse_groups_behind(part, rest)
+      refused = part.find { _1.failure&.code == "parked_full" && _1.grouped } or return rest
+      rest.select(&:grouped).each { _1.fail_unless_settled(refused.failure) }
+      rest.reject(&:outcome)
     end
 
     def single_broker_failure?(part, failure)

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "spool/background"
-require_relative "spool/blocked_files"
+require_relative "spool/blocked_lines"
 require_relative "spool/exit_wait"
 require_relative "spool/folder"
 require_relative "spool/line"

@@ -3,7 +3,7 @@ import { AsyncResource } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Failure } from "../failure.js";
 import { fetchMaxPayload } from "../payload.js";
-import { BlockedFiles } from "./blocked-files.js";
+import { BlockedLines } from "./blocked-lines.js";
 import { Pass } from "./delivery.js";
 import { ExitWait, reportJobsLeft } from "./exit-wait.js";
 import { ageMsOf, type Folder } from "./folder.js";
@@ -33,7 +33,7 @@ export class Background {
   /** During an outage: the file whose delivery ends it. */
   outageFile: string | undefined;
   #newestOwn: string | undefined;
-  readonly #blocked = new BlockedFiles();
+  readonly #blocked = new BlockedLines();
   #exit: ExitWait | undefined;
   #hasSubmitted = false;
   #refreshAt = 0;
@@ -155,9 +155,10 @@ export class Background {
     const exit = new ExitWait(this.folder);
     this.#exit = exit;
     await exit.wait(() => this.#wake());
-    await this.awaitDelivery(exit.before, () => exit.isFutile || performance.now() >= end);
-    // The event comes again now. A timer that has submitted meanwhile must not renew a vain wait.
-    if (this.outageFile || exit.isFutile) this.#hasSubmitted = false;
+    const givesUp = () => exit.isFutile || performance.now() >= end;
+    const isEmpty = await this.awaitDelivery(exit.before, givesUp);
+    // beforeExit now fires again. Jobs that a timer has submitted must not restart a failed wait.
+    if (!isEmpty) this.#hasSubmitted = false;
   }
 
   #finish(): void {

@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { type Failure, isFromProxy, isRefused } from "../failure.js";
 import { CHARACTERS_MAX, LINES_MAX } from "../submit.js";
-import type { BlockedFiles } from "./blocked-files.js";
+import type { BlockedLines } from "./blocked-lines.js";
 import { ageMsOf, type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
 import { joinLines, type Line, parseLine } from "./line.js";
 import { log } from "./log.js";
@@ -11,21 +11,19 @@ import { type Answer, findGeneralFailure, sendSpooled } from "./sender.js";
 interface ReadFile {
   name: string;
   lines: Line[];
-  isBlocked: boolean;
-  heldBy: Failure | undefined;
+  heldBy?: Failure;
 }
 
 const LINES_PER_TURN = 100;
 /** In the log, for each error code. */
 const NAMED_FILES_MAX = 3;
 
-const waitsFor = (line: Line, tags: Set<string>) =>
-  line.follows && line.tags.some((tag) => tags.has(tag));
+const waitsFor = (line: Line, tags: Set<string>) => line.awaitedTags.some((tag) => tags.has(tag));
 
 export class Pass {
   networkMs = 0;
   hasHeldLines = false;
-  /** What holds a line may pass by itself. */
+  /** A line is held for a reason that may clear up on its own. */
   isWorthRetrying = false;
   /** The failure that has ended the pass, since it concerns all lines. */
   failure: Failure | undefined;
@@ -40,7 +38,7 @@ export class Pass {
 
   constructor(
     private readonly folder: Folder,
-    private readonly blocked: BlockedFiles,
+    private readonly blocked: BlockedLines,
     /** Gets the name of the file for each job that muster did not have yet. */
     private readonly onStored: (name: string) => void,
   ) {}
@@ -59,8 +57,7 @@ export class Pass {
   async #addFile(name: string): Promise<void> {
     const rawLines = await this.folder.read(name).catch(ignoreMissing);
     if (!rawLines) return;
-    const heldBy = this.blocked.failureOf(name);
-    const file: ReadFile = { name, lines: [], isBlocked: Boolean(heldBy), heldBy };
+    const file: ReadFile = { name, lines: [] };
     for (const raw of rawLines) await this.#addLine(file, parseLine(raw, ageMsOf(name)));
     this.#files.push(file);
   }
@@ -73,7 +70,9 @@ export class Pass {
     if (++this.#read.lines % LINES_PER_TURN === 0) await setImmediate();
     file.lines.push(line);
     if (line.refusal) return;
-    if (this.failure || file.isBlocked || waitsFor(line, this.#heldTags)) return this.#hold(line);
+    const blockedBy = this.blocked.failureOf(line.raw);
+    if (blockedBy) file.heldBy = blockedBy;
+    if (blockedBy || this.failure || waitsFor(line, this.#heldTags)) return this.#hold(line);
     for (const tag of line.tags) this.#tags.add(tag);
     this.#lines.push([file, line]);
   }
@@ -103,13 +102,13 @@ export class Pass {
       line.refusal = `${answer.error.code}: ${answer.error.message}`;
     } else {
       this.#hold(line);
-      if (answer.isHeld) this.#noteCause(file, answer);
+      if (answer.isHeld) this.#noteCause(file, line, answer);
     }
   }
 
-  #noteCause(file: ReadFile, failure: Failure): void {
+  #noteCause(file: ReadFile, line: Line, failure: Failure): void {
     file.heldBy = failure;
-    if (isFromProxy(failure)) this.blocked.add(file.name, failure);
+    if (isFromProxy(failure)) this.blocked.add(line.raw, failure);
     else if (failure.temporary) this.isWorthRetrying = true;
   }
 

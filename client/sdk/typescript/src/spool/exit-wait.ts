@@ -1,15 +1,16 @@
-// At its exit, a process waits for its own spooled jobs, since its disk may not outlive it.
+// Before it exits, a process waits for its spooled jobs, since its disk may not outlive it.
 import { setTimeout as sleep } from "node:timers/promises";
 import { timeoutMs } from "../state.js";
 import { type Folder, reserveTime, timeOf } from "./folder.js";
 import { log } from "./log.js";
 
 const POLL_MS = 20;
+const SILENT_MS = 1000;
 /** Long listings must not slow down the delivery. */
 const PAUSE_PER_FILE_MS = 0.05;
 
 export class ExitWait {
-  /** Only somebody's action can free the remaining jobs. */
+  /** The remaining jobs need an operator. */
   isFutile = false;
   /** Later files do not count, since a timer may never stop submitting. */
   readonly before = reserveTime(0);
@@ -24,8 +25,12 @@ export class ExitWait {
 
   /** Resolves when the jobs are delivered, or have made no progress for a whole timeout. */
   async wait(wake: () => void): Promise<void> {
+    const warnAt = performance.now() + SILENT_MS;
     let files = await this.#countBacklog();
     while (files && !this.isFutile && performance.now() - this.#progressAt < timeoutMs()) {
+      // The process may be killed before it can report what is left.
+      if (performance.now() >= warnAt)
+        log("warn", `waiting to deliver spooled jobs before exiting: ${this.folder.path}`, "exit");
       wake();
       await sleep(POLL_MS + files * PAUSE_PER_FILE_MS);
       const left = await this.#countBacklog();

@@ -8,8 +8,8 @@ export interface Line {
   raw: string;
   /** The JSON to send now. */
   readonly json: string;
-  /** A line that follows others is sent only after the earlier ones that share a tag. */
-  follows: boolean;
+  /** The line is sent only after the earlier ones that have one of these tags. */
+  awaitedTags: string[];
   tags: string[];
   stored?: boolean;
   refusal?: string;
@@ -30,7 +30,7 @@ const DROPPED_ON_EXPIRY = [
 
 /**
  * Makes a job expire before it is due, and keeps it from merging with a live one. Its group still
- * leads it to the broker that knows its idempotency key.
+ * routes it to the broker that knows its idempotency key.
  */
 function asExpired(options: Fields): Fields {
   const kept = Object.entries(options).filter(([name]) => !DROPPED_ON_EXPIRY.includes(name));
@@ -71,10 +71,8 @@ function agingEncoder(text: string, ageMs: number): (() => string) | undefined {
   };
 }
 
-function tagsOf({ group_key, unique_key, batch, after }: Fields): string[] {
-  const tags = (type: string, ...names: unknown[]) =>
-    names.flatMap((name) => name ?? []).map((name) => `${type}:${name}`);
-  return [...tags("key", group_key, unique_key), ...tags("batch", batch, after)];
+function tagsOf(prefix: string, ...names: unknown[]): string[] {
+  return names.flatMap((name) => name ?? []).map((name) => `${prefix} ${name}`);
 }
 
 export function followsOthers({ ordered, debounce, after }: Fields): boolean {
@@ -90,16 +88,19 @@ export function parseLine(raw: string, ageMs: number): Line {
       throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
     const encode = durationsMs(job).length ? agingEncoder(text, ageMs) : undefined;
     encode?.(); // fails here, for this line alone, if `json` would
+    const keys = tagsOf(`key ${job.queue ?? "default"}`, job.group_key, job.unique_key);
+    const awaited = [...keys, ...tagsOf("batch", job.after)];
+    const follows = followsOthers(encode ? aged(job, ageMs) : job);
     return {
       raw,
       get json() {
         return encode?.() ?? text;
       },
-      follows: followsOthers(encode ? aged(job, ageMs) : job),
-      tags: tagsOf(job),
+      awaitedTags: follows ? awaited : [],
+      tags: [...awaited, ...tagsOf("batch", job.batch)],
     };
   } catch (error) {
-    return { raw, json: "", follows: false, tags: [], refusal: (error as Error).message };
+    return { raw, json: "", awaitedTags: [], tags: [], refusal: (error as Error).message };
   }
 }
 

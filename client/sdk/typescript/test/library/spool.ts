@@ -33,6 +33,10 @@ describe("the spool", () => {
     const server = http.createServer(async (request, response) => {
       const body = await text(request);
       if (!body || unanswered-- > 0) return;
+      if (body.includes('"group_key":"away"'))
+        return void response.end(
+          body.replace(/.+/g, '{"error":{"code":"shard_away","message":""}}'),
+        );
       if (body.includes('"queue":"full"'))
         return void response.end('{"error":{"code":"queue_full","message":"full"}}');
       for (const line of body.split("\n")) stored.push(JSON.parse(line).args);
@@ -61,6 +65,17 @@ describe("the spool", () => {
       setTimeout(() => muster.configure({ timeout: "1ms" }), 200);`;
     const { files } = await run(t, script, { unanswered: Infinity });
     assert.equal(files.length, 1);
+  });
+
+  test("a timer that keeps submitting does not prolong the exit", async (t) => {
+    const { stderr } = await run(
+      t,
+      `muster.configure({ timeout: "1s" });
+      const submit = () => echo.submit(1, { groupKey: "away" });
+      setInterval(submit, 500).unref();
+      await submit();`,
+    );
+    assert.match(stderr, /exiting with \d+ of its jobs/);
   });
 
   test("only process.exit() syncs and lists on the event loop", async (t) => {

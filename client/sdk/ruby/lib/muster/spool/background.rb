@@ -29,7 +29,7 @@ module Muster
         @folder = folder
         @log = log
         @unsynced = []
-        @blocked = BlockedFiles.new
+        @blocked = BlockedLines.new
         repeat_in_thread("muster spool") { wait_and_deliver }
         repeat_in_thread("muster spool sync") { wait_and_sync }
       end
@@ -181,7 +181,7 @@ module Muster
       def deliver_at_exit
         moment = HTTP::Deadline.new(HURRY)
         before = [Folder.now, @last_written.to_i].max
-        @exit = ExitWait.new(@folder, before)
+        @exit = ExitWait.new(@folder, @log, before)
         @exit.wait { wake }
         hurry_until(moment) { @exit.futile || !@folder.files?(before:) }
       end

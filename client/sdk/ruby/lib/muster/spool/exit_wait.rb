@@ -2,16 +2,18 @@
 
 module Muster
   class Spool
-    # At its exit, a process waits for its own spooled jobs, since its disk may not outlive it.
+    # Before it exits, a process waits for its spooled jobs, since its disk may not outlive it.
     class ExitWait
       POLL = 0.02 # seconds
+      SILENT_TIME = 1
       PAUSE_PER_FILE = 0.00005 # long listings must not slow down the delivery
 
-      # Whether only somebody's action can free the remaining jobs.
+      # Whether the remaining jobs need an operator.
       attr_accessor :futile
 
       # Only the files up to `before` count, since other threads may never stop submitting.
-      def initialize(folder, before)
+      def initialize(folder, log, before)
+        @log = log
         @folder = folder
         @before = before
         note_progress
@@ -26,7 +28,9 @@ module Muster
       # wakes the delivery.
       def wait
         files = count_backlog
+        silence = HTTP::Deadline.new(SILENT_TIME)
         until files.zero? || futile || @deadline.over?
+          @log.waiting_at_exit if silence.over? # the process may be killed before it can report
           yield
           sleep POLL + (files * PAUSE_PER_FILE)
           left = count_backlog

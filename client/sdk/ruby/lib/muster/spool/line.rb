@@ -25,11 +25,11 @@ module Muster
       def json = @options ? JSON.generate(aged(@options)).chop + @rest : text.chomp
 
       def due? = state == :due
-      def tags = @job.values_at(*Options::GROUPING).flatten.compact
+      def tags = awaited_tags + tags_of("batch", :batch)
 
       # Whether the job must wait for earlier ones that have these tags.
       def follows?(others)
-        due? && Options.follows?(@options ? aged(@job) : @job) && tags.any?(others)
+        due? && Options.follows?(@options ? aged(@job) : @job) && awaited_tags.any?(others)
       end
 
       def refuse(error)
@@ -38,6 +38,15 @@ module Muster
       end
 
       private
+
+      def awaited_tags
+        queue = @job[:queue] || "default"
+        tags_of("key #{queue}", :group_key, :unique_key) + tags_of("batch", :after)
+      end
+
+      def tags_of(prefix, *options)
+        @job.values_at(*options).flatten.compact.map { "#{prefix} #{_1}" }
+      end
 
       def parse
         job = JSON.parse(text, symbolize_names: true) if text.valid_encoding?
@@ -76,7 +85,7 @@ module Muster
       end
 
       # Makes a job expire before it is due, and keeps it from merging with a live one. Its group
-      # still leads it to the broker that knows its idempotency key.
+      # still routes it to the broker that knows its idempotency key.
       def as_expired(options)
         group_key = options[:group_key] || options[:unique_key]
         { **options.except(*DROPPED_ON_EXPIRY), group_key:, expires_in: "1ms", delay: "1m" }.compact

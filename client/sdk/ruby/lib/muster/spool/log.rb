@@ -36,6 +36,10 @@ module Muster
         throttled(:age, [text, "the oldest is in #{@path}/#{name}", *cause&.message].join(": "))
       end
 
+      def waiting_at_exit
+        throttled(:exit, "waiting to deliver spooled jobs before exiting: #{@path}", level: :warn)
+      end
+
       def left_at_exit(jobs)
         return if jobs.zero?
 

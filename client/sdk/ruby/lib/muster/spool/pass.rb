@@ -24,7 +24,7 @@ module Muster
       end
 
       def held_lines? = @held
-      # Whether what holds a line may pass by itself.
+      # Whether a line is held for a reason that may clear up on its own.
       def worth_retrying? = @worth_retrying
 
       # Delivers the files up to `newest`, from an earlier listing: one made during writes can see a
@@ -49,8 +49,7 @@ module Muster
 
       def add_file(name)
         lines = read_or_refuse(name)&.map { Line.new(_1, Folder.age(name)) } or return
-        file = ReadFile.new(name, lines, @blocked.failure_of(name))
-        lines.select(&:due?).each { hold(_1) } if file.held_by
+        file = ReadFile.new(name, lines)
         lines.each { add_line(file, _1) }
         @request.files << file
       end
@@ -71,14 +70,20 @@ module Muster
       end
 
       def add_line(file, line)
-        bytes = (line.json || line.text).bytesize + 1
+        bytes = line.text.bytesize + 1
         full = @request.lines.size == Outbox::MAX_LINES ||
                @request.bytes + bytes > Outbox::MAX_BYTES
         send_request if full || line.follows?(@request.tags)
-        hold(line) if line.follows?(@held_tags)
+        hold_if_blocked(file, line)
         @request.lines[line] = file
         @request.bytes += bytes
         @request.tags.merge(line.tags) if line.due?
+      end
+
+      def hold_if_blocked(file, line)
+        refusal = @blocked.failure_of(line.text)
+        file.held_by = refusal if refusal
+        hold(line) if refusal || line.follows?(@held_tags)
       end
 
       def send_request
@@ -102,14 +107,14 @@ module Muster
           line.refuse(answer)
         else
           hold(line)
-          note_cause(file, answer) if answer.held?
+          note_cause(file, line, answer) if answer.held?
         end
       end
 
-      def note_cause(file, failure)
+      def note_cause(file, line, failure)
         file.held_by = failure
         if failure.from_proxy?
-          @blocked.add(file.name, failure)
+          @blocked.add(line.text, failure)
         elsif failure.temporary
           @worth_retrying = true
         end
