@@ -129,6 +129,7 @@ class BadInput(OutageCase):
                app.line("é").decode().encode("latin-1"), app.line("a", delay="soon"),
                app.line("b", delay={}, after=7, group_key=[], ordered=True),
                app.line("f", delay="9" * 5000 + "d"), app.line("g", expires_in=10**400),
+               b'{"args":1,"expires_in":"1s","idempotency_key":"sorted","kind":"echo"}\n',
                app.line("c", colour="red"), app.line("d", idempotency_key="key-0"),
                app.line("e", after=["unknown"], expect=3), app.line("x" * 5_000_000)]
         files = {app.leave_file(app.line(2 * number) + line + app.line(2 * number + 1)): line

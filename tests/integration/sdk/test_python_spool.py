@@ -51,6 +51,19 @@ class Spool(WebCase):
                                     "atexit.register(spooling.always.submit, 'last')")
         self.assertEqual((program.wait(), self.stored()), (0, ["last"]), program.log())
 
+    def test_a_submit_after_the_librarys_exit_hook_is_delivered(self):
+        program = self.start_python("-c", "import atexit\n"
+                                    "atexit.register(lambda: spooling.always.submit('last'))\n"
+                                    "import spooling")
+        self.assertEqual((program.wait(), self.stored()), (0, ["last"]), program.log())
+
+    def test_a_parent_delivers_for_the_children_of_its_pool(self):
+        self.run_application("pool")
+        self.assertCountEqual(self.stored(), "abcd")
+
+    def test_the_exit_ends_with_frozen_clocks(self):
+        self.assertIn("exiting with 1 of its jobs", self.run_application("frozen_clocks"))
+
     def test_the_event_loop_neither_syncs_nor_connects(self):
         self.run_application("event_loop")
         self.assertCountEqual(self.stored(), "abcdefghi")

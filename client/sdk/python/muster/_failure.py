@@ -16,6 +16,7 @@ _OUTAGE_CODES = {"unreachable", "no_broker", "handshake", "disk_reserve", "disk_
 _BROKER_CODES = (REFUSED_CODES | _HELD_CODES) - {"invalid", "too_big", "denied"}
 _WRONG_TOKEN_OR_HOST = 401, 421
 _TRY_LATER = 408, 429
+_BAD_GATEWAY = 502  # some firewalls refuse a body with 500 or 501
 # The part of muster's message that says whether one request stored the job. It is removed, because
 # a SubmitError says that about all tries together.
 _STORED_CLAUSE = re.compile(r"^the job was not stored: |; the job (was not|may have been) stored.*")
@@ -58,4 +59,4 @@ def bad_answer_failure(url: str, status: int) -> Failure:
     in_doubt = not 300 <= status < 500
     return Failure(f"{url} answered with status {status}, but not as muster web does", "bad_answer",
                    temporary=in_doubt or status in _TRY_LATER, in_doubt=in_doubt,
-                   is_held=status < 500 and status not in _TRY_LATER)
+                   is_held=status < _BAD_GATEWAY and status not in _TRY_LATER)

@@ -47,6 +47,16 @@ class SpoolTest < Minitest::Test
     assert_equal "late", next_submit["kind"]
   end
 
+  def test_later_exit_hooks_do_not_repeat_a_wait_that_has_timed_out
+    start(<<~RUBY)
+      Muster.logger.level = :fatal
+      [300, 0.01].each do |timeout|
+        at_exit { Muster.config.timeout = timeout; Muster.submit("a", spool: :always) }
+      end
+    RUBY
+    assert @program.wait_readable(30)
+  end
+
   def test_the_process_exits_although_killing_the_spools_thread_raises
     start(<<~RUBY)
       BUSY = Queue.new

@@ -34,6 +34,8 @@ const OUTAGE_CODES = ["unreachable", "no_broker", "handshake", "disk_reserve", "
 const WEB_CODES = ["invalid", "too_big", "denied"];
 const WRONG_TOKEN_OR_HOST = [401, 421];
 const TRY_LATER = [408, 429];
+/** Some firewalls refuse a body with 500 or 501. */
+const BAD_GATEWAY = 502;
 // The part of muster's message that says whether one request stored the job. It is removed, because
 // a SubmitError says that about all tries together.
 const STORED_CLAUSE = /^the job was not stored: |; the job (was not|may have been) stored.*/;
@@ -80,6 +82,6 @@ export function badAnswerFailure(url: string, status: number): Failure {
     temporary: inDoubt || TRY_LATER.includes(status),
     inDoubt,
     maySpool: true,
-    isHeld: status < 500 && !TRY_LATER.includes(status),
+    isHeld: status < BAD_GATEWAY && !TRY_LATER.includes(status),
   };
 }

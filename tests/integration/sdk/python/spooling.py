@@ -11,6 +11,7 @@ import signal
 import socket
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -65,6 +66,23 @@ def children():
             child.join()
             assert synced.is_set()
     end_outage()
+
+
+def submit_note(text):
+    note.submit(text)
+
+
+def pool():
+    with begin_outage(), multiprocessing.get_context("fork").Pool(2) as children:
+        children.map(submit_note, "abcd")
+    muster.configure(url=os.environ["MUSTER_URL"])
+
+
+def frozen_clocks():
+    frozen_clocks.server = begin_outage()
+    muster.configure(timeout="100ms")
+    time.time = time.monotonic = lambda: 1e9
+    always.submit("a")
 
 
 def killed_with_the_lock():

@@ -1,6 +1,7 @@
 """The spool: a submit that muster cannot take becomes a file, and is delivered later."""
 import atexit
 import os
+import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -35,7 +36,6 @@ class Spool:
 
     def submit(self, entries: list[Entry], block: bool) -> Iterator[Future[None]]:
         """Sends or spools the jobs. The caller waits for each future before it takes the next."""
-        self.background.note_submit()
         for mode, group in groupby(entries, lambda entry: entry.spool):
             part, began, outbox = list(group), time.time(), get_outbox()
             follows = any(follows_others(entry.job) for entry in part)
@@ -50,6 +50,10 @@ class Spool:
                 yield from self._write_in_thread(part, began, first_try)
             if any(map(Entry.is_pending, part)):
                 yield outbox.send(part, "fail_fast", block=block)
+        # Only now: if gevent was patched in late, two threads' first requests can deadlock.
+        self.background.note_submit()
+        if self.background.has_finished and threading.current_thread() is threading.main_thread():
+            self.background.finish()  # this submit is from an exit hook that runs after ours
 
     def _write_in_thread(self, part: list[Entry], began: float,
                          first_try: Future[None] | None) -> Iterator[Future[None]]:

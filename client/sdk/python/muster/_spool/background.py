@@ -27,10 +27,16 @@ _REST_FACTOR = 5  # a rest lasts this much longer than futile work, to leave the
 _UNSYNCED_MAX = 1000
 
 
+def _may_have_had_a_pool() -> bool:
+    """Leaving `with multiprocessing.Pool()` kills the children, so their parent must deliver."""
+    has_module = "multiprocessing.pool" in sys.modules
+    return has_module and not sys.modules["multiprocessing"].parent_process()
+
+
 class Background:
     def __init__(self, folder: Folder) -> None:
         self._folder, self._pid = folder, os.getpid()
-        self.is_spooling = self._has_submitted = False
+        self.is_spooling = self.has_finished = self._has_submitted = False
         self._is_stuck = False  # the last pass has failed, or has held jobs
         self._newest_own = ""
         self._blocked = BlockedLines()
@@ -59,6 +65,7 @@ class Background:
         self._newest_own = name = self._folder.add(data, began, sync)
         if not sync:
             self._unsynced.add(name)
+        self.note_submit()
         if not self._wake.is_set():  # cheaper than setting it again
             self._wake.set()
 
@@ -70,20 +77,27 @@ class Background:
     def wait_for_delivery(self, began: float) -> bool:
         """Returns whether the files that exist now are gone within a moment after `began`."""
         now = self._folder.next_stamp(time.time())
-        while (is_behind := self._folder.has_files(now)) and abs(time.time() - began) < _WAIT_MAX:
+        for _ in range(round(_WAIT_MAX / _SHORT_PAUSE)):  # a test may have frozen the clock
+            if not self._folder.has_files(now):
+                return True
+            if abs(time.time() - began) >= _WAIT_MAX:
+                break
             self._wake.set()
             time.sleep(_SHORT_PAUSE)
-        return not is_behind
+        return False
 
     def finish(self) -> None:
         """Waits for the delivery before the process exits."""
         for started in self._started:  # CPython can crash if a thread starts while it shuts down
             started.wait(_WAIT_MAX)
-        if not self._has_submitted:
+        self.has_finished = True
+        if _may_have_had_a_pool():
+            self._folder.adopt_newer_files()
+        elif not self._has_submitted:
             return
         self._has_submitted = False  # with multiprocessing, this is called twice
         try:
-            if self._is_in_use():
+            if self._is_in_use() and not (self._exit and self._exit.has_timed_out()):
                 self._deliver_at_exit()
         finally:
             self._sync_files()

@@ -12,6 +12,8 @@ from .line import Line
 from .sender import find_general_failure, send_spooled
 
 _NAMED_FILES_MAX = 3  # in the log, for each error code
+# Each further request may be twice as large, so that a pass makes progress on a slow link.
+_FIRST_REQUEST_BYTES = 64 << 10
 
 
 class _File:
@@ -36,6 +38,7 @@ class Pass:
         self._failure: Failure | None = None
         self._held_files: Counter[str] = Counter()  # by error code
         self._held_tags: set[str] = set()
+        self._bytes_max = _FIRST_REQUEST_BYTES
         self._begin_request()
 
     def _begin_request(self) -> None:
@@ -81,7 +84,7 @@ class Pass:
             self._folder.report(f"jobs wait in {self._folder.path}", error)
 
     def _add_line(self, file: _File, text: bytes) -> None:
-        if len(self._lines) == LINES_MAX or self._bytes + len(text) > BYTES_MAX:
+        if len(self._lines) == LINES_MAX or self._bytes + len(text) > self._bytes_max:
             self._flush()
         try:
             line = Line(file.name, text)
@@ -109,6 +112,7 @@ class Pass:
         if self._lines:
             answers = send_spooled([line.body for _, line in self._lines])
             self._failure = find_general_failure(answers)
+            self._bytes_max = min(2 * self._bytes_max, BYTES_MAX)
             for (file, line), answer in zip(self._lines, answers):
                 self._record(file, line, answer)
         for file in self._read_files:

@@ -16,30 +16,33 @@ class ExitWait:
     def __init__(self, folder: Folder) -> None:
         self._folder = folder
         self._before = folder.next_stamp(time.time())  # other threads may never stop submitting
-        self._progress_at = time.monotonic()
+        self._idle_time = 0.0  # the sum of the pauses, since a test may have frozen the clock
         self.is_futile = False  # the remaining jobs need an operator
 
     def note_stored(self, name: str) -> None:
         """A job of this file has been stored. One file can take a thousand requests."""
         if stamp_of(name) < self._before:
-            self._progress_at = time.monotonic()
+            self._idle_time = 0
 
     def wait(self, wake: Callable[[], None]) -> None:
         """Returns when the jobs are delivered, or have made no progress for a whole timeout."""
         files = self._count_backlog()
-        warn_at = time.monotonic() + _SILENT_TIME
-        while files and not self.is_futile and not self._has_timed_out():
-            if time.monotonic() >= warn_at:  # the process may be killed before it can report
+        waited = 0.0
+        while files and not self.is_futile and not self.has_timed_out():
+            if waited >= _SILENT_TIME:  # the process may be killed before it can report
                 self._folder.report("waiting to deliver spooled jobs before exiting",
                                     self._folder.path, logging.WARNING)
             wake()
-            time.sleep(_POLL_PAUSE + files * _PAUSE_PER_FILE)
+            pause = _POLL_PAUSE + files * _PAUSE_PER_FILE
+            waited += pause
+            self._idle_time += pause
+            time.sleep(pause)
             if (left := self._count_backlog()) < files:  # another process may be delivering
-                self._progress_at = time.monotonic()
+                self._idle_time = 0
             files = left
 
-    def _has_timed_out(self) -> bool:
-        return time.monotonic() - self._progress_at >= config.timeout
+    def has_timed_out(self) -> bool:
+        return self._idle_time >= config.timeout
 
     def _count_backlog(self) -> int:
         """Counts the files from before the exit, or returns 0 if this process wrote none."""

@@ -74,6 +74,7 @@ class Folder:
     def __init__(self, path: str) -> None:
         self.path, self._writer = path, os.urandom(4).hex()
         self._last_stamp, self._stamp_lock = 0, threading.Lock()
+        self._first_stamp, self._has_adopted = time.time() * 1e6, False
         self._added = SpoolStatus()  # all that this process has written
         # The last survey, less `_added` at its start, since a listing can miss newer files.
         self._baseline: SpoolStatus | None = None
@@ -105,9 +106,14 @@ class Folder:
                         "another user, or is not a regular file", logging.WARNING)
         return False
 
+    def adopt_newer_files(self) -> None:
+        """From now on, all files that were written during this process's life count as its own."""
+        self._has_adopted = True
+
     def has_written(self, name: str) -> bool:
         """Whether the file is from this process."""
-        return name.split("-")[1] == self._writer
+        is_adopted = self._has_adopted and stamp_of(name) >= self._first_stamp
+        return is_adopted or name.split("-")[1] == self._writer
 
     def names(self) -> Iterator[str]:
         """Yields the spool's files in no order, and deletes those that were left half written."""

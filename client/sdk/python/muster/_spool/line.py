@@ -60,6 +60,9 @@ class Line:
             raise MusterError("the line is not a JSON object with kind and idempotency_key")
         self.file_name, self.text = file_name, text
         self._parts = _split_timed_options(text) if _durations_ms(job) else None
+        aging_options = self._parts[0] if self._parts else {}
+        if "expires_in" in _durations_ms(job) and "expires_in" not in aging_options:
+            raise MusterError("its expires_in comes after its args; put the args last")
         queue = job.get("queue") or "default"
         keys = _tags(f"key {queue}", [job.get("group_key"), job.get("unique_key")])
         awaited = keys | _tags("batch", job.get("after"))

@@ -19,6 +19,8 @@ const SYNC_MS = 500;
 const REST_AT_EXIT_MS = 500;
 /** How long the exit waits for the files of other processes. */
 const EXIT_MS = 1000;
+/** A hook for `beforeExit` may submit after the first wait, but a timer would never stop. */
+const EXIT_WAITS_MAX = 2;
 const OLD_AGE_MS = 300_000;
 
 export const pause = (ms: number) => sleep(ms, undefined, { ref: false });
@@ -35,6 +37,7 @@ export class Background {
   #newestOwn: string | undefined;
   readonly #blocked = new BlockedLines();
   #exit: ExitWait | undefined;
+  #exitWaitsLeft = EXIT_WAITS_MAX;
   #hasSubmitted = false;
   #refreshAt = 0;
   #wake = () => {};
@@ -48,7 +51,9 @@ export class Background {
     void repeat(() =>
       pause(SYNC_MS).then(() => folder.sync([...folder.unsynced]).catch(this.#report)),
     );
-    process.on("beforeExit", () => this.#deliverBeforeExit()).on("exit", () => this.#finish());
+    process
+      .on("beforeExit", () => this.#deliverBeforeExit())
+      .on("exit", (status) => this.#finish(status));
   }
 
   noteSubmit(): void {
@@ -149,20 +154,19 @@ export class Background {
   }
 
   async #deliverBeforeExit(): Promise<void> {
-    if (!this.#hasSubmitted || !this.isActive()) return;
-    this.#hasSubmitted = false;
+    if (!this.#hasSubmitted || !this.#exitWaitsLeft || !this.isActive()) return;
+    this.#hasSubmitted = false; // the event comes again after this wait
     const end = performance.now() + EXIT_MS;
     const exit = new ExitWait(this.folder);
     this.#exit = exit;
     await exit.wait(() => this.#wake());
     const givesUp = () => exit.isFutile || performance.now() >= end;
     const isEmpty = await this.awaitDelivery(exit.before, givesUp);
-    // beforeExit now fires again. Jobs that a timer has submitted must not restart a failed wait.
-    if (!isEmpty) this.#hasSubmitted = false;
+    this.#exitWaitsLeft = isEmpty ? this.#exitWaitsLeft - 1 : 0;
   }
 
-  #finish(): void {
+  #finish(status: number): void {
     this.folder.syncAtExit();
-    if (this.#newestOwn) reportJobsLeft(this.folder, Boolean(this.#exit));
+    if (this.#newestOwn) reportJobsLeft(this.folder, status === 0 && !this.#exit);
   }
 }

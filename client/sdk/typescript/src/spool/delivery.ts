@@ -17,6 +17,8 @@ interface ReadFile {
 const LINES_PER_TURN = 100;
 /** In the log, for each error code. */
 const NAMED_FILES_MAX = 3;
+/** Each further request may be twice as large, so that a pass makes progress on a slow link. */
+const FIRST_REQUEST_BYTES = 64 << 10;
 
 const waitsFor = (line: Line, tags: Set<string>) => line.awaitedTags.some((tag) => tags.has(tag));
 
@@ -29,12 +31,13 @@ export class Pass {
   failure: Failure | undefined;
   readonly #heldFilesByCode = new Map<string, number>();
   readonly #heldTags = new Set<string>();
+  #bytesMax = FIRST_REQUEST_BYTES;
   /** The request that is being filled, and the files that wait for its answer. */
   readonly #lines: [ReadFile, Line][] = [];
   readonly #tags = new Set<string>();
   readonly #files: ReadFile[] = [];
   /** What has been read since the last request, including lines that are not sent. */
-  #read = { lines: 0, characters: 0 };
+  #read = { lines: 0, bytes: 0 };
 
   constructor(
     private readonly folder: Folder,
@@ -63,10 +66,10 @@ export class Pass {
   }
 
   async #addLine(file: ReadFile, line: Line): Promise<void> {
-    const { lines, characters } = this.#read;
-    const isFull = lines === LINES_MAX || characters + line.raw.length > CHARACTERS_MAX;
+    const { lines, bytes } = this.#read;
+    const isFull = lines === LINES_MAX || bytes + line.raw.length > this.#bytesMax;
     if (isFull || waitsFor(line, this.#tags)) await this.#flush();
-    this.#read.characters += line.raw.length;
+    this.#read.bytes += line.raw.length;
     if (++this.#read.lines % LINES_PER_TURN === 0) await setImmediate();
     file.lines.push(line);
     if (line.refusal) return;
@@ -85,11 +88,12 @@ export class Pass {
   async #flush(): Promise<void> {
     const lines = this.#lines.splice(0);
     this.#tags.clear();
-    this.#read = { lines: 0, characters: 0 };
+    this.#read = { lines: 0, bytes: 0 };
     const began = performance.now();
     const answers = lines.length ? await sendSpooled(lines.map(([, line]) => line.json)) : [];
     this.networkMs += performance.now() - began;
     this.failure ??= findGeneralFailure(answers);
+    if (lines.length) this.#bytesMax = Math.min(2 * this.#bytesMax, CHARACTERS_MAX);
     for (const [i, [file, line]] of lines.entries()) this.#record(file, line, answers[i] as Answer);
     await inGroups(this.#files.splice(0), (file) => this.#finish(file).catch(this.#holdFile));
   }

@@ -51,10 +51,10 @@ export class ExitWait {
   }
 }
 
-export function reportJobsLeft(folder: Folder, hasWaited: boolean): void {
+export function reportJobsLeft(folder: Folder, hasCalledExit: boolean): void {
   const jobs = folder.countWrittenJobsSync();
   if (!jobs) return;
-  const advice = hasWaited ? "" : " (to wait for them, end without process.exit())";
+  const advice = hasCalledExit ? " (to wait for them, end without process.exit())" : "";
   log(
     "error",
     `this process is exiting with ${jobs} of its jobs still in the spool ${folder.path}; ` +

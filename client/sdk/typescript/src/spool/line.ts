@@ -60,9 +60,11 @@ function aged(options: Fields, ageMs: number): Fields {
  * Returns a function that encodes the line for its current age, if the options before the args age.
  * The args keep their text, because encoding them would change numbers and the order of keys.
  */
-function agingEncoder(text: string, ageMs: number): (() => string) | undefined {
+function agingEncoder(text: string, job: Fields, ageMs: number): (() => string) | undefined {
   const end = text.search(END_OF_OPTIONS);
   const options = JSON.parse(`${text.slice(0, end)}}`) as Fields;
+  if (durationsMs(job).some(([name]) => name === "expires_in") && !options.expires_in)
+    throw new Error("invalid: its expires_in comes after its args; put the args last");
   if (!durationsMs(options).length) return undefined;
   const readAt = Date.now();
   return () => {
@@ -86,7 +88,7 @@ export function parseLine(raw: string, ageMs: number): Line {
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
       throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
-    const encode = durationsMs(job).length ? agingEncoder(text, ageMs) : undefined;
+    const encode = durationsMs(job).length ? agingEncoder(text, job, ageMs) : undefined;
     encode?.(); // fails here, for this line alone, if `json` would
     const keys = tagsOf(`key ${job.queue ?? "default"}`, job.group_key, job.unique_key);
     const awaited = [...keys, ...tagsOf("batch", job.after)];

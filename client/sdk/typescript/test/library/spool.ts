@@ -78,6 +78,15 @@ describe("the spool", () => {
     assert.match(stderr, /exiting with \d+ of its jobs/);
   });
 
+  test("nor does such a timer while muster is up", async (t) => {
+    const { stored } = await run(
+      t,
+      `setInterval(() => echo.submit(2, always), 5).unref();
+      await echo.submit(1, always);`,
+    );
+    assert.equal(stored[0], 1);
+  });
+
   test("only process.exit() syncs and lists on the event loop", async (t) => {
     const { printed, files, stderr } = await run(
       t,

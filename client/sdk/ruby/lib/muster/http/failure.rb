@@ -17,6 +17,7 @@ module Muster
       FROM_BROKER = (REFUSED + HELD - %w[invalid too_big denied]).freeze
       WRONG_TOKEN_OR_HOST = [401, 421].freeze
       TRY_LATER = [408, 429].freeze
+      BAD_GATEWAY = 502 # some firewalls refuse a body with 500 or 501
       # The part of muster's message that says whether one request stored the job. It is removed,
       # because a SubmitError says that about all tries together.
       STORED_CLAUSE = /\Athe job was not stored: |; the job (was not|may have been) stored.*/
@@ -40,7 +41,7 @@ module Muster
         in_doubt = !status.between?(300, 499)
         new("#{url} answered with status #{status}, but not as muster web does",
             code: "bad_answer", temporary: in_doubt || TRY_LATER.include?(status), in_doubt:,
-            held: status < 500 && !TRY_LATER.include?(status))
+            held: status < BAD_GATEWAY && !TRY_LATER.include?(status))
       end
 
       def initialize(message, code:, temporary:, in_doubt:, may_spool: true, held: false,

@@ -170,7 +170,7 @@ module Muster
       end
 
       def finish
-        deliver_at_exit if in_use?
+        deliver_at_exit if in_use? && !@exit&.timed_out?
       ensure
         log_errors { sync(@unsynced.dup) }
         log_errors { @log.left_at_exit(@folder.count_jobs_written_here) }

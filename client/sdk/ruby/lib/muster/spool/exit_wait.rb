@@ -19,6 +19,8 @@ module Muster
         note_progress
       end
 
+      def timed_out? = @timed_out
+
       # A job of this file has been stored. One file can take a thousand requests.
       def note_stored(name)
         note_progress if name.to_i <= @before
@@ -29,7 +31,7 @@ module Muster
       def wait
         files = count_backlog
         silence = HTTP::Deadline.new(SILENT_TIME)
-        until files.zero? || futile || @deadline.over?
+        until files.zero? || futile || (@timed_out = @deadline.over?)
           @log.waiting_at_exit if silence.over? # the process may be killed before it can report
           yield
           sleep POLL + (files * PAUSE_PER_FILE)

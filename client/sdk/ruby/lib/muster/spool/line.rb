@@ -58,6 +58,9 @@ module Muster
       def split_at_args
         head, *rest = text.chomp.partition(END_OF_OPTIONS)
         options = JSON.parse("#{head}}", symbolize_names: true)
+        if durations(@job).key?(:expires_in) && !options.key?(:expires_in)
+          raise Error, "its expires_in comes after its args; put the args last"
+        end
         return if durations(options).empty?
 
         JSON.generate(aged(options)) # fails here, for this line alone, if `json` would

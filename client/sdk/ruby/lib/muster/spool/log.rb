@@ -43,18 +43,24 @@ module Muster
       def left_at_exit(jobs)
         return if jobs.zero?
 
-        write(:error, "this process is exiting with #{jobs} of its jobs still in the spool " \
-                      "#{@path}; they will not run until another process delivers that folder")
+        text = "this process is exiting with #{jobs} of its jobs still in the spool #{@path}; " \
+               "they will not run until another process delivers that folder"
+        write(:error, text)
+        warn "muster: #{text}" if rails_logger # whoever runs a rake task does not see that log
       end
 
       def cannot_take(error) = throttled(:write, "the spool #{@path} cannot take jobs: #{error}")
 
       def write(level, text)
-        logger = (::Rails.logger if defined?(::Rails.logger)) || Muster.logger
+        logger = rails_logger || Muster.logger
         logger.public_send(level, "muster: #{text}")
       rescue StandardError
         nil # a broken logger must stop neither a submit nor the delivery
       end
+
+      private
+
+      def rails_logger = (::Rails.logger if defined?(::Rails.logger))
     end
   end
 end

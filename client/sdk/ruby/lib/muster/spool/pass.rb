@@ -10,6 +10,8 @@ module Muster
       # end in it.
       Request = Struct.new(:lines, :bytes, :tags, :files)
       ReadFile = Struct.new(:name, :lines, :held_by)
+      # Each further request may be twice as large, so that a pass makes progress on a slow link.
+      FIRST_REQUEST_BYTES = 64 << 10
 
       # The block gets the name of the file for each job that muster did not have yet.
       def initialize(client, folder, log, blocked, &on_stored)
@@ -19,6 +21,7 @@ module Muster
         @blocked = blocked
         @on_stored = on_stored
         @held_tags = Set.new
+        @max_bytes = FIRST_REQUEST_BYTES
         @held_files = Hash.new(0) # by error code
         begin_request
       end
@@ -71,8 +74,7 @@ module Muster
 
       def add_line(file, line)
         bytes = line.text.bytesize + 1
-        full = @request.lines.size == Outbox::MAX_LINES ||
-               @request.bytes + bytes > Outbox::MAX_BYTES
+        full = @request.lines.size == Outbox::MAX_LINES || @request.bytes + bytes > @max_bytes
         send_request if full || line.follows?(@request.tags)
         hold_if_blocked(file, line)
         @request.lines[line] = file
@@ -96,6 +98,7 @@ module Muster
       def post(lines)
         answers = @client.post_spooled(lines.map(&:json))
         @failure = Sender.general_failure(answers)
+        @max_bytes = [2 * @max_bytes, Outbox::MAX_BYTES].min
         lines.zip(answers) { |line, answer| record(@request.lines[line], line, answer) }
       end
 
