@@ -26,7 +26,9 @@ BRANCHES = {
     "the first to begin ends last": together(SLOW, run("quick", attempts=3)),
     "chains": together(in_turn(SLOW, C), in_turn(A, B)),
     "a branch pauses between its steps": together(SLOW, in_turn(A, pause(30), B)),
-    "only the replay pauses": together(SLOW, in_turn(changed(pause(0), pause(300)), A)),
+    # This pause is tolerated only if the stored steps overlap, which the failed try ensures.
+    "only the replay pauses": in_turn(first_times(1, run("slow", THROW)),
+                                      together(SLOW, in_turn(changed(pause(0), pause(300)), A))),
     "a new step ends during the replay": together(
         run("flaky", changed(in_turn(pause(150), THROW))), in_turn(pause(50), A)),
     "an error follows a step that began late": together(
