@@ -75,16 +75,15 @@ class AsyncStepRunner(StepRunner):
         replayed = self._load_rows()[name]
         if not replayed or replayed["state"] == "open":
             raise Snooze("100ms")
-        if own.cancel and await self._has_lost_race(own):
+        has_lost_race = self._journal.order.returns > own.earlier_returns + 1
+        if own.cancel and (has_lost_race or not was_cancelled) and not await self._is_timing_out():
             raise own.cancel
         if was_cancelled:  # this may recur, so it uses an attempt
             raise TimeoutError(f"step {name}: it was cancelled before its stored outcome was read")
         # Only the wait for its turn has made the step late, so it returns its value.
 
-    async def _has_lost_race(self, own: StepTask) -> bool:
-        """Whether another step has returned first, and no time limit explains the cancel."""
-        is_overtaken = self._journal.order.returns > own.earlier_returns + 1
-        return is_overtaken and not any(limit.is_expiring for limit in await self._list_limits())
+    async def _is_timing_out(self) -> bool:
+        return any(limit.is_expiring for limit in await self._list_limits())
 
     async def _note_abort(self, name: str, error: BaseException) -> None:
         if not isinstance(error, asyncio.CancelledError):

@@ -76,6 +76,25 @@ def test_the_wait_for_a_removed_step_does_not_time_out_a_stored_one():
     assert run_to_end(job, max_attempts=1).result == 7
 
 
+def test_a_branch_can_be_cancelled_while_its_step_awaits_its_turn():
+    async def branch():
+        await asteps().run("second", str)
+        await asteps().run("unwanted", str)
+
+    async def job():
+        await asteps().run("before", str)
+        if len(muster.get_job(muster.current().id).steps) == 1:
+            await asteps().run("first", str)
+            await asteps().run("second", str)
+            raise muster.Snooze
+        task = asyncio.create_task(branch())
+        await asyncio.sleep(0.02)
+        task.cancel()  # as a TaskGroup does if the branch of "first" raises before that step
+        await asyncio.wait([task])
+        return task.cancelled()
+    assert run_to_end(job, max_attempts=1).result is True
+
+
 def test_a_sequential_handler_never_pauses(monkeypatch):
     def job():
         for name in "abc":
