@@ -1,11 +1,12 @@
 """Parallel steps return in the same order in every run: see conformance/README.md."""
 import json
 import threading
+from datetime import datetime
 
 from conformance import peers
 from conformance.proxy import pass_on
-from conformance.scripts import (RETURNED, THROW, Action, catch, first_times, in_turn, note, pause,
-                                 run, together)
+from conformance.scripts import (PARK, RETURNED, THROW, Action, catch, first_times, in_turn, nap,
+                                 note, pause, run, together)
 from lib.main import main
 from lib.programs import let_time_pass
 from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule
@@ -16,6 +17,7 @@ RUN_AGAIN = first_times(1, THROW, label="again")
 A, B, C = map(run, "abc")
 SLOW = run("slow", pause(100), attempts=3)
 MANY = [run(f"n{number}") for number in range(300)]
+SHORTEST_WAIT_S = 0.25  # for a stored step that the handler does not reach
 
 
 def changed(old: Action, new: Action | None = None) -> Action:
@@ -51,6 +53,11 @@ CHANGES = {
     "many removed": (in_turn(*MANY), in_turn(*MANY[1::2]),
                      " ".join(step["name"] for step in MANY[1::2])),
 }
+
+
+def seconds_taken(attempt: dict[str, str]) -> float:
+    start, end = (datetime.fromisoformat(attempt[key]) for key in ("started_at", "ended_at"))
+    return (end - start).total_seconds()
 
 
 class OrderChecks(StepChecks):
@@ -122,6 +129,25 @@ class Real(OrderChecks, RealCase):
             for name, job in jobs.items():
                 with self.subTest(name):
                     self.assert_last_order(client, job, CHANGES[name][2])
+            self.assertEqual(self.late_steps(jobs["reordered"]), ["step b"])
+            for name in "removed", "removed beside an error":
+                self.assertEqual(self.late_steps(jobs[name]), [], name)
+
+    def late_steps(self, job: str) -> list[str]:
+        log = self.fetch_job(job)["attempts"][-1]["log"] or ""
+        return [line.partition(":")[0] for line in log.splitlines() if "different order" in line]
+
+    def test_no_run_waits_for_the_row_of_new_keys(self) -> None:
+        for subject, client in self.each_language():
+            naps = [nap(f"nap{number}") for number in range(8)]
+            job = self.submit_script(client, first_times(1, PARK), A, *naps)
+            self.wait_state(job, "parked")
+            self.muster("retry", "--from-start", "--new-keys", job)
+            self.wait_state(job, "completed")
+            runs = self.fetch_job(job)["attempts"][1:]
+            with self.subTest(subject.parent.name):
+                # A busy machine delays some runs, but that wait would delay every one.
+                self.assertLess(min(map(seconds_taken, runs)), SHORTEST_WAIT_S)
 
     def test_late_answers_ties_and_a_clock_that_steps_back(self) -> None:
         proxy = Reorderer((self.host, self.port))

@@ -13,16 +13,22 @@ from typing import Any, Protocol
 
 Row = dict[str, Any]  # a step, as muster's JSON has it
 
+KEYS_ROW = "muster.keys"  # left by `muster retry --new-keys`; no handler reaches it
+
 _TICK = 0.002  # seconds; long enough for the broker's clock to show another millisecond
 # How many ticks to wait for a stored step, depending on whether any steps have overlapped.
 _PARALLEL_PATIENCE, _SEQUENTIAL_PATIENCE = 500, 125
 _HEAD_START = 5  # ticks in which a thread can use its step's value before the next step returns
+_TOO_LATE = ("reached too late, so steps may return in a different order than in earlier runs; "
+             "unless the code has changed, move slow work and locks into the steps")
 
 
 class Waiter(Protocol):
     """Blocks a thread, or suspends a task."""
 
     def is_run_over(self) -> bool: ...
+
+    def log_step(self, name: str, news: str) -> None: ...
 
     async def pause(self, seconds: float) -> None: ...
 
@@ -46,7 +52,7 @@ class _Turn:
 
 
 def _takes_turn(row: Row) -> bool:
-    return bool(row["type"] == "run" and row["state"] != "open")
+    return bool(row["type"] == "run" and row["state"] != "open" and row["name"] != KEYS_ROW)
 
 
 class StepOrder:
@@ -56,6 +62,7 @@ class StepOrder:
         self._writes: set[object] = set()
         self._queue: list[_Turn] = []
         self._skipped: list[_Turn] = []  # not reached in time, perhaps because the code has changed
+        self._first_late: _Turn | None = None  # was skipped, and then reached
         self._patience = _SEQUENTIAL_PATIENCE
         self._last_returned: _Turn | None = None
         # The thread and the task that got the last value, until they begin another step.
@@ -99,6 +106,9 @@ class StepOrder:
             if turn in self._skipped:  # if one comes after all, so may the others
                 self._enqueue(self._skipped)
                 self._skipped = []
+                self._first_late = self._first_late or turn
+        if turn is self._first_late:
+            waiter.log_step(name, _TOO_LATE)
         if turn.is_new and others_are_running:
             await waiter.pause(_TICK)  # any write that begins after this gets a later time
             writes = self._writes.copy()

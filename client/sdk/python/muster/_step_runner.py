@@ -23,6 +23,7 @@ from ._journal import (
 from ._options import Duration, to_milliseconds
 from ._rows import check_step_name, list_atomic_blocks, read_step_rows, write_step_row
 from ._run import _REASON_MAX, POLL_PAUSE, Run, error_code_and_message
+from ._step_order import KEYS_ROW
 from ._step_values import Unstored, dump_step_value
 from ._values import load
 
@@ -338,7 +339,7 @@ class StepRunner:
                          work: Callable[[str], object]) -> tuple[object, Exception | None]:
         """Returns the function's value, or its error."""
         outside = _current_step.set((self._journal, name))
-        keys = (self._journal.rows or {}).get("muster.keys")  # left by `muster retry --new-keys`
+        keys = (self._journal.rows or {}).get(KEYS_ROW)
         prefix = f"{self._run.id}.{keys['result']}" if keys else self._run.id
         try:
             if cancel := self._journal.current_step_task().cancel:
@@ -380,7 +381,7 @@ class StepRunner:
         change: Row = {"name": name, "type": type, "state": state, **more}
         row = await self._call_blocking(self._send_change, change)
         news = "waiting" if row["state"] == "open" else row["state"]
-        self._run.log(f"step {name}: {'failed' if 'error' in more else news}")
+        self.log_step(name, "failed" if "error" in more else news)
         return row
 
     async def _write_mark(self, name: str, state: str, code: str, message: str, **more: Any) -> Row:
@@ -407,6 +408,9 @@ class StepRunner:
 
     async def let_tasks_run(self) -> None:
         """Does nothing here, since there is no event loop."""
+
+    def log_step(self, name: str, news: str) -> None:
+        self._run.log(f"step {name}: {news}")
 
     def is_run_over(self) -> bool:
         return self._journal.is_closed or self._journal.ending is not None

@@ -12,10 +12,15 @@ interface Turn {
   returned?: Promise<void>;
 }
 
+/** The row that `muster retry --new-keys` leaves, with the number for the keys. */
+export const KEYS_ROW = "muster.keys";
 /** Long enough for the broker's clock to show another millisecond. */
 const TICK_MS = 2;
 /** How many ticks to wait for a stored step, depending on whether any steps have overlapped. */
 const PATIENCE = { parallel: 500, sequential: 125 };
+const TOO_LATE =
+  "reached too late, so steps may return in a different order than in earlier runs; " +
+  "unless the code has changed, move slow work and locks into the steps";
 // These are read before a test installs fake timers.
 const { nextTick } = process;
 const { setTimeout } = timers;
@@ -24,7 +29,8 @@ const tick = () => new Promise((resolve) => setTimeout(resolve, TICK_MS));
 /** Resolves when every branch of the handler has got as far as it can without I/O. */
 export const letBranchesRun = () => new Promise((resolve) => nextTick(resolve));
 
-const takesTurn = (row: StepRow) => row.type === "run" && row.state !== "open";
+const takesTurn = (row: StepRow) =>
+  row.type === "run" && row.state !== "open" && row.name !== KEYS_ROW;
 const numberOf = (row: StepRow) => Number(row.origin.split(".").at(-1));
 const overlaps = (row: StepRow, earlier?: StepRow) => earlier && row.started_at < earlier.ended_at;
 
@@ -35,16 +41,19 @@ function compare({ row: a }: Turn, { row: b }: Turn): number {
 
 export class StepOrder {
   readonly #isRunOver: () => boolean;
+  readonly #log: (text: string) => void;
   readonly #turns = new Map<string, Turn>();
   readonly #writes = new Set<Promise<unknown>>();
   readonly #queue: Turn[] = [];
   /** Steps that the handler has not reached in time, perhaps because its code has changed. */
   readonly #skipped: Turn[] = [];
+  #isOutOfOrder = false;
   #patience = PATIENCE.sequential;
   #lastReturned: StepRow | undefined;
 
-  constructor(isRunOver: () => boolean) {
+  constructor(isRunOver: () => boolean, log: (text: string) => void) {
     this.#isRunOver = isRunOver;
+    this.#log = log;
   }
 
   /** Whether the next step is about to return, or was running at this point of an earlier run. */
@@ -75,8 +84,11 @@ export class StepOrder {
   takeTurn(name: string, othersAreRunning: boolean): Promise<void> | undefined {
     const turn = this.#turns.get(name);
     if (!turn) return;
-    // If a skipped step comes after all, so may the others.
-    if (this.#skipped.includes(turn)) this.#enqueue(this.#skipped.splice(0));
+    if (this.#skipped.includes(turn)) {
+      this.#enqueue(this.#skipped.splice(0)); // if one comes after all, so may the others
+      if (!this.#isOutOfOrder) this.#log(`step ${name}: ${TOO_LATE}\n`);
+      this.#isOutOfOrder = true;
+    }
     turn.returned = this.#awaitTurn(turn, othersAreRunning);
     return turn.returned;
   }

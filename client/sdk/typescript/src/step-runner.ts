@@ -11,7 +11,7 @@ import type { AnyJob, StoredResult } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkCount, type JobOptions } from "./options.js";
 import type { JobRun } from "./run.js";
-import { letBranchesRun, StepOrder } from "./step-order.js";
+import { KEYS_ROW, letBranchesRun, StepOrder } from "./step-order.js";
 import { unstoredValue } from "./step-value.js";
 import type { CallOptions, IfFailed, RunOptions, StepChange, StepRow, Steps } from "./steps.js";
 import { checkSignals, checkStepName, MARKS, nextTry, type Work } from "./steps.js";
@@ -29,8 +29,6 @@ type AnyCallOptions = CallOptions<never, IfFailed>;
 type WaitOptions = Parameters<Steps["wait"]>[1];
 
 const STEPS_MAX = 1000;
-/** The row that `muster retry --new-keys` leaves, with the number for the keys. */
-const KEYS_ROW = "muster.keys";
 /** Errors that no retry can cure. */
 const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
 const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
@@ -76,7 +74,10 @@ export class StepRunner implements Steps {
   readonly #working = new Set<RunningWork>();
   /** For each failed step whose StepError is held back: the function that lets it go. */
   readonly #heldErrors = new Map<string, () => void>();
-  readonly #order = new StepOrder(() => this.#closed);
+  readonly #order = new StepOrder(
+    () => this.#closed,
+    (text) => this.#run.appendToLog(text),
+  );
   #rows: Promise<Map<string, StepRow>> | undefined;
   #newRows = 0;
   /** Whether the step that began last is a sleep, wait or call. */

@@ -19,6 +19,7 @@ module Muster
 
     NAME = /\A[^\p{Cc}\u202a-\u202e\u2066-\u2069]+\z/ # as in proto/model/step.h
     MAX_NAME = 128 # bytes
+    KEYS_ROW = "muster.keys" # left by `muster retry --new-keys`; no handler reaches it
     # The errors that a retry would meet again.
     REFUSALS = %w[invalid too_big key_conflict].freeze
     # The error codes by which a row tells later runs and the broker what became of a `run`.

@@ -11,6 +11,8 @@ module Muster
       # How many ticks to wait for a stored step, depending on whether any steps have overlapped.
       PATIENCE = { parallel: 500, sequential: 125 }.freeze
       HEAD_START = 5 # ticks in which a thread can use its step's value before the next step returns
+      TOO_LATE = "reached too late, so steps may return in a different order than in earlier " \
+                 "runs; unless the code has changed, move slow work and locks into the steps"
 
       # A step that has ended, and has not yet returned in this run. `returned` is a
       # ConditionVariable once the handler has reached the step.
@@ -26,6 +28,9 @@ module Muster
 
         def overlaps?(earlier) = earlier && row[:started_at] < earlier.row[:ended_at]
       end
+
+      # The name of the first step that was skipped, and then reached. Reading it needs no lock.
+      attr_reader :first_late
 
       def initialize(lock, &run_over)
         @lock = lock
@@ -66,8 +71,10 @@ module Muster
       def await_turn(name, others_are_running:)
         turn = @turns[name] or return
         turn.returned = ConditionVariable.new
-        # If a skipped step comes after all, so may the others.
-        enqueue(@skipped.slice!(0..)) if @skipped.include?(turn)
+        if @skipped.include?(turn) # if one comes after all, so may the others
+          enqueue(@skipped.slice!(0..))
+          @first_late ||= name
+        end
         await_rival_writes(turn) if turn.is_new && others_are_running
         await_earlier_steps(turn)
         HEAD_START.times { @lock.sleep(TICK) if @receiver&.all?(&:alive?) } if @receiver
@@ -87,7 +94,7 @@ module Muster
 
       private
 
-      def takes_turn?(row) = row[:type] == "run" && row[:state] != "open"
+      def takes_turn?(row) = row[:type] == "run" && row[:state] != "open" && row[:name] != KEYS_ROW
 
       def enqueue(turns)
         turns.each { @turns[_1.row[:name]] = _1 }

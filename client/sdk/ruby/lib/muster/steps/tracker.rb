@@ -23,7 +23,7 @@ module Muster
       end
 
       def row(name) = @rows[Steps.to_name(name)]
-      def key(name) = "#{[@run.id, *@rows.dig("muster.keys", :result)].join(".")}/#{name}"
+      def key(name) = "#{[@run.id, *@rows.dig(KEYS_ROW, :result)].join(".")}/#{name}"
       # The rows of the steps whose errors have reached the handler, by those errors.
       def received = @lock.synchronize { @received.dup }
       def track_write(&write) = @order.track_write(&write)
@@ -35,6 +35,7 @@ module Muster
         @lock.synchronize { await_given_up_steps(row) } if row[:state] == "open"
         yield row unless @ending
         @lock.synchronize { await_turn(row) unless @ending }
+        log_if_late(row[:name])
         returned = true
         row
       rescue Exception => e # rubocop:disable Lint/RescueException
@@ -85,6 +86,10 @@ module Muster
       def await_turn(row)
         @idle.broadcast if @active.delete(Fiber.current)
         @order.await_turn(row[:name], others_are_running: @active.any?)
+      end
+
+      def log_if_late(name)
+        @run.log("step #{name}: #{Order::TOO_LATE}") if @order.first_late == name
       end
 
       def quiet_for_a_turn?
