@@ -203,11 +203,15 @@ class SagaTest < StepsCase
     assert_equal ["a (wait)", "b (wait)", "a"], Muster.find(id).steps.map { _1[:name] }
   end
 
+  class NoException
+    def self.allocate = raise(Minitest::Assertion, "it was allocated")
+  end
+
   def test_only_an_exception_is_restored
     id = submit { _1.run("a") { flunk } }
-    Muster.find(id).add_step("a", "run")[:error] = { code: "muster.given_up", message: "Set: x" }
-    Set.stub(:allocate, -> { @seen << 1 }) { Muster.wait(id) }
-    assert_equal ["invalid_step", []], [Muster.find(id).error[:code], @seen]
+    message = "#{NoException}: x"
+    Muster.find(id).add_step("a", "run")[:error] = { code: "muster.given_up", message: }
+    assert_equal "invalid_step", Muster.wait(id).error[:code]
   end
 
   def test_the_code_of_a_park_is_never_reserved
@@ -263,7 +267,9 @@ class CallTimeoutTest < StepsCase
     3.times do |depth|
       @jobs.clear
       caller, *chain = start_chain
-      chain[depth].stub(:batch_category, :pending) { 3.times { @jobs.run } }
+      chain[depth].define_singleton_method(:batch_category) { :pending }
+      3.times { @jobs.run }
+      chain[depth].singleton_class.remove_method(:batch_category)
       assert_equal "scheduled", caller.state
       assert_match "timed out", Muster.wait(caller.id).error[:message]
     end
