@@ -1,5 +1,6 @@
 """A step's call keeps submitting its jobs through an outage, without using up an attempt."""
 import json
+import re
 
 from conformance import peers
 from conformance.outage import GatewayRequest
@@ -10,10 +11,13 @@ from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
 TIMEOUT_S = 0.5
+BATCH_READ = "batch read"
 
 
 class Gateway(peers.Web):
-    """Answers the submits of `kind` with `reply`, and notes their callers in `troubled`."""
+    """Answers the submits of `kind` with `reply`, and notes their callers in `troubled`.
+
+    The kind BATCH_READ stands for the request with which a call looks for its batch."""
 
     def __init__(self, target: tuple[str, int]) -> None:
         self.target = target
@@ -30,12 +34,24 @@ class Troubled(GatewayRequest):
             if line.get("kind") == self.server.kind:
                 self.server.troubled.add(line["idempotency_key"].partition("/")[0])
                 reply = self.server.reply
+        if self.server.kind == BATCH_READ and (batch := re.match(r"/v1/batches/(\w+)", self.path)):
+            self.server.troubled.add(batch[1])
+            reply = self.server.reply
         getattr(self, reply)()
 
     do_GET = do_POST
 
     def reply_full_disk(self) -> None:
         self.write_problem(503, "disk_reserve")
+
+    def reply_429(self) -> None:
+        self.write_response(429, b"<html><h1>Too Many Requests</h1></html>")
+
+    def reply_too_old(self) -> None:
+        self.write_problem(501, "unknown_field")
+
+    def reply_parked_full(self) -> None:
+        self.write_problem(503, "parked_full")
 
 
 class Calls(RealCase):
@@ -64,15 +80,12 @@ class Calls(RealCase):
         wait_for(lambda: self.gateway.troubled >= {*jobs}, f"each call has met {reply}")
         let_time_pass(1.2 * TIMEOUT_S, "a plain submit would give up")
 
-    def check_outage(self, kind: str, cancelled: list[str]) -> None:
+    def check_outage(self, kind: str) -> None:
+        """Each process has one caller, since a library probes an outage with only one job."""
         jobs = self.submit_callers(kind)
         self.start_impatient_workers()
-        for reply in "hang_up", "reply_no_broker", "reply_502", "reply_full_disk":
-            self.fail_submits(jobs + cancelled, reply)
-        for job in cancelled:
-            self.client.ask("cancel", id=job)
-        for job in cancelled:
-            self.assertFits(self.wait_ended(self.client, job), {"state": "cancelled"})
+        for reply in "reply_429", "hang_up", "reply_no_broker", "reply_502", "reply_full_disk":
+            self.fail_submits(jobs, reply)
         self.fail_submits(jobs, "lose_answer")
         self.gateway.reply = "forward"
         for job in jobs:
@@ -80,10 +93,22 @@ class Calls(RealCase):
             self.assertEqual((len(self.child_jobs(job)), len(self.collector_jobs(job))), (2, 1))
 
     def test_the_children(self) -> None:
-        self.check_outage("echo", cancelled=self.submit_callers("echo"))
+        self.check_outage("echo")
 
     def test_the_collector(self) -> None:
-        self.check_outage("muster.collect", cancelled=[])
+        self.check_outage("muster.collect")
+
+    def test_the_read_before_the_submits(self) -> None:
+        self.check_outage(BATCH_READ)
+
+    def test_the_caller_can_be_cancelled(self) -> None:
+        jobs = self.submit_callers("echo")
+        self.start_impatient_workers()
+        self.fail_submits(jobs, "reply_full_disk")
+        for job in jobs:
+            self.client.ask("cancel", id=job)
+        for job in jobs:
+            self.assertFits(self.wait_ended(self.client, job), {"state": "cancelled"})
 
     def test_the_timeout_of_the_call_still_applies(self) -> None:
         jobs = self.submit_callers("echo", timeout="100ms")
@@ -92,12 +117,12 @@ class Calls(RealCase):
             self.assertFits(self.wait_ended(self.client, job),
                             {"state": "parked", "steps": [{"state": "timeout"}]})
 
-    def test_a_refusal_by_a_proxy_is_no_outage(self) -> None:
-        jobs = self.submit_callers("echo")
-        self.gateway.reply = "reply_404"
+    def test_a_refusal_that_needs_an_operator_is_no_outage(self) -> None:
         self.start_impatient_workers()
-        for job in jobs:
-            self.assertFits(self.wait_ended(self.client, job), {"state": "parked"})
+        for reply in "reply_404", "reply_too_old", "reply_parked_full":
+            self.gateway.reply = reply
+            for job in self.submit_callers("echo"):
+                self.assertFits(self.wait_ended(self.client, job), {"state": "parked"})
 
 
 if __name__ == "__main__":

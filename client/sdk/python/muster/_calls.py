@@ -13,7 +13,6 @@ from ._client import (
 )
 from ._config import config
 from ._errors import InvalidError, MusterError, Snooze, StepError
-from ._failure import failure_from_error
 from ._http import request
 from ._info import JobFailure
 from ._job import Job
@@ -26,8 +25,6 @@ T = TypeVar("T")
 
 # A queue's default limits must not end a collector, or its caller would wait forever.
 _NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
-_BUSY_CODES = "shard_away", "shutting_down", "busy"  # a call waits for these as for an outage
-_GATEWAY_DOWN = re.compile(r"status 5\d\d")  # in the message of a bad_answer
 _NO_RESULTS = ("batch_failed", "child_failed", "hidden_result", "invalid", "invalid_result",
                "too_big")
 _NO_LONGER_WAITING = "not_found", "gone", "wrong_state", "too_late", "key_conflict"
@@ -129,15 +126,9 @@ def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission
         if error.code == "key_conflict":
             raise InvalidError("an earlier run has called other jobs; compute their args "
                                "in a step") from error
-        if not _is_temporary(error):
+        if not error._is_worth_waiting:
             raise
         return False
-
-
-def _is_temporary(error: MusterError) -> bool:
-    if error.code == "bad_answer":
-        return bool(_GATEWAY_DOWN.search(str(error)))
-    return error.code in _BUSY_CODES or failure_from_error(error.code, "").is_outage
 
 
 def _submit_children(batch: str, children: list[Submission[Any]], if_failed: str) -> list[str]:

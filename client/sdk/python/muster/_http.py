@@ -229,6 +229,6 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
                                   failure.code) from failure.__cause__
             is_unsupported_read = method == "GET" and failure.code == "unknown_type"
             if is_unsupported_read or not failure.temporary or not call.fail_over_and_pause():
-                raise MusterError(str(failure), failure.code) from failure.__cause__
+                raise failure.to_error() from failure.__cause__
         # A retry does not wait again, or the call would time out although muster is back.
         query = ""

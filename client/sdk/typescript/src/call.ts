@@ -3,7 +3,7 @@
 import { listJobs } from "./api.js";
 import { currentBackend, batchResults, cancel, getBatch, getJob } from "./client.js";
 import { invalidError, MusterError, Snooze, StepError } from "./errors.js";
-import { failureFromError, isOutage } from "./failure.js";
+import { isWorthWaiting } from "./failure.js";
 import { hasEnded, type JobInfo } from "./info.js";
 import { type AnyJob, Job, type Run, storeJobs } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
@@ -35,17 +35,8 @@ const NO_LIMITS = { expiresIn: "3650d", totalTimeout: "3650d", maxAttempts: 1000
 const UNDELIVERABLE_CODES = ["batch_failed", "too_big", "hidden_result", "invalid_result"];
 /** The errors that say that the job, or its step, has already ended. */
 const UNWANTED_CODES = ["wrong_state", "too_late", "key_conflict", "not_found", "gone"];
-/** A call waits for these as for an outage. */
-const BUSY_CODES = ["shard_away", "shutting_down", "busy"];
-/** In the message of a `bad_answer`. */
-const GATEWAY_DOWN = /status 5\d\d/;
 /** Submits fail fast during an outage. */
 const RETRY_PAUSE_MS = 500;
-
-function isTemporary({ code, message }: MusterError): boolean {
-  if (code === "bad_answer") return GATEWAY_DOWN.test(message);
-  return BUSY_CODES.includes(code) || isOutage(failureFromError(code, ""));
-}
 
 /** Repeats the requests until muster is back, or the run is stopped. */
 export async function retryThroughOutage<T>(run: JobRun, requests: () => Promise<T>): Promise<T> {
@@ -53,7 +44,7 @@ export async function retryThroughOutage<T>(run: JobRun, requests: () => Promise
     try {
       return await requests();
     } catch (error) {
-      if (!(error instanceof MusterError && isTemporary(error))) throw error;
+      if (!(error instanceof MusterError && isWorthWaiting(error))) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_PAUSE_MS));
     run.throwIfStopped();

@@ -1,8 +1,8 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
 import { invalidError, JobFailedError, MusterError } from "./errors.js";
-import { badAnswerFailure, type Failure } from "./failure.js";
-import { Call, type Request, TOO_OLD_CODES, type Wait } from "./http.js";
+import { badAnswerFailure, type Failure, TOO_OLD_CODES } from "./failure.js";
+import { Call, type Request, type Wait } from "./http.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
 import { encode, FOR_LINE, type Reader, decodeWithReaderOrFalse } from "./json.js";
 import { checkName } from "./options.js";

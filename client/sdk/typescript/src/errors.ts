@@ -20,6 +20,8 @@ function brandErrorClass(type: abstract new (...args: never[]) => Error, name: s
 /** Something was refused or did not work. `code` is one of muster's error codes. */
 export class MusterError extends Error {
   readonly code: string;
+  /** @internal failure.ts sets this for an answer that is retried. Wrapping errors copy it. */
+  declare temporary?: true;
 
   constructor(code: string, message: string, options?: ErrorOptions) {
     super(message, options);
@@ -38,6 +40,7 @@ export class SubmitError extends MusterError {
   constructor(reason: MusterError, mayExist: boolean, idempotencyKey: string) {
     const fate = mayExist ? "the job may have been stored" : "the job was not stored";
     super(reason.code, `${fate}: ${reason.message}`, reason.cause ? { cause: reason.cause } : {});
+    if (reason.temporary) this.temporary = true;
     this.mayExist = mayExist;
     this.idempotencyKey = idempotencyKey;
   }
@@ -53,6 +56,7 @@ export class SubmitManyError extends MusterError {
     const failed = results.filter((result) => result instanceof SubmitError).length;
     const place = `the first at index ${results.indexOf(first)}`;
     super(first.code, `${failed} of ${results.length} submits failed, ${place}: ${first.message}`);
+    if (first.temporary) this.temporary = true;
     this.results = results;
   }
 }

@@ -32,6 +32,8 @@ const HELD_CODES = [...FORBIDDEN_CODES, "parked_full", "shard_away", "unknown_fi
 const OUTAGE_CODES = ["unreachable", "no_broker", "handshake", "disk_reserve", "disk_full"];
 /** `muster web` gives these without asking a broker. */
 const WEB_CODES = ["invalid", "too_big", "denied"];
+/** The codes of a broker that is too old for what `muster web` has asked of it. */
+export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 const WRONG_TOKEN_OR_HOST = [401, 421];
 const TRY_LATER = [408, 429];
 /** Some firewalls refuse a body with 500 or 501. */
@@ -53,6 +55,16 @@ export function endsOutage({ error: { code } }: Failure): boolean {
   return [...REFUSED_CODES, ...HELD_CODES].includes(code) && !WEB_CODES.includes(code);
 }
 
+/** A step's call retries without a time limit, so it must not wait for an upgrade. */
+export function isWorthWaiting({ code, temporary }: MusterError): boolean {
+  return temporary ? !TOO_OLD_CODES.includes(code) : code === "unreachable";
+}
+
+function markIfTemporary(failure: Failure): Failure {
+  if (failure.temporary) failure.error.temporary = true;
+  return failure;
+}
+
 /** Adapts muster's message to the library's users, and names the limit where muster does not. */
 function adaptServerErrorMessage(code: string, message: string): string {
   const namesCause = message.includes("max-") || message.startsWith("step ");
@@ -63,25 +75,25 @@ function adaptServerErrorMessage(code: string, message: string): string {
 /** Builds the Failure for an error that muster has reported. */
 export function failureFromError(code: string, message: string, status = 500): Failure {
   const maySpool = status >= 500 && !PERMANENT_CODES.includes(code);
-  return {
+  return markIfTemporary({
     error: new MusterError(code, adaptServerErrorMessage(code, message)),
     temporary: maySpool && code !== "parked_full", // that needs an operator
     inDoubt: code === "timeout",
     maySpool,
     isHeld: HELD_CODES.includes(code) && !WRONG_TOKEN_OR_HOST.includes(status),
     status,
-  };
+  });
 }
 
 /** Builds the Failure for an answer that is not muster's, such as a proxy's error page. */
 export function badAnswerFailure(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
   const inDoubt = status < 300 || status >= 500;
-  return {
+  return markIfTemporary({
     error: new MusterError("bad_answer", message),
     temporary: inDoubt || TRY_LATER.includes(status),
     inDoubt,
     maySpool: true,
     isHeld: status < BAD_GATEWAY && !TRY_LATER.includes(status),
-  };
+  });
 }

@@ -39,8 +39,6 @@ interface CallOptions extends Partial<Wait> {
 }
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
-/** The codes of a broker that is too old for what `muster web` has asked of it. */
-export const TOO_OLD_CODES = ["unknown_type", "unknown_field", "version", "malformed"];
 /** `..` as a part of a path, in any spelling. */
 export const DOT_DOT = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
 // How Node, Bun and Deno report a failed connect. Any other error counts as "may have been sent".

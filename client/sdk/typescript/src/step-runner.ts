@@ -6,7 +6,7 @@ import * as calls from "./call.js";
 import { currentBackend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { findControlError, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
-import { TOO_OLD_CODES } from "./http.js";
+import { TOO_OLD_CODES } from "./failure.js";
 import type { AnyJob, StoredResult } from "./job.js";
 import { encode, FOR_LINE } from "./json.js";
 import { checkCount, type JobOptions } from "./options.js";

@@ -187,7 +187,7 @@ module Muster
     rescue HTTP::Failure => e
       wait = 0 # a retry does not wait again, or the call would time out although muster is back
       retry if may_retry?(e, method, once) && deadline.pause_and_retry?(@http.urls.size)
-      raise Error.new(e.message, code: e.code), cause: e.cause
+      raise e.to_error, cause: e.cause
     end
 
     def may_retry?(failure, method, once)

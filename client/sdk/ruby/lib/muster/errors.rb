@@ -5,10 +5,14 @@ module Muster
   class Error < StandardError
     attr_reader :code
 
-    def initialize(message = nil, code: "invalid")
+    def initialize(message = nil, code: "invalid", worth_waiting: false)
       super(message)
       @code = code
+      @worth_waiting = worth_waiting
     end
+
+    # For the library: HTTP::Failure decides this, and the errors that wrap one copy it.
+    def worth_waiting? = @worth_waiting
   end
 
   # A submit was not confirmed. If the job exists, it has this idempotency key.
@@ -17,7 +21,8 @@ module Muster
 
     def initialize(reason, idempotency_key:, may_exist: false)
       fate = may_exist ? "may have been stored" : "was not stored"
-      super("the job #{fate}: #{reason.message}", code: reason.code)
+      super("the job #{fate}: #{reason.message}",
+            code: reason.code, worth_waiting: reason.worth_waiting?)
       @idempotency_key = idempotency_key
       @may_exist = may_exist
     end
@@ -34,7 +39,8 @@ module Muster
     def initialize(results)
       errors = results.grep(SubmitError)
       super("#{errors.size} of #{results.size} submits failed, the first at index " \
-            "#{results.index(errors.first)}: #{errors.first.message}", code: errors.first.code)
+            "#{results.index(errors.first)}: #{errors.first.message}",
+            code: errors.first.code, worth_waiting: errors.first.worth_waiting?)
       @results = results
     end
   end

@@ -5,7 +5,7 @@ module Muster
     # The requests behind Muster::Steps and signals. All of them are safe to repeat.
     module Steps
       # The error codes of a muster web or a broker that is too old for steps.
-      UNSUPPORTED = %w[not_found unknown_type unknown_field malformed version].freeze
+      UNSUPPORTED = ["not_found", *HTTP::Failure::TOO_OLD].freeze
 
       def read_step_rows(run)
         post_with_run_token(run, "replay", "steps", {})["steps"].map { parse_step(_1) }
@@ -35,7 +35,7 @@ module Muster
         run.stop("abandon") if e.code == "wrong_state" && !run.stop_reason
         run.check_stop!
         retry if e.temporary && pauses.pause_and_retry?(@http.urls.size)
-        raise Error.new(e.message, code: e.code), cause: e.cause
+        raise e.to_error, cause: e.cause
       end
 
       def too_old_error(failure)

@@ -6,8 +6,6 @@ module Muster
     class Call
       MODES = %w[wait throw return].freeze
       BATCH = %r{\A[0-9a-z]{13}/\d+\.\d+\z} # the caller's ID, and the origin of its step
-      BUSY = %w[shard_away shutting_down busy].freeze # a call waits for these as for an outage
-      GATEWAY_DOWN = /status 5\d\d/ # in the message of a bad_answer
       RETRY_PAUSE = 0.5 # seconds; submits fail fast during an outage
 
       # Fails the row of a call that has timed out, once all of its jobs have stopped.
@@ -74,16 +72,10 @@ module Muster
       def retry_through_outage
         yield
       rescue Error => e
-        raise unless temporary?(e)
+        raise unless e.worth_waiting?
 
         @run.sleep(RETRY_PAUSE)
         retry
-      end
-
-      def temporary?(error)
-        return error.message.match?(GATEWAY_DOWN) if error.code == "bad_answer"
-
-        BUSY.include?(error.code) || HTTP::Failure.from_error(error.code, "").outage?
       end
 
       # The row's origin determines the batch and all keys, so this is safe to repeat.
