@@ -7,7 +7,6 @@ import threading
 from bisect import insort
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future
-from itertools import pairwise
 from operator import attrgetter
 from typing import Any, Protocol
 
@@ -16,8 +15,7 @@ Row = dict[str, Any]  # a step, as muster's JSON has it
 KEYS_ROW = "muster.keys"  # left by `muster retry --new-keys`; no handler reaches it
 
 _TICK = 0.002  # seconds; long enough for the broker's clock to show another millisecond
-# How many ticks to wait for a stored step, depending on whether any steps have overlapped.
-_PARALLEL_PATIENCE, _SEQUENTIAL_PATIENCE = 500, 125
+_PATIENCE = 500  # ticks to wait for a stored step that the handler has not reached
 _HEAD_START = 5  # ticks in which a thread can use its step's value before the next step returns
 _TOO_LATE = ("reached too late, so steps may return in a different order than in earlier runs; "
              "unless the code has changed, move slow work and locks into the steps")
@@ -63,7 +61,7 @@ class StepOrder:
         self._queue: list[_Turn] = []
         self._skipped: list[_Turn] = []  # not reached in time, perhaps because the code has changed
         self._first_late: _Turn | None = None  # was skipped, and then reached
-        self._patience = _SEQUENTIAL_PATIENCE
+        self._patience = _PATIENCE
         self._last_returned: _Turn | None = None
         # The thread and the task that got the last value, until they begin another step.
         self._receiver: tuple[threading.Thread, object] | None = None
@@ -77,8 +75,6 @@ class StepOrder:
     def load(self, rows: list[Row]) -> None:
         with self._lock:
             self._enqueue(_Turn(row, is_new=False) for row in rows if _takes_turn(row))
-            if any(turn.overlaps(earlier) for earlier, turn in pairwise(self._queue)):
-                self._patience = _PARALLEL_PATIENCE
 
     def begin_step(self, task: object) -> None:
         with self._lock:

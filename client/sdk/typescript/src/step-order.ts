@@ -1,6 +1,7 @@
 // Makes `run` steps return in the same order in every run: by their stored end, then by number.
 // Ruby's steps/order.rb and Python's _step_order.py work alike. See docs/steps.md.
 import timers from "node:timers";
+import { state } from "./state.js";
 import type { StepRow } from "./steps.js";
 
 /** A step that has ended, and has not yet returned in this run. */
@@ -16,8 +17,8 @@ interface Turn {
 export const KEYS_ROW = "muster.keys";
 /** Long enough for the broker's clock to show another millisecond. */
 const TICK_MS = 2;
-/** How many ticks to wait for a stored step, depending on whether any steps have overlapped. */
-const PATIENCE = { parallel: 500, sequential: 125 };
+/** How many ticks to wait for a stored step that the handler has not reached. */
+const PATIENCE = 500;
 const TOO_LATE =
   "reached too late, so steps may return in a different order than in earlier runs; " +
   "unless the code has changed, move slow work and locks into the steps";
@@ -48,7 +49,7 @@ export class StepOrder {
   /** Steps that the handler has not reached in time, perhaps because its code has changed. */
   readonly #skipped: Turn[] = [];
   #isOutOfOrder = false;
-  #patience = PATIENCE.sequential;
+  #patience = PATIENCE;
   #lastReturned: StepRow | undefined;
 
   constructor(isRunOver: () => boolean, log: (text: string) => void) {
@@ -64,8 +65,6 @@ export class StepOrder {
 
   load(rows: StepRow[]): void {
     this.#enqueue(rows.filter(takesTurn).map((row) => ({ row })));
-    if (this.#queue.some(({ row }, i) => overlaps(row, this.#queue[i - 1]?.row)))
-      this.#patience = PATIENCE.parallel;
   }
 
   /** Gives the step a turn if this write ends it. */
@@ -105,7 +104,8 @@ export class StepOrder {
 
   async #awaitTurn(turn: Turn, othersAreRunning: boolean): Promise<void> {
     if (turn.isNew && othersAreRunning) {
-      await tick(); // any write that begins after this gets a later time
+      // Any write after this gets a later time. In a fake it always does, and timers may be frozen.
+      if (!state.fake) await tick();
       await Promise.allSettled(this.#writes);
     }
     do {

@@ -1,7 +1,9 @@
 // What is particular to TypeScript. The conformance suite has the cases of all libraries.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { buildSync } from "esbuild";
 import {
   configure,
   getJob,
@@ -199,6 +201,18 @@ test("the same step wins a race in each run, even with frozen clocks and timers"
     await step.wait("replay", { timeout: "1s" });
   });
   assert.deepEqual(winners, ["quick", "quick"]);
+});
+
+test("concurrent steps return even if timers were frozen before the import", () => {
+  const contents = `require("node:test").mock.timers.enable({ apis: ["setTimeout"] });
+    const { job } = require("./src/index.ts");
+    require("./src/testing.ts").fakeJobs();
+    const run = (_, { step }) => Promise.all(["a", "b"].map((name) => step.run(name, () => name)));
+    job("both", { run }).submit().then((sent) => sent.result()).then(String).then(console.log);`;
+  const stdin = { contents, resolveDir: "." };
+  const [bundle] = buildSync({ stdin, bundle: true, platform: "node", write: false }).outputFiles;
+  const printed = execFileSync(process.execPath, ["--no-warnings"], { input: bundle?.text });
+  assert.equal(String(printed), "a,b\n");
 });
 
 test("failed steps may be awaited in turn without an unhandled rejection", async () => {

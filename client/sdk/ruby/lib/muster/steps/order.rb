@@ -8,8 +8,7 @@ module Muster
     # Except for `track_write`, the caller must hold the lock, which is released during a wait.
     class Order
       TICK = 0.002 # seconds; long enough for the broker's clock to show another millisecond
-      # How many ticks to wait for a stored step, depending on whether any steps have overlapped.
-      PATIENCE = { parallel: 500, sequential: 125 }.freeze
+      PATIENCE = 500 # ticks to wait for a stored step that the handler has not reached
       HEAD_START = 5 # ticks in which a thread can use its step's value before the next step returns
       TOO_LATE = "reached too late, so steps may return in a different order than in earlier " \
                  "runs; unless the code has changed, move slow work and locks into the steps"
@@ -35,6 +34,7 @@ module Muster
       def initialize(lock, &run_over)
         @lock = lock
         @run_over = run_over
+        @patience = PATIENCE
         @turns = {}
         @writes = []
         @queue = []
@@ -47,8 +47,6 @@ module Muster
 
       def load(rows)
         enqueue(rows.select { takes_turn?(_1) }.map { Turn.new(_1) })
-        is_parallel = @queue.each_cons(2).any? { |earlier, turn| turn.overlaps?(earlier) }
-        @patience = PATIENCE[is_parallel ? :parallel : :sequential]
       end
 
       def begin_step
