@@ -10,7 +10,7 @@ REFUSED_CODES = {"invalid", "too_big", "key_conflict", "batch_ended", "too_few_m
 _FORBIDDEN_CODES = {"denied", "too_many_lanes", "queue_full"}
 PERMANENT_CODES = REFUSED_CODES | _FORBIDDEN_CODES
 # muster may take this job later, and others now.
-_HELD_CODES = _FORBIDDEN_CODES | {"parked_full", "shard_away", "unknown_field"}
+_HELD_CODES = _FORBIDDEN_CODES | {"parked_full", "shard_away", "unknown_field", "unknown_type"}
 _OUTAGE_CODES = {"unreachable", "no_broker", "handshake", "disk_reserve", "disk_full"}
 # muster web gives these three without asking a broker.
 _BROKER_CODES = (REFUSED_CODES | _HELD_CODES) - {"invalid", "too_big", "denied"}

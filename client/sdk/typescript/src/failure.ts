@@ -28,7 +28,13 @@ const REFUSED_CODES = [
 const FORBIDDEN_CODES = ["denied", "too_many_lanes", "queue_full"];
 export const PERMANENT_CODES = [...REFUSED_CODES, ...FORBIDDEN_CODES];
 /** muster may take this job later, and others now. */
-const HELD_CODES = [...FORBIDDEN_CODES, "parked_full", "shard_away", "unknown_field"];
+const HELD_CODES = [
+  ...FORBIDDEN_CODES,
+  "parked_full",
+  "shard_away",
+  "unknown_field",
+  "unknown_type",
+];
 const OUTAGE_CODES = ["unreachable", "no_broker", "handshake", "disk_reserve", "disk_full"];
 /** `muster web` gives these without asking a broker. */
 const WEB_CODES = ["invalid", "too_big", "denied"];

@@ -11,7 +11,7 @@ module Muster
       FORBIDDEN = %w[denied too_many_lanes queue_full].freeze
       PERMANENT = (REFUSED + FORBIDDEN).freeze
       # muster may take this job later, and others now.
-      HELD = (FORBIDDEN + %w[parked_full shard_away unknown_field]).freeze
+      HELD = (FORBIDDEN + %w[parked_full shard_away unknown_field unknown_type]).freeze
       OUTAGE = %w[unreachable no_broker handshake disk_reserve disk_full].freeze
       # muster web gives these three without asking a broker.
       FROM_BROKER = (REFUSED + HELD - %w[invalid too_big denied]).freeze
