@@ -98,7 +98,8 @@ class Background:
         self._has_submitted = False  # with multiprocessing, this is called twice
         try:
             if self._is_in_use() and not (self._exit and self._exit.has_timed_out()):
-                self._deliver_at_exit()
+                with suppress(KeyboardInterrupt):
+                    self._deliver_at_exit()
         finally:
             self._sync_files()
             report_jobs_left(self._folder)

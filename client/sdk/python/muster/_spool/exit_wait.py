@@ -31,7 +31,8 @@ class ExitWait:
         while files and not self.is_futile and not self.has_timed_out():
             if waited >= _SILENT_TIME:  # the process may be killed before it can report
                 self._folder.report("waiting to deliver spooled jobs before exiting",
-                                    self._folder.path, logging.WARNING)
+                                    f"this ends after {config.timeout:g}s without progress",
+                                    logging.WARNING)
             wake()
             pause = _POLL_PAUSE + files * _PAUSE_PER_FILE
             waited += pause
@@ -62,4 +63,4 @@ def report_jobs_left(folder: Folder) -> None:
             jobs += sum(1 for line in folder.read(name).splitlines() if line)
     if jobs:
         log(logging.ERROR, f"this process is exiting with {jobs} of its jobs still in the spool "
-            f"{folder.path}; they will not run until another process delivers that folder")
+            f"{folder.path}; delivery resumes when another process uses that folder")

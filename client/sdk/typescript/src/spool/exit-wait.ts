@@ -26,11 +26,12 @@ export class ExitWait {
   /** Resolves when the jobs are delivered, or have made no progress for a whole timeout. */
   async wait(wake: () => void): Promise<void> {
     const warnAt = performance.now() + SILENT_MS;
+    const limit = `this ends after ${timeoutMs() / 1000}s without progress`;
     let files = await this.#countBacklog();
     while (files && !this.isFutile && performance.now() - this.#progressAt < timeoutMs()) {
       // The process may be killed before it can report what is left.
       if (performance.now() >= warnAt)
-        log("warn", `waiting to deliver spooled jobs before exiting: ${this.folder.path}`, "exit");
+        log("warn", `waiting to deliver spooled jobs before exiting: ${limit}`, "exit");
       wake();
       await sleep(POLL_MS + files * PAUSE_PER_FILE_MS);
       const left = await this.#countBacklog();
@@ -58,6 +59,6 @@ export function reportJobsLeft(folder: Folder, hasCalledExit: boolean): void {
   log(
     "error",
     `this process is exiting with ${jobs} of its jobs still in the spool ${folder.path}; ` +
-      `they will not run until another process delivers that folder${advice}`,
+      `delivery resumes when another process uses that folder${advice}`,
   );
 }

@@ -171,6 +171,8 @@ module Muster
 
       def finish
         deliver_at_exit if in_use? && !@exit&.timed_out?
+      rescue Interrupt => e
+        exit 128 + e.signo # without a backtrace
       ensure
         log_errors { sync(@unsynced.dup) }
         log_errors { @log.left_at_exit(@folder.count_jobs_written_here) }

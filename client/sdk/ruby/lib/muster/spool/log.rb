@@ -37,14 +37,15 @@ module Muster
       end
 
       def waiting_at_exit
-        throttled(:exit, "waiting to deliver spooled jobs before exiting: #{@path}", level: :warn)
+        limit = format("this ends after %gs without progress", Muster.config.timeout)
+        throttled(:exit, "waiting to deliver spooled jobs before exiting: #{limit}", level: :warn)
       end
 
       def left_at_exit(jobs)
         return if jobs.zero?
 
         text = "this process is exiting with #{jobs} of its jobs still in the spool #{@path}; " \
-               "they will not run until another process delivers that folder"
+               "delivery resumes when another process uses that folder"
         write(:error, text)
         warn "muster: #{text}" if rails_logger # whoever runs a rake task does not see that log
       end
