@@ -203,6 +203,7 @@ class SagaTest < StepsCase
     assert_equal ["a (wait)", "b (wait)", "a"], Muster.find(id).steps.map { _1[:name] }
   end
 
+  # A stored error may name any class, but only an exception may be allocated.
   class NoException
     def self.allocate = raise(Minitest::Assertion, "it was allocated")
   end
