@@ -16,6 +16,12 @@ from lib.programs import bin_folder, let_time_pass, wait_for
 
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "docs/examples/table-walk"
 KILLS = 20
+BATCHES = 10
+# Kills each attempt between its second submit and the checkpoint, however fast the walk is.
+KILLING_MUSTER = """#!/bin/sh
+{muster} "$@" || exit
+mkdir "$0.$PPID" 2>/dev/null || kill -9 $PPID
+"""
 ROWS = """
 WITH RECURSIVE number (n) AS (SELECT 1 UNION ALL SELECT n + :step FROM number
     WHERE n + :step <= :last)
@@ -52,11 +58,11 @@ class Walk(Case):
                                     f"exec /usr/bin/python3 -B {folder}/{name}.py"
                    for name in programs},
             environment={"MUSTER_BROKER": self.cluster.endpoints["frontend"],
-                         "PATH": f"{bin_folder()}:/usr/bin:/bin"})
+                         "PATH": f"{self.cluster.folder}:{bin_folder()}:/usr/bin:/bin"})
 
     def submit_walk(self):
         return self.submit("table.walk", json.dumps({"table": str(self.table)}),
-                           "--backoff", "fixed:20ms")
+                           "--backoff", "fixed:20ms", f"--max-attempts={KILLS + BATCHES}")
 
     def is_completed(self, job):
         return self.show(job)["state"] == "completed"
@@ -64,6 +70,9 @@ class Walk(Case):
     def test_through_kills(self):
         """The walk is killed at random moments, while rows are deleted."""
         self.make_table(1_000_000, step=99)
+        wrapper = self.cluster.folder / "muster"
+        wrapper.write_text(KILLING_MUSTER.format(muster=shlex.quote(f"{bin_folder()}/muster")))
+        wrapper.chmod(0o755)
         self.start_worker("walk")
         job, chance, before = self.submit_walk(), random.Random(15), 0
         for kill in range(KILLS):
@@ -84,8 +93,8 @@ class Walk(Case):
                 self.execute_sql(f"DELETE FROM customer WHERE id = "
                                  f"(SELECT min(id) FROM customer WHERE id > {after})")
             before = after
-        self.assertGreater(kill, 0)
         self.assertEqual(self.wait_state(job, "completed", timeout=60)["result"], {"slices": 950})
+        self.assertGreaterEqual(len(self.cluster.handled()), BATCHES)
         self.assertEqual(self.slice_ranges(),
                          [(first, first + 999) for first in range(1, 10**6, 1000)
                           if not 40000 < first <= 90000])
