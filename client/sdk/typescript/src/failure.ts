@@ -26,7 +26,7 @@ const REFUSED_CODES = [
 ];
 /** A limit or the token forbids the job, and the application should learn that at once. */
 const FORBIDDEN_CODES = ["denied", "too_many_lanes", "queue_full"];
-export const PERMANENT_CODES = [...REFUSED_CODES, ...FORBIDDEN_CODES];
+const PERMANENT_CODES = [...REFUSED_CODES, ...FORBIDDEN_CODES];
 /** muster may take this job later, and others now. */
 const HELD_CODES = [
   ...FORBIDDEN_CODES,

@@ -58,10 +58,11 @@ class Line:
         job = json.loads(text.decode())
         if not (isinstance(job, dict) and job.get("kind") and job.get("idempotency_key")):
             raise MusterError("the line is not a JSON object with kind and idempotency_key")
-        self.file_name, self.text = file_name, text
-        self._parts = _split_timed_options(text) if _durations_ms(job) else None
+        self._file_name, self.text = file_name, text
+        durations = _durations_ms(job)
+        self._parts = _split_timed_options(text) if durations else None
         aging_options = self._parts[0] if self._parts else {}
-        if "expires_in" in _durations_ms(job) and "expires_in" not in aging_options:
+        if "expires_in" in durations and "expires_in" not in aging_options:
             raise MusterError("its expires_in comes after its args; put the args last")
         queue = job.get("queue") or "default"
         keys = _tags(f"key {queue}", [job.get("group_key"), job.get("unique_key")])
@@ -80,4 +81,4 @@ class Line:
         return aged.encode().removesuffix(b"}") + rest
 
     def _age_ms(self) -> int:
-        return round(age_of(self.file_name) * 1000)
+        return round(age_of(self._file_name) * 1000)

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { type Failure, isFromProxy, isRefused } from "../failure.js";
 import { CHARACTERS_MAX, LINES_MAX } from "../submit.js";
 import type { BlockedLines } from "./blocked-lines.js";
-import { ageMsOf, type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
+import { type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
 import { joinLines, type Line, parseLine } from "./line.js";
 import { log } from "./log.js";
 import { type Answer, findGeneralFailure, sendSpooled } from "./sender.js";
@@ -61,7 +61,7 @@ export class Pass {
     const rawLines = await this.folder.read(name).catch(ignoreMissing);
     if (!rawLines) return;
     const file: ReadFile = { name, lines: [] };
-    for (const raw of rawLines) await this.#addLine(file, parseLine(raw, ageMsOf(name)));
+    for (const raw of rawLines) await this.#addLine(file, parseLine(raw, name));
     this.#files.push(file);
   }
 

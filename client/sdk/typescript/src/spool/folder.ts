@@ -140,16 +140,17 @@ export class Folder {
     return lines.length <= FILE_MAX_LINES ? lines.filter((raw) => !BLANK.test(raw)) : [];
   }
 
-  /** Yields the files of this user, in no order. */
+  /** Yields the names in no order. */
   async *namesBefore(time: number): AsyncGenerator<string> {
     try {
       for await (const name of namesIn(this.path))
-        if (NAME.test(name) && timeOf(name) < time && this.#statIfOwn(name)) yield name;
+        if (NAME.test(name) && timeOf(name) < time) yield name;
     } catch {} // the next survey logs the error
   }
 
   async hasFileBefore(time: number): Promise<boolean> {
-    for await (const _ of this.namesBefore(time)) return true;
+    for await (const name of this.namesBefore(time))
+      if (orElse(() => this.#statIfOwn(name), undefined)) return true;
     return false;
   }
 

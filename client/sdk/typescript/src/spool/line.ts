@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { parseDuration } from "../duration.js";
 import { decodeWithReaderOrFalse } from "../json.js";
+import { ageMsOf } from "./folder.js";
 
 export interface Line {
   /** The bytes in the file, as Latin-1, so that even damaged ones stay as they are. */
@@ -60,15 +61,14 @@ function aged(options: Fields, ageMs: number): Fields {
  * Returns a function that encodes the line for its current age, if the options before the args age.
  * The args keep their text, because encoding them would change numbers and the order of keys.
  */
-function agingEncoder(text: string, job: Fields, ageMs: number): (() => string) | undefined {
+function agingEncoder(text: string, job: Fields, fileName: string): (() => string) | undefined {
   const end = text.search(END_OF_OPTIONS);
   const options = JSON.parse(`${text.slice(0, end)}}`) as Fields;
   if (durationsMs(job).some(([name]) => name === "expires_in") && !options.expires_in)
     throw new Error("invalid: its expires_in comes after its args; put the args last");
   if (!durationsMs(options).length) return undefined;
-  const readAt = Date.now();
   return () => {
-    const current = aged(options, ageMs + Math.max(0, Date.now() - readAt));
+    const current = aged(options, ageMsOf(fileName));
     return JSON.stringify(current).slice(0, -1) + text.slice(end);
   };
 }
@@ -81,18 +81,18 @@ export function followsOthers({ ordered, debounce, after }: Fields): boolean {
   return Boolean(ordered || debounce || String(after ?? ""));
 }
 
-export function parseLine(raw: string, ageMs: number): Line {
+export function parseLine(raw: string, fileName: string): Line {
   const bytes = Buffer.from(raw, "latin1");
   const text = bytes.toString().trim(); // trim() also removes a BOM
   const job = decodeWithReaderOrFalse<Fields>((fields) => fields, text) || {};
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
       throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
-    const encode = durationsMs(job).length ? agingEncoder(text, job, ageMs) : undefined;
+    const encode = durationsMs(job).length ? agingEncoder(text, job, fileName) : undefined;
     encode?.(); // fails here, for this line alone, if `json` would
     const keys = tagsOf(`key ${job.queue ?? "default"}`, job.group_key, job.unique_key);
     const awaited = [...keys, ...tagsOf("batch", job.after)];
-    const follows = followsOthers(encode ? aged(job, ageMs) : job);
+    const follows = followsOthers(encode ? aged(job, ageMsOf(fileName)) : job);
     return {
       raw,
       get json() {

@@ -47,8 +47,15 @@ module Muster
 
       # Counts the files from before the exit, or returns 0 if this process wrote none.
       def count_backlog
-        backlog = @folder.names.lazy.select { _1.to_i <= @before }
-        backlog.any? { @folder.written_here?(_1) } ? backlog.count : 0
+        files = 0
+        has_own = false
+        @folder.each_name do |name|
+          next if name.to_i > @before
+
+          files += 1
+          has_own ||= @folder.written_here?(name)
+        end
+        has_own ? files : 0
       end
     end
   end

@@ -11,11 +11,11 @@ module Muster
       attr_reader :text, :reason
       attr_accessor :state
 
-      def initialize(text, age)
+      def initialize(text, file_name)
+        @file_name = file_name
         @state = :due
         @text = "#{text}\n".force_encoding(Encoding::UTF_8)
         @job = parse or raise Error, "it is not a JSON object with kind and idempotency_key"
-        @submitted_us = Folder.now - (age * 1e6)
         split_at_args if durations(@job).any?
       rescue Error => e
         refuse(e)
@@ -79,7 +79,7 @@ module Muster
       end
 
       def aged(options)
-        age = [Folder.now - @submitted_us, 0].max / 1e6
+        age = Folder.age(@file_name)
         left = durations(options).transform_values { |seconds| seconds - age }
         return as_expired(options) if left in { expires_in: ..0 }
 

@@ -51,7 +51,7 @@ module Muster
       def begin_request = @request = Request.new({}, 0, Set.new, [])
 
       def add_file(name)
-        lines = read_or_refuse(name)&.map { Line.new(_1, Folder.age(name)) } or return
+        lines = read_or_refuse(name)&.map { Line.new(_1, name) } or return
         file = ReadFile.new(name, lines)
         lines.each { add_line(file, _1) }
         @request.files << file
