@@ -62,7 +62,7 @@ static int reconnect_and_resend_if_missing(struct commit_log *l, struct slice ch
     uint64_t last;
     int error = reconnect_and_read_last_commit(l, &last);
     if (error == MUSTER_ENOSPACE)
-        return MUSTER_ECLOSED; /* a full disk would mean "not stored", which is not known yet */
+        return MUSTER_ECLOSED; /* the commit may have succeeded, so the caller must ask again */
     if (error || last == l->number + 1)
         return error;
     return last == l->number ? send_commit(l, changes) : MUSTER_EGONE;

@@ -14,7 +14,7 @@ struct outbox_batch;
 /* The first withdrawn SUBMIT that certain jobs must follow. */
 struct sequence_gap {
     uint64_t order; /* as in struct client_submit */
-    int error;      /* why it was withdrawn; 0: there is no gap */
+    int error;      /* why the SUBMIT was withdrawn, or 0 if none has been */
 };
 
 struct sequence {

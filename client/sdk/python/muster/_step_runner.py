@@ -407,7 +407,7 @@ class StepRunner:
         future.result()
 
     async def let_tasks_run(self) -> None:
-        """Does nothing here, since there is no event loop."""
+        """Yields to the event loop. A synchronous handler has none, so this does nothing."""
 
     def log_step(self, name: str, news: str) -> None:
         self._run.log(f"step {name}: {news}")

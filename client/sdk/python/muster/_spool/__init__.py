@@ -50,7 +50,8 @@ class Spool:
                 yield from self._write_in_thread(part, began, first_try)
             if any(map(Entry.is_pending, part)):
                 yield outbox.send(part, "fail_fast", block=block)
-        # Only now: if gevent was patched in late, two threads' first requests can deadlock.
+        # This wakes the delivery thread, so it comes last: if gevent's patches were applied late,
+        # two threads that make their first requests at the same time can deadlock.
         self.background.note_submit()
         if self.background.has_finished and threading.current_thread() is threading.main_thread():
             self.background.finish()  # this submit is from an exit hook that runs after ours

@@ -12,7 +12,7 @@ from .line import Line
 from .sender import find_general_failure, send_spooled
 
 _NAMED_FILES_MAX = 3  # in the log, for each error code
-# Each further request may be twice as large, so that a pass makes progress on a slow link.
+# Requests start small and double in size, so that a pass makes progress on a slow link.
 _FIRST_REQUEST_BYTES = 64 << 10
 
 

@@ -83,7 +83,7 @@ class Folder:
 
     def report(self, condition: str, detail: object, level: int = logging.ERROR,
                topic: str = "") -> None:
-        """Logs a lasting condition at most once a minute, or only one of those with a `topic`."""
+        """Logs at most once a minute for each `topic`, which defaults to the condition."""
         topic = topic or condition
         if time.monotonic() - self._logged_at.get(topic, -math.inf) >= _LOG_PAUSE:
             self._logged_at[topic] = time.monotonic()

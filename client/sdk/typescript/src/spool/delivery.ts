@@ -15,9 +15,9 @@ interface ReadFile {
 }
 
 const LINES_PER_TURN = 100;
-/** In the log, for each error code. */
+/** How many held files the log names for each error code. */
 const NAMED_FILES_MAX = 3;
-/** Each further request may be twice as large, so that a pass makes progress on a slow link. */
+/** Requests start small and double in size, so that a pass makes progress on a slow link. */
 const FIRST_REQUEST_BYTES = 64 << 10;
 
 const waitsFor = (line: Line, tags: Set<string>) => line.awaitedTags.some((tag) => tags.has(tag));

@@ -10,7 +10,7 @@ module Muster
       # end in it.
       Request = Struct.new(:lines, :bytes, :tags, :files)
       ReadFile = Struct.new(:name, :lines, :held_by)
-      # Each further request may be twice as large, so that a pass makes progress on a slow link.
+      # Requests start small and double in size, so that a pass makes progress on a slow link.
       FIRST_REQUEST_BYTES = 64 << 10
 
       # The block gets the name of the file for each job that muster did not have yet.
