@@ -79,6 +79,7 @@ struct route {
     uint64_t endpoint_hash;
     /* protected by the handle's lock */
     struct muster_broker_info broker;
+    uint64_t capabilities; /* from its last WELCOME */
     bool welcomed, connected;
     bool reached;        /* it has accepted a connection at some time */
     bool left_out;       /* a question went only to the others, since it was not connected */
@@ -249,10 +250,13 @@ bool client_take_back(muster_client_t *handle, muster_ack_fn *on_ack, const void
 int client_drain(muster_client_t *handle, const char *worker, bool drained, uint64_t timeout_ms,
                  muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
+#define CLIENT_WAIT_GRACE_MS 1000
+
 /* For muster's own programs: muster_wait() with a deadline, which an arriving answer may extend.
- * `preview` is as for ask_preview(). */
+ * The broker holds its answer until the deadline, and then has `grace_ms` to deliver it. `preview`
+ * is as for ask_preview(). */
 int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t count,
-                         uint32_t preview, struct deadline deadline,
+                         uint32_t preview, struct deadline deadline, uint64_t grace_ms,
                          muster_reply_t **ret_reply) MUSTER_MUSTCHECK;
 
 /* Further filters for a list; all 0: none. MUSTER_EUNKNOWN_TYPE: the broker is too old for them. */
@@ -262,6 +266,7 @@ struct client_search {
     bool ended;                    /* the times are those of the end */
     uint32_t failing;              /* only jobs with so many failures that will be tried again */
     bool no_values;                /* do not search args and results for `text` */
+    const char *id_paths;          /* exceptions to no_values, as in LIST; may be NULL */
     const struct access *within;   /* only these queues; NULL: all */
     const char *key;               /* only jobs with this idempotency key; NULL: any */
     const char *unique_key;        /* with queue and kind: only the job that holds it; NULL: any */

@@ -157,17 +157,17 @@ struct ask ask_wait(const uint64_t *ids, size_t count, uint64_t hold_ms)
 /* Held replies expire at the broker: each WAIT asks for what is left, and the next one renews it.
  */
 static int wait_once(muster_client_t *client, const uint64_t *ids, size_t count, uint32_t preview,
-                     uint64_t left_ms, uint64_t extend_until_ms, muster_reply_t **ret_reply)
+                     uint64_t left_ms, struct deadline answer_by, muster_reply_t **ret_reply)
 {
     uint64_t hold_ms = left_ms < REPLY_HOLD_MS ? left_ms : REPLY_HOLD_MS;
     struct ask a = ask_wait(ids, count, hold_ms + (hold_ms == 0)); /* 0 would be the longest */
     ask_preview(&a, preview);
-    uint64_t until_ms = left_ms > UINT64_MAX / 4 ? UINT64_MAX : client_until(left_ms + 1000);
-    return ask_until(client, &a, (struct deadline){until_ms, extend_until_ms}, ret_reply);
+    return ask_until(client, &a, answer_by, ret_reply);
 }
 
 int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t count,
-                         uint32_t preview, struct deadline deadline, muster_reply_t **ret_reply)
+                         uint32_t preview, struct deadline deadline, uint64_t grace_ms,
+                         muster_reply_t **ret_reply)
 {
     uint64_t until_ms = deadline.until_ms;
     muster_reply_t *last = NULL, *reply;
@@ -179,8 +179,11 @@ int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t co
         uint64_t left_ms = until_ms == UINT64_MAX ? UINT64_MAX
                            : until_ms > now_ms    ? until_ms - now_ms
                                                   : 0;
-        int error =
-            wait_once(client, ids, count, preview, left_ms, deadline.extend_until_ms, &reply);
+        struct deadline answer_by = {
+            .until_ms = left_ms > UINT64_MAX / 4 ? UINT64_MAX : client_until(left_ms + grace_ms),
+            .extend_until_ms = deadline.extend_until_ms,
+        };
+        int error = wait_once(client, ids, count, preview, left_ms, answer_by, &reply);
         if (!reply && error == MUSTER_ETIMEOUT && last) {
             *ret_reply = last;
             return error;
@@ -201,7 +204,8 @@ int client_wait_for_jobs(muster_client_t *client, const uint64_t *ids, size_t co
 int muster_wait(muster_client_t *client, const uint64_t *ids, size_t count, uint64_t timeout_ms,
                 muster_reply_t **ret_reply)
 {
-    return client_wait_for_jobs(client, ids, count, 0, client_deadline(timeout_ms), ret_reply);
+    return client_wait_for_jobs(client, ids, count, 0, client_deadline(timeout_ms),
+                                CLIENT_WAIT_GRACE_MS, ret_reply);
 }
 
 /* ---- steps ---- */
@@ -279,6 +283,7 @@ struct ask ask_list(const struct muster_filter *filter, const struct client_sear
         m->ended = search->ended;
         m->failing = search->failing;
         m->no_values = search->no_values;
+        m->id_paths = slice_str(search->id_paths);
         m->key = slice_str(search->key);
         m->unique_key = slice_str(search->unique_key);
         m->group_key = slice_str(search->group_key);

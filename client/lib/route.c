@@ -190,6 +190,7 @@ static void on_welcomed(struct route *r, const struct client_action *a)
     r->broker.epoch = m->epoch;
     r->broker.max_payload = (uint32_t)m->max_payload;
     r->broker.shard = (uint32_t)m->shard;
+    r->capabilities = m->capabilities;
     copy_text(r->broker.feed, sizeof r->broker.feed, m->feed);
     copy_text(r->broker.broker_version, sizeof r->broker.broker_version, m->broker);
     r->welcomed = r->connected = true;

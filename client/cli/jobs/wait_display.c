@@ -10,6 +10,7 @@
 #include "client/cli/term/table.h"
 #include "client/lib/client.h"
 #include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
@@ -18,7 +19,10 @@
 
 void wait_display_begin(struct wait_display *w, const struct cli *cli, size_t total)
 {
-    *w = (struct wait_display){.cli = cli, .total = total, .pause_ms = WAIT_DISPLAY_POLL_MS};
+    *w = (struct wait_display){.cli = cli,
+                               .total = total,
+                               .pause_ms = WAIT_DISPLAY_POLL_MS,
+                               .grace_ms = CLIENT_WAIT_GRACE_MS};
     progress_begin(&w->line, true, 0, clock_ms());
 }
 
@@ -271,6 +275,21 @@ void wait_display_show_polled_jobs(struct wait_display *w, const muster_reply_t 
         show_single_job(w, field_first_entry(reply));
 }
 
+/* Waits until `poll_ms`, as part of a wait that ends at `until_ms`. */
+static int poll_jobs(struct wait_display *w, const uint64_t *ids, size_t count, uint64_t poll_ms,
+                     uint64_t until_ms, muster_reply_t **ret_reply)
+{
+    struct deadline deadline = {.until_ms = poll_ms, .extend_until_ms = until_ms};
+    uint64_t most_grace_ms = until_ms > poll_ms ? until_ms - poll_ms : 0;
+    uint64_t grace_ms = max_u64(min_u64(w->grace_ms, most_grace_ms), CLIENT_WAIT_GRACE_MS);
+    int error =
+        client_wait_for_jobs(w->cli->client, ids, count, w->preview, deadline, grace_ms, ret_reply);
+    /* A broker that is connected, but always needs longer, would never get an answer through. */
+    if (error == MUSTER_ETIMEOUT && !*ret_reply)
+        w->grace_ms = min_u64(2 * w->grace_ms, CLIENT_PATIENCE_MS);
+    return error;
+}
+
 int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t count,
                             uint64_t timeout_ms, muster_reply_t **ret_reply)
 {
@@ -278,11 +297,10 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
     uint64_t until_ms = client_until(timeout_ms);
     while (wait_display_needs_polling(w) && timeout_ms - passed_ms > w->pause_ms) {
         uint64_t poll_ms = clock_ms() + w->pause_ms;
-        struct deadline deadline = {.until_ms = poll_ms, .extend_until_ms = until_ms};
-        int error =
-            client_wait_for_jobs(w->cli->client, ids, count, w->preview, deadline, ret_reply);
-        /* The wait has succeeded, or has failed before its timeout. */
-        if (!error || clock_ms() < poll_ms) {
+        int error = poll_jobs(w, ids, count, poll_ms, until_ms, ret_reply);
+        bool refused = *muster_reply_code(*ret_reply) != '\0';
+        /* The wait has succeeded, or has failed for another reason than its timeout. */
+        if (!error || refused || clock_ms() < poll_ms) {
             wait_display_end(w);
             w->ended += error ? 0 : count;
             return error;
@@ -293,7 +311,8 @@ int wait_display_await_jobs(struct wait_display *w, const uint64_t *ids, size_t 
         passed_ms = passed_ms < timeout_ms ? passed_ms : timeout_ms;
     }
     int error = client_wait_for_jobs(w->cli->client, ids, count, w->preview,
-                                     client_deadline(timeout_ms - passed_ms), ret_reply);
+                                     client_deadline(timeout_ms - passed_ms), CLIENT_WAIT_GRACE_MS,
+                                     ret_reply);
     progress_clear(&w->line);
     w->ended += error ? 0 : count;
     return error;

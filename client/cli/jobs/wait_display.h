@@ -14,6 +14,7 @@ struct wait_display {
     const struct cli *cli;
     size_t total, ended;  /* all jobs to wait for; those that ended before the current request */
     uint64_t pause_ms;    /* the time until the next poll */
+    uint64_t grace_ms;    /* how much longer a poll waits for the broker's answer */
     uint32_t preview;     /* for wait_display_await_jobs(); 0, the default, gives whole values */
     struct progress line; /* the line of counts, or the progress bar */
     /* for a single job */

@@ -368,10 +368,11 @@ static int await_duplicate_job_ends(struct file_results *f, uint64_t begun_ms)
         uint64_t left_ms = limit_ms == MUSTER_FOREVER ? limit_ms : limit_ms - passed_ms;
         waiting.ended = f->ended;
         progress_clear(f->progress);
-        int error = wait_display_is_shown(&waiting)
-                        ? wait_display_await_jobs(&waiting, ids + at, some, left_ms, &reply)
-                        : client_wait_for_jobs(f->cli->client, ids + at, some, waiting.preview,
-                                               client_deadline(left_ms), &reply);
+        int error =
+            wait_display_is_shown(&waiting)
+                ? wait_display_await_jobs(&waiting, ids + at, some, left_ms, &reply)
+                : client_wait_for_jobs(f->cli->client, ids + at, some, waiting.preview,
+                                       client_deadline(left_ms), CLIENT_WAIT_GRACE_MS, &reply);
         bool some_missing = error == MUSTER_ETIMEOUT || error == MUSTER_ENOBROKER;
         bool exists = !some_missing && reply_body(reply).len;
         int status = 0;

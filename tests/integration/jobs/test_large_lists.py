@@ -89,7 +89,8 @@ class MoreThanOneAnswer(Case):
             client.submit("mail", ["x" * 4_000_000], delay_ms=3_600_000)
         ids = [line.split()[0] for line in self.muster("list").out.splitlines() if "mail" in line]
         for command, status in (("run-now", 0), ("cancel", 0), ("wait", 1)):
-            jobs = self.json(command, *ids, status=status)
+            # With sanitizers, each request costs the broker a second of CPU time.
+            jobs = self.json("--timeout=60s", command, *ids, status=status)
             self.assertEqual([(len(job["args"]), job.get("changed", True)) for job in jobs],
                              [(4_000_000, True)] * 17, command)
 
