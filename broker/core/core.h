@@ -88,6 +88,7 @@ struct job_grant {
     struct slice queue, kind, args, checkpoint, meta, traceparent, group_key, batch, after;
     struct slice schedule; /* the schedule that created it, otherwise empty */
     uint64_t nominal_ms;
+    bool interrupted;
 };
 /* Returns the latest progress of its run; NULL if there is none or the job is not in memory. */
 const struct progress *core_job_progress(const struct core *core, uint64_t id);

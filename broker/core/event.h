@@ -51,7 +51,7 @@ struct event {
             uint64_t number, results_next;
             uint32_t part, parts;
             struct slice name, host, version, commit;
-            uint32_t pid, slots, max_silence_ms;
+            uint32_t pid, slots, max_silence_ms, max_silence_floor_ms;
             bool strict, draining, awaits_acks;
             bool shows_logs; /* it accepts LOG */
             bool watches_stall;
@@ -235,7 +235,7 @@ struct detail {
     int16_t exit_status; /* -1: none */
     uint64_t delay_ms;
     uint64_t log_bytes;
-    bool has_delay, discard, handled;
+    bool has_delay, discard, handled, requeue;
     uint8_t hold; /* enum hold_scope; 0: none */
 };
 

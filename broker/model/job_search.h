@@ -19,10 +19,11 @@ struct running_job {
 
 /* More filters for OP_LIST. All 0: none. */
 struct job_search {
-    struct slice text; /* words, as for text_search_begin() */
-    bool no_values;    /* do not search args and results for them */
-    uint64_t end;      /* only IDs below this one; 0: no limit */
-    bool ended;        /* only jobs that ended or were parked from since_ms to before until_ms */
+    struct slice text;     /* words, as for text_search_begin() */
+    bool no_values;        /* do not search args and results for them */
+    struct slice id_paths; /* exceptions to no_values, as in LIST */
+    uint64_t end;          /* only IDs below this one; 0: no limit */
+    bool ended; /* only jobs that ended or were parked from since_ms to before until_ms */
     uint64_t since_ms, until_ms; /* until_ms 0: now */
     uint32_t failing; /* only failing jobs with so many failures, the last one in that time */
     const struct access *within; /* only these queues; NULL: all */

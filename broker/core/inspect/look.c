@@ -10,6 +10,7 @@ void core_job_grant(const struct core *core, const struct job *job, struct job_g
     ret->run = job->head.run;
     ret->attempt = job->head.failures + 1;
     ret->max_attempts = job->spec->max_attempts;
+    ret->interrupted = job->head.flags & JOB_INTERRUPTED;
     ret->run_timeout_ms = run_limit_ms(core, job);
     ret->stall_ms = job->spec->stall_ms;
     ret->lane = job->head.lane;

@@ -239,9 +239,11 @@ void change_snooze(struct core *core, struct job *job, const struct run_end *end
     bool was_parked = job->head.state == JOB_PARKED;
     if (!job_move(core, job, JOB_EV_SNOOZE))
         return;
-    struct attempt *a = attempt_of(core, job, ATTEMPT_SNOOZED, end);
+    /* A requeue may repeat for hours, and would push the job's failures out of its history. */
+    struct attempt *a = end->requeue ? NULL : attempt_of(core, job, ATTEMPT_SNOOZED, end);
+    uint64_t delay_ms = end->has_delay ? end->delay_ms : job->spec->backoff.base_ms;
     new_run(job);
-    schedule(core, job, end->has_delay ? end->delay_ms : job->spec->backoff.base_ms);
+    schedule(core, job, end->requeue ? 0 : delay_ms);
     bool ran = job_leave(core, job);
     update(core, job, job->head.seq, ran)->update.attempt = a;
     if (a)

@@ -130,6 +130,7 @@ struct run_end { /* how a run ended, as far as it is known */
     bool ran;     /* the run started; it was not returned unstarted */
     bool discard; /* the handler asks for what discard_failed does */
     bool handled; /* it gets no on_failure job, and its checkpoint forgives no failure */
+    bool requeue; /* the job waits in its queue instead of snoozing */
 };
 
 /* Ends the job in the state that `event` leads to. `end` may be NULL; its slices must be valid as

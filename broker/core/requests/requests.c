@@ -107,6 +107,7 @@ static void name_running(struct core *core, struct op *op)
 static struct job_search keep_search(struct core *core, struct job_search search)
 {
     search.text = core_keep(core, search.text);
+    search.id_paths = core_keep(core, search.id_paths);
     search.key = core_keep(core, search.key);
     search.unique_key = core_keep(core, search.unique_key);
     search.group = core_keep(core, search.group);

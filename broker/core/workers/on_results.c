@@ -39,6 +39,7 @@ struct run_end run_end_of(const struct event *e, uint32_t at, struct slice resul
     end.hold = d->hold;
     end.discard = d->discard;
     end.handled = d->handled;
+    end.requeue = d->requeue && (d->hold || !end.has_delay);
     return end;
 }
 
@@ -68,9 +69,11 @@ static void apply_fault(struct core *core, struct job *job, const struct run_end
 }
 
 /* The run was started, whatever its outcome. */
-static void has_run(struct core *core, struct job *job)
+static void has_run(struct core *core, struct job *job, const struct run_end *end)
 {
-    job->head.flags &= ~(uint32_t)JOB_GIVEN_BACK;
+    job->head.flags &= ~(uint32_t)(JOB_GIVEN_BACK | JOB_INTERRUPTED);
+    if (slice_is(end->code, "process_ended"))
+        job->head.flags |= JOB_INTERRUPTED;
     if (job->session && job->session->faults.count > 0)
         start_failures_on_success(core, job->session, job);
 }
@@ -113,7 +116,7 @@ void apply_outcome(struct core *core, struct job *job, enum outcome outcome,
         return;
     }
     if (end.ran || (outcome != OUTCOME_RELEASED && outcome != OUTCOME_CANCELLED))
-        has_run(core, job);
+        has_run(core, job, &end);
     switch (outcome) {
     case OUTCOME_COMPLETED:
         change_end(core, job, JOB_EV_COMPLETE, &end);

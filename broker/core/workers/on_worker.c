@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/core/workers/inner.h"
+#include "proto/base/compare.h"
 
 #define HELD_MAX     1000000 /* maximum number of jobs that a session may list */
 #define HELD_ALL_MAX 8000000 /* for the lists of all incomplete HELLOs together */
@@ -99,7 +100,8 @@ static bool label(struct core *core, struct session *s, const struct event *e)
     s->pid = e->worker_hello.pid;
     s->max_silence_ms = e->worker_hello.max_silence_ms;
     if (!s->max_silence_ms)
-        s->max_silence_ms = core->options.max_silence_ms;
+        s->max_silence_ms =
+            max_u64(core->options.max_silence_ms, e->worker_hello.max_silence_floor_ms);
     s->slots = e->worker_hello.slots;
     s->strict = e->worker_hello.strict;
     s->awaits_acks = e->worker_hello.awaits_acks;

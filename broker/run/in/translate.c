@@ -161,6 +161,7 @@ static int take_search(struct translation *r, const struct msg_list *list)
         r->event->list.after = since;
     *search = (struct job_search){.text = list->text,
                                   .no_values = list->no_values != 0,
+                                  .id_paths = list->id_paths,
                                   .end = list->until ? job_id_at(list->until) : 0,
                                   .ended = list->ended != 0,
                                   .failing = (uint32_t)list->failing,

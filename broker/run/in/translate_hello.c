@@ -138,6 +138,7 @@ int take_worker_hello(struct translation *r)
     event->worker_hello.commit = hello->commit;
     event->worker_hello.pid = (uint32_t)hello->pid;
     event->worker_hello.max_silence_ms = (uint32_t)hello->max_silence_ms;
+    event->worker_hello.max_silence_floor_ms = (uint32_t)hello->max_silence_floor_ms;
     event->worker_hello.slots = hello->slots ? (uint32_t)hello->slots : 1;
     event->worker_hello.strict = hello->strict != 0;
     event->worker_hello.awaits_acks = hello->awaits_acks != 0;

@@ -190,6 +190,7 @@ static void take_detail(const struct msg_detail *from, struct detail *to)
         .hold = (uint8_t)from->hold,
         .discard = from->discard,
         .handled = from->handled,
+        .requeue = from->requeue,
         .has_delay = (from->has & MSG_BIT(detail, delay_ms)) != 0};
 }
 

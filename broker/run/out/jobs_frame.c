@@ -46,6 +46,7 @@ static void reset(struct jobs_frame *f)
     f->count = f->lane_count = f->schedule_count = 0;
     f->consecutive = true;
     f->has_runs = f->has_attempts = f->has_timeouts = f->has_stalls = f->has_metas = false;
+    f->has_interrupted = false;
     f->args_run = SLICE_EMPTY;
     buf_reset(&f->args);
     buf_reset(&f->metas);
@@ -134,6 +135,8 @@ static void add(struct jobs_frame *f, const struct job_grant *grant)
         add_schedule(f, grant, at);
     f->has_stalls |= grant->stall_ms != 0;
     put_u32(f->stalls, at, grant->stall_ms);
+    f->has_interrupted |= grant->interrupted;
+    f->interrupted[at] = grant->interrupted;
     add_rare(f->checkpoint_lengths, &f->checkpoints, grant->checkpoint, at);
     add_rare(f->traceparent_lengths, &f->traceparents, grant->traceparent, at);
     add_rare(f->group_lengths, &f->group_keys, grant->group_key, at);
@@ -174,6 +177,7 @@ int jobs_frame_fill(struct jobs_frame *f, const struct core *core, struct job *c
     ret->lanes = column(f->lanes, f->lane_count > 1, words);
     ret->attempts = column(f->attempts, f->has_attempts, words);
     ret->max_attempts = slice_of(f->max_attempts, words);
+    ret->interrupted = column(f->interrupted, f->has_interrupted, count);
     ret->run_timeouts_ms = column(f->timeouts, f->has_timeouts, words);
     ret->stalls_ms = column(f->stalls, f->has_stalls, words);
     ret->arg_lengths = slice_of(f->arg_lengths, words);

@@ -11,7 +11,7 @@ struct jobs_frame {
     uint32_t count, lane_count;
     uint64_t first_id, last_id;
     bool consecutive; /* ids are first_id, first_id + 256, ... */
-    bool has_runs, has_attempts, has_timeouts, has_stalls, has_metas;
+    bool has_runs, has_attempts, has_timeouts, has_stalls, has_metas, has_interrupted;
     uint32_t schedule_count; /* 0: no job was created by a schedule, and these columns are empty */
     struct slice args_run;   /* args that need no copy yet: they are adjacent */
     uint32_t lane_ids[BATCH_JOBS_MAX];
@@ -23,6 +23,7 @@ struct jobs_frame {
     uint8_t checkpoint_lengths[BATCH_JOBS_MAX * 4], traceparent_lengths[BATCH_JOBS_MAX * 4];
     uint8_t group_lengths[BATCH_JOBS_MAX * 4], batch_lengths[BATCH_JOBS_MAX * 4];
     uint8_t after_lengths[BATCH_JOBS_MAX * 4], max_attempts[BATCH_JOBS_MAX * 4];
+    uint8_t interrupted[BATCH_JOBS_MAX];
     struct slice schedules[BATCH_JOBS_MAX];
     uint8_t schedule_of[BATCH_JOBS_MAX * 4], nominals[BATCH_JOBS_MAX * 8];
     struct buf args, metas, checkpoints, traceparents, group_keys, batches, afters;

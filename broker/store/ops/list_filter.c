@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "proto/base/compare.h"
+#include "proto/base/text/words.h"
+#include "proto/base/wire_read.h"
 
 #define SEARCH_JOB 100 /* the cost of each job, in bytes */
 
@@ -106,10 +108,44 @@ static void search_job(struct list_filter *f)
     text_search_reset(&f->words);
 }
 
+/* Moves a reader from the start of a map to the value of a key. Returns false if there is none. */
+static bool seek_key(struct wire_reader *r, struct slice name)
+{
+    struct wire_token map, key;
+    if (wire_read(r, &map) || map.kind != WIRE_MAP)
+        return false;
+    for (uint32_t i = 0; i < map.count; i++) {
+        if (wire_read(r, &key) || key.kind != WIRE_STR)
+            return false;
+        if (slice_eq(key.bytes, name))
+            return true;
+        if (wire_skip(r, NULL))
+            return false;
+    }
+    return false;
+}
+
+static void search_id_at(struct list_filter *f, struct slice args, struct slice path)
+{
+    struct wire_reader r = {args};
+    struct wire_token id;
+    struct slice name = SLICE_EMPTY;
+    f->searched += args.len;
+    while (segment_take(&path, '.', &name))
+        if (!seek_key(&r, name))
+            return;
+    if (!wire_read(&r, &id) && id.kind == WIRE_STR)
+        text_search_in_id(&f->words, name, id.bytes);
+}
+
 static bool in_job(struct list_filter *f, struct text_search_job job)
 {
-    if (f->op->list.search.no_values)
+    if (f->op->list.search.no_values) {
+        struct slice paths = f->op->list.search.id_paths;
+        for (struct slice path; segment_take(&paths, ' ', &path);)
+            search_id_at(f, job.args, path);
         job.args = job.result = SLICE_EMPTY;
+    }
     f->searched += job.kind.len + job.code.len + job.message.len + job.meta.len + job.args.len +
                    job.result.len;
     return text_search_in_job(&f->words, &job);

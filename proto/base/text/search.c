@@ -116,6 +116,21 @@ static void match_field_terms(struct text_search *s, struct slice name, struct s
             s->found |= 1u << i;
 }
 
+static bool matches_id(struct slice word, struct slice name, struct slice id)
+{
+    bool has_name = word.len > id.len;
+    if (has_name && !(skip_prefix(&word, name) && skip_prefix(&word, slice_str(":"))))
+        return false;
+    return word.len == id.len && skip_prefix(&word, id);
+}
+
+void text_search_in_id(struct text_search *s, struct slice name, struct slice id)
+{
+    for (uint32_t i = 0; i < s->count; i++)
+        if (matches_id(s->words[i].word, name, id))
+            s->found |= 1u << i;
+}
+
 /* ---- msgpack ---- */
 
 /* What the first byte of a msgpack value says. */

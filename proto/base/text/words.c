@@ -1,14 +1,19 @@
 /* words.c: splits text into lines and words. */
 #include "proto/base/text/words.h"
 
-bool line_take(struct slice *text, struct slice *ret_line)
+bool segment_take(struct slice *text, char separator, struct slice *ret_segment)
 {
     if (text->len == 0)
         return false;
-    const uint8_t *end = memchr(text->data, '\n', text->len);
-    *ret_line = slice_of(text->data, end ? (size_t)(end - text->data) : text->len);
-    slice_skip(text, ret_line->len + (end != NULL));
+    const uint8_t *end = memchr(text->data, separator, text->len);
+    *ret_segment = slice_of(text->data, end ? (size_t)(end - text->data) : text->len);
+    slice_skip(text, ret_segment->len + (end != NULL));
     return true;
+}
+
+bool line_take(struct slice *text, struct slice *ret_line)
+{
+    return segment_take(text, '\n', ret_line);
 }
 
 struct slice word_take(struct slice *line)

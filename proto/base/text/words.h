@@ -12,6 +12,9 @@ static inline bool is_blank(uint8_t c)
     return c == ' ' || c == '\t' || c == '\r';
 }
 
+/* Removes the beginning of *text up to the next separator, and returns it without that separator;
+ * false if the text is empty. */
+bool segment_take(struct slice *text, char separator, struct slice *ret_segment);
 /* Removes the next line from the beginning of *text and returns it without its end; false if there
  * is none. */
 bool line_take(struct slice *text, struct slice *ret_line);

@@ -23,7 +23,7 @@ static struct {
     struct harness h;
     route_t route;
     uint64_t hello, submits, results;
-    uint32_t run_timeout_ms, run_us, max_silence_ms;
+    uint32_t run_timeout_ms, run_us, max_silence_ms, max_silence_floor_ms;
     bool is_old; /* the worker does not accept LOG */
     uint64_t given[JOBS_MAX];
     uint32_t given_count, timed_out, unasked_heartbeats;
@@ -85,6 +85,7 @@ static void say_hello(const struct held_text *held)
                                                                  .held_count = held != NULL});
     e.worker_hello.shows_logs = !t.is_old;
     e.worker_hello.max_silence_ms = t.max_silence_ms;
+    e.worker_hello.max_silence_floor_ms = t.max_silence_floor_ms;
     step(e);
 }
 
@@ -323,6 +324,29 @@ static void the_brokers_max_silence_is_for_workers_without_one(void **state)
     assert_lapses_after(10000);
 }
 
+static void a_max_silence_floor_only_raises_the_brokers_default(void **state)
+{
+    (void)state;
+    t.max_silence_floor_ms = 90000;
+    connect_worker(NULL);
+    submit(1, 1);
+    assert_lapses_after(90000);
+    t.h.core->stats.lapses = 0;
+    t.max_silence_ms = 1;
+    connect_worker(NULL);
+    assert_lapses_after(10000);
+}
+
+static void a_max_silence_floor_does_not_shorten_the_brokers_default(void **state)
+{
+    (void)state;
+    t.h.core->options.max_silence_ms = FIVE_MINUTES;
+    t.max_silence_floor_ms = 90000;
+    connect_worker(NULL);
+    submit(1, 1);
+    assert_lapses_after(FIVE_MINUTES);
+}
+
 static void a_close_before_the_silence_leaves_only_the_lease(void **state)
 {
     (void)state;
@@ -485,6 +509,8 @@ int main(void)
         TEST(a_worker_hears_from_the_broker_during_a_long_hello),
         TEST(a_session_without_jobs_lapses_after_the_lease),
         TEST(the_brokers_max_silence_is_for_workers_without_one),
+        TEST(a_max_silence_floor_only_raises_the_brokers_default),
+        TEST(a_max_silence_floor_does_not_shorten_the_brokers_default),
         TEST(a_close_before_the_silence_leaves_only_the_lease),
         TEST(a_close_during_the_silence_changes_nothing),
         TEST(a_close_that_a_stall_has_held_back_changes_nothing),
