@@ -10,6 +10,7 @@
 #include "proto/base/limits.h"
 #include "proto/base/text/clean.h"
 #include "proto/base/text/text.h"
+#include "worker/app/app.h"
 
 static const struct setting rows[] = {
 #define SETTING(field, key, kind, def, least, most, flag, value, variable, about)                  \
@@ -184,6 +185,8 @@ int config_take(void *config, const struct setting *row, const char *value, char
 
     if (row->offset == offsetof(struct config, drain_ms))
         c->drain_ms_given = true;
+    if (row->offset == offsetof(struct config, stop_ms))
+        c->stop_ms_given = true;
     switch (row->kind) {
     case SETTING_ENDPOINTS:
         return endpoints_add(&c->brokers, value, why, why_size);

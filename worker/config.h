@@ -25,6 +25,7 @@ struct config {
     uint64_t max_silence_ms; /* 0: the application or the broker decides */
     uint64_t drain_ms, stop_ms;
     bool drain_ms_given;    /* it is not the default */
+    bool stop_ms_given;     /* likewise */
     uint64_t app_fd;        /* 0: none */
     char *app, *app_listen; /* NULL: none */
     uint64_t processes;     /* 0: one */

@@ -51,8 +51,7 @@ static void log_drain_wait_status(const struct worker_wait *wait, const char *si
     if (!wait->left_ms)
         (void)buf_printf(&text, "; unfinished jobs run again later");
     else if (!logged_ms)
-        (void)buf_printf(&text, "; %s again stops at once; unfinished jobs run again later",
-                         signal);
+        (void)buf_printf(&text, "; %s stops at once; unfinished jobs run again later", signal);
     (void)buf_append(&text, "", 1);
     log_out_line("info", (const char *)text.data);
     buf_fini(&text);
@@ -81,6 +80,15 @@ void drain_status_report(const struct worker_wait *wait, const char *signal)
         return;
     log_drain_wait_status(wait, signal, until);
     logged_ms = now;
+}
+
+void drain_status_extend_for_stop_hooks(uint64_t stop_ms)
+{
+    char state[64];
+
+    (void)snprintf(state, sizeof state, "EXTEND_TIMEOUT_USEC=%llu",
+                   (unsigned long long)(stop_ms + EXTEND_MS) * 1000);
+    notify_state(state);
 }
 
 void drain_status_log_end(void)

@@ -6,9 +6,11 @@
 #include "worker/lib/worker.h"
 
 /* Reports what the drain still waits for. Call this from the worker's `on_drain` callback. `signal`
- * names the signal that stops the worker at once if it is sent again. */
+ * says what would stop the worker at once, such as "SIGTERM again". */
 void drain_status_report(const struct worker_wait *wait, const char *signal);
 /* Logs that the drain is complete, if it had to wait for anything. */
 void drain_status_log_end(void);
+/* Asks systemd to wait for stop hooks that may take this long. */
+void drain_status_extend_for_stop_hooks(uint64_t stop_ms);
 
 #endif

@@ -13,6 +13,7 @@
 #include "proto/base/os/signals.h"
 #include "proto/base/os/writable.h"
 #include "proto/conn/transport.h"
+#include "proto/settings/setting_name.h"
 #include "worker/app/app.h"
 #include "worker/drain_status.h"
 #include "worker/exec/log_out.h"
@@ -53,9 +54,12 @@ static void on_connection(void *user, bool trouble, const char *text)
 
 static void on_ready(void *user, const char *name, const char *session, uint32_t slots)
 {
+    bool tells_up = getenv(UNDER_UP_VARIABLE) && signals_are_following_app();
+
     (void)user;
     if (fd_is_writable(STDOUT_FILENO, 0)) { /* this thread also sends the heartbeats */
-        printf("muster-worker: ready name=%s session=%s slots=%u\n", name, session, slots);
+        printf("muster-worker: ready name=%s session=%s slots=%u%s\n", name, session, slots,
+               tells_up ? QUIETS_ON_TSTP : "");
         fflush(stdout);
     }
     notify_state("READY=1");
@@ -65,8 +69,10 @@ static void on_ready(void *user, const char *name, const char *session, uint32_t
 
 static void on_drain(void *user, const struct worker_wait *wait)
 {
+    const char *after_sigterm = signals_are_following_app() ? "SIGINT" : "SIGTERM again";
+
     (void)user;
-    drain_status_report(wait, atomic_load(&last_signal) == SIGINT ? "Ctrl-C" : "SIGTERM");
+    drain_status_report(wait, atomic_load(&last_signal) == SIGINT ? "Ctrl-C again" : after_sigterm);
 }
 
 /* The first signal lets handlers finish, the second does not. */
@@ -205,6 +211,7 @@ static void set_variables(const struct config *config)
         set_queue_slots_variable(&config->queue_slots);
         (void)setenv("MUSTER_STOP_TIMEOUT_MS", stop_ms, 1);
         (void)setenv("MUSTER_DRAIN_TIMEOUT_MS", drain_ms, 1);
+        (void)setenv("MUSTER_CHANNEL_SIGNALS", "1", 1);
     }
     if (config->app && config->slots)
         (void)setenv("MUSTER_SLOTS", slots, 1);
@@ -285,6 +292,7 @@ static int start_app(const struct config *config, struct runners *r, char *why, 
         .drain_ms = config->drain_ms,
         .drain_ms_given = config->drain_ms_given,
         .stop_ms = config->stop_ms,
+        .stop_ms_given = config->stop_ms_given,
     };
     int err = app_new(&options, &r->app, why, why_size);
 
@@ -330,6 +338,13 @@ static int work(const struct config *config, muster_worker_t *worker)
     return err;
 }
 
+static void await_stop_hooks(struct app *app)
+{
+    drain_status_extend_for_stop_hooks(app_stop_ms(app));
+    while (!got_second_signal() && !app_close_and_await_processes(app))
+        continue;
+}
+
 static int run(const struct config *config, const struct supervisor *supervisor)
 {
     struct runners runners = {
@@ -367,9 +382,8 @@ static int run(const struct config *config, const struct supervisor *supervisor)
     atomic_store(&the_worker, NULL);
     if (err == MUSTER_ETIMEOUT)
         supervisor_end(supervisor); /* does not wait for commands that cannot be ended */
-    while (runners.app && !err && !got_second_signal() &&
-           !app_close_and_await_processes(runners.app))
-        continue;
+    if (runners.app && !err)
+        await_stop_hooks(runners.app);
     if (runners.app && app_parent_wrote_bad_line(runners.app))
         err = MUSTER_EPROTO;
     muster_worker_destroy(&worker);

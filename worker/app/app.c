@@ -55,6 +55,7 @@ static struct job *app_step_and_collect_finished(struct pool *pool, bool readabl
     a->now_us = clock_us();
     if (readable)
         store_epoll_ready_flags(a);
+    quiet_handle_events(a);
     processes_handle_events(a);
     runs_enforce_deadlines(a);
     unresponsive_check(a);
@@ -93,11 +94,14 @@ static void app_request_turn(struct pool *pool)
 static uint64_t app_next_poll_us(struct pool *pool)
 {
     const struct app *a = app_of_pool(pool);
+    uint64_t due;
 
     if (a->pending)
         return 0;
-    return min_u64(min_u64(processes_next_due_us(a), unresponsive_next_due_us(a)),
-                   a->waiting_count ? run_at(a->waiting.next)->due_us : NEVER);
+    due = min_u64(processes_next_due_us(a), unresponsive_next_due_us(a));
+    LIST_FOREACH (it, &a->waiting)
+        due = min_u64(due, run_at(it)->due_us);
+    return due;
 }
 
 /* Only returns the next deadline. Jobs are stopped by app_step_and_collect_finished(), after it has
@@ -128,6 +132,7 @@ static const struct pool_offer *app_get_offer(struct pool *pool)
     struct app *a = app_of_pool(pool);
 
     a->offer.usable = dispatch_capacity(a);
+    a->offer.quiet = a->quiet != QUIET_NO;
     a->offer.unresponsive = a->unresponsive;
     return &a->offer;
 }
@@ -165,8 +170,10 @@ static void app_begin_draining(struct pool *pool)
     a->draining = a->pending = true;
     LIST_FOREACH_SAFE (it, &a->waiting)
         run_release_unstarted(a, run_at(it));
-    LIST_FOREACH (it, &a->processes)
+    LIST_FOREACH (it, &a->processes) {
+        shutdown_begin(process_at(it));
         process_retire(process_at(it));
+    }
 }
 
 void app_reload_processes(struct app *a)
@@ -180,6 +187,7 @@ void app_reload_processes(struct app *a)
     a->start_us = 0;
     a->failures = 0;
     a->broken = false;
+    a->quiet = QUIET_NO;
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
         if (p->stage == APP_SERVING && !p->extra)
@@ -192,9 +200,10 @@ void app_reload_processes(struct app *a)
 bool app_close_and_await_processes(struct app *a)
 {
     a->now_us = clock_us();
+    quiet_resume_suspended(a);
     LIST_FOREACH (it, &a->processes)
         channel_close_and_schedule_kill(process_at(it), CAUSE_UNNEEDED, "",
-                                        process_at(it)->greeted ? a->options.stop_ms * 1000 : 0);
+                                        process_at(it)->greeted ? app_stop_ms(a) * 1000 : 0);
     LIST_FOREACH (it, &a->processes) {
         struct app_process *p = process_at(it);
         struct pollfd end = {p->control, POLLIN, 0};
@@ -203,6 +212,10 @@ bool app_close_and_await_processes(struct app *a)
         int ended = poll(&end, 1, poll_timeout_ms(p->due_us / 1000, clock_ms()));
         if (ended < 0 && errno == EINTR)
             return false;
+        if (ended > 0 && channel_read_tstp(p)) {
+            quiet_begin(a, QUIET_BY_WORKER);
+            return false;
+        }
         if (ended <= 0)
             channel_kill_overdue_process(p);
     }
@@ -281,7 +294,7 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     a->command.text = options->command ? options->command : a->address;
     a->listener = -1;
     a->memory_us = options->max_memory ? 0 : NEVER;
-    a->deadline_us = NEVER;
+    a->deadline_us = a->resume_us = NEVER;
     a->queue_end = &a->queue;
     a->done_end = &a->done;
     a->value_max = CHECKPOINT_MAX_BYTES;
@@ -291,6 +304,8 @@ int app_new(const struct app_options *options, struct app **ret, char *why, size
     idmap_init(&a->suspects);
     buf_init(&a->scratch, SCRATCH_MAX);
     err = a->pool.fd < 0 ? MUSTER_EIO : handle_new(HANDLE_RUN, NULL, &a->handle);
+    if (!err && options->command)
+        err = quiet_watch_tstp(a);
     if (!err && options->listen)
         err = start_listening(a, why, why_size);
     if (!err && options->parent_fd)

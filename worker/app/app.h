@@ -8,6 +8,7 @@
 #include "worker/lib/queue_list.h"
 
 #define APP_TOKEN_VARIABLE "MUSTER_CHANNEL_TOKEN"
+#define APP_STOP_MAX_MS    3600000
 
 /* The strings, the lists and `host` are borrowed as long as the pool exists. */
 struct app_options {
@@ -26,6 +27,7 @@ struct app_options {
     uint64_t drain_ms;   /* how long a process with a stuck job is kept for its other jobs */
     bool drain_ms_given; /* it is not the default, so a hello cannot replace it */
     uint64_t stop_ms;    /* how long a process may take to exit once it is told to stop */
+    bool stop_ms_given;
 };
 
 struct app;
@@ -38,10 +40,12 @@ struct pool *app_pool(struct app *a);
 const char *app_listen_address(const struct app *a);
 /* With --app-fd: whether the worker has ended because of an invalid line. */
 bool app_parent_wrote_bad_line(const struct app *a);
-/* Replaces the processes with new ones. */
+/* Replaces the processes with new ones, which take jobs even if the worker was quiet. */
 void app_reload_processes(struct app *a);
-/* Closes the channels, and gives the processes stop_ms to exit by themselves. Call this after the
- * worker has stopped. Returns false if a signal has interrupted the wait; call it again to go
+/* Returns how long a process may take to exit after its channel was closed. */
+uint64_t app_stop_ms(const struct app *a);
+/* Closes the channels, and gives the processes app_stop_ms() to exit by themselves. Call this after
+ * the worker has stopped. Returns false if a signal has interrupted the wait; call it again to go
  * on. */
 bool app_close_and_await_processes(struct app *a);
 

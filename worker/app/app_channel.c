@@ -109,7 +109,7 @@ static bool open_channel_and_stdin(struct app_process *p, int streams[LAUNCH_FDS
     return streams[0] >= 0 && channel_add_to_epoll(p->app, p->channel, &p->channel_events);
 }
 
-struct app_process *channel_spawn_process(struct app *a)
+struct app_process *channel_spawn_process(struct app *a, bool extra)
 {
     struct job_env env = {.channel = "3"};
     int streams[LAUNCH_FDS] = {-1, STDOUT_FILENO, STDERR_FILENO, -1}, err = MUSTER_EIO, saved;
@@ -118,6 +118,9 @@ struct app_process *channel_spawn_process(struct app *a)
 
     if (!p)
         return NULL;
+    p->extra = extra;
+    if (extra)
+        env.extra_process[0] = '1';
     if (open_listener(p, env.socket) && open_channel_and_stdin(p, streams))
         err = supervisor_spawn(a->options.host->supervisor, 0, &env, streams, &reaper);
     p->control = reaper.control;
@@ -193,6 +196,11 @@ void channel_mark_greeted_close_listener(struct app_process *p)
 
 /* ---- end ---- */
 
+uint64_t app_stop_ms(const struct app *a)
+{
+    return a->hello.stop_ms && !a->options.stop_ms_given ? a->hello.stop_ms : a->options.stop_ms;
+}
+
 void channel_close_and_schedule_kill(struct app_process *p, enum app_cause cause, const char *why,
                                      uint64_t grace_us)
 {
@@ -241,13 +249,21 @@ void channel_kill_overdue_process(struct app_process *p)
 {
     char timeout[DURATION_TEXT_BYTES];
 
-    duration_format(p->app->options.stop_ms, timeout);
+    duration_format(app_stop_ms(p->app), timeout);
     if (p->cause == CAUSE_UNNEEDED && p->greeted)
         command_log(&p->app->command, true,
                     ": killing a process that has not exited %s after its channel was closed; "
                     "check its stop hooks, or raise stop-timeout",
                     timeout);
     channel_kill_process(p);
+}
+
+bool channel_read_tstp(const struct app_process *p)
+{
+    struct reaper_answer next = {0};
+
+    (void)!recv(p->control, &next, sizeof next, MSG_DONTWAIT | MSG_PEEK);
+    return next.error == REAPER_TSTP && recv(p->control, &next, sizeof next, MSG_DONTWAIT) > 0;
 }
 
 bool channel_read_exit_status(struct app_process *p)

@@ -11,7 +11,7 @@
 static bool serves_ordinary_jobs(const struct app_process *p)
 {
     return p->stage == APP_SERVING && !p->extra && !p->group_size && !p->unresponsive &&
-           !p->app->paused;
+           !p->app->paused && !p->quiet;
 }
 
 /* Whether suspects are waiting for a shared process to become empty. They have to where no extra
@@ -93,15 +93,27 @@ static bool is_recovering_from_crash(const struct app *a)
     return a->suspects.count && !dispatch_capacity(a);
 }
 
+/* Returns the most jobs that a process with this suspect may run, or 0 for an ordinary job. */
+static uint32_t suspect_group_size(const struct app *a, const struct job *job)
+{
+    uintptr_t size = a->suspects.count ? (uintptr_t)idmap_get(&a->suspects, job->id) : 0;
+    /* Without an extra process, another worker's suspect runs normally rather than never. */
+    bool is_suspect = size || (job->interrupted && run_can_await_extra_process(a, job));
+
+    if (is_suspect && must_rerun_alone(a, job))
+        return 1;
+    return (uint32_t)size;
+}
+
 /* Returns false if the first job has to stay in the queue. */
 static bool dispatch_first_job(struct app *a)
 {
     struct job *job = a->queue;
-    uintptr_t group_size = a->suspects.count ? (uintptr_t)idmap_get(&a->suspects, job->id) : 0;
+    uint32_t group_size = suspect_group_size(a, job);
     struct app_process *p = find_least_busy_process(a);
     /* A reload may have removed the job's kind. */
     bool known = app_hello_has_kind(&a->hello, job->lane->kind);
-    bool unwanted = !known || (!p && !group_size && is_recovering_from_crash(a));
+    bool unwanted = !known || a->quiet || (!p && !group_size && is_recovering_from_crash(a));
     struct app_run *r;
 
     if (!p && !group_size && !unwanted && atomic_load(&job->stage) == STAGE_WAITING)
@@ -115,7 +127,7 @@ static bool dispatch_first_job(struct app *a)
     }
     r = run_new(a, job);
     if (r && group_size)
-        run_queue_as_suspect(a, r, (uint32_t)group_size);
+        run_queue_as_suspect(a, r, group_size);
     else if (r)
         run_start(r, p);
     return true;

@@ -24,6 +24,9 @@ static const char strict_rule[] = "\"strict\" is true or false";
 static const char drain_rule[] =
     "\"drain_timeout\" is a duration from 1ms to 3650d, such as \"2h\"";
 static const char silence_rule[] = "\"max_silence\" is a duration from 1ms to 1h, such as \"5m\"";
+static const char max_silence_floor_rule[] =
+    "\"max_silence_floor\" is a duration from 1ms to 1h, such as \"90s\"";
+static const char stop_rule[] = "\"stop_timeout\" is a duration from 1ms to 1h, such as \"30s\"";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)
@@ -164,6 +167,19 @@ static bool parse_duration(const struct app_hello *h, const char *key, uint64_t 
     return *ret_ms && *ret_ms <= max_ms;
 }
 
+static const char *parse_timeouts(struct app_hello *h)
+{
+    if (!parse_duration(h, "drain_timeout", DELAY_MAX_MS, &h->drain_ms))
+        return drain_rule;
+    if (!parse_duration(h, "stop_timeout", APP_STOP_MAX_MS, &h->stop_ms))
+        return stop_rule;
+    if (!parse_duration(h, "max_silence", MAX_SILENCE_MAX_MS, &h->max_silence_ms))
+        return silence_rule;
+    if (!parse_duration(h, "max_silence_floor", MAX_SILENCE_MAX_MS, &h->max_silence_floor_ms))
+        return max_silence_floor_rule;
+    return NULL;
+}
+
 static const char *parse_fields(struct app_hello *h, const struct app_options *o)
 {
     const json_t *slots = get_hello_field(h, "slots");
@@ -177,13 +193,13 @@ static const char *parse_fields(struct app_hello *h, const struct app_options *o
         rule = parse_queues(h, o);
     if (!rule)
         rule = parse_queue_slots(h, o);
+    if (!rule)
+        rule = parse_timeouts(h);
     if (rule)
         return rule;
-    if (!parse_duration(h, "drain_timeout", DELAY_MAX_MS, &h->drain_ms))
-        return drain_rule;
-    if (!parse_duration(h, "max_silence", MAX_SILENCE_MAX_MS, &h->max_silence_ms))
-        return silence_rule;
     h->wants_stored = json_is_true(get_hello_field(h, "stored"));
+    h->rerun_alone = json_is_true(get_hello_field(h, "rerun_alone"));
+    h->signals = o->command && json_is_true(get_hello_field(h, "signals"));
     h->slots = queue_list_total_slots(&h->queues, o->slots ? o->slots : shared);
     if (queue_list_total_slots(&h->queues, 0) && h->slots > SLOTS_MAX / o->processes)
         return TOO_MANY_SLOTS;
@@ -196,7 +212,9 @@ static const char *parse_fields(struct app_hello *h, const struct app_options *o
  * code. The order of queues counts only if the hello itself says that it is strict. */
 static uint64_t hash_hello(const struct app_hello *h)
 {
-    const uint64_t numbers[] = {h->slots, h->drain_ms, h->max_silence_ms};
+    const uint64_t numbers[] = {
+        h->slots,       h->drain_ms, h->stop_ms, h->max_silence_ms, h->max_silence_floor_ms,
+        h->rerun_alone, h->signals};
     uint64_t hash = hash_bytes(slice_of(numbers, sizeof numbers));
 
     for (uint32_t i = 0; i < h->kind_count; i++)

@@ -15,9 +15,13 @@ struct app_hello {
     struct queue_list queues; /* their slots are the totals over all processes */
     bool strict;              /* it asks for its queues to be served in their order */
     bool wants_stored;        /* it wants to know when an answer is on disk */
+    bool rerun_alone;         /* after a crash, its jobs without retries run one to a process */
+    bool signals;             /* it treats SIGTSTP and SIGTERM as Sidekiq does */
     uint64_t drain_ms;        /* its default for --drain-timeout; 0: none */
+    uint64_t stop_ms;         /* its default for --stop-timeout; 0: none */
     uint64_t max_silence_ms;  /* its default for --max-silence; 0: none */
-    uint64_t hash;            /* equal for hellos with the same content */
+    uint64_t max_silence_floor_ms; /* likewise, unless the broker's max-silence is longer */
+    uint64_t hash;                 /* equal for hellos with the same content */
 };
 
 /* Parses a hello; the worker's options override what it says. Returns NULL on success. Otherwise

@@ -24,10 +24,10 @@
 #define EXTRAS_MAX    4u
 #define UNGREETED_MAX 16u /* connections without a hello */
 
-/* Processes that run jobs or soon will. */
 struct process_counts {
     uint32_t starting, serving, outdated; /* outdated ones are also serving */
     uint32_t extras, idle_extras;         /* extra processes count only here */
+    uint32_t shutting_down; /* their replacements wait, since they may need the same ports */
 };
 
 static struct process_counts count_processes_by_state(const struct app *a)
@@ -36,6 +36,8 @@ static struct process_counts count_processes_by_state(const struct app *a)
 
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);
+        if (p->shutting_down && !p->extra && !p->outdated)
+            c.shutting_down++;
         if (p->stage > APP_SERVING)
             continue;
         if (p->outdated)
@@ -86,6 +88,7 @@ static void adopt_hello_as_offer(struct app *a, struct app_hello *hello)
         .awaits_acks = a->parent && hello->wants_stored,
         .drain_ms = a->options.drain_ms_given ? 0 : hello->drain_ms,
         .max_silence_ms = (uint32_t)hello->max_silence_ms,
+        .max_silence_floor_ms = (uint32_t)hello->max_silence_floor_ms,
     };
 }
 
@@ -121,12 +124,14 @@ static void on_hello(struct app_process *p, struct slice line)
     channel_mark_greeted_close_listener(p);
     p->due_us = NEVER;
     p->hello_hash = hello.hash;
+    p->signals = hello.signals;
     a->load_us = a->now_us - p->started_us;
     if (a->offer.kind_count && hello.hash == a->hello.hash)
         app_hello_fini(&hello);
     else
         adopt_hello_as_offer(a, &hello);
     retire_outdated_or_surplus_processes(a);
+    quiet_on_hello(a);
     if (a->broken)
         command_log(&a->command, false, " can be started again");
     a->broken = false;
@@ -144,14 +149,23 @@ static void delay_next_start(struct app *a, uint64_t first_us)
     a->failures++;
 }
 
+/* Says what happens after a failed start. */
+static const char *describe_fallback(const struct app *a)
+{
+    struct process_counts c = count_processes_by_state(a);
+
+    if (c.outdated)
+        return "the old code keeps running until the next reload";
+    if (a->hello.rerun_alone && c.serving >= a->options.processes)
+        return "the interrupted jobs take turns in a main process instead";
+    return "trying again, while its jobs wait";
+}
+
 static void on_start_failed(struct app *a, const char *why)
 {
     delay_next_start(a, RETRY_US);
     if (!a->broken)
-        command_log(&a->command, true, " cannot be started: %s; %s", why,
-                    count_processes_by_state(a).outdated
-                        ? "the old code keeps running until the next reload"
-                        : "trying again, while its jobs wait");
+        command_log(&a->command, true, " cannot be started: %s; %s", why, describe_fallback(a));
     a->broken = true;
     /* Without kinds, the broker and its alerts know that nobody serves these jobs. */
     if (a->offer.kind_count && !count_processes_by_state(a).serving) {
@@ -200,6 +214,7 @@ static void remove_ended_process(struct app_process *p)
         on_exit_before_hello(p);
     } else if (p->cause != CAUSE_UNNEEDED) {
         log_process_end(p);
+        quiet_on_leave(p);
         if (!p->had_job && a->options.command)
             delay_next_start(a, RESTART_US);
     }
@@ -234,8 +249,12 @@ static void on_line(struct app_process *p, struct slice line)
         on_hello(p, line);
     else if (p->app->parent && request.has_slots)
         parent_set_slots(p->app, request.slots, line);
-    if (request.draining)
+    if (request.quiet)
+        quiet_on_request(p);
+    if (request.draining) {
+        shutdown_begin(p);
         on_drain_request(p);
+    }
 }
 
 /* Reads only one chunk, so that no process can keep the worker from its other work. Returns false
@@ -259,6 +278,10 @@ static bool read_and_handle_lines(struct app_process *p)
 
 static void on_reaper_event(struct app_process *p)
 {
+    if (channel_read_tstp(p)) {
+        quiet_begin(p->app, QUIET_BY_WORKER);
+        return;
+    }
     for (unsigned i = 0; i < FINAL_READS && read_and_handle_lines(p); i++)
         continue;
     channel_close_and_schedule_kill(p, CAUSE_ITSELF, "", 0);
@@ -317,7 +340,7 @@ static bool needs_another_process(const struct app *a, bool *ret_extra)
     if (!a->options.command || a->draining)
         return false;
     c = count_processes_by_state(a);
-    *ret_extra = c.starting + c.serving - (a->broken ? 0 : c.outdated) >= wanted;
+    *ret_extra = c.starting + c.serving + c.shutting_down - (a->broken ? 0 : c.outdated) >= wanted;
     return !*ret_extra || (suspects_need_extra_processes(a) && a->waiting_count && !c.idle_extras &&
                            c.extras < (wanted > EXTRAS_MAX ? wanted : EXTRAS_MAX));
 }
@@ -335,11 +358,10 @@ static void start_missing_processes(struct app *a)
     bool extra;
 
     while (a->now_us >= a->start_us && needs_another_process(a, &extra)) {
-        struct app_process *p = channel_spawn_process(a);
+        struct app_process *p = channel_spawn_process(a, extra);
         if (p) {
-            p->extra = extra;
             /* If an extra process is late, another starts. So allow for a slow application. */
-            p->due_us = a->now_us + HELLO_TIMEOUT_US + (extra ? 2 * a->load_us : 0);
+            p->due_us = a->now_us + HELLO_TIMEOUT_US + (extra ? load_allowance_us(a) : 0);
         } else if (errno == ESRCH) {
             a->start_us = NEVER;
             a->options.host->on_orphaned(a->options.host->user);
@@ -386,12 +408,16 @@ static void maintain_process(struct app_process *p)
         on_hello_timeout(p);
     if (p->stage == APP_SERVING && p->extra && !p->run_count && !a->waiting_count)
         process_retire(p);
+    if (p->quiet && !a->quiet)
+        process_retire(p);
+    if (p->stage == APP_DRAINING && a->now_us >= p->due_us)
+        shutdown_stop_overdue_jobs(p);
     if (p->stuck_count && p->stage < APP_INTERRUPTED) {
         runs_end_process_if_all_stuck(p);
         process_retire(p);
     }
     if (p->stage == APP_DRAINING && !p->run_count && !a->parent)
-        channel_close_and_schedule_kill(p, CAUSE_UNNEEDED, "", p->app->options.stop_ms * 1000);
+        channel_close_and_schedule_kill(p, CAUSE_UNNEEDED, "", app_stop_ms(a) * 1000);
     if (p->stage == APP_INTERRUPTED && a->now_us >= p->due_us)
         channel_close_and_schedule_kill(p, CAUSE_STUCK, "", 0);
     if (p->stage == APP_ENDING && a->now_us >= p->due_us)
@@ -407,7 +433,7 @@ void processes_maintain(struct app *a)
     if (memory_is_due)
         a->memory_us = a->now_us + MEMORY_CHECK_US;
     LIST_FOREACH (it, &a->processes) {
-        if (memory_is_due)
+        if (memory_is_due && !a->quiet)
             retire_if_over_memory(process_at(it));
         maintain_process(process_at(it));
     }
@@ -421,5 +447,5 @@ uint64_t processes_next_due_us(const struct app *a)
 
     LIST_FOREACH (it, &a->processes)
         due = min_u64(due, process_at(it)->due_us);
-    return due;
+    return min_u64(due, a->resume_us);
 }

@@ -144,10 +144,18 @@ static void remove_from_waiting(struct app *a, struct app_run *r)
     list_remove(&r->link);
 }
 
+bool run_can_await_extra_process(const struct app *a, const struct job *job)
+{
+    return !a->broken && load_allowance_us(a) / 1000 < job->run_timeout_ms / 2;
+}
+
 void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size)
 {
     r->group_size = group_size;
     r->due_us = a->now_us + WAIT_US;
+    /* Released too soon, the job would move from worker to worker while their processes load. */
+    if (must_rerun_alone(a, r->job) && run_can_await_extra_process(a, r->job))
+        r->due_us += load_allowance_us(a);
     list_push_back(&a->waiting, &r->link);
     a->waiting_count++;
 }
@@ -162,6 +170,17 @@ void run_release_unstarted(struct app *a, struct app_run *r)
     finish_run(a, r);
 }
 
+/* The broker has been timing the job while it waited, and its grace only covers WAIT_US. */
+static void deduct_long_wait(const struct app *a, struct app_run *r)
+{
+    uint64_t waited_us = a->now_us - r->claimed_us;
+
+    if (waited_us <= WAIT_US)
+        return;
+    r->job->run_timeout_ms -= (uint32_t)((waited_us - WAIT_US) / 1000);
+    r->claimed_us = a->now_us - WAIT_US;
+}
+
 void run_start(struct app_run *r, struct app_process *p)
 {
     struct app *a = p->app;
@@ -170,8 +189,10 @@ void run_start(struct app_run *r, struct app_process *p)
     size_t before = p->out.len;
     muster_run_t *run = set_current_run(r);
     bool begins = job_may_begin(job, a->boot_us) && !idmap_get(&a->runs, key);
-    int err = begins ? serve_line_job(run, &p->out) : MUSTER_ESTATE;
+    int err;
 
+    deduct_long_wait(a, r);
+    err = begins ? serve_line_job(run, &p->out) : MUSTER_ESTATE;
     remove_from_waiting(a, r);
     if (err == MUSTER_EPROTO)
         muster_run_fail(run, "invalid_args", "the args could not be written as JSON", 0);
@@ -296,6 +317,13 @@ static void interrupt_stuck_process(const struct app_run *r)
     }
 }
 
+/* Returns how long the neighbours of a stuck job may keep running. Without "signals", the hello's
+ * drain timeout only applies to the shutdown of the whole worker, and may be years. */
+static uint64_t neighbour_grace_us(const struct app_process *p)
+{
+    return p->signals ? drain_timeout_us(p->app) : p->app->options.drain_ms * 1000;
+}
+
 /* Returns the latest time to interrupt the job. Soon afterwards, the broker would let it run
  * elsewhere. */
 static uint64_t interrupt_deadline_us(const struct app_run *r)
@@ -318,7 +346,7 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
         return;
     }
     r->stuck = true;
-    r->due_us = min_u64(a->now_us + a->options.drain_ms * 1000, interrupt_deadline_us(r));
+    r->due_us = min_u64(a->now_us + neighbour_grace_us(p), interrupt_deadline_us(r));
     p->stuck_count++;
     if (p->stuck_count == p->run_count)
         return;
@@ -437,6 +465,8 @@ static void apply_report_or_outcome(struct app_run *r, const struct serve_answer
     serve_outcome_answer(run, &a->command, answer);
     if (answer->handled && !atomic_load(&r->job->stop) && job_note(r->job))
         r->job->note->handled = true;
+    if (answer->requeue && job_note(r->job))
+        r->job->note->requeue = true;
     if (a->suspects.count)
         idmap_remove(&a->suspects, r->job->id);
     finish_run(a, r);
@@ -477,12 +507,14 @@ static void remember_job_as_suspect(struct app *a, const struct job *job, uintpt
     (void)idmap_put(&a->suspects, job->id, (void *)group_size);
 }
 
-/* Whether the only job of a process is known to have caused its end. */
+/* Whether the only job of a process is blamed for its end. */
 static bool did_sole_job_end_process(const struct app_process *p)
 {
     if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
         return false;
-    if (p->extra) /* a job can end its process even after its answer */
+    /* An earlier job may have caused the crash after its answer. Ruling that out takes another run,
+     * which rerun_alone forbids. */
+    if (p->extra && !must_rerun_alone(p->app, run_at(p->runs.next)->job))
         return !p->has_answered;
     /* The process may have exited after a fixed number of jobs, without reading this one. */
     if (p->unread && p->has_answered)

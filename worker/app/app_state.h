@@ -1,6 +1,6 @@
 /* app_state.h: the types and functions that the files of this folder share. Each file calls only
  * those after it in this list: app.c, app_unresponsive.c, app_dispatch.c, app_processes.c,
- * app_parent.c, app_run.c, app_channel.c. Times are monotonic microseconds. */
+ * app_signals.c, app_parent.c, app_run.c, app_channel.c. Times are monotonic microseconds. */
 #ifndef WORKER_APP_APP_STATE_H
 #define WORKER_APP_APP_STATE_H
 
@@ -33,6 +33,13 @@ enum app_cause {
     CAUSE_UNNEEDED
 };
 
+/* Who has received SIGTSTP. QUIET_BY_WORKER takes precedence. */
+enum app_quiet {
+    QUIET_NO,
+    QUIET_BY_PROCESS, /* lasts until a quiet process gets SIGTERM or crashes, or until a reload */
+    QUIET_BY_WORKER   /* lasts until a reload */
+};
+
 struct app_process {
     struct list link;
     struct app *app;
@@ -42,9 +49,13 @@ struct app_process {
     bool extra;    /* the process was started for suspects, and runs nothing else */
     bool had_job, has_answered;
     bool was_shared; /* the process had several jobs when it was interrupted */
+    bool signals;    /* as in its hello */
+    bool quiet;      /* the process is replaced as soon as the worker is not quiet */
+    bool shutting_down;
     uint64_t hello_hash;
     uint64_t started_us;
-    /* For a starting process, when its hello is late; otherwise, when to kill it. */
+    /* For a starting process, when its hello is late; for a draining one, when to stop its jobs;
+     * otherwise, when to kill it. */
     uint64_t due_us;
     struct list runs; /* oldest first */
     uint32_t run_count;
@@ -100,6 +111,9 @@ struct app {
     uint64_t boot_us; /* clock_boot_us(), valid during dispatch_jobs() */
     bool pending;     /* there is something to do at once */
     bool draining;
+    enum app_quiet quiet;
+    uint32_t signal_events;
+    uint64_t resume_us; /* when to resume the processes that SIGTSTP has suspended */
 
     struct app_hello hello; /* the latest hello of any process */
     struct pool_offer offer;
@@ -149,11 +163,29 @@ static inline bool is_hello_overdue(const struct app_process *p)
     return p->stage == APP_STARTING && p->due_us == NEVER;
 }
 
+/* How long a new process may need to load, judging by the last one. */
+static inline uint64_t load_allowance_us(const struct app *a)
+{
+    return 2 * a->load_us;
+}
+
+/* The drain timeout that is in effect. */
+static inline uint64_t drain_timeout_us(const struct app *a)
+{
+    return (a->offer.drain_ms ? a->offer.drain_ms : a->options.drain_ms) * 1000;
+}
+
+/* Whether the job, once it is a suspect, skips the halving so that it starts only once more. */
+static inline bool must_rerun_alone(const struct app *a, const struct job *job)
+{
+    return a->hello.rerun_alone && job->max_attempts == 1;
+}
+
 /* ---- app_channel.c: the descriptors of a process ---- */
 
 /* Starts the command as a new process. Returns NULL and sets errno on failure; ESRCH means that the
  * supervisor is gone. */
-struct app_process *channel_spawn_process(struct app *a);
+struct app_process *channel_spawn_process(struct app *a, bool extra);
 /* Accepts a connection of --app-listen as a new process. Returns NULL and sets errno on failure. */
 struct app_process *channel_accept(struct app *a);
 /* Makes a process of an inherited socket. Returns NULL on failure. */
@@ -184,6 +216,8 @@ void channel_close_for_bad_line(struct app_process *p, const char *rule, struct 
 void channel_kill_process(struct app_process *p);
 /* Kills a process that has outlived the grace time of channel_close_and_schedule_kill(). */
 void channel_kill_overdue_process(struct app_process *p);
+/* Reads the reaper's next message only if it reports a SIGTSTP, and returns whether it did. */
+bool channel_read_tstp(const struct app_process *p);
 /* Reads the reaper's answer. Returns true if the process and all its children have ended. */
 bool channel_read_exit_status(struct app_process *p);
 /* The resident memory of the process in bytes; 0 if it is not known. */
@@ -198,6 +232,8 @@ void app_add_finished_job(struct app *a, struct job *job);
  * NULL. */
 struct app_run *run_new(struct app *a, struct job *job);
 void run_free(struct app_run *r);
+/* Whether an extra process can be expected to load well within the job's time limit. */
+bool run_can_await_extra_process(const struct app *a, const struct job *job);
 /* Lets a suspect wait for a process. */
 void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size);
 /* Queues the job's line for the process. If the job cannot begin, its run is ended and freed. */
@@ -229,6 +265,26 @@ void parent_report_stored(struct app *a, uint64_t id, uint32_t run);
 /* Ends the worker. The parent's open jobs are never finished, so the broker counts them as lost. */
 void parent_on_channel_closed(struct app *a);
 
+/* ---- app_signals.c: SIGTSTP and SIGTERM, for a hello with "signals" ---- */
+
+/* Starts watching for SIGTSTP, which keeps its default effect until a hello asks for it. Returns 0
+ * or MUSTER_EIO. */
+int quiet_watch_tstp(struct app *a);
+/* Quiets the worker if its application wants that. Before the first hello, this is provisional. */
+void quiet_begin(struct app *a, enum app_quiet cause);
+void quiet_on_hello(struct app *a);
+/* The process has sent {"quiet":true}. */
+void quiet_on_request(struct app_process *p);
+/* The process is shutting down or has crashed. */
+void quiet_on_leave(const struct app_process *p);
+void quiet_handle_events(struct app *a);
+/* Resumes the processes that a recent SIGTSTP may have suspended. */
+void quiet_resume_suspended(struct app *a);
+/* Tells the process that this is a shutdown, and starts the timeout for its jobs. Call this before
+ * process_retire(), so that the handler of SIGTERM runs before any hook. */
+void shutdown_begin(struct app_process *p);
+void shutdown_stop_overdue_jobs(struct app_process *p);
+
 /* ---- app_processes.c: starting and replacing processes ---- */
 
 /* Reads from all processes that have events, and removes those that have ended. */
@@ -255,10 +311,11 @@ void dispatch_jobs(struct app *a);
 /* Returns how many jobs the processes can hold now. */
 uint32_t dispatch_capacity(const struct app *a);
 
-/* Whether suspects need processes that are started for them. */
+/* Whether suspects need processes that are started for them. An application with rerun_alone was
+ * not written for muster, so it may be unable to run twice on one host. */
 static inline bool suspects_need_extra_processes(const struct app *a)
 {
-    return a->options.command && a->slots > 1;
+    return a->options.command && a->slots > 1 && !(a->broken && a->hello.rerun_alone);
 }
 
 #endif

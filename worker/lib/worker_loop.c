@@ -177,6 +177,7 @@ static void tell_offer(struct link *l, const struct pool_offer *offer, uint64_t 
     l->who.awaits_acks = offer->awaits_acks;
     if (!l->worker->who.max_silence_ms)
         l->who.max_silence_ms = offer->max_silence_ms;
+    l->who.max_silence_floor_ms = offer->max_silence_floor_ms;
     l->who.kinds = offer->kinds;
     l->who.kind_count = offer->kind_count;
     l->core.share = share_of(l->worker);
@@ -210,6 +211,7 @@ static void follow_offer(struct worker *w, uint64_t now)
     follow_offer_stage(w, offer->stage, now);
     for (size_t i = 0; i < w->link_count; i++) {
         w->links[i].core.usable = offer->usable;
+        worker_core_set_quiet(&w->links[i].core, offer->quiet);
         worker_core_set_unresponsive(&w->links[i].core, offer->unresponsive);
         if (changed)
             tell_offer(&w->links[i], offer, now);

@@ -24,6 +24,7 @@ static const struct {
     ROW("MUSTER_SERVE", serve),
     ROW("MUSTER_CHANNEL", channel),
     ROW("MUSTER_CHANNEL_SOCKET", socket),
+    ROW("MUSTER_EXTRA_PROCESS", extra_process),
     ROW("MUSTER_JOB_ID", job_id),
     ROW("MUSTER_KIND", kind),
     ROW("MUSTER_QUEUE", queue),

@@ -20,6 +20,7 @@ struct job_env {
     char serve[4];                  /* with --serve: version of the line format */
     char channel[4];                /* with --app: the descriptor of the channel */
     char socket[SOCKET_NAME_BYTES]; /* where to connect if a launcher has closed the channel */
+    char extra_process[4];          /* "1" if the process only reruns jobs after a crash */
     char job_id[JOB_ID_TEXT_BYTES]; /* this and all later fields are for --exec */
     char kind[NAME_MAX_BYTES + 1];
     char queue[NAME_MAX_BYTES + 1];

@@ -120,15 +120,25 @@ static void reap_orphans(const struct reaper *r)
     }
 }
 
-static void watch(struct reaper *r)
+/* Reads one signal, and returns whether SIGTSTP has reached us or has suspended the command. */
+static bool read_signal_is_tstp(const struct reaper *r)
+{
+    struct signalfd_siginfo info = {0};
+
+    (void)!read(r->signals, &info, sizeof info);
+    return info.ssi_signo == SIGTSTP ||
+           (info.ssi_code == CLD_STOPPED && info.ssi_status == SIGTSTP &&
+            (pid_t)info.ssi_pid == r->command);
+}
+
+static void watch(struct reaper *r, bool reports_tstp)
 {
     struct pollfd fds[] = {{r->control, POLLIN, 0}, {r->signals, POLLIN, 0}};
-    struct signalfd_siginfo info;
 
     while (!r->ended) {
         await_any(fds, 2);
-        if (fds[1].revents)
-            (void)!read(r->signals, &info, sizeof info);
+        if (fds[1].revents && read_signal_is_tstp(r) && reports_tstp)
+            answer(r, REAPER_TSTP, false);
         look_for_end(r);
         if (!r->ended)
             reap_orphans(r);
@@ -170,7 +180,7 @@ static void run(struct reaper *r, struct spawn_request *request, const int *stre
      * job, our copies stay open until the answer is sent, so that the worker wakes up only once. */
     if (serves)
         spawn_request_close_fds(streams + 1, count - 1);
-    watch(r);
+    watch(r, *request->job.channel != '\0');
     gone = tree_end();
     answer(r, 0, gone);
     if (!gone)
@@ -206,14 +216,15 @@ static void take_next(struct reaper *r)
  * until that is ready. */
 static int take_signals(void)
 {
-    sigset_t child, all;
+    sigset_t watched, all;
 
     signals_reset_to_default();
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
-    sigemptyset(&child);
-    sigaddset(&child, SIGCHLD);
-    return signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    sigemptyset(&watched);
+    sigaddset(&watched, SIGCHLD);
+    sigaddset(&watched, SIGTSTP);
+    return signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 _Noreturn void reaper_main(struct launcher *launcher, struct spawn_request *first,

@@ -11,6 +11,8 @@
 
 #define REAPER_HEARD  (-1)
 #define REAPER_FINISH (-2)
+/* Only for --app, at any time: SIGTSTP has reached the reaper or suspended the command. */
+#define REAPER_TSTP (-3)
 
 /* Messages on the control socket (SOCK_SEQPACKET). From the worker, while a command is running, an
  * int32_t with the signal to send. SIGKILL ends all processes of the command. REAPER_FINISH sends
@@ -19,7 +21,7 @@
  * file: end everything. To the worker, once, when the command has ended and nothing of it is
  * left: */
 struct reaper_answer {
-    int32_t error;  /* errno if it could not be started, otherwise 0; or REAPER_HEARD */
+    int32_t error;  /* errno if it could not be started, otherwise 0; or REAPER_HEARD or _TSTP */
     int32_t status; /* as from waitpid() */
     int32_t again;  /* it accepts another request (spawn_request.h) on this socket */
 };

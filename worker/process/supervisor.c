@@ -91,17 +91,26 @@ static bool take_request(struct child *c)
     return got != 0;
 }
 
+/* Reapers tell the worker about a SIGTSTP, so it is passed on to them. */
+static void read_signals(const struct child *c)
+{
+    struct signalfd_siginfo info;
+
+    while (read(c->signals, &info, sizeof info) > 0)
+        if (info.ssi_signo == SIGTSTP)
+            for (size_t i = 0; i < c->count; i++)
+                kill(c->reapers[i], SIGTSTP);
+}
+
 /* Reaps children. If a reaper was killed, we have to end its command's processes. If one is
  * suspended, it cannot end anything, so it is resumed. */
 static void reap(struct child *c)
 {
-    struct signalfd_siginfo info;
     bool orphans = false;
     int status;
     pid_t pid;
 
-    while (read(c->signals, &info, sizeof info) > 0)
-        continue;
+    read_signals(c);
     while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
         if (WIFSTOPPED(status))
             kill(pid, SIGCONT);
@@ -131,7 +140,7 @@ _Noreturn static void child_main(struct child *c, const char *const *commands, s
 {
     static const int ignored[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGPIPE, SIGUSR1, SIGUSR2};
     struct pollfd fds[] = {{c->fd, POLLIN, 0}, {-1, POLLIN, 0}};
-    sigset_t child;
+    sigset_t watched;
 
     setsid();
     prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -139,10 +148,11 @@ _Noreturn static void child_main(struct child *c, const char *const *commands, s
     prctl(PR_SET_PDEATHSIG, SIGCONT); /* if suspended, we would not notice its end */
     for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
         signal(ignored[i], SIG_IGN);
-    sigemptyset(&child);
-    sigaddset(&child, SIGCHLD);
-    sigprocmask(SIG_SETMASK, &child, NULL);
-    fds[1].fd = c->signals = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    sigemptyset(&watched);
+    sigaddset(&watched, SIGCHLD);
+    sigaddset(&watched, SIGTSTP);
+    sigprocmask(SIG_SETMASK, &watched, NULL);
+    fds[1].fd = c->signals = signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
     if (c->signals < 0 || launcher_init(&c->launcher, commands, count))
         _exit(1);
     for (;;) {

@@ -80,6 +80,21 @@ bool tree_contains(pid_t ancestor, pid_t pid)
     return pid == ancestor;
 }
 
+void tree_resume(pid_t ancestor)
+{
+    DIR *proc = opendir("/proc");
+    const struct dirent *entry;
+
+    if (!proc)
+        return;
+    while ((entry = readdir(proc))) {
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        if (pid > 1 && tree_contains(ancestor, pid))
+            kill(pid, SIGCONT);
+    }
+    closedir(proc);
+}
+
 static void kill_found(const struct tree_keep *keep, size_t *ret_killed)
 {
     DIR *proc = opendir("/proc");

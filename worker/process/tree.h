@@ -21,5 +21,7 @@ size_t tree_kill_children(const struct tree_keep *keep);
 bool tree_end(void);
 /* Whether the process was started by `ancestor`, or by one of its descendants. */
 bool tree_contains(pid_t ancestor, pid_t pid);
+/* Sends SIGCONT to `ancestor` and all its descendants. */
+void tree_resume(pid_t ancestor);
 
 #endif

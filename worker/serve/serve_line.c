@@ -371,12 +371,16 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return read_string(r, &a->log, c, "\"log\" is a string");
     if (c->channel && slice_is(key.bytes, "draining"))
         return read_flag(r, &a->request.draining);
+    if (c->channel && slice_is(key.bytes, "quiet"))
+        return read_flag(r, &a->request.quiet);
     if (c->channel && slice_is(key.bytes, "hello"))
         a->request.is_hello = true;
     if (c->channel && slice_is(key.bytes, "slots"))
         return read_slots(r, &a->request);
     if (c->channel && slice_is(key.bytes, "handled"))
         return read_flag(r, &a->handled);
+    if (c->channel && slice_is(key.bytes, "requeue"))
+        return read_flag(r, &a->requeue);
     if (slice_is(key.bytes, "progress"))
         return wire_skip(r, &a->progress);
     if (slice_is(key.bytes, "checkpoint"))

@@ -31,6 +31,7 @@ enum serve_verdict {
 /* What a line on a channel asks for its process. */
 struct process_request {
     bool draining; /* it wants no more jobs */
+    bool quiet;    /* it has received SIGTSTP */
     bool is_hello;
     bool has_slots;
     uint32_t slots; /* above SLOTS_MAX: the value is not valid */
@@ -45,6 +46,7 @@ struct serve_answer {
     struct slice progress, checkpoint; /* each one msgpack value, or empty */
     struct slice log;                  /* on a channel: text for the job's log */
     bool handled;                   /* on a channel: the application has dealt with the failure */
+    bool requeue;                   /* on a channel, with HOLD or SNOOZE: back to its queue */
     struct process_request request; /* on a channel */
     uint64_t delay_ms;              /* ERROR: retry_after; SNOOZE, HOLD; 0: the job's own */
     enum muster_hold_scope scope;   /* HOLD */

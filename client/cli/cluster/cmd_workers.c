@@ -255,7 +255,7 @@ static void print_drain_state(const json_t *worker, bool drained)
     uint64_t jobs = (uint64_t)json_integer_value(json_object_get(worker, "running"));
     printf("%s (session %s) ", json_text(worker, "name"), json_text(worker, "session"));
     if (!drained && strcmp(json_text(worker, "state"), "draining") == 0)
-        printf("resumed, but it is shutting down\n");
+        printf("resumed, but it is shutting down or has received SIGTSTP\n");
     else if (!drained)
         printf("resumed\n");
     else if (jobs)

@@ -49,6 +49,26 @@ static const struct {
     [PART_WORKER] = {"the worker", "muster-worker: ready ", SECTION_WORKER, true},
 };
 
+/* ---- SIGTSTP and SIGTTIN ---- */
+
+static _Atomic pid_t worker_pid; /* for the signal handler; 0: no process */
+
+/* The worker is never suspended by this, because it leads a session of its own. */
+static void forward_signal(int number)
+{
+    pid_t pid = worker_pid;
+    if (pid > 0)
+        (void)kill(pid, number);
+}
+
+/* Until the worker is first ready, nobody knows whether its application wants SIGTSTP. */
+static void forward_signals_to(const struct part *worker)
+{
+    worker_pid = worker->pid;
+    if (!worker->proven)
+        sigtstp_observe(forward_signal);
+}
+
 /* ---- start ---- */
 
 /* The part gets a session of its own, so that Ctrl-C reaches only `muster up`, which stops the
@@ -179,9 +199,11 @@ void part_start(struct up *up, enum part_id id)
         (void)close(err);
     p->state = PART_STARTING;
     p->started_ms = clock_ms();
-    if (id == PART_WORKER)
-        up->failed_start = (struct failed_start){0};
     p->pid = pid;
+    if (id == PART_WORKER) {
+        up->failed_start = (struct failed_start){0};
+        forward_signals_to(p);
+    }
     if (pid < 0)
         part_on_exit(up, id, STATUS_OF_EXIT(EXIT_FAILURE));
     if (id == PART_WEB && up->listen_fd >= 0)
@@ -211,6 +233,8 @@ static struct slice consume_ready_line(void *user, struct slice line)
     bool listens = s->id == PART_WORKER && starts_with(s->line, LISTENING);
     if (!listens && !starts_with(s->line, ready))
         return line;
+    if (s->id == PART_WORKER)
+        signals_follow_app(strstr(s->line, QUIETS_ON_TSTP) ? forward_signal : NULL);
     if (p->state != PART_STARTING)
         return SLICE_EMPTY;
     p->state = PART_READY;
@@ -246,7 +270,7 @@ void part_relay_output(struct up *up, enum part_id id)
 
 /* ---- signals ---- */
 
-/* A second SIGTERM makes the worker give back the jobs that still run. */
+/* A second signal makes the worker give back the jobs that still run. */
 static void send_next_stop_signal(struct up *up, enum part_id id)
 {
     struct part *p = &up->parts[id];
@@ -257,12 +281,13 @@ static void send_next_stop_signal(struct up *up, enum part_id id)
         return;
     }
     bool graceful = first || (id == PART_WORKER && !p->hurried);
+    int request = !first && signals_are_following_app() ? SIGINT : SIGTERM;
     if (!graceful)
         dev_log(up, "warn", "%s did not stop in time; killing it", rows[id].name);
     /* SIGCONT comes first: during the part's exit, it would cancel the SIGSTOP that LeakSanitizer
      * waits for, and the part would hang. */
     (void)kill(p->pid, SIGCONT);
-    (void)kill(p->pid, graceful ? SIGTERM : SIGKILL);
+    (void)kill(p->pid, graceful ? request : SIGKILL);
     p->state = PART_STOPPING;
     p->hurried = !first;
     p->due_ms = clock_ms() + STOP_MS;
@@ -352,6 +377,8 @@ void part_on_exit(struct up *up, enum part_id id, int status)
 {
     struct part *p = &up->parts[id];
     struct source s = {.up = up, .id = id};
+    if (id == PART_WORKER)
+        worker_pid = 0;
     relay_drain_and_close(&p->out, consume_ready_line, &s);
     relay_drain_and_close(&p->err, filter_stderr, &s);
     bool expected = is_expected_exit(up, id, status);

@@ -1,6 +1,7 @@
 /* signals.c: signal handling that all programs share. */
 #include "proto/base/os/signals.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -9,6 +10,9 @@
 #include "proto/base/err.h"
 
 #define ECHO_MS 5000
+
+static void (*_Atomic app_fn)(int);
+static atomic_bool follows_app;
 
 static void unblock_all(void)
 {
@@ -57,6 +61,45 @@ void signals_reset_to_default(void)
     unblock_all();
 }
 
+static void call_app_fn(int number)
+{
+    int saved = errno;
+
+    app_fn(number);
+    errno = saved;
+}
+
+static void call_app_fn_and_suspend(int number)
+{
+    call_app_fn(number);
+    (void)raise(number);
+}
+
+void signals_follow_app(void (*fn)(int))
+{
+    struct sigaction action = {.sa_handler = fn ? call_app_fn : SIG_DFL, .sa_flags = SA_RESTART};
+
+    if (fn)
+        app_fn = fn;
+    follows_app = fn != NULL;
+    (void)sigaction(SIGTSTP, &action, NULL);
+    (void)sigaction(SIGTTIN, &action, NULL);
+}
+
+bool signals_are_following_app(void)
+{
+    return follows_app;
+}
+
+void sigtstp_observe(void (*fn)(int))
+{
+    struct sigaction action = {.sa_handler = call_app_fn_and_suspend,
+                               .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
+
+    app_fn = fn;
+    (void)sigaction(SIGTSTP, &action, NULL);
+}
+
 bool sigterm_is_duplicate(struct sigterm_senders *s, bool from_parent, uint64_t now_ms)
 {
     /* The other time is read before our own is stored, so that two threads cannot both take their
@@ -64,5 +107,7 @@ bool sigterm_is_duplicate(struct sigterm_senders *s, bool from_parent, uint64_t 
     uint64_t other = atomic_load(&s->last_ms[!from_parent]);
     uint64_t own = atomic_exchange(&s->last_ms[from_parent], now_ms);
 
+    if (follows_app)
+        return own || other;
     return !own && other && now_ms < other + ECHO_MS;
 }

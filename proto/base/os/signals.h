@@ -18,6 +18,17 @@ int signals_open_fd(void);
  * program. */
 void signals_reset_to_default(void);
 
+/* The suffix of the worker's ready line that tells `muster up` to forward SIGTSTP. */
+#define QUIETS_ON_TSTP " tstp=quiet"
+
+/* Adopts the rules of an application whose hello has "signals": SIGTSTP and SIGTTIN call `fn` from
+ * their handler instead of suspending the process, and each further SIGTERM is a duplicate. NULL
+ * restores the defaults. */
+void signals_follow_app(void (*fn)(int number));
+bool signals_are_following_app(void);
+/* Calls `fn` from the handler of the next SIGTSTP, which still has its default effect. */
+void sigtstp_observe(void (*fn)(int number));
+
 /* When SIGTERM last came from the parent (index 1) and from anybody else (index 0). Start with a
  * zeroed struct. */
 struct sigterm_senders {

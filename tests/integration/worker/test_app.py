@@ -240,6 +240,14 @@ class Trouble(App):
                          ["released", "completed"])
         self.assertIn(f"was killed because job {stuck} (a) did not stop", worker.log())
 
+    def test_with_signals_the_neighbours_get_the_drain_timeout_of_the_hello(self):
+        self.start_app_worker(hello={"signals": True, "drain_timeout": "1ms"})
+        neighbour, _ = self.submit_and_wait_for_start(gate="gate")
+        stuck, _ = self.submit_and_wait_for_start(block="never")
+        self.muster("cancel", stuck)
+        self.wait_handled("job", neighbour, count=2)
+        self.cluster.open_gate()
+
     def test_a_stuck_job_is_killed_when_its_neighbours_are_done(self):
         worker = self.start_app_worker("--drain-timeout=1h")
         neighbour, pid = self.submit_and_wait_for_start(gate="gate")

@@ -208,6 +208,17 @@ class Parent(Case):
             self.wait_state(job, "cancelled")
             self.assertEqual(len(self.json("list", "--kind=broken")), handlers)
 
+    def test_a_requeued_job_waits_out_its_hold_in_the_queue(self):
+        self.start()
+        job = self.submit("a", "--max-attempts=1")
+        self.send(token=self.receive()["token"], hold="1h", requeue=True, progress={"done": 1})
+        shown = self.wait_state(job, "ready")
+        self.assertEqual((shown["waits"]["reason"], shown["attempts"]), ("hold", []))
+        self.json("limit", "set", "--kind=a", "--hold=0s")
+        self.send(token=self.receive()["token"], snooze=True, requeue=True)
+        self.send(token=self.receive()["token"], snooze="1h", requeue=True)  # the delay wins
+        self.assertEqual(len(self.wait_state(job, "scheduled")["attempts"]), 1)
+
     def test_wrong_lines_and_options_are_named(self):
         for hello, line, rule in (({"drain_timeout": 5}, None, '"drain_timeout" is a duration'),
                                   ({}, {"slots": -1}, '"slots" is a number from 0'),

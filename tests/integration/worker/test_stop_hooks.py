@@ -42,6 +42,11 @@ class StopHooks(UpCase):
         self.assertEqual(worker.wait(), 0)
         self.assertIn(f"{KILLING} 1ms after", worker.log())
 
+    def test_the_setting_overrides_the_hello(self):
+        hello = {"hello": 1, "kinds": ["a"], "stop_hook": "flushed", "stop_timeout": "1h"}
+        self.save_file("hello.json", json.dumps(hello))
+        self.test_the_time_is_a_setting()
+
     def test_other_signals_do_not_end_the_wait(self):
         worker = self.start_worker()
         worker.signal(signal.SIGTERM)

@@ -52,6 +52,7 @@ static bool jobs_fill(struct job_bundle *b, const struct msg_jobs *m)
         job->max_attempts = column_or(m->max_attempts, i, 0);
         job->run_timeout_ms = column_or(m->run_timeouts_ms, i, RUN_TIMEOUT_DEFAULT_MS);
         job->stall_ms = column_or(m->stalls_ms, i, 0);
+        job->interrupted = m->interrupted.len && m->interrupted.data[i];
         job->lane = &b->lanes[lane];
         job->bundle = b;
         job->args = slice_of(args, args_len);

@@ -47,6 +47,7 @@ struct job_note {
     uint8_t hold; /* enum muster_hold_scope; 0: none */
     bool discard; /* the job is to be cancelled instead of parked */
     bool handled; /* the application has run its own failure hooks, and counts its own retries */
+    bool requeue; /* the job waits in its queue instead of snoozing */
     uint8_t *log;
     size_t log_len;
     uint64_t log_bytes; /* size of everything it logged; 0: unknown */
@@ -63,6 +64,7 @@ struct job {
     uint32_t run, attempt, run_timeout_ms;
     uint32_t max_attempts;       /* 0: an older broker has not said */
     uint32_t stall_ms;           /* longest time without a sign of life; 0: no limit */
+    bool interrupted;            /* its process ended when it last ran, on any worker */
     uint8_t fate;                /* enum job_fate; only for the I/O thread */
     _Atomic uint8_t stage;       /* enum job_stage */
     _Atomic uint8_t stop;        /* enum job_stop */

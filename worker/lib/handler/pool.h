@@ -34,10 +34,12 @@ struct pool_offer {
     const struct queue_list *queues;
     bool strict;
     bool no_prefetch;
-    bool awaits_acks;        /* it wants `stored` to be called */
-    uint64_t drain_ms;       /* replaces the worker's, unless it is 0 */
-    uint32_t max_silence_ms; /* applies unless the worker has its own */
-    uint32_t usable;         /* how many jobs it can hold now */
+    bool awaits_acks;              /* it wants `stored` to be called */
+    uint64_t drain_ms;             /* replaces the worker's, unless it is 0 */
+    uint32_t max_silence_ms;       /* applies unless the worker has its own */
+    uint32_t max_silence_floor_ms; /* as in HELLO */
+    uint32_t usable;               /* how many jobs it can hold now */
+    bool quiet;                    /* it wants no jobs, and is to be shown as draining */
     enum offer_stage stage;
     struct unresponsive_processes unresponsive;
 };

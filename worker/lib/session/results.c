@@ -139,6 +139,7 @@ static int add_detail(const struct results *o, struct result_frame *f, const str
         .hold = n->hold,
         .discard = n->discard,
         .handled = n->handled,
+        .requeue = n->requeue,
     };
 
     if (n->exit_status >= 0) {

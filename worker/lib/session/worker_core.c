@@ -95,8 +95,9 @@ static void fill_identity(const struct worker_core *c, struct msg_hello *h)
     h->strict = who->strict;
     h->awaits_acks = who->awaits_acks;
     h->max_silence_ms = who->max_silence_ms;
+    h->max_silence_floor_ms = who->max_silence_floor_ms;
     h->kinds = (struct strs){.items = who->kinds, .count = who->kind_count};
-    h->draining = c->draining;
+    h->draining = c->draining || c->quiet;
     h->capabilities = WORKER_CAN_LOG | WORKER_CAN_STALL;
     h->results_next = results_first(&c->results);
 }
@@ -450,7 +451,7 @@ static void tell_credit(struct worker_core *c)
         return;
     m.credit.hello = c->hello;
     m.credit.credit = wanted;
-    m.credit.busy = wanted == 0 && !c->draining;
+    m.credit.busy = wanted == 0 && !c->draining && !c->quiet;
     m.credit.unresponsive = c->unresponsive.count;
     m.credit.unresponsive_pid = c->unresponsive.pid;
     c->ops->send(c->ctx, &m);

@@ -30,9 +30,10 @@ struct worker_identity {
     const uint32_t *weights;     /* one per queue, or NULL: all 1 */
     const uint32_t *queue_slots; /* one per queue, as in HELLO, or NULL: all 0 */
     bool strict;
-    bool no_prefetch;        /* its credit never exceeds its slots */
-    bool awaits_acks;        /* as in HELLO */
-    uint32_t max_silence_ms; /* as in HELLO */
+    bool no_prefetch;              /* its credit never exceeds its slots */
+    bool awaits_acks;              /* as in HELLO */
+    uint32_t max_silence_ms;       /* as in HELLO */
+    uint32_t max_silence_floor_ms; /* as in HELLO */
     const struct slice *kinds;
     uint32_t kind_count;
 };
@@ -120,6 +121,7 @@ struct worker_core {
     struct unresponsive_processes unresponsive;
     uint32_t credit; /* the last one sent */
     bool draining;
+    bool quiet;           /* see worker_core_set_quiet() */
     bool running_lost;    /* see worker_core_lose_running() */
     bool short_of_memory; /* something was not kept: HELLO will tell the broker */
 };
@@ -168,6 +170,14 @@ static inline void worker_core_set_unresponsive(struct worker_core *c,
     if (unresponsive.count != c->unresponsive.count || unresponsive.pid != c->unresponsive.pid)
         c->credit_told = false;
     c->unresponsive = unresponsive;
+}
+
+/* The broker sees a quiet session as draining, but it does not end. `usable` must be 0. */
+static inline void worker_core_set_quiet(struct worker_core *c, bool quiet)
+{
+    if (quiet != c->quiet)
+        c->credit_told = false;
+    c->quiet = quiet;
 }
 
 static inline bool worker_core_ended(const struct worker_core *c)
