@@ -130,8 +130,12 @@ async function current(page) {
 
 async function hidden(page) {
     await shows(page, /it broke\(args of \d+ KiB\)/);
+    await openPage(page, `${address}/jobs?q=begin`);
+    await shows(page, "Args and results were skipped");
     await openJob(page, "rows");
     assert.doesNotMatch(await page.content(), /hunter2/);
+    const command = await copy(page, page.locator(".head:has(h1)"), "Copy as command");
+    assert.ok(command.includes('"password":[hidden]'), "the command would submit [hidden]");
     await click(group(page, "Args"), "Show all");
     await shows(page, '"password": "[hidden]"');
     await click(page, "Run again…");

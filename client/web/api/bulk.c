@@ -20,6 +20,7 @@
 #include "client/web/request/body_limit.h"
 #include "client/web/request/job_batch_scope.h"
 #include "client/web/request/pending.h"
+#include "client/web/request/redact.h"
 #include "client/web/request/submit_queue.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
@@ -276,6 +277,8 @@ static int submit_line_job(struct bulk *b, struct slice text)
     struct entry *e = append_line_result(b);
     if (!e)
         return MUSTER_ENOMEM;
+    if (!error)
+        error = redact_check_input(line->job.args, why, sizeof why);
     if (!error && !token_scope_allows_submit(b->request, &line->job, why, sizeof why))
         error = MUSTER_EDENIED;
     if (!error) {

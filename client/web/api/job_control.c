@@ -269,7 +269,10 @@ static void order_by_ids_or_filter(struct request *r, enum muster_parked_action 
 
 void web_cancel_all(struct request *r)
 {
-    order_by_ids_or_filter(r, 0);
+    if (!r->body.len && http_param(r, "unless_running"))
+        answer_problem(r, MUSTER_EINVAL, "unless_running needs ids; with a filter, use state");
+    else
+        order_by_ids_or_filter(r, 0);
 }
 
 void web_retry_all(struct request *r)

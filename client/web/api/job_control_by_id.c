@@ -22,6 +22,7 @@
 
 struct id_order {
     enum muster_parked_action action; /* 0: cancel */
+    bool unless_running;
     uint64_t done, running;
     uint32_t count, refused_count;
     struct buf refused; /* msgpack maps */
@@ -213,6 +214,8 @@ static void send_order(struct request *r)
     struct id_order *c = r->state;
     struct ask a =
         c->action ? ask_parked(c->action, c->ids, c->count) : ask_cancel(c->ids, c->count);
+    if (c->unless_running)
+        a.request.cancel.unless_running = true;
     ask_preview(&a, PREVIEW_MIN);
     if (c->count)
         pending_ask(r, &a, on_order_reply);
@@ -258,8 +261,9 @@ static void filter_jobs_and_send_order(struct request *r, int error, muster_repl
  * answering with an error. */
 static struct id_order *parse_and_audit_ids(struct request *r, enum muster_parked_action action)
 {
-    size_t allowed_params =
-        (http_param(r, "from_start") ? 1u : 0u) + (http_param(r, "new_keys") ? 1u : 0u);
+    size_t allowed_params = (http_param(r, "from_start") ? 1u : 0u) +
+                            (http_param(r, "new_keys") ? 1u : 0u) +
+                            (http_param(r, "unless_running") ? 1u : 0u);
     if (r->param_count > allowed_params) {
         answer_problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
         return NULL;
@@ -277,7 +281,7 @@ bool try_order_by_ids(struct request *r, enum muster_parked_action action)
     if (!r->body.len)
         return false;
     struct id_order *c = parse_and_audit_ids(r, action);
-    if (!c)
+    if (!c || !param_flag(r, "unless_running", &c->unless_running))
         return true;
     struct ask a = ask_get(c->ids, c->count);
     ask_preview(&a, PREVIEW_MIN);

@@ -2,9 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/brokers_status.h"
 #include "client/lib/reply_fields.h"
 #include "client/web/http/params.h"
 #include "client/web/request/pending.h"
+#include "client/web/request/redact.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
@@ -164,6 +166,9 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
     if (!grant_is_unrestricted(&r->grant))
         ret->within = &r->grant.token->queues;
     ret->no_values = r->web->options.hide != NULL; /* a search could reveal hidden values */
+    /* Libraries test with one job whether IDs can be found, so all shards must behave alike. */
+    if (ret->no_values && brokers_all_support(r->web->client, CAN_ID_PATHS))
+        ret->id_paths = redact_visible_id_paths();
     return param_time(r, "since", &ret->since_ms) && param_time(r, "until", &ret->until_ms) &&
            param_flag(r, "ended", &ret->ended) && param_failing_flag(r, &ret->failing) &&
            parse_blocked_param(r, &ret->blocked) &&

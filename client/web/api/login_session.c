@@ -25,6 +25,8 @@ void web_session(struct request *r)
                      web_role_names[token->role]);
     append_scope_patterns_json(&text, "queues", &token->queues);
     append_scope_patterns_json(&text, "schedules", &token->schedules);
+    if (r->web->options.hide)
+        (void)buf_printf(&text, ",\"hides_values\":true");
     json_t *user = *r->user ? json_string(r->user) : NULL;
     if (user && !buf_printf(&text, ",\"user\":"))
         (void)!json_print(user, &text); /* the buffer keeps its error */

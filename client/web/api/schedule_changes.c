@@ -12,6 +12,7 @@
 #include "client/web/api/schedules.h"
 #include "client/web/http/params.h"
 #include "client/web/request/admission.h"
+#include "client/web/request/redact.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
@@ -203,6 +204,8 @@ static bool parse_schedule_entry(struct request *r, struct slice name, struct sl
     struct change *c = r->state;
     char why[ENTRY_WHY_SIZE] = "";
     int error = entries_add_json(&c->entries, name, object, r->web->zones, why);
+    if (!error)
+        error = redact_check_input(field_value(object, "args"), why, sizeof why);
     struct slice queue =
         error ? SLICE_EMPTY : entries_decode(&c->entries, c->entries.count - 1).queue;
     if (!error && !token_scope_allows_queue(r, queue, why, sizeof why))

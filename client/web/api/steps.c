@@ -8,6 +8,7 @@
 #include "client/web/http/params.h"
 #include "client/web/request/audit.h"
 #include "client/web/request/pending.h"
+#include "client/web/request/redact.h"
 #include "client/web/routes.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/utf8.h"
@@ -247,6 +248,9 @@ static bool parse_signal_body(struct body *b, struct msg *m)
         return refuse_body(b, "origin must be that of the step, such as \"1.2\"");
     s->name = b->name;
     s->value = s->code.len ? SLICE_EMPTY : field_value(buf_slice(&b->packed), "value");
+    char why[512];
+    if (redact_check_input(s->value, why, sizeof why))
+        return refuse_body(b, "%s", why);
     audit_signal_name(b);
     return true;
 }

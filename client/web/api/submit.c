@@ -8,6 +8,7 @@
 #include "client/web/http/params.h"
 #include "client/web/request/job_batch_scope.h"
 #include "client/web/request/pending.h"
+#include "client/web/request/redact.h"
 #include "client/web/request/submit_queue.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
@@ -259,7 +260,8 @@ static bool parse_and_authorize_job(struct request *r)
             r, MUSTER_EINVAL,
             "the body is empty; send a job, such as {\"kind\": \"email.send\", \"args\": {}}");
     else if (ndjson_parse(line, (const char *)r->body.data, r->body.len, &template, why,
-                          sizeof why))
+                          sizeof why) ||
+             redact_check_input(line->job.args, why, sizeof why))
         answer_problem(r, MUSTER_EINVAL, "%s", why);
     else if (!token_scope_allows_submit(r, &line->job, why, sizeof why))
         answer_problem(r, MUSTER_EDENIED, "%s", why);

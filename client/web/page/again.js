@@ -1,6 +1,6 @@
 // Submits a copy of a job, with the same or edited args, or writes the command that does so.
 
-import { countHiddenValues, parseUserJson, post } from "./api.js";
+import { countHiddenValues, parseUserJson, post, unquoteHiddenValues } from "./api.js";
 import { argsForCopy, metaForCopy, openEnvelope, shownArgs, shownName } from "./envelope.js";
 import { ActionButton, closeOnEscape, html, shellQuote } from "./parts.js";
 import { getWholeJob } from "./preview.js";
@@ -68,7 +68,7 @@ export function formatSubmitCommand(job) {
   const commandWith = (word) => ["muster submit", shellQuote(job.kind), word, ...flags].join(" ");
 
   if (!areArgsKept(job)) return commandWith("ARGS");
-  const args = JSON.stringify(argsForCopy(job, shownArgs(job)));
+  const args = unquoteHiddenValues(JSON.stringify(argsForCopy(job, shownArgs(job))));
   if (args.length > WORD_MAX) return `${commandWith("-")} <<'END'\n${args}\nEND`;
   return commandWith(shellQuote(args));
 }

@@ -52,6 +52,10 @@ const HIDDEN = '"[hidden]"';
 /** @param {string} text JSON */
 export const countHiddenValues = (text) => text.split(HIDDEN).length - 1;
 
+/** Makes JSON invalid until its hidden values have been filled in. @param {string} text */
+export const unquoteHiddenValues = (text) =>
+  text.replaceAll(`":${HIDDEN}`, `":${JSON.parse(HIDDEN)}`);
+
 /** Builds an API path. A / in a name becomes ~, since some proxies decode %2F.
  * @param {...string} names */
 export const apiPath = (...names) =>

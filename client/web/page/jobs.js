@@ -21,7 +21,7 @@ import {
 } from "./parts.js";
 import { currentRoute, viewUrl } from "./router.js";
 import { getNewestJobs, parseTime, useSearch } from "./search.js";
-import { hasRole, useCachedRead, useGet } from "./store.js";
+import { hasRole, store, useCachedRead, useGet } from "./store.js";
 import { brokerNow, formatCount, formatTime, ofMaxAttempts, pluralize } from "./text.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { displayState, formatWaitDeadline, stepWaitState } from "./waits.js";
@@ -385,10 +385,10 @@ function SearchProgress({ filter, page, looking, look, stop }) {
   const lookedTo = isSearch && page.looked_to;
   const lookLabel = lookedTo ? "Look further back" : "Show older";
   const lookButton = page.next && html`<button onClick=${look}>${lookLabel}</button>`;
-  const searchedAll = html`
-    <small>
-      All jobs were searched. Finished jobs may have lost their args (<code>retain-args</code>).
-    </small>`;
+  const caveat = store.session?.hides_values
+    ? html`Args and results were skipped, since they may contain secrets (<code>hide</code>).`
+    : html`Finished jobs may have lost their args (<code>retain-args</code>).`;
+  const searchedAll = html`<small>All jobs were searched. ${caveat}</small>`;
   return html`
     <p>
       ${lookedTo && html`<small>Looked back to ${formatTime(lookedTo)}.</small> `}

@@ -337,6 +337,7 @@ interface Order {
 interface Session {
   name: string;
   user?: string;
+  hides_values?: true;
   role: "read" | "submit" | "operate";
   queues: string[];
   schedules: string[];

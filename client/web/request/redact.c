@@ -8,6 +8,9 @@
 #include "proto/base/text/words.h"
 #include "proto/wire/map_writer.h"
 
+#define SIDEKIQ_ID_PATH "sidekiq.jid"
+#define CELERY_ID_PATH  "celery.headers.id"
+
 static const char *hidden_keys; /* global, like the setting */
 
 void redact_set_hidden_keys(const char *keys)
@@ -21,12 +24,17 @@ struct copy {
     bool some_queues; /* the reader's token is limited */
 };
 
+/* Celery describes a task's arguments under these keys, only for display. */
+static bool is_description_key(struct slice key)
+{
+    return slice_is(key, "argsrepr") || slice_is(key, "kwargsrepr");
+}
+
 static bool is_hidden_key(struct slice key)
 {
     struct slice one;
     /* These have Celery's and BullMQ's data as text, in which no key could be found. */
-    if (hidden_keys &&
-        (slice_is(key, "argsrepr") || slice_is(key, "kwargsrepr") || slice_is(key, "$json")))
+    if (hidden_keys && (is_description_key(key) || slice_is(key, "$json")))
         return true;
     for (const char *keys = hidden_keys; item_take(&keys, &one);)
         if (one.len && one.len == key.len &&
@@ -185,4 +193,62 @@ int redact_args_in_place(json_t *args)
         error = error ? error : redact_args_in_place(value);
     }
     return error;
+}
+
+/* ---- searches ---- */
+
+static bool is_hidden_path(const char *path)
+{
+    struct slice rest = slice_str(path);
+    for (struct slice key; segment_take(&rest, '.', &key);)
+        if (is_hidden_key(key))
+            return true;
+    return false;
+}
+
+const char *redact_visible_id_paths(void)
+{
+    if (is_hidden_path(SIDEKIQ_ID_PATH))
+        return is_hidden_path(CELERY_ID_PATH) ? NULL : CELERY_ID_PATH;
+    return is_hidden_path(CELERY_ID_PATH) ? SIDEKIQ_ID_PATH : SIDEKIQ_ID_PATH " " CELERY_ID_PATH;
+}
+
+/* ---- input ---- */
+
+/* Reads one value, and returns the hidden key under which it has REDACT_TEXT, or an empty slice.
+ * `within` is the hidden key above the value, if any. Values come from JSON, so keys are strings.
+ */
+static struct slice find_placeholder(struct wire_reader *r, struct slice within)
+{
+    struct wire_token token;
+    if (wire_read(r, &token))
+        return SLICE_EMPTY;
+    if (token.kind != WIRE_ARRAY && token.kind != WIRE_MAP)
+        return token.kind == WIRE_STR && slice_is(token.bytes, REDACT_TEXT) ? within : SLICE_EMPTY;
+    struct slice found = SLICE_EMPTY;
+    for (uint32_t i = 0; i < token.count && !found.len; i++) {
+        struct wire_token key = {.kind = WIRE_NIL};
+        if (token.kind == WIRE_MAP && wire_read(r, &key))
+            break;
+        bool hides =
+            key.kind == WIRE_STR && is_hidden_key(key.bytes) && !is_description_key(key.bytes);
+        found = find_placeholder(r, hides ? key.bytes : within);
+    }
+    return found;
+}
+
+int redact_check_input(struct slice value, char *why, size_t why_size)
+{
+    if (!hidden_keys)
+        return 0;
+    struct slice key = find_placeholder(&(struct wire_reader){value}, SLICE_EMPTY);
+    if (!key.len)
+        return 0;
+    (void)snprintf(why, why_size,
+                   "the key %.*s contains " REDACT_TEXT ", which muster web --hide shows in place "
+                   "of the real value; send the real value. `muster show ID` or `muster schedule "
+                   "show NAME` prints the original. A waiting job that was removed is in `muster "
+                   "list --state cancelled` for as long as the broker keeps finished jobs",
+                   SLICE_FMT(key));
+    return MUSTER_EINVAL;
 }

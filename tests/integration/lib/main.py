@@ -8,6 +8,7 @@ import unittest
 from lib import runtimes
 
 INSIDE = "MUSTER_TEST_OWN_NETWORK"
+BROWSER = "MUSTER_TEST_BROWSER"
 SKIPPED = 77  # as an exit status, for ctest
 
 
@@ -64,6 +65,7 @@ def main(browser=False, downloads=False):
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     if browser:
         enter_own_network()
+        os.environ[BROWSER] = "1"
     if len(sys.argv) > 1 and os.path.isdir(sys.argv[1]):
         # The path must be absolute, because handlers read it in other working directories.
         os.environ["MUSTER_BIN"] = os.path.abspath(sys.argv.pop(1))

@@ -1,9 +1,11 @@
 """The web page of muster web in a real browser, controlled by the scripts in tests/page/."""
+import os
 import pathlib
 import shutil
 import subprocess
 import unittest
 
+from lib.main import BROWSER
 from lib.web import WebCase
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "page"
@@ -23,6 +25,7 @@ def skip_without_browser():
 def run_browser_script(script, *words, steps=None):
     """Runs a browser script to its end. When the script prints `do WORD`, this calls `steps[WORD]`
     and answers `done`."""
+    assert BROWSER in os.environ, "call main(browser=True), or other tests will disturb the browser"
     with subprocess.Popen(["node", FOLDER / script, *words], text=True, stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE) as page:
         try:

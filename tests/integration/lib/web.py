@@ -1,9 +1,11 @@
 """The base class for tests of muster web, which call it over HTTP as programs would."""
 import http.client
 import json
+import math
 import pathlib
 import re
 import socket
+import time
 
 from lib.cluster import Case
 from lib.programs import bin_folder, wait_for
@@ -36,6 +38,18 @@ class Answer:
         return f"{self.status} {dict(self.headers)}\n{self.body[:3000]}"
 
 
+class Connection(http.client.HTTPConnection):
+    """Connects again after a pause, which on a busy machine can outlast the idle timeout."""
+
+    reuse_until = math.inf
+
+    def request(self, *args, **more):
+        if time.monotonic() > self.reuse_until:
+            self.close()
+        self.reuse_until = time.monotonic() + 10
+        super().request(*args, **more)
+
+
 class WebCase(Case):
     """A broker, a worker, and muster web."""
 
@@ -57,7 +71,7 @@ class WebCase(Case):
         self.url, self.host, port = self.web.wait_ready(READY).groups()
         self.port = int(port)
         self.addCleanup(lambda: self.connection and self.connection.close())
-        self.connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
+        self.connection = Connection(self.host, self.port, timeout=60)
 
     def await_all_shards(self):
         """Waits until muster web has reached each broker. It is ready once the first answers."""

@@ -75,4 +75,4 @@ class WithReleasedBroker(LargeCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(browser=True)

@@ -112,14 +112,19 @@ function isTooDeep(json: string): boolean {
   return false;
 }
 
+/** What is left of wrapped data under `--hide`. It is wrapped again, so that muster refuses it. */
+const HIDDEN_JSON = '"[hidden]"';
+
 /** Returns BullMQ's JSON as muster accepts it: as it is, or else wrapped as text. */
-export const pack = (json: string): string =>
-  UNFIT.test(json) || isTooDeep(json) ? JSON.stringify({ $json: json }) : json;
+export function pack(json: string): string {
+  if (json === HIDDEN_JSON) return `{"$json":${json}}`;
+  return UNFIT.test(json) || isTooDeep(json) ? JSON.stringify({ $json: json }) : json;
+}
 
 /** The reverse of `pack()`, for a value that has been parsed. */
 export function unpack(value: unknown): string {
   const text: unknown = Object(value).$json;
-  if (typeof text === "string") return text === "[hidden]" ? `"${text}"` : text;
+  if (typeof text === "string") return text === "[hidden]" ? HIDDEN_JSON : text;
   try {
     return JSON.stringify(value);
   } catch {
