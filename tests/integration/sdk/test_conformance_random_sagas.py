@@ -81,7 +81,9 @@ class Saga:
         """Most outcomes change when the work is repeated, so that a repetition shows."""
         if self.may_hang and self.chance.random() < 0.15:
             self.may_hang = False  # One is enough, since each takes time.
-            self.options["run_timeout"] = f"{RUN_TIMEOUT_MS}ms"
+            # While the process is busy, this also stops runs that do not hang. Python waits up to a
+            # second before a compensation if other jobs are starting threads.
+            self.options |= {"run_timeout": f"{RUN_TIMEOUT_MS}ms", "max_attempts": 1000}
             hang = self.chance.choice([HANG, pause(RUN_TIMEOUT_MS + 100)])
             return hang if attempts else self.at_first(hang)
         outcomes = [self.at_first(value("early"), value("late")), self.at_first(THROW)] * 3

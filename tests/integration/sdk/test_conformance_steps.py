@@ -370,16 +370,19 @@ class Real(RealCase):
         client = self.start_client(subject)
         job = self.submit_script(client, run("a"), nap("nap"), wait("go"),
                                  call_many("all", "echo", [1, 2]), run("b"), max_attempts=100)
+        before_signal = ["steps a", "steps nap", "steps go"]
+        after_signal = ["steps all", "submit echo", "submit muster.collect", "signals all",
+                        "steps b"]
+        proxy.await_repeats(len(before_signal))
         self.wait_asleep(job)
         client.ask("signal", id=job, name="go")
+        proxy.await_repeats(len(before_signal + after_signal))
         ended = self.wait_ended(client, job)
         self.assertFits(ended, completed("a", None, True, [1, 2], "b"))
         self.assertEqual(self.begun_steps(job), begun)
         self.assert_no_step_repeated(job)
         self.assertEqual((len(self.child_jobs(job)), len(self.collector_jobs(job))), (2, 1))
-        self.assertCountEqual([write for write, count in proxy.writes.items() if count > 1],
-                              ["steps a", "steps nap", "steps go", "steps all", "submit echo",
-                               "submit muster.collect", "signals all", "steps b"])
+        self.assertCountEqual(proxy.repeated_writes(), before_signal + after_signal)
         # The proxy enlarges the value, because args cannot carry one that is too large.
         proxy.replaced[b"small value"] = b"x" * 300_000
         proxy.trouble = None

@@ -18,7 +18,9 @@ app.conf.update(
     task_routes={"compared.mail": {"queue": "mail"}},
     task_queues=[*map(Queue, ["celery", "mail", "später", *OTHER_POOLS]),
                  Queue("eu", Exchange("orders", "topic"), "eu.#")],
-    beat_schedule={"often": {"task": "compared.beat", "schedule": 0.5}})
+    # This is due only at the start. Celery 5.2 can hang if SIGTERM arrives just as a task ends.
+    beat_schedule={"overdue": {"task": "compared.beat", "schedule": 3600,
+                               "last_run_at": datetime.datetime(2020, 1, 1)}})
 
 
 def note_sentry_event(event, _hint):
@@ -233,7 +235,8 @@ def observe_control():
     note("scheduled", [(one["request"]["id"], one["request"]["args"])
                        for one in inspect.scheduled()[name]])
     first, second = wait.delay("first"), wait.delay("second")
-    until(lambda: len(inspect.active()[name]) == 2)
+    # The barrier may still be listed as active, so counting the tasks is not enough.
+    until(lambda: {first.id, second.id} <= {task["id"] for task in inspect.active()[name]})
     note("active", sorted(task["args"] for task in inspect.active()[name]))
     until(lambda: has_note("waiting", "first") and has_note("waiting", "second"))
     behind = echo.delay(1)

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable
 
 from conformance import peers
+from lib.programs import wait_for
 
 LAST_TRY = 3  # A library's first two tries follow each other at once. This one follows a pause.
 
@@ -34,6 +35,16 @@ class Proxy(peers.Web):
         # A write can wake another job, which must get no answer until the trouble is over.
         self.one_at_a_time = threading.Lock()
         super().__init__(["forward"], Forwarded)
+
+    def repeated_writes(self) -> list[str]:
+        with self.one_at_a_time:
+            return [write for write, count in self.writes.items() if count > 1]
+
+    def await_repeats(self, total: int) -> None:
+        """Waits for one write after the other, since the trouble at each may restart processes."""
+        for seen in range(total):
+            wait_for(lambda seen=seen: len(self.repeated_writes()) > seen,
+                     lambda: f"{total} writes were repeated: {self.writes}")
 
 
 class Forwarded(peers.Request):
