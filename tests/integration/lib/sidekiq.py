@@ -32,11 +32,12 @@ class SidekiqCase(WebCase):
                             "MUSTER_URL": self.url, "REDIS_URL": f"unix://{self.socket}"}
         (self.folder / "notes").touch()
 
-    def start_redis(self) -> None:
+    def start_redis(self) -> Program:
         if not shutil.which("redis-server"):
             self.skipTest("redis-server is not installed")
-        self.start("redis-server", "--port", "0", "--unixsocket", self.socket, "--save", "")
+        redis = self.start("redis-server", "--port", "0", "--unixsocket", self.socket, "--save", "")
         wait_for(self.socket.exists, "Redis listens")
+        return redis
 
     def query_redis(self, *words: str) -> int:
         return int(subprocess.check_output(["redis-cli", "-s", self.socket, *words]))

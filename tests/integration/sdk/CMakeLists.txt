@@ -4,7 +4,10 @@ muster_integration(celery.Tasks celery.Workers celery.OlderTasks celery.OlderWor
 muster_integration(celery_compared celery_kills celery_move.Newest celery_move.Installed)
 muster_integration(bullmq bullmq_compared bullmq_kills)
 muster_integration(sidekiq sidekiq_compared sidekiq_kills sidekiq_unchanged)
-muster_integration(layer_reads.Bullmq layer_reads.Celery layer_reads.Sidekiq)
+muster_integration(sidekiq_crashes sidekiq_deletes sidekiq_deploys sidekiq_disturbed
+                   sidekiq_fetchers sidekiq_redis.Installed sidekiq_redis.Newer sidekiq_retries
+                   sidekiq_unique sidekiq_web)
+muster_integration(layer_hide layer_reads.Bullmq layer_reads.Celery layer_reads.Sidekiq)
 muster_integration(conformance_steps released_libraries released_library_steps sdk_shards typescript)
 muster_integration(conformance_outage conformance_spool conformance_spool_bad_input
                    conformance_spool_kills)
@@ -16,6 +19,8 @@ muster_integration(released_frameworks released_no_room released_spool)
 muster_integration(conformance_spool_expiry moving_bulk)
 muster_integration(conformance_answers conformance_spool_stuck sdk_refusals)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
+# These compute instead of waiting, so each takes the three slots of a whole core.
+set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 3)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
 endif()

@@ -26,7 +26,8 @@ class Reads(WebCase):
     expected: dict[str, tuple[Any, float]] = {}
 
     def make_cluster(self) -> Mixed:
-        old = {"test_released_web": ["web"], "test_released_broker": ["musterd"]}
+        old = {"test_released_web": ["web"], "test_released_broker": ["musterd"],
+               "test_released_broker_with_hide": ["musterd"]}
         return Mixed(FIFTH, old.get(self._testMethodName, ()))
 
     def read(self) -> list[list[Any]]:
@@ -97,7 +98,18 @@ class Sidekiq(Reads, SidekiqCase):
         "scan Urgent": (["other queue"], inf),
         "scan [FG]ails": (["other class"], inf),
         r"scan line\\nbreak_here": (["line\nbreak_here"], inf),
-        "scan for an added key": (106, inf)}
+        "scan nbreak_here": (["line\nbreak_here"], 2),
+        "scan 001bold_here": (["\x1bold_here"], 2),
+        "scan for an added key": (107, inf)}
+
+    def test_hide(self) -> None:
+        self.web.stop()
+        self.start_web("--hide=password")
+        costs = self.check_answers()
+        self.assertLessEqual(max(costs["find"], costs["find nothing"]), 6)
+
+    def test_released_broker_with_hide(self) -> None:
+        super().test_hide()
 
     def read(self) -> list[list[Any]]:
         self.use_sidekiq(newer=False)

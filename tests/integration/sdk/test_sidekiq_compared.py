@@ -55,7 +55,7 @@ class Compared(SidekiqCase):
                                  for note in different))
         self.assertEqual([self.notes(topic) for topic in ("each", "client_middleware")],
                          [[[[["in 8000"], ["in 9000"], ["in 7000"]]]], [[]]])
-        self.assertEqual(self.notes("on(:shutdown)"), [[1]])
+        self.assertEqual(self.notes("on(:shutdown)"), [[0]])
 
     def test_the_installed_sidekiq(self):
         self.compare(newer=False)

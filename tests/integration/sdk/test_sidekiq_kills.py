@@ -34,6 +34,8 @@ class Counted(Kills, SidekiqCase):
 
     def test_no_job_is_lost_and_no_retry_is_skipped(self):
         self.use_sidekiq()
+        # On a busy machine, a kill may look like a stall, which Sidekiq's workers sit out for 90 s.
+        self.environment["MUSTER_MAX_SILENCE"] = self.settings["lease"]
         gate = self.folder / "gate"
         gate.touch()
         self.run_ruby(f"(0...{JOBS}).each_slice(10) {{ Numbered.submit(_1, _1[0] % 3, at: "
@@ -132,11 +134,12 @@ class Counted(Kills, SidekiqCase):
         self.start_on_muster(*FLAGS, "-q", "dying")
         wait_for(lambda: self.count_in_muster("parked"), "a job is dead")
         self.muster("pause", "a/b")
-        self.run_ruby("""def (Muster::Sidekiq::API).remove(jobs) = jobs.size == 3 && exit!(0)
-            Muster::Sidekiq::MoveBack.new.call; abort""")  # ends between Redis and muster
+        self.run_ruby("""move = Muster::Sidekiq::MoveBack.new
+            def move.remove(jobs, _state) = jobs.size == 3 && exit!(0)
+            move.call; abort""")  # ends between Redis and muster
         said = self.run_to_end(*BACK, status=1)
         for words in ("5 moved to Redis, 3 still in muster", "without --hide", "its batch",
-                      "with handle_cancelled", "not Sidekiq's: 1"):
+                      "with handle_cancelled", "not Sidekiq's: 1", "a/b was paused in muster"):
             self.assertIn(words, said)
         self.assertEqual(self.show(other)["state"], "ready")
         self.assertEqual([one["queue"] for one in self.json("queues") if one["paused"]], ["a/b"])

@@ -103,10 +103,8 @@ class Features(Unchanged):
         self.assertNotIn(["b"], self.notes("slow"))
         self.assertIn(["a"], self.evaluate(
             'Sidekiq::Workers.new.map { |*, work| JSON.parse(work.payload)["args"] }')[0])
-        for number in signal.SIGTSTP, signal.SIGTTIN:
-            os.kill(worker.tree()[-1], number)
-        for words in "MUSTER_DRAIN_TIMEOUT=90s", "muster workers drain", "Thread TID-":
-            wait_for(lambda: words in worker.out() + worker.log(), words)
+        os.kill(worker.tree()[-1], signal.SIGTTIN)
+        wait_for(lambda: "Thread TID-" in worker.out() + worker.log(), "the backtraces")
         self.post("/v1/jobs/cancel?queue=single")
         wait_for(lambda: ["a"] in self.notes("shutdown"), "the cancel has raised in the job")
         self.assertEqual(worker.stop(), 0)
@@ -143,6 +141,20 @@ class Features(Unchanged):
         self.evaluate('Reads.perform_bulk(JSON.load_file("args.json"))')
         self.start_on_muster(*FLAGS)
         self.assertCountEqual(self.await_notes("read", 4), [[args, args] for args in expected])
+
+    def test_a_push_shares_no_arguments_with_its_caller(self):
+        self.assertEqual(self.evaluate("""
+            seen = []
+            hook = Module.new
+            hook.define_singleton_method(:submit) { |jobs, &rest| seen.concat(jobs) && rest.call }
+            Muster.config.hooks << hook
+            Sidekiq.strict_args!(false)
+            [[+"plain"], [+"loose", { key: :value }]].each do |list|
+              Muster.bulk { Echo.perform_async(list) && list.first.clear && list.clear }
+            end
+            seen.map { _1.args["args"] }"""), [[[["plain"]], [["loose", {"key": "value"}]]]])
+        self.assertEqual([job["args"]["args"] for job in self.json("list")],
+                         self.notes("values")[0][0])
 
     def test_a_job_that_ends_its_thread_fails(self):
         self.evaluate("Quits.set(retry: 0).perform_async", "Counts.perform_async")
@@ -219,6 +231,25 @@ development: {concurrency: 1}
         self.evaluate(self.sync("list.yml", "{}").replace(")", ", allow_empty: true)"))
         self.assertEqual(len(self.json("schedule", "list")), 2)
 
+    def test_a_file_that_is_switched_off_does_not_run(self):
+        schedule = "schedule: {Echo: {every: 1h}}"
+        files = {"scheduler: {enabled: true, %s}": [False],
+                 "scheduler: {enabled: <%%= 1 > 2 %%>, %s}": [True],
+                 "{enabled: false, %s, development: {enabled: true}}": [False],
+                 "{enabled: false, %s, development: {concurrency: 1}}": [True],
+                 "{%s, production: {enabled: false}}": [False],
+                 "{%s, development: {enabled: false}}": [True],
+                 ":scheduler:\n  :enabled:\n  %s": [True],
+                 "{scheduler: {%s}, development: {scheduler: {enabled: false}}}": []}
+        self.assertEqual(self.evaluate(*(
+            self.sync(f"{n}/sidekiq.yml", text % schedule) +
+            '; Muster.api("GET", "schedules").map { _1["paused"] }'
+            for n, text in enumerate(files))), list(files.values()))
+
+    def test_a_scheduling_gem_is_refused_after_a_sync_too(self):
+        self.assert_messages({self.sync("good.yml", "Echo: {every: 1m}") +
+                              "; module Sidekiq::Cron; end": "remove sidekiq-cron"})
+
     def test_what_muster_lacks_is_refused(self):
         files = {"Echo: {every: 1m, date_as_argument: true}": "Echo: the key date_as_argument",
                  "Echo: {every: [1m, {first_in: 5s}]}": "first_in",
@@ -241,7 +272,8 @@ class Refusals(Unchanged):
     def test_at_the_start(self):
         before = {'Sidekiq.send(:remove_const, :VERSION); Sidekiq::VERSION = "9.0.0"': "not 9.0.0",
                   "Sidekiq::JobRetry.remove_method(:send_to_morgue)": "JobRetry#send_to_morgue",
-                  "SidekiqUniqueJobs = 1": "sidekiq-unique-jobs does not work on muster; use",
+                  'module SidekiqUniqueJobs; VERSION = "7.1.33"; end':
+                      "sidekiq-unique-jobs 7.1.33 does not work on muster; use",
                   "Sidekiq.configure_server { _1[:fetch_class] = Class }": "fetch_class",
                   "Sidekiq::BasicFetch.prepend(Module.new { def retrieve_work = 1 })": "BasicFetch",
                   'Sidekiq.default_configuration.capsule("two") { _1.queues = %w[a b] }':
@@ -254,7 +286,7 @@ class Refusals(Unchanged):
 
     def test_at_the_call(self):
         plugins = {"Pro": "Sidekiq Pro", "Enterprise": "Sidekiq Enterprise",
-                   "Throttled": "sidekiq-throttled", "LimitFetch": "sidekiq-limit_fetch"}
+                   "LimitFetch": "sidekiq-limit_fetch"}
         calls = {
             "Enterprise = Pro = Class.new; Echo.perform_in(900) && :accepted": "accepted",
             "Sidekiq::Client.via(ConnectionPool.new { 1 }) { Echo.perform_async }": "Client.via",
@@ -264,7 +296,9 @@ class Refusals(Unchanged):
             "Sidekiq::RetrySet.new.kill_all": "RetrySet#kill_all does not work on muster; use",
             "Sidekiq::ScheduledSet.new.first.reschedule(1)": "SortedEntry#reschedule",
             "Sidekiq::Stats::History.new(1)": "Stats::History",
-            'require "sidekiq/web"; Sidekiq::Web.call({})': "Muster::Page",
+            'require "sidekiq/web"; Sidekiq::Web.call("REQUEST_METHOD" => "GET")': "Muster::Page",
+            "module Sidekiq::Status; def self.delete_and_unschedule(_) = false; end; "
+            'Sidekiq::Status.delete_and_unschedule("a")': "Sidekiq::Status.cancel does not",
             'Sidekiq::ProcessSet.new.cleanup': "ProcessSet#cleanup",
             'Sidekiq::ProcessSet["host:1"]': "ProcessSet[]",
             'Sidekiq::Queue.new("").then { _1.clear; [_1.size, _1.to_a] }': "[0, []]",

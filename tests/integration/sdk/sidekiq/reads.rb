@@ -29,6 +29,7 @@ push("custom", at: later, jid: "order_17")
 push("other class", at: later, class: Fails)
 push("other queue", at: later, queue: "Urgent_Mail")
 push("line\nbreak_here", at: later)
+push("\eold_here", at: later)
 Muster.bulk { 100.times { push(_1, at: later) } }
 ready = push("ready")
 without_jid = Muster.api("POST", "jobs", { kind: "Echo", delay: "1h",
@@ -45,7 +46,7 @@ measure("find") { [jid, "order_17"].flat_map { set.find_job(_1).args } }
 measure("find nothing") { ["ab" * 12, ready].filter_map { set.find_job(_1) } }
 measure("find by ID") { set.find_job(without_jid).args }
 ["Fails", '"class":"Fails"', "*ada@ex?mple.org*", "FAILS", "Urgent", "[FG]ails",
- 'line\\\\nbreak_here'].each do |pattern|
+ 'line\\\\nbreak_here', "nbreak_here", "001bold_here"].each do |pattern|
   measure("scan #{pattern}") { set.scan(pattern).flat_map(&:args) }
 end
 measure("scan for an added key") { set.scan("created_at").count }

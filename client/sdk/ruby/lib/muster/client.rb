@@ -84,7 +84,7 @@ module Muster
       entries.map { _1.outcome || _1.fail_unless_settled(failure) }
     end
 
-    def find(id) = parse_job(fetch_json("GET", job_path(id), "attempts"))
+    def find(id, **options) = parse_job(fetch_json("GET", job_path(id), "attempts", **options))
     def cancel(id) = parse_job(fetch_json("POST", "#{job_path(id)}/cancel", "attempts"))
     def batch(name) = build_struct(BatchInfo, fetch_json("GET", batch_path(name), "members"))
 

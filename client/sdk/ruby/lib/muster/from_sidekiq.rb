@@ -5,6 +5,7 @@ require "sidekiq"
 require "sidekiq/api"
 require_relative "../muster"
 require_relative "active_job/envelope"
+require_relative "sidekiq/processes"
 
 module Muster
   # Moves the jobs of Sidekiq from Redis to muster. A job leaves Redis only after muster has stored
@@ -23,13 +24,14 @@ module Muster
 
     # Moves all jobs and prints a summary. Returns whether every job could be moved.
     def call(dead_file)
-      if ::Sidekiq::ProcessSet.new.size.positive?
-        raise Error, "Sidekiq is running, so jobs could run twice; stop it first " \
+      if Sidekiq::Processes.count_plain.positive?
+        raise Error, "Sidekiq is running on Redis, so jobs could run twice; stop it first " \
                      "(Redis remembers a killed process for a minute)"
       end
       dead = export_dead_jobs_to_file(dead_file)
-      ::Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
+      # The sets go first, since a queued job starts at once and may cancel a scheduled one.
       %w[retry schedule].each { move_sorted_set(_1) }
+      ::Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
       @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
       puts "#{@moved.values.sum} moved, #{dead} dead in #{dead_file}, #{@left} could not be moved"
       @left.zero?
@@ -71,7 +73,7 @@ module Muster
     end
 
     def report_unmoved_job(payload, error)
-      warn "stays in Redis: #{error.message[0, 300]}: #{payload[0, 200]}"
+      warn "stays in Redis: #{error.message[0, 500]}: #{payload[0, 200]}"
       @left += 1
       nil
     end
@@ -92,10 +94,8 @@ module Muster
       raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
 
       options = Options.normalize(queue: job["queue"], spool: false, at: at&.to_f)
-      if Muster.sidekiq # its jid may have moved before, and come back
-        key = "sidekiq/#{Digest::SHA256.hexdigest(payload)}"
-        return Sidekiq::Envelope.build_submission(job.except("at"), **options, idempotency_key: key)
-      end
+      return build_sidekiq_submission(job, payload, **options) if Muster.sidekiq
+
       build_submission(job, **options, idempotency_key: "sidekiq/#{job["jid"]}",
                                        max_attempts: (attempts_left(job) unless dead))
     rescue Error, JSON::ParserError => e
@@ -105,6 +105,15 @@ module Muster
     def sidekiq_job?(job)
       job.is_a?(Hash) && job["jid"] && job["args"].is_a?(Array) &&
         (!WRAPPERS.include?(job["class"]) || job["args"].first.is_a?(Hash))
+    end
+
+    # For muster/sidekiq. The key is not the jid, which may have moved before and come back.
+    def build_sidekiq_submission(job, payload, **options)
+      options[:idempotency_key] = "sidekiq/#{Digest::SHA256.hexdigest(payload)}"
+      job = job.except("at")
+      return Sidekiq::Envelope.build_retry(job, **options) if options[:at] && job["retry_count"]
+
+      Sidekiq::Envelope.build_submission(job, **options)
     end
 
     def build_submission(job, **options)

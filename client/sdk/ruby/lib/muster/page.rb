@@ -15,6 +15,13 @@ module Muster
                           Muster-Missing-Shards Referrer-Policy Retry-After Vary
                           X-Content-Type-Options].freeze
 
+    # Builds a Rack response. Rack 3 needs header names in lower case, which Rack 2's middleware
+    # would overlook.
+    def self.build_response(status, headers = {}, body = nil)
+      headers = { "Cache-Control" => "no-store", **headers }
+      [status, defined?(::Rack::Headers) ? headers.transform_keys(&:downcase) : headers, [*body]]
+    end
+
     # `user` gets the Rack environment of each request, and returns a name, or nil for 404.
     def initialize(user:, token: nil)
       raise Error, "user must be a lambda that returns a name or nil" unless user.respond_to?(:call)
@@ -77,12 +84,7 @@ module Muster
                      JSON.generate({ status:, code:, detail: Values.to_utf8(detail) }))
     end
 
-    # Builds a Rack response. Rack 3 needs header names in lower case, which Rack 2's middleware
-    # would overlook.
-    def build_response(status, headers = {}, body = nil)
-      headers = { "Cache-Control" => "no-store", **headers }
-      [status, defined?(::Rack::Headers) ? headers.transform_keys(&:downcase) : headers, [*body]]
-    end
+    def build_response(...) = Page.build_response(...)
   end
 end
 

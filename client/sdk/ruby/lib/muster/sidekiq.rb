@@ -4,6 +4,10 @@ require_relative "require_logger"
 require "sidekiq"
 require_relative "../muster"
 require_relative "sidekiq/checks"
+require_relative "sidekiq/plugins"
+require_relative "sidekiq/plugins/throttled"
+require_relative "sidekiq/processes"
+require_relative "sidekiq/redis_probe"
 
 module Muster
   # Runs unchanged Sidekiq jobs. The application's own Sidekiq still builds and runs each job, and
@@ -54,14 +58,17 @@ module Muster
       end
     end
 
-    Checks.check_plugins if enabled?
     require_relative "sidekiq/envelope"
     require_relative "sidekiq/push"
     require_relative "sidekiq/api"
     require_relative "sidekiq/run"
+    require_relative "sidekiq/web"
     require_relative "sidekiq/server" if UNDER_MUSTER
+    require_relative "sidekiq/extra_process" if UNDER_MUSTER && ENV.key?("MUSTER_EXTRA_PROCESS")
+    Plugins.on_load("Sidekiq::Scheduled::Poller") { _1.prepend(Processes::Poller) }
+    Plugins.on_load("SidekiqUniqueJobs::Server") { Plugins::UniqueJobs.install } # its last class
     Muster.sidekiq = self
+    Plugins.check if enabled?
     Checks.check_at_startup
-    Checks.refuse_web
   end
 end

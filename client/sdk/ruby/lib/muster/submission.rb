@@ -3,7 +3,10 @@
 module Muster
   # A job on its way to muster. Its args are copied at once; hooks may still change its options.
   class Submission
-    attr_reader :kind, :args, :json, :options, :sql, :spool, :number
+    # Checked args as JSON text, which is parsed only if a caller asks for `args`.
+    Encoded = Struct.new(:json)
+
+    attr_reader :kind, :json, :options, :sql, :spool, :number
     attr_accessor :on_stored
 
     # Yields each run of submissions that agree in `attribute`, and joins the block's results.
@@ -16,9 +19,8 @@ module Muster
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)
       @kind = Options.to_name(kind, "the kind")
-      @args = args.is_a?(Values::Checked) ? args.value : check_args(args, index)
+      @json = encode_args(args, index)
       @awaited = []
-      @json = JSON.generate(@args)
       @options = { **options }
       options.each { |name, key| @options[name] = resolve_key(key) if Options.key_option?(name) }
       return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
@@ -26,6 +28,8 @@ module Muster
       Options.normalize(idempotency_key: shared)
       @options[:idempotency_key] = "#{shared}/#{index + 1}"
     end
+
+    def args = @args ||= JSON.parse(json)
 
     # Checks the options, after which they no longer change.
     def finalize_options
@@ -61,6 +65,13 @@ module Muster
     end
 
     private
+
+    def encode_args(args, index)
+      return args.json if args.is_a?(Encoded)
+
+      @args = args.is_a?(Values::Checked) ? args.value : check_args(args, index)
+      JSON.generate(@args)
+    end
 
     def check_args(args, index)
       Values.check(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")

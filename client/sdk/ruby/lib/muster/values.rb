@@ -25,6 +25,18 @@ module Muster
       # A deep copy, as the value would arrive after JSON.
       def copy(value) = JSON.parse(JSON.generate(value))
 
+      # A fast check that passes most valid values. `find_fault` decides on the rest.
+      def plain_json?(value, depth, symbol_keys)
+        case value
+        when String then value.ascii_only? || valid_utf8?(value)
+        when Integer then value.bit_length < 64
+        when Hash then depth < MAX_DEPTH && plain_hash?(value, depth + 1, symbol_keys)
+        when Array then depth < MAX_DEPTH && plain_array?(value, depth + 1, symbol_keys)
+        when Float then value.finite?
+        when nil, true, false then true
+        end
+      end
+
       def storable?(value) = find_fault(value, 0, true).nil?
 
       # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.
@@ -67,18 +79,6 @@ module Muster
       def packed_header_size(number, inline, fields)
         bits = number.bit_length
         bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
-      end
-
-      # A fast check that passes most valid values. `find_fault` decides on the rest.
-      def plain_json?(value, depth, symbol_keys)
-        case value
-        when String then value.ascii_only? || valid_utf8?(value)
-        when Integer then value.bit_length < 64
-        when Hash then depth < MAX_DEPTH && plain_hash?(value, depth + 1, symbol_keys)
-        when Array then depth < MAX_DEPTH && plain_array?(value, depth + 1, symbol_keys)
-        when Float then value.finite?
-        when nil, true, false then true
-        end
       end
 
       def plain_array?(array, depth, symbol_keys)

@@ -25,7 +25,7 @@ module Muster
         started.unshift(hook)
       end
       @channel = Channel.new(build_hello)
-      drain_on_sigterm unless @channel.remote?
+      handle_signals
       @channel.each { on_message(parse_line(_1)) }
     ensure
       # The stop hooks are skipped if jobs still run: the worker is gone, or about to kill us.
@@ -60,7 +60,9 @@ module Muster
 
     # Heroku and systemd send SIGTERM to every process. The worker lets the jobs finish, and then
     # closes the channel. The application's own handler might exit, so only forked children call it.
-    def drain_on_sigterm
+    def handle_signals
+      return if @channel.remote?
+
       pid = Process.pid
       previous = trap(:TERM) do |signal|
         next @channel.write_batched({ draining: true }, more: true) if Process.pid == pid

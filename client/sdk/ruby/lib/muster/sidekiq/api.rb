@@ -1,6 +1,9 @@
 # frozen_string_literal: true
 
 require "sidekiq/api"
+require_relative "api/originals"
+require_relative "api/removal"
+require_relative "api/workers"
 require_relative "search"
 
 module Muster
@@ -9,7 +12,8 @@ module Muster
     # Sidekiq are listed. The other calls raise, since Redis would answer "no jobs".
     module API
       PAGE = 500 # jobs
-      REMOVALS = { "parked" => "delete", "scheduled" => "cancel", "ready" => "cancel" }.freeze
+      FIRST_ID = "0" * 13 # a list that begins after this ID has the oldest job first
+      TOO_OLD = %w[invalid unknown_type].freeze # how older programs refuse a new parameter
 
       class << self
         def enabled? = Sidekiq.enabled? && !Sidekiq.plain_server?
@@ -25,13 +29,7 @@ module Muster
           jobs.lazy.select { Job.from_sidekiq?(_1.args) }
         end
 
-        # Removes jobs, which all have the same state.
-        def remove(jobs)
-          jobs.each_slice(PAGE) do |page|
-            Muster.api("POST", "jobs/#{REMOVALS[page.first.state]}", { ids: page.map(&:id) })
-          end
-          true
-        end
+        def dump(job) = JSON.generate(Envelope.build_stored_payload(job))
 
         private
 
@@ -43,40 +41,13 @@ module Muster
             yield job
           end
         rescue Error => e
-          raise if started || !filter.key?(:blocked) || !%w[invalid unknown_type].include?(e.code)
+          raise if started || !filter.key?(:blocked) || !TOO_OLD.include?(e.code)
 
           each_job(filter.except(:blocked), &block)
         end
       end
 
-      # A job in a queue or a set.
-      class Entry < ::Sidekiq::SortedEntry
-        def initialize(job)
-          super(nil, (job.run_at || job.finished_at).to_f,
-                JSON.generate(Envelope.build_stored_payload(job)))
-          @job = job
-        end
-
-        # From Sidekiq 7 on, a set returns the number of jobs that it has deleted.
-        def delete
-          return remove if MAJOR < 7 || @job.state == "ready"
-
-          remove ? 1 : 0
-        end
-
-        API.refuse_methods(self, "SortedEntry", %i[reschedule kill retry add_to_queue])
-
-        private
-
-        # Returns false if the job has started or ended since it was listed.
-        def remove
-          action = REMOVALS[Muster.find(@job.id).state] or return false
-          Muster.api("POST", "jobs/#{@job.id}/#{action}")
-          true
-        rescue Error => e
-          %w[not_found gone wrong_state].include?(e.code) ? false : raise
-        end
-      end
+      require_relative "api/sets"
 
       # A snapshot of the figures of all queues, or of one.
       class Stats
@@ -94,10 +65,13 @@ module Muster
         def scheduled_size = @rows.sum { _1["scheduled"] } - retry_size
         def processes_size = ProcessSet.new.size
         def default_queue_latency = Stats.new("default", @rows).latency
-        def latency = @rows.map { _1["oldest_waiting_s"] }.max || 0
         def as_json(*) = { "stats" => FIGURES.to_h { [_1.name, send(_1)] } }
         def paused? = @rows.any? { _1["paused"] }
         def blocked? = @rows.any? { _1["blocked"].positive? }
+
+        def latency
+          @rows.flat_map { [_1["oldest_waiting_s"], Plugins::Throttled::Latency.of(_1)] }.max || 0
+        end
 
         def queues
           sizes = @rows.group_by { _1["queue"] }.transform_values { Stats.new(nil, _1).enqueued }
@@ -105,138 +79,30 @@ module Muster
         end
       end
 
-      # What queues and sets have in common. A subclass has `jobs`, and their usual `state`.
-      class JobSet
-        include Enumerable
-
-        def each = block_given? ? jobs.each { yield Entry.new(_1) } : to_enum
-        def clear = API.remove(jobs)
-        def as_json(*) = { name: }
-
-        def find_job(jid)
-          candidates = Search.candidates(self, jid.to_s)
-          candidates.find { _1.args["sidekiq"].fetch("jid", _1.id) == jid }&.then { Entry.new(_1) }
-        end
-
-        def scan(pattern, _count = nil, &block)
-          pattern = "*#{pattern}*" unless pattern.include?("*")
-          entries = Search.candidates(self, pattern).map { Entry.new(_1) }
-          entries.select { File.fnmatch?(pattern, _1.value) }.to_a.each(&block)
-        end
-      end
-
-      # A job that waits for its group or its batches is scheduled without a time, and counts here.
-      class Queue < JobSet
-        attr_reader :name
-
-        def initialize(name = "default")
-          super()
-          @name = name.to_s
-        end
-
-        def size = Stats.new(name).enqueued
-        def latency = Stats.new(name).latency
-        def paused? = Stats.new(name).paused?
-        def state = "ready"
-        def jobs(**filter) = blocked(**filter) + list(state, **filter)
-
-        # A cancel by IDs would stop the jobs that start meanwhile.
-        def clear
-          API.remove(blocked)
-          Muster.api("POST", "jobs/cancel?queue=#{name}&state=ready") if valid?
-        end
-
-        private
-
-        # A queue whose name muster would refuse has no jobs.
-        def valid? = Options::NAME.match?(name)
-        def list(state, **filter) = valid? ? API.list(state, queue: name, **filter) : []
-
-        def blocked(**filter)
-          return [].lazy unless Stats.new(name).blocked?
-
-          list("scheduled", blocked: true, **filter).reject(&:run_at)
-        end
-      end
-
-      # The jobs that wait for their time.
-      class ScheduledSet < JobSet
-        def name = "schedule"
-        def size = Stats.new.scheduled_size
-        def state = "scheduled"
-
-        def jobs(**filter)
-          API.list(state, blocked: false, **filter).select { _1.run_at && _1.failures < 1 }
-        end
-      end
-
-      # The jobs that wait for their next attempt.
-      class RetrySet < JobSet
-        def name = "retry"
-        def size = Stats.new.retry_size
-        def state = "scheduled"
-        def jobs(**filter) = API.list(state, failing: true, **filter).select(&:run_at)
-      end
-
-      # The parked jobs.
-      class DeadSet < JobSet
-        def name = "dead"
-        def size = Stats.new.dead_size
-        def state = "parked"
-        def jobs(**filter) = API.list(state, **filter)
-      end
-
-      # The running jobs. muster knows no threads, so the job's ID stands for process and thread.
-      class WorkSet
-        include Enumerable
-
-        def size = Stats.new.workers_size
-
-        # The caller's own job is left out, as in Redis until the next heartbeat.
-        def each(&block)
-          others = API.list("running").reject { _1.id == Muster.current_run&.id }
-          others.to_a.reverse.map { build_row(_1) }.each(&block)
-        end
-
-        private
-
-        def build_row(job)
-          payload = Envelope.build_stored_payload(job)
-          work = { "queue" => job.queue, "run_at" => job.started_at.to_i,
-                   "payload" => MAJOR >= 7 ? JSON.generate(payload) : payload }
-          work = ::Sidekiq::Work.new(job.id, job.id, work) if defined?(::Sidekiq::Work)
-          [job.id, job.id, work]
-        end
-      end
-
-      # The workers that take any kind of job, as `sidekiq` does.
-      class ProcessSet
-        include Enumerable
-
-        KEYS = { "host" => "hostname", "queues" => "queues", "slots" => "concurrency",
-                 "running" => "busy" }.freeze
-        OTHER_KEYS = Hash.new { |_, key| API.refuse("Process#[#{key.inspect}]") }
-                         .update("capsules" => nil).freeze
-
-        def initialize(*) = nil
-        def size = count
-
-        def each(&block)
-          workers = Muster.api("GET", "workers").select { _1["kinds"].include?("*") }
-          fields = workers.uniq { _1["name"] }.map { _1.slice(*KEYS.keys).transform_keys(KEYS) }
-          fields.map { ::Sidekiq::Process.new(OTHER_KEYS.merge(_1)) }.each(&block)
-        end
-      end
-
       # Makes `new` return the class of the same name in this module, or refuse if there is none.
       module Redirect
-        def new(...)
-          return super(...) unless API.enabled?
+        # These read the heartbeat's data, so Sidekiq's own classes work while Redis is reachable.
+        FROM_HEARTBEAT = %w[Sidekiq::ProcessSet Sidekiq::Stats::History
+                            Sidekiq::Metrics::Query].freeze
 
-          REPLACEMENTS.fetch(self) { API.refuse(name.to_s.delete_prefix("Sidekiq::")) }.new(...)
+        def new(...)
+          return super(...) if include?(Listing) || !redirected?
+
+          REPLACEMENTS.fetch(self) { refuse }.new(...)
         end
 
-        def [](identity) = API.enabled? ? API.refuse("ProcessSet[]") : super
+        def [](identity) = redirected? ? refuse("[]") : super
+
+        private
+
+        def redirected? = API.enabled? && !(FROM_HEARTBEAT.include?(name) && RedisProbe.reachable?)
+
+        def refuse(suffix = "")
+          call = "#{name}#{suffix}"
+          API.refuse(call.delete_prefix("Sidekiq::")) unless FROM_HEARTBEAT.include?(name)
+          raise Error, "#{call} does not work without Redis, which is not responding; check " \
+                       "REDIS_URL, or use Muster.api"
+        end
       end
 
       # Sidekiq::Queue.all
@@ -263,7 +129,7 @@ module Muster
       end
       [*REPLACEMENTS.keys, *refused].each { _1.singleton_class.prepend(Redirect) }
       ::Sidekiq::Queue.singleton_class.prepend(AllQueues)
-      ::Sidekiq::Status.singleton_class.prepend(Status) if defined?(::Sidekiq::Status)
+      Plugins.on_load("Sidekiq::Status") { _1.singleton_class.prepend(Status) }
     end
   end
 end

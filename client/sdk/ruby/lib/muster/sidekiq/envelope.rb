@@ -8,6 +8,7 @@ module Muster
     module Envelope
       DEFAULT_RETRIES = 25
       MAX_ATTEMPTS = 1_000_000 # muster's limit
+      RETRY_MARK = "sidekiq-retry"
       # Sidekiq has no time limit, and does not wait for a commit.
       DEFAULTS = { run_timeout: "49d", after_commit: false }.freeze
       # The options that stay in the payload, and so also hold when it is pushed again.
@@ -24,12 +25,18 @@ module Muster
         # The jid is not the idempotency key: middleware and iterable jobs push the same jid again.
         def build_submission(payload, **options)
           own = muster_options(payload)
-          job = JSON.parse(::Sidekiq.dump_json(with_kept_options(payload, own)))
-          fields = job.except("args", "queue", "at", "client_class")
-          fields["active_job"] = job["args"].first.except("arguments") if active_job?(job)
-          Submission.new(kind_of(job), { "args" => arguments_of(job), "sidekiq" => fields },
+          job, args = convert(with_kept_options(payload, own))
+          Submission.new(kind_of(job), args,
                          { **DEFAULTS, queue: job["queue"], at: payload["at"]&.to_f&.clamp(1..),
                                        max_attempts: attempts_left(job), **own, **options })
+        end
+
+        # A retry that becomes a new job has no failures in muster. RetrySet finds it by a mark in
+        # `meta`, which the broker can search even if args are hidden.
+        def build_retry(payload, **options)
+          job = build_submission(payload, **options)
+          job.options[:meta] ||= RETRY_MARK
+          job
         end
 
         # Returns the payload without lambdas, and without options that are only for one submit.
@@ -61,9 +68,30 @@ module Muster
           job.error && job.failures.positive? ? with_failures(payload, job) : payload
         end
 
+        # Returns a payload as it would come back from Redis.
+        def round_trip(payload) = JSON.parse(::Sidekiq.dump_json(payload))
+
         def timestamp(time = Time.now) = MAJOR >= 8 ? (time.to_f * 1000).to_i : time.to_f
 
         private
+
+        def build_args(job)
+          fields = job.except("args", "queue", "at", "client_class")
+          fields["active_job"] = job["args"].first.except("arguments") if active_job?(job)
+          { "args" => arguments_of(job), "sidekiq" => fields }
+        end
+
+        # Returns the payload as JSON would leave it, and the job's args. Plain arguments skip the
+        # round trip and a second check. They are encoded now, since the caller may change them.
+        def convert(payload)
+          is_plain = Values.plain_json?(payload["args"], 1, false)
+          return round_trip(payload).then { [_1, build_args(_1)] } unless is_plain
+
+          job = round_trip(payload.except("args")).update(payload.slice("args"))
+          args = build_args(job)
+          Values.check(args.except("args"), "#{kind_of(job)}: args")
+          [job, Submission::Encoded.new(JSON.generate(args))]
+        end
 
         def kind_of(payload) = (payload["wrapped"] || payload["class"]).to_s.delete_prefix("::")
         def arguments_of(job) = active_job?(job) ? job["args"].first["arguments"] : job["args"]

@@ -7,7 +7,6 @@ module Muster
     class MoveBack
       STATES = %w[scheduled ready parked].freeze # in the order in which a job passes them
       UNFINISHED = %i[blocked scheduled ready running parked].freeze
-      FIRST_ID = "0" * 13
       MOVED = "muster:moved" # the IDs of the jobs that Redis has received in the last 30 days
       PAUSED = "muster:paused" # the queues that this has paused, and has to resume
       PUSH_ONCE = <<~LUA
@@ -35,16 +34,18 @@ module Muster
       private
 
       def redis(&block) = ::Sidekiq.redis(&block)
-      def jobs(queue, state) = API.list(state, queue:, after: FIRST_ID)
+      def jobs(queue, state) = API.list(state, queue:, after: API::FIRST_ID)
       def route(queue) = "queues/#{queue.gsub("/", "%2F")}"
+      def paused_for_move?(queue) = redis { _1.hget(PAUSED, queue) }
       def steps?(job) = job.attempts.any? && Muster.find(job.id).steps.any?
 
       def move_queue(info)
         queue = info.queue
         has_jobs = STATES.any? { jobs(queue, _1).any? }
         pause(queue) if has_jobs && !info.paused
+        warn_if_paused_by_user(queue) if has_jobs
         moved = has_jobs ? STATES.sum { move_jobs(queue, _1) } : 0
-        resume(queue) if redis { _1.hget(PAUSED, queue) }
+        resume(queue) if paused_for_move?(queue)
         moved
       end
 
@@ -57,6 +58,12 @@ module Muster
         raise
       end
 
+      def warn_if_paused_by_user(queue)
+        return if paused_for_move?(queue)
+
+        warn "the queue #{queue} was paused in muster, but Sidekiq will run its jobs"
+      end
+
       def resume(queue)
         Muster.api("POST", "#{route(queue)}/resume")
         redis { _1.hdel(PAUSED, queue) }
@@ -65,9 +72,15 @@ module Muster
       def move_jobs(queue, state)
         jobs(queue, state).each_slice(API::PAGE).sum do |page|
           movable = page.select { movable?(_1) }.each { push_once(_1) }
-          API.remove(movable)
+          remove(movable, state) if movable.any?
           movable.size
         end
+      end
+
+      # Redis has these jobs now, so one that has started despite the pause must be stopped.
+      def remove(jobs, state)
+        action = state == "parked" ? "delete" : "cancel"
+        Muster.api("POST", "jobs/#{action}", { ids: jobs.map(&:id) })
       end
 
       def movable?(job)

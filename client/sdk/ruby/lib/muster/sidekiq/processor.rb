@@ -10,7 +10,7 @@ module Muster
       Checks.check_methods(superclass, :local, :send_to_morgue,
                            *(BEFORE_6_5 ? %i[attempt_retry delay_for] : :redis))
 
-      # The payload of a retry, with its time; :dead; an Outcome of the job's own; or nil.
+      # { retry: PAYLOAD }, with its time; { dead: PAYLOAD }; an Outcome of the job's own; or nil.
       attr_reader :decision
 
       # This surrounds the middleware. Park, Snooze and waiting steps are not errors to retry.
@@ -24,18 +24,18 @@ module Muster
 
       # This object stands in for the connection to Redis.
       def redis = yield(self)
-      def zadd(_set, time, json) = @decision = JSON.parse(json).merge("at" => time.to_f)
+      def zadd(_set, time, json) = @decision = { retry: JSON.parse(json).merge("at" => time.to_f) }
 
       private
 
-      def send_to_morgue(_payload) = @decision = :dead
+      def send_to_morgue(payload) = @decision = { dead: Envelope.round_trip(payload) }
 
       if BEFORE_6_5 # it asks for the delay, and then writes through Sidekiq.redis
         def delay_for(*) = throw(:delay, super)
 
         def attempt_retry(_instance, payload, *)
           delay = catch(:delay) { return super }
-          @decision = payload.merge("at" => Time.now.to_f + delay)
+          zadd("retry", Time.now + delay, ::Sidekiq.dump_json(payload))
         end
       end
     end

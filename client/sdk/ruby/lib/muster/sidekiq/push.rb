@@ -8,7 +8,6 @@ module Muster
       class << self
         # Submits the jobs, and returns those that have to go to Redis instead.
         def submit(payloads, pool)
-          Checks.check_plugins
           check_pool(pool)
           now = Envelope.timestamp
           payloads.each { _1["at"] ? _1.delete("enqueued_at") : _1.store("enqueued_at", now) }
@@ -55,6 +54,12 @@ module Muster
         def own_pool?(owner, pool) = pool.equal?(owner.send(:local_redis_pool))
       end
 
+      # Each push begins here, before a plugin's middleware can act.
+      def normalize_item(*)
+        Plugins.check if Sidekiq.enabled?
+        super
+      end
+
       private
 
       def raw_push(payloads)
@@ -72,7 +77,7 @@ module Muster
       end
     end
 
-    Checks.check_methods(::Sidekiq::Client, :raw_push)
+    Checks.check_methods(::Sidekiq::Client, :normalize_item, :raw_push)
     Checks.check_methods(CONFIG.class, :local_redis_pool) if MAJOR >= 7
     ::Sidekiq::Client.prepend(Push)
     ::Sidekiq::Worker::ClassMethods.include(ClassMethods)

@@ -19,8 +19,9 @@ module Muster
       def save_checkpoint(value) = super.tap { @saved_checkpoint = value }
 
       # Raises the error, and makes the answer for it :error, :park or :discard.
-      def fail_with(error, type, **details)
-        @failure_answer = ->(failure) { { type => { **failure, **details } } }
+      # With `handled`, the job's failure handler does not run.
+      def fail_with(error, type, handled: nil, **details)
+        @failure_answer = ->(failure) { { type => { **failure, **details }, handled: }.compact }
         raise error
       end
 

@@ -1,9 +1,7 @@
 # frozen_string_literal: true
 
-require "date"
-require "erb"
-require "yaml"
 require_relative "../active_job/envelope"
+require_relative "schedule_file"
 
 module Muster
   module Sidekiq
@@ -22,37 +20,23 @@ module Muster
         # Makes the file's schedules the only ones of the set. `timezone` is for cron lines that
         # name none. If an entry is wrong, nothing changes.
         def sync(path, timezone:, set: File.basename(path), allow_empty: false)
-          GEMS.each do |constant, gem|
-            raise Error, "remove #{gem}, or each job runs twice" if Object.const_defined?(constant)
-          end
-          entries = read_entries(path).map { |name, entry| convert(name, entry, timezone) }
+          GEMS.each { |constant, gem| refuse_gem(gem) if Plugins.loaded?(constant) }
+          file = ScheduleFile.new(path)
+          entries = file.entries.map { |name, entry| convert(name, entry, timezone) }
           twice, = entries.map(&:first).tally.find { |_name, count| count > 1 }
           raise Error, "two schedules have the name #{twice}; rename one" if twice
 
-          Muster.sync_schedules(set, entries.to_h, allow_empty:)
+          GEMS.each { |constant, gem| Plugins.on_load(constant) { refuse_gem(gem) } }
+          Muster.sync_schedules(set, entries.to_h, allow_empty: allow_empty || !file.enabled?)
         rescue StandardError, ScriptError => e
           raise Error.new("#{path}: #{e.message}", code: e.is_a?(Error) ? e.code : "invalid")
         end
 
         private
 
-        def read_entries(path)
-          text = File.read(path, mode: "rb:BOM|UTF-8").encode("UTF-8")
-          text = ERB.new(text, trim_mode: "-").result
-          all = Values.copy(YAML.safe_load(text, permitted_classes: [Symbol, Date], aliases: true))
-          return all.map { [_1["name"].to_s, _1] } if all.is_a?(Array) && all.all?(Hash)
-
-          [Sidekiq.environment, "scheduler", "schedule"].each { all = descend(all, _1) }
-          return all if all.is_a?(Hash) && all.values.all?(Hash)
-
-          raise Error, "found no schedules; write each as NAME: {cron: ..., class: ...}"
-        end
-
-        # In sidekiq.yml, an environment's section only overrides the keys that it has.
-        def descend(all, key)
-          return all unless all.is_a?(Hash) && all[key].is_a?(Hash)
-
-          key == "schedule" ? all[key] : all.slice("scheduler", "schedule").merge(all[key])
+        def refuse_gem(gem)
+          raise Error, "remove #{gem} or the call to Muster::Sidekiq::Schedules.sync; with both, " \
+                       "each job runs twice"
         end
 
         # As with those gems, a run that waits for its retry does not hold back the next ones.
@@ -79,7 +63,7 @@ module Muster
 
         def paused?(entry)
           environments = entry["rails_env"]&.to_s&.scan(/[\w-]+/) || [Sidekiq.environment]
-          (entry["status"] || "enabled") != "enabled" || entry["enabled"] == false ||
+          (entry["status"] || "enabled") != "enabled" || !entry.fetch("enabled", true) ||
             !environments.include?(Sidekiq.environment)
         end
 

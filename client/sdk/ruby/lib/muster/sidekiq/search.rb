@@ -10,6 +10,8 @@ module Muster
       BYTES_MAX = 255
       # This also covers true, false, null and the keys without an underscore.
       PART_OF_ID_OR_NUMBER = /\A([\da-z]{,13}|[\d.e-]{,23})\z/
+      # After a wildcard, a pattern may begin inside a JSON escape such as \n or \u001b.
+      REST_OF_ESCAPE = /(?<=[*?])(u?0{,2}[01]?[\da-f]|[nrt])/
       ADDED_KEYS = %w[job_id retry_count created_at enqueued_at failed_at retried_at error_class
                       error_message].freeze
 
@@ -20,18 +22,51 @@ module Muster
           words.any? && sees_args?(set) ? set.jobs(text: words.join(" ")[0, BYTES_MAX]) : set.jobs
         end
 
+        # Returns the job of a JobSet that has this jid, or nil.
+        def find(set, jid)
+          candidates_for_jid(set, jid.to_s).find { jid_of(_1) == jid }
+        end
+
         private
+
+        def jid_of(job)
+          jid = job.args["sidekiq"].fetch("jid", job.id)
+          return jid unless jid == "[hidden]"
+
+          raise Error, "find_job cannot compare jids, because muster web hides them; remove jid " \
+                       "from --hide"
+        end
+
+        def candidates_for_jid(set, jid)
+          return candidates(set, jid) unless searchable?(jid) && stored_words(jid) == [jid]
+
+          sees_args?(set) || sees_jids?(set) ? set.jobs(text: jid) : set.jobs
+        end
+
+        # Under --hide, older programs find no jid, so this tries the search on the newest job.
+        def sees_jids?(set)
+          job = newest(set)
+          return false unless job && Job.from_sidekiq?(job.args)
+
+          probe = "jid:#{jid_of(job)}"
+          searchable?(probe) && newest(set, text: probe)&.id == job.id
+        end
+
+        def searchable?(word) = word.bytesize <= BYTES_MAX && word.b.match?(/\A[!-~]+\z/)
 
         def stored_words(pattern)
           before_sets_and_escapes = pattern.scrub[/\A[^\[\\]*/]
-          words = before_sets_and_escapes.scan(/[\w@.-]+/).grep_v(PART_OF_ID_OR_NUMBER)
+          plain = before_sets_and_escapes.gsub(REST_OF_ESCAPE, "")
+          words = plain.scan(/[\w@.-]+/).grep_v(PART_OF_ID_OR_NUMBER)
           added = ADDED_KEYS + Muster.list_queues.map(&:queue)
           words.reject { |word| added.any? { _1.include?(word) } }
         end
 
         # The search skips all args if `muster web` hides any, and then no job seems to have a jid.
-        def sees_args?(set)
-          Muster.backend.to_enum(:each_job, { state: set.state, text: "jid:*" }, 1).any?
+        def sees_args?(set) = !newest(set, text: "jid:*").nil?
+
+        def newest(set, **filter)
+          Muster.backend.to_enum(:each_job, { state: set.state, **filter }, 1).first
         end
       end
     end

@@ -1,18 +1,25 @@
 # frozen_string_literal: true
 
 require_relative "attempt"
+require_relative "heartbeat"
+require_relative "plugins/fetch"
+require_relative "signals"
 
 module Muster
   module Sidekiq
     # The `sidekiq` command under muster. Sidekiq's launcher still runs, because it fires the events
-    # and plugins hook into it, but none of its parts uses Redis.
+    # and plugins hook into it, but it neither fetches nor polls.
     class Server < Worker
-      BEAT = 10 # seconds, as in Sidekiq
+      MAX_SILENCE_FLOOR = "90s" # a stall of a minute, and the time to reconnect after it
+      # Sidekiq sets no limit on its shutdown hooks. They get at least the 90 s that systemd allows.
+      HOOK_SECONDS = (90..3600)
+      DRAIN_SECONDS = (0.001..(3650 * 86_400)) # what the worker accepts
+      SIGNALS = Signals.new.tap(&:trap_during_boot)
 
       # By now, the command has read its options, loaded the application and fired :startup.
       module CLI
-        def launch(_signals)
-          Muster.work(Server.new(self))
+        def launch(signal_pipe)
+          Muster.work(Server.new(self, signal_pipe))
         rescue Error => e
           abort "muster: #{e.message}"
         end
@@ -27,67 +34,101 @@ module Muster
         end
       end
 
-      # Starts no threads that fetch from Redis.
+      # Starts no threads that fetch from Redis. At shutdown, it waits for muster's jobs instead.
       module Manager
+        JOBS_ENDED = Queue.new # closed after the last job
+
         def start = workers.clear
-      end
 
-      # Fires the events of the heartbeat, but does not register the process in Redis.
-      module Launcher
-        # Sidekiq 6 would write these counts to Redis when the process exits.
-        def clear_heartbeat = [Processor::PROCESSED, Processor::FAILURE].each(&:reset)
-
-        def start_heartbeat
-          fire_event(:heartbeat)
-          while Sidekiq.settings[:lifecycle_events][:beat]
-            fire_event(:beat, oneshot: false)
-            sleep BEAT
-          end
+        def stop(*)
+          super
+          JOBS_ENDED.pop
         end
       end
 
-      { ::Sidekiq::CLI => CLI, CONFIG.singleton_class => RedisInfo, ::Sidekiq::Manager => Manager,
-        ::Sidekiq::Launcher => Launcher }.each do |owner, patch|
+      { ::Sidekiq::CLI => CLI, CONFIG.singleton_class => RedisInfo,
+        ::Sidekiq::Manager => Manager }.each do |owner, patch|
         Checks.check_methods(owner, *patch.instance_methods)
         owner.prepend(patch)
       end
 
-      def initialize(cli)
+      def initialize(cli, signal_pipe)
         super()
         @cli = cli
-        Checks.check_fetch
-        check_drain_timeout if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # a remote worker sets neither
+        @signal_pipe = signal_pipe
+        @launcher_calls = Queue.new
+        Plugins::Fetch.check
+        check_worker_version if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # unset with a remote worker
         MAJOR >= 7 ? adopt_capsules(*Sidekiq.capsules) : adopt_settings(Sidekiq.settings)
         Muster.config.queues = @weights.keys
       end
 
       def work
-        handle_signals
         @cli.launcher = ::Sidekiq::Launcher.new(Sidekiq.settings)
         @cli.launcher.poller.define_singleton_method(:start) { nil }
         @cli.launcher.run
+        stopper = Thread.new { stop_launcher_when_asked }
         super
         return unless idle? # the worker is gone, and the jobs run again elsewhere
 
-        @quieting&.join
-        @cli.launcher.stop
+        Manager::JOBS_ENDED.close
+        @launcher_calls << :stop
+        stopper.join
       end
 
       private
 
       # Any kind is taken, since a class may be loaded only when its first job comes.
       def kinds = ["*"]
-      def build_hello = { **super, weights: @weights, strict: @strict }
       def parse_line(text) = RawArguments.parse_line(text) || super
+
+      def build_hello
+        { **super, weights: @weights, strict: @strict, max_silence_floor: MAX_SILENCE_FLOOR,
+                   rerun_alone: true, signals: true, drain_timeout: timeout_within(DRAIN_SECONDS),
+                   stop_timeout: timeout_within(HOOK_SECONDS) }
+      end
+
+      def timeout_within(range) = "#{(Sidekiq.settings[:timeout].to_f.clamp(range) * 1000).ceil}ms"
+
+      # An application may also call Launcher#quiet itself.
+      def handle_signals
+        SIGNALS.forward(@signal_pipe, @channel)
+        CONFIG.on(:quiet) { SIGNALS.request_quiet unless draining? }
+      end
+
+      def on_message(message) = message["signal"] ? on_signal(message["signal"]) : super
+
+      # After TERM, :shutdown fires at once, as on Redis. A reload has no timeout, so it leaves that
+      # event until the jobs have ended.
+      def on_signal(name)
+        SIGNALS.deliver(name)
+        return if name == "TTIN"
+
+        drain
+        @terminating ||= name == "TERM"
+        @launcher_calls << :stop if @terminating
+      end
 
       def drain
         super
-        @quieting = Thread.new { @cli.launcher.quiet } if @quieting.nil?
+        @launcher_calls << :quiet
+      end
+
+      # The hooks run in a thread of their own, since they may wait for jobs that need the channel.
+      def stop_launcher_when_asked
+        @cli.launcher.quiet while @launcher_calls.pop == :quiet
+        @cli.launcher.stop
+      end
+
+      # Sidekiq exits even if a job ignores Sidekiq::Shutdown. A kill would skip at_exit.
+      def stop_run(line)
+        super
+        exit if @terminating && line["interrupt"]
       end
 
       # As in Sidekiq, an error ends its thread, and with it what the job has left in thread-locals.
       def perform_and_answer(run)
-        return if super.key?(:ok)
+        return if super in { ok: _ } | { requeue: true }
 
         start_thread
         Thread.exit
@@ -104,7 +145,6 @@ module Muster
         strict = main.respond_to?(:mode) ? main.mode == :strict : main.queues == main.queues.uniq
         adopt_settings(queues: main.queues, strict:, concurrency: main.concurrency)
         Muster.config.queue_slots = others.to_h { [claim_queue(_1), _1.concurrency] }
-        [CONFIG, main, *others].each { _1.server_middleware.remove(::Sidekiq::Metrics::Middleware) }
       end
 
       def claim_queue(capsule)
@@ -117,21 +157,9 @@ module Muster
         queue
       end
 
-      # A worker that lacks the variable would also ignore the order of the queues.
-      def check_drain_timeout
-        drain_ms = ENV.fetch("MUSTER_DRAIN_TIMEOUT_MS") { raise Error, "update muster-worker" }
-        wanted = Sidekiq.settings[:timeout].to_i
-        given = drain_ms.to_i / 1000
-        return if given >= wanted
-
-        warn "muster: Sidekiq's timeout is #{wanted} s, but jobs are stopped after #{given} s; " \
-             "set MUSTER_DRAIN_TIMEOUT=#{wanted}s"
-      end
-
-      def handle_signals
-        %w[INT TERM].each { trap(_1, "DEFAULT") }
-        trap("TTIN") { Thread.new { @cli.handle_signal("TTIN") } }
-        trap("TSTP") { warn "muster: TSTP has no effect; use `muster workers drain NAME`" }
+      # A worker that lacks the variable would ignore the order of the queues.
+      def check_worker_version
+        raise Error, "update muster-worker" unless ENV.key?("MUSTER_DRAIN_TIMEOUT_MS")
       end
     end
   end

@@ -1,0 +1,50 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    module Plugins
+      # Handles the plugins that change how Sidekiq fetches jobs, in a process that fetches none.
+      # A reliable fetch is ignored, since muster does its work. Others would silently do nothing.
+      module Fetch
+        RELIABLE = /ReliableFetch(er)?\z/ # the name of the class
+        KNOWN_FILES = %r{/sidekiq/(fetch|throttled/patches/\w+)\.rb\z}
+        ADVICE = "Sidekiq's default instead; muster recovers the jobs of a crashed process by " \
+                 "itself, and has #{LIMITS} and `muster pause`".freeze
+
+        # GitLab's fetcher starts a heartbeat as soon as it is set up, which would require a Redis.
+        module NoHeartbeat
+          def heartbeat = nil
+        end
+
+        class << self
+          # A plugin either sets a class of its own, or patches that of Sidekiq.
+          def check
+            %i[fetch fetch_class scheduled_enq].each { check_setting(_1) }
+            check_patches(::Sidekiq::BasicFetch.instance_method(:retrieve_work))
+          end
+
+          private
+
+          def check_setting(key)
+            value = Sidekiq.settings[key] or return
+            name = (value.is_a?(Module) ? value : value.class).to_s
+            Checks.refuse("Sidekiq's setting #{key} (#{name})", ADVICE) unless RELIABLE.match?(name)
+
+            Sidekiq.settings[key] = nil # or Sidekiq would call the fetcher at shutdown
+            ::Sidekiq.logger.info("muster: ignoring #{name}, since muster recovers jobs by itself")
+          end
+
+          def check_patches(method)
+            file, = method.source_location
+            unless KNOWN_FILES.match?(file)
+              Checks.refuse("the patch of Sidekiq::BasicFetch in #{file}", ADVICE)
+            end
+            check_patches(method.super_method) if method.super_method
+          end
+        end
+
+        Plugins.on_load("Sidekiq::BaseReliableFetch") { _1.singleton_class.prepend(NoHeartbeat) }
+      end
+    end
+  end
+end

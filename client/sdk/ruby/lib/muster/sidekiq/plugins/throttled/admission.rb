@@ -1,0 +1,104 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    module Plugins
+      module Throttled
+        # Lets a job start, or ends its run with an outcome that uses up no attempt.
+        class Admission
+          CONNECTION_ERRORS = %w[RedisClient::ConnectionError Redis::BaseConnectionError
+                                 ConnectionPool::TimeoutError].freeze
+          UNAVAILABLE = /\b(LOADING|READONLY|BUSY|MASTERDOWN|MISCONF|OOM) / # replies of Redis
+          MIN_SNOOZE = 1 # seconds
+          ERROR_DELAY = 2 # seconds
+          WARNING_INTERVAL = 60 # seconds
+
+          @next_warning = {}
+
+          # Warns once in a while, since an error repeats for every job of its class.
+          def self.warn(kind, text)
+            return if @next_warning[kind]&.seconds_left&.positive?
+
+            @next_warning[kind] = HTTP::Deadline.new(WARNING_INTERVAL)
+            ::Sidekiq.logger.warn("muster: #{text}")
+          end
+
+          def initialize(run, throttle)
+            @run = run
+            @throttle = throttle
+            @backoff = Backoff.new(run.kind)
+          end
+
+          def call
+            return end_wait if acquire
+
+            queue, delay = requeue_target
+            move(queue, delay) unless queue == @run.queue
+            raise delay ? snooze(delay) : requeue
+          rescue StandardError => e
+            report(e, "waits for Redis")
+            raise Requeue.new(hold: ERROR_DELAY)
+          end
+
+          private
+
+          # As on Redis, a job runs if its key_suffix, limit or observer raises.
+          def acquire
+            @throttle.acquire
+          rescue StandardError => e
+            raise if outage?(e)
+
+            report(e, "is not throttled")
+            true
+          end
+
+          def requeue_target
+            @throttle.requeue_target
+          rescue StandardError => e
+            report(e, "stays in its queue")
+            [@run.queue, nil]
+          end
+
+          def outage?(error)
+            error.class.ancestors.map(&:name).intersect?(CONNECTION_ERRORS) ||
+              UNAVAILABLE.match?(error.message.scrub)
+          end
+
+          def end_wait
+            Cooldown.for(@run).reset
+            @backoff.reset([@run.kind, @run.id])
+          end
+
+          def requeue
+            return Requeue.new(hold: class_delay) unless @throttle.dynamic?
+            return snooze if @run.group_key # it would stay ahead of its group's other keys
+
+            Cooldown.for(@run).requeue(@run.id) { class_delay }
+          end
+
+          def class_delay = [@backoff.next_delay(@run.kind), *Throttled.config.cooldown_period].min
+
+          def snooze(delay = 0)
+            @run.log("throttled by sidekiq-throttled")
+            Snooze.new([delay, @backoff.next_delay(@run.id), MIN_SNOOZE].max)
+          end
+
+          def move(queue, delay)
+            payload = @throttle.payload.merge("queue" => queue)
+            payload["at"] = Time.now.to_f + delay if delay
+            Successor.check(@run, Muster.find(@run.id), payload)
+            Successor.submit(@run, Envelope.build_submission(payload), "throttled; requeued")
+            raise Discard
+          rescue Error => e
+            report(e, "cannot move to the queue #{queue}")
+          end
+
+          def report(error, effect)
+            cause = "#{error.message} (#{error.class})"
+            Admission.warn(@run.kind, "sidekiq-throttled: #{@run.kind} #{effect}: #{cause}")
+          end
+        end
+      end
+    end
+  end
+end

@@ -1,0 +1,21 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    module Plugins
+      module Throttled
+        # Sends a job to the back of its queue, as the gem does on Redis. `hold` is for how many
+        # seconds no job of the scope starts.
+        class Requeue < Snooze
+          MIN_HOLD = 0.001 # seconds
+
+          def initialize(hold: nil, scope: :kind)
+            super()
+            @answer = Hold.new([hold, MIN_HOLD].max, scope:).answer if hold
+            @answer[:requeue] = true
+          end
+        end
+      end
+    end
+  end
+end

@@ -1,0 +1,19 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    # Sidekiq's process list in Redis includes the processes that run under muster. A label tells
+    # them from the plain ones, which fetch from Redis. muster-from-sidekiq loads this file alone.
+    module Processes
+      LABEL = "muster"
+
+      def self.count_plain = ::Sidekiq::ProcessSet.new.count { !_1.labels.include?(LABEL) }
+
+      # The more processes share the polling for due jobs, the less often each one polls. Only the
+      # plain ones take part.
+      module Poller
+        def process_count = Sidekiq.plain_server? ? [Processes.count_plain, 1].max : super
+      end
+    end
+  end
+end

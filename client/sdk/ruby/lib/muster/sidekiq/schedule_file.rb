@@ -1,0 +1,56 @@
+# frozen_string_literal: true
+
+require "date"
+require "erb"
+require "yaml"
+
+module Muster
+  module Sidekiq
+    # Finds the schedules in a file of sidekiq-cron or sidekiq-scheduler, or in sidekiq.yml.
+    class ScheduleFile
+      # In sidekiq.yml, a section only overrides the keys that it has.
+      INHERITED = %w[scheduler schedule enabled].freeze
+
+      def initialize(path)
+        content = parse(path)
+        content = enter(content, Sidekiq.environment)
+        @content = enter(content, "scheduler")
+      end
+
+      # sidekiq-scheduler's switch for the whole file. An empty value turns it off too.
+      def enabled? = !@content.is_a?(Hash) || @content.fetch("enabled", true)
+
+      # Returns pairs of name and entry. If the file is switched off, so is each entry.
+      def entries
+        found = find_entries
+        return found.to_a.map { |name, entry| [name, switch_off(entry)] } unless enabled?
+
+        found or raise Error, "found no schedules; write each as NAME: {cron: ..., class: ...}"
+      end
+
+      private
+
+      def parse(path)
+        text = File.read(path, mode: "rb:BOM|UTF-8").encode("UTF-8")
+        text = ERB.new(text, trim_mode: "-").result
+        Values.copy(YAML.safe_load(text, permitted_classes: [Symbol, Date], aliases: true))
+      end
+
+      def section?(content, key) = content.is_a?(Hash) && content[key].is_a?(Hash)
+      def switch_off(entry) = entry.merge("enabled" => false)
+
+      def enter(content, key)
+        return content unless section?(content, key)
+
+        content.slice(*INHERITED).except(key).merge(content[key])
+      end
+
+      def find_entries
+        case (all = section?(@content, "schedule") ? @content["schedule"] : @content)
+        when Array then all.map { [_1["name"].to_s, _1] } if all.all?(Hash)
+        when Hash then all.to_a if all.values.all?(Hash)
+        end
+      end
+    end
+  end
+end

@@ -1,0 +1,85 @@
+# frozen_string_literal: true
+
+module Muster
+  module Sidekiq
+    module Web
+      # A Rack application that serves muster's page, and keeps Sidekiq's addresses working for
+      # bookmarks and monitoring.
+      module Router
+        PAGE = Page.new(user: ->(env) { env["REMOTE_USER"].to_s.b[/.+/] || "Sidekiq::Web" })
+        STATES = { "busy" => "running", "retries" => "failing", "scheduled" => "scheduled",
+                   "morgue" => "parked" }.freeze
+        FIGURES = { processed: :processed, failed: :failed, busy: :workers_size,
+                    processes: :processes_size, enqueued: :enqueued, scheduled: :scheduled_size,
+                    retries: :retry_size, dead: :dead_size,
+                    default_latency: :default_queue_latency }.freeze
+        NO_REDIS = { error: "Redis statistics are not available on muster" }.freeze
+        NO_TABS = "muster's page replaces Sidekiq::Web, and cannot show the tabs of its plugins.\n"
+
+        class << self
+          def call(env)
+            path = env["PATH_INFO"].to_s.b.split("/").drop(1)
+            return check_health if path.empty? && env["REQUEST_METHOD"] == "HEAD"
+
+            reads = %w[GET HEAD].include?(env["REQUEST_METHOD"])
+            (reads && (serve_stats(path) || redirect(env, path))) || serve_page(env, path)
+          end
+
+          def text_response(status, text)
+            Page.build_response(status, { "Content-Type" => "text/plain" }, text)
+          end
+
+          private
+
+          def serve_page(env, path)
+            # Page never saves the session, but middleware may have stored a login for this view.
+            env = env.except("rack.session.options") unless path in ["v1" | "page", *]
+            response = PAGE.call(env)
+            is_missing_tab = response.first == 404 && ::Sidekiq::Web.tabs.value?(path.first)
+            is_missing_tab ? text_response(501, NO_TABS) : response
+          end
+
+          def redirect(env, path)
+            view = view_for(path.map { ::Rack::Utils.unescape_path(_1).b })
+            Page.build_response(302, "Location" => "#{env["SCRIPT_NAME"]}/#{view}") if view
+          end
+
+          # Sidekiq's address of a single job ends in SCORE-JID.
+          def view_for(path)
+            case path
+            in ["queues", name] then "queue?#{URI.encode_www_form(name:)}"
+            in ["queues" | "metrics" | "profiles", *] then "home"
+            in [set] if STATES.key?(set) then search_view("state:#{STATES[set]}")
+            in [set, key] if STATES.key?(set) then search_view(key.split("-", 2).last)
+            else nil
+            end
+          end
+
+          def search_view(text) = "jobs?#{URI.encode_www_form(q: text)}"
+
+          def serve_stats(path)
+            case path
+            when %w[stats], %w[dashboard stats] then json_response(overview)
+            when %w[stats queues] then json_response(API::Stats.new.queues)
+            end
+          rescue Error => e
+            text_response(502, "#{e.message}\n")
+          end
+
+          # Monitors expect this request to fail while jobs cannot be stored.
+          def check_health = [serve_stats(%w[stats queues]).first, {}, []]
+
+          def overview
+            stats = API::Stats.new
+            { sidekiq: FIGURES.transform_values { stats.public_send(_1) }, redis: NO_REDIS,
+              server_utc_time: Time.now.utc.strftime("%T UTC") }
+          end
+
+          def json_response(value)
+            Page.build_response(200, { "Content-Type" => "application/json" }, JSON.generate(value))
+          end
+        end
+      end
+    end
+  end
+end
