@@ -1,5 +1,5 @@
 # Fuzzers. In the build that fuzz.py configures, they are linked with libFuzzer. In all others, they
-# only replay files, and the suite gives them their corpus and mutations of it.
+# only replay inputs, and the suite gives them their corpus and mutations of it.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_library(fuzz_driver OBJECT fuzz.c)
 target_link_libraries(fuzz_driver PUBLIC muster_base)

@@ -11,9 +11,9 @@ import json
 import os
 import random
 import re
+import struct
 import subprocess
 import sys
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -21,7 +21,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 MUTATIONS = 10_000
 MUTATIONS_OF_SLOW_FUZZERS = {"files": 200, "inbox": 2000, "store": 200}
-ANNOUNCEMENT = "Running: "  # replay.c prints this and the path before each input
+ANNOUNCEMENT = "Running: "  # replay.c prints this and its number before each input
 
 
 def unescape(line: bytes) -> bytes:
@@ -66,14 +66,11 @@ def read_inputs_of_fuzzer(name: str) -> Iterator[tuple[str, bytes]]:
                 yield f"{path.name}.{number}", bytes.fromhex("".join(json.loads(line)["frames"]))
 
 
-def write_inputs_to_folder(name: str, folder: Path) -> list[Path]:
+def write_inputs_to_folder(name: str, folder: Path) -> None:
     """Writes each input to a file of its own."""
     folder.mkdir(parents=True, exist_ok=True)
-    paths = []
     for file_name, content in read_inputs_of_fuzzer(name):
-        paths.append(folder / file_name)
-        paths[-1].write_bytes(content)
-    return paths
+        (folder / file_name).write_bytes(content)
 
 
 def read_dictionary(name: str) -> list[bytes]:
@@ -106,37 +103,38 @@ def mutate(rng: random.Random, inputs: list[bytes], words: list[bytes]) -> bytes
     return bytes(content)
 
 
-def write_mutations_to_folder(name: str, folder: Path) -> list[Path]:
+def make_mutations(name: str, inputs: list[bytes]) -> Iterator[tuple[str, bytes]]:
     rng = random.Random(os.environ.get("MUSTER_SEED", "1"))
-    inputs = [content for _, content in read_inputs_of_fuzzer(name)]
     words = read_dictionary(name)
-    count = MUTATIONS_OF_SLOW_FUZZERS.get(name, MUTATIONS)
-    paths = [folder / f"mutation.{number}" for number in range(count)]
-    for path in paths:
-        path.write_bytes(mutate(rng, inputs, words))
-    return paths
+    for number in range(MUTATIONS_OF_SLOW_FUZZERS.get(name, MUTATIONS)):
+        yield f"mutation.{number}", mutate(rng, inputs, words)
 
 
-def print_failure(output: str) -> None:
+def print_failure(output: str, inputs: list[tuple[str, bytes]]) -> None:
     """Prints the last input, and what the program wrote after it began with that input."""
     if ANNOUNCEMENT in output:
-        last, _, output = output.rpartition(ANNOUNCEMENT)[2].partition("\n")
-        print(f"The last input was {Path(last).name}. As a line for a .lines file:")
-        print(escape(Path(last).read_bytes()))
+        number, _, output = output.rpartition(ANNOUNCEMENT)[2].partition("\n")
+        origin, content = inputs[int(number)]
+        print(f"The last input was {origin}. As a line for a .lines file:")
+        print(escape(content))
     print(output)
 
 
 def run_program_on_corpus(program: Path) -> int:
     name = program.name.removeprefix("fuzz_")
-    with tempfile.TemporaryDirectory() as folder:
-        paths = write_inputs_to_folder(name, Path(folder))
-        if not paths:
-            sys.exit(f"tests/fuzz/corpus/{name}/ has no input")
-        paths += write_mutations_to_folder(name, Path(folder))
-        done = subprocess.run([program, *paths], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-        if done.returncode:
-            print_failure(done.stderr.decode(errors="replace"))
-        return done.returncode
+    inputs = list(read_inputs_of_fuzzer(name))
+    if not inputs:
+        sys.exit(f"tests/fuzz/corpus/{name}/ has no input")
+    inputs += make_mutations(name, [content for _, content in inputs])
+    # A file for each input would cost more than the test: some disks take milliseconds to free one.
+    stream = b"".join(struct.pack("I", len(content)) + content for _, content in inputs)
+    done = subprocess.run([program], input=stream, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE)
+    output = done.stderr.decode(errors="replace")
+    if done.returncode or f"{ANNOUNCEMENT}{len(inputs) - 1}\n" not in output:
+        print_failure(output, inputs)
+        return 1
+    return 0
 
 
 if __name__ == "__main__":
