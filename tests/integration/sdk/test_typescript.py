@@ -200,14 +200,16 @@ class Library(WebCase):
 
     def test_memory_stays_flat_with_sentry(self):
         """One job in 200 fails. Keeping only 100 bytes of each job would exceed the limit."""
-        def heap_after(count):
-            file = self.cluster.folder / "args.jsonl"
-            file.write_text("".join(f'{{"args": {n}}}\n' for n in range(count)))
-            self.muster("submit", "flaky", "--file", file, "--backoff=fixed:1ms", "--wait")
+        file = self.cluster.folder / "args.jsonl"
+        file.write_text("".join(f'{{"args": {n}}}\n' for n in range(2_000)))
+
+        def heap_after(rounds):
+            for _ in range(rounds):
+                self.muster("submit", "flaky", "--file", file, "--backoff=fixed:1ms", "--wait")
             return self.wait_for_end(self.submit_job("heap"))["result"]
         worker, events = self.start_worker_with_sentry(NODE_OPTIONS="--expose-gc")
-        before = heap_after(2_000)
-        self.assertLess(heap_after(20_000) - before, 2_000_000)
+        before = heap_after(rounds=1)
+        self.assertLess(heap_after(rounds=10) - before, 2_000_000)
         worker.stop()
         self.assertEqual(len(events), 110)
 
