@@ -17,7 +17,8 @@ run_ctest() {
     # Most tests wait more than they compute: three for each core. One that takes 10 minutes counts
     # as hung. The report keeps all output, in which skips give their reason.
     PLAIN_PROGRAMS="$here/$plain/bin" ${fixed_addresses:-} ctest --test-dir "$folder" \
-        -j$((3 * $(nproc))) --timeout 600 --output-on-failure --no-label-summary \
+        -j"${CTEST_PARALLEL_LEVEL:-$((3 * $(nproc)))}" --timeout 600 \
+        --output-on-failure --no-label-summary \
         --output-junit "$here/$report" --test-output-size-passed 10000000 \
         --test-output-size-failed 10000000 "$@" 2>&1 | tee "$folder/test.log"
     grep -q '^[0-9]*% tests passed' "$folder/test.log" ||
