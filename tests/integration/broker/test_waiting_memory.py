@@ -109,7 +109,9 @@ class Waiting(Case):
 
         self.cluster.restart_broker()
         self.client = self.cluster.client()
-        wait_for(lambda: self.client.stats()["in_doubt"] == 0, "no job is in doubt", PATIENCE)
+        # An answer waits for the commits that rewrite the large jobs.
+        wait_for(lambda: self.client.ask("STATS", timeout=PATIENCE)[0]["in_doubt"] == 0,
+                 "no job is in doubt", PATIENCE)
         self.assertEqual(self.complete_all(), jobs[0::3] + jobs[1::3] + jobs[2::3])
 
     def test_due_at_the_same_time(self):
