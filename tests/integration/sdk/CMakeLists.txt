@@ -19,8 +19,8 @@ muster_integration(released_frameworks released_no_room released_spool)
 muster_integration(conformance_spool_expiry moving_bulk)
 muster_integration(conformance_answers conformance_spool_stuck sdk_refusals)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
-# These compute instead of waiting, so each takes the three slots of a whole core.
-set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 3)
+# These compute instead of waiting, so each counts as two tests.
+set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
 endif()
