@@ -65,9 +65,7 @@ module Muster
         # The search skips all args if `muster web` hides any, and then no job seems to have a jid.
         def sees_args?(set) = !newest(set, text: "jid:*").nil?
 
-        def newest(set, **filter)
-          Muster.backend.to_enum(:each_job, { state: set.state, **filter }, 1).first
-        end
+        def newest(set, **filter) = Muster.list_jobs(state: set.state, limit: 1, **filter).first
       end
     end
   end
