@@ -16,7 +16,8 @@ class Cursor
   end
   sidekiq_retries_exhausted { |job| note("dead", job["args"].first) }
 
-  def perform(*) = raise(IOError, "no luck")
+  # As in Rails, the backtrace is longer than the log that muster keeps of an earlier attempt.
+  def perform(*) = raise(IOError, "no luck", Array.new(50) { "app/models/order.rb:#{_1}" })
 end
 
 # Notes each attempt, and makes changes that Sidekiq does not store.

@@ -84,7 +84,7 @@ module Muster
       end
 
       def report(text)
-        @run.log(text)
+        @run.log_after_backtrace(text)
         ::Sidekiq.logger.warn("muster: #{@run.kind} #{@payload["jid"]}: #{text}")
       end
     end

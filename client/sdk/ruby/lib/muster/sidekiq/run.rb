@@ -25,6 +25,9 @@ module Muster
         raise error
       end
 
+      # muster keeps only the end of an earlier attempt's log, which a backtrace can fill.
+      def log_after_backtrace(line) = @last_log_line = line
+
       # Within the block, a stop raises Sidekiq::Shutdown, instead of only setting a flag.
       def raising_on_stop
         @lock.synchronize { stop_reason ? raise(::Sidekiq::Shutdown) : @raises_on_stop = true }
@@ -47,6 +50,7 @@ module Muster
 
       def answer_for_error(error)
         answer = super
+        log(@last_log_line) if @last_log_line
         answer.key?(:error) && @failure_answer ? @failure_answer.call(answer[:error]) : answer
       end
     end
