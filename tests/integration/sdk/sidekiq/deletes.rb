@@ -38,6 +38,11 @@ def observe(name, set)
   note(ENV.fetch("MUSTER_SIDEKIQ"), name, result, CALLS.slice!(0..), set.size)
 end
 
+# Reschedules a job as the guide says. The copy keeps the jid.
+def push_copy(entry)
+  Sidekiq::Client.push(entry.item.merge("args" => [entry.score], "at" => entry.score + 60))
+end
+
 load_plugin("early", ARGV[0])
 require_relative "jobs"
 load_plugin("late", ARGV[0])
@@ -50,6 +55,14 @@ load_plugin("late", ARGV[0])
   observe("by jid", set) { set.delete_by_jid(_1.score, _1.jid) }
   observe("delete in a set", set) { set.delete(_1.score, _1.jid) }
   observe("wrong time", set) { set.delete(_1.score + 60, _1.jid) }
+  observe("by jid, beside a copy", set) do |entry|
+    push_copy(entry)
+    set.delete_by_jid(entry.score, entry.jid)
+  end
+  observe("by value, beside a copy", set) do |entry|
+    push_copy(entry)
+    set.delete_by_value(set.name, entry.value.dup)
+  end
   [queue, set].each do |jobs|
     observe("delete twice", jobs) { [_1.delete, _1.delete] }
     observe("clear", jobs) { jobs.clear && true }

@@ -22,9 +22,9 @@ module Muster
           words.any? && sees_args?(set) ? set.jobs(text: words.join(" ")[0, BYTES_MAX]) : set.jobs
         end
 
-        # Returns the job of a JobSet that has this jid, or nil.
-        def find(set, jid)
-          candidates_for_jid(set, jid.to_s).find { jid_of(_1) == jid }
+        # Lazily lists the jobs of a JobSet with this jid. A job that is pushed again keeps its jid.
+        def by_jid(set, jid)
+          candidates_for_jid(set, jid.to_s).lazy.select { jid_of(_1) == jid }
         end
 
         private

@@ -30,7 +30,7 @@ module Muster
       # What queues and sets share. Each has `jobs`, their usual `state`, and `build_entry`.
       module Listing
         def each = block_given? ? jobs.each { yield build_entry(_1) } : to_enum
-        def find_job(jid) = Search.find(self, jid)&.then { build_entry(_1) }
+        def find_job(jid) = entries_by_jid(jid).first
         def as_json(*) = { name: }
 
         def scan(pattern, _count = nil, &block)
@@ -38,6 +38,10 @@ module Muster
           entries = Search.candidates(self, pattern).map { build_entry(_1) }
           entries.select { File.fnmatch?(pattern, _1.value) }.to_a.each(&block)
         end
+
+        private
+
+        def entries_by_jid(jid) = Search.by_jid(self, jid).map { build_entry(_1) }
       end
 
       # A job that waits for its group or its batches is scheduled without a time, and counts here.
@@ -81,14 +85,15 @@ module Muster
         def clear_in_muster = Removal.remove_all(jobs)
 
         def delete_by_value_in_muster(_name, value)
-          entry = @entries[value] || find_job(JSON.parse(value)["jid"])
-          remove((entry if entry&.value == value))
+          entry = @entries[value]
+          entry ||= entries_by_jid(JSON.parse(value)["jid"]).find { _1.value == value }
+          remove(entry)
         end
 
         # muster keeps times in milliseconds. Without a match, Sidekiq returns an array.
         def delete_by_jid_in_muster(score, jid)
-          entry = find_job(jid)
-          entry && (entry.score - score.to_f).abs <= 0.001 ? remove(entry) : []
+          entry = entries_by_jid(jid).find { (_1.score - score.to_f).abs <= 0.001 }
+          entry ? remove(entry) : []
         end
 
         private

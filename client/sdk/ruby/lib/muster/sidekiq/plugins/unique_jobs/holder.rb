@@ -94,7 +94,7 @@ module Muster
           # it cannot slip through the search.
           def search
             states = %w[scheduled ready running].lazy
-            job = states.filter_map { Search.find(InState.new(_1), jid) }.first
+            job = states.filter_map { Search.by_jid(InState.new(_1), jid).first }.first
             job&.tap { Holder.link(@digest, jid, job.id) }
           end
 
