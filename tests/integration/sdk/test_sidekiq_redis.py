@@ -81,6 +81,12 @@ class Newer(SidekiqCase):
             end"""), [[scheduled], [retrying]])
         self.assertEqual(self.json("list", "--state", "scheduled"), [])
 
+    def test_a_move_without_redis_says_what_to_do(self):
+        self.evaluate("Echo.perform_async")
+        for direction in "dead.ndjson", "--back":
+            self.assertRegex(self.run_to_end(FROM_SIDEKIQ, *FLAGS, direction, status=1),
+                             "a request to Redis failed: .*\n.*run this command again")
+
     def test_a_plain_sidekiq_polls_as_often_as_if_it_were_alone(self):
         self.start_redis()
         self.start_worker()
