@@ -4,6 +4,7 @@
 #include "client/web/http/params.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
+#include "client/web/request/worker_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/wire/map_writer.h"
@@ -118,10 +119,11 @@ void web_waiting(struct request *r)
 
 void web_workers(struct request *r)
 {
-    if (!token_scope_require_all_queues(r, "workers are"))
+    if (!worker_scope_has_control_queue(&r->grant) &&
+        !token_scope_require_all_queues(r, "workers are"))
         return;
     struct ask a = ask_workers();
-    pending_ask(r, &a, answer_reply_body);
+    pending_ask(r, &a, worker_scope_answer_list);
 }
 
 /* Drains or resumes the workers with the path's name. The answer lists them, since several may have

@@ -145,13 +145,21 @@ export function useCachedRead(key, how, every = 2000) {
   return { data, error: data ? null : error };
 }
 
+/** A token for Celery's control queue can list workers, but without what the views need.
+ * @param {string} where @param {Record<string, any>} params */
+function getForView(where, params) {
+  if (where === "workers" && store.session && !hasUnscopedToken())
+    throw new Problem(403, "denied", "only a token for all queues can view the workers");
+  return get(where, params);
+}
+
 /**
  * An answer of /v1, kept up to date while it is shown.
  * @param {string} where @param {Record<string, any>} [params] @param {number} [every]
  * @returns {{data: any, error: Problem | null}}
  */
 export const useGet = (where, params = {}, every) =>
-  useCachedRead(`${where}?${JSON.stringify(params)}`, () => get(where, params), every);
+  useCachedRead(`${where}?${JSON.stringify(params)}`, () => getForView(where, params), every);
 
 // ---- the pulse ----
 

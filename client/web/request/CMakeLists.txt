@@ -2,4 +2,4 @@
 target_sources(
   muster_web PRIVATE
   admission.c audit.c body_limit.c job_batch_scope.c pending.c redact.c retry_delay.c
-  submit_queue.c token_scope.c)
+  submit_queue.c token_scope.c worker_scope.c)

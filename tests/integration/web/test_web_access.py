@@ -246,6 +246,33 @@ class Reach(TokenCase):
         self.get("/v1/stats", 403, **shop)
         self.get("/metrics", 403, **shop)
 
+    def test_workers_for_a_control_queue(self):
+        self.make_token("default", "--role=submit", "--queue=celery*")
+        self.make_token("named", "--role=submit", "--queue=shop.*,shop.control")
+        self.web.signal(signal.SIGHUP)
+        wait_for(lambda: "tokens reloaded: 7" in self.web.log(), "the new tokens")
+
+        def listed(token):
+            return {one.pop("name"): one
+                    for one in self.get("/v1/workers", **self.auth_header(token))}
+
+        self.assertEqual(listed("default"), {})
+        for name, queues in (("mixed", ["celery", "other"]), ("theirs", ["other"]), ("idle", []),
+                             ("shop", ["shop.a"])):
+            kinds = [f"celery.control/{name}/1", "celery.cancelled", "other.task", "celery/task"]
+            self.cluster.start_worker(name=name, queues=[*queues, "celery.control"],
+                                      kinds=dict.fromkeys(kinds, "true"))
+        workers = listed("default")
+        self.assertCountEqual(workers, ["mixed", "idle"])
+        self.assertCountEqual(workers["mixed"], ["state", "queues", "kinds"])
+        self.assertCountEqual(workers["mixed"]["queues"], ["celery", "celery.control"])
+        self.assertCountEqual(workers["mixed"]["kinds"],
+                              ["celery.control/mixed/1", "celery.cancelled"])
+        self.assertEqual([(name, one["kinds"]) for name, one in listed("named").items()],
+                         [("shop", ["celery.cancelled"])])
+        self.get("/v1/workers/history", 403, **self.auth_header("default"))
+        self.get("/v1/workers", 403, **self.auth_header("cron"))
+
     def test_schedules(self):
         shop, cron = self.auth_header("shop"), self.auth_header("cron")
         for name, queue in (("nightly", "other"), ("weekly", "shop.a")):
