@@ -75,6 +75,13 @@ const CASES = {
                 .waitFor();
     },
 
+    async limitedWorkers(page, token) {
+        await open(page, "workers");
+        await page.getByLabel("Token").fill(token);
+        await button(page, "Sign in").click();
+        await heading(page, "Only a token for all queues can view the workers").waitFor();
+    },
+
     async failedSignOut(page, token) {
         await page.getByLabel("Token").fill(token);
         await button(page, "Sign in").click();
@@ -89,5 +96,5 @@ const CASES = {
 };
 
 await runInBrowser(address, page => CASES[name](page, ...words),
-    { expected: /status of 401|ERR_FAILED/ });
+    { expected: /status of 40[13]|ERR_FAILED/ });
 closeStdin();

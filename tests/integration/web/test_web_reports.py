@@ -50,6 +50,13 @@ class Reports(PageCase):
             self.muster("schedule", "put", f"days-{days}", f"--cron=0 9 * * {days}", "--kind=k")
         self.run_browser_script("reports.js", "weekdays", *map("=".join, texts.items()))
 
+    def test_a_token_for_a_control_queue_cannot_view_workers(self) -> None:
+        tokens = f"--tokens={self.cluster.folder}/tokens"
+        token = self.muster("web", "token", "ada", "--role=read", "--queue=default,celery.control",
+                            tokens).out.strip()
+        self.start_web(tokens)
+        self.run_browser_script("reports.js", "limitedWorkers", token)
+
     def test_failed_sign_out(self) -> None:
         tokens = f"--tokens={self.cluster.folder}/tokens"
         token = self.muster("web", "token", "ada", "--role=read", tokens).out.strip()
