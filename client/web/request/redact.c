@@ -1,15 +1,20 @@
 /* redact.c: copies msgpack values, and replaces those that a reader must not see. */
 #include "client/web/request/redact.h"
 
+#include <ctype.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <strings.h>
 
 #include "client/lib/reply_fields.h"
+#include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
 #include "proto/wire/map_writer.h"
 
 #define SIDEKIQ_ID_PATH "sidekiq.jid"
 #define CELERY_ID_PATH  "celery.headers.id"
+/* The kind of a remote control command consists of its queue, its worker and a process ID. */
+#define CELERY_COMMAND_KINDS "*.control/*/[0-9]*"
 
 static const char *hidden_keys; /* global, like the setting */
 
@@ -17,6 +22,13 @@ void redact_set_hidden_keys(const char *keys)
 {
     hidden_keys = keys;
 }
+
+/* Where a value is. */
+enum place {
+    IN_OWN_DATA,
+    IN_USER_DATA,
+    IN_CELERY_REPLY, /* the result of a remote control command */
+};
 
 struct copy {
     struct wire_reader from;
@@ -49,6 +61,82 @@ static bool is_user_data_key(struct slice key)
 {
     return slice_is(key, "args") || slice_is(key, "result") || slice_is(key, "checkpoint");
 }
+
+/* ---- Celery's replies, which have arguments and settings as text ---- */
+
+static bool is_celery_command(struct slice job)
+{
+    char kind[NAME_MAX_BYTES + 1];
+    (void)snprintf(kind, sizeof kind, "%.*s", SLICE_FMT(field_text(job, "kind")));
+    return fnmatch(CELERY_COMMAND_KINDS, kind, 0) == 0;
+}
+
+static bool ends_with_word(struct slice text, struct slice word)
+{
+    if (!word.len || word.len > text.len)
+        return false;
+    size_t start = text.len - word.len;
+    if (start && (isalnum(text.data[start - 1]) || text.data[start - 1] == '_'))
+        return false;
+    return strncasecmp((const char *)text.data + start, (const char *)word.data, word.len) == 0;
+}
+
+/* The key may be in quotes, which may be escaped. */
+static bool ends_with_hidden_key(struct slice text)
+{
+    struct slice key;
+    while (text.len && strchr("'\"\\ ", text.data[text.len - 1]))
+        text.len--;
+    for (const char *keys = hidden_keys; item_take(&keys, &key);)
+        if (ends_with_word(text, key))
+            return true;
+    return false;
+}
+
+/* Whether the text begins with "://USER:PASSWORD@", and Celery has not masked that password. */
+static bool starts_with_url_password(struct slice text)
+{
+    const size_t start = strlen("://");
+    if (text.len < start || !slice_is(slice_of(text.data, start), "://"))
+        return false;
+    bool after_colon = false, has_password = false;
+    for (size_t i = start; i < text.len && text.data[i] != '/' && !isspace(text.data[i]); i++) {
+        if (text.data[i] == '@' && has_password)
+            return true;
+        if (text.data[i] == '@')
+            after_colon = false; /* the next colon may come before a port */
+        else if (text.data[i] == ':')
+            after_colon = true;
+        else if (after_colon && text.data[i] != '*')
+            has_password = true;
+    }
+    return false;
+}
+
+/* Looks for "KEY: ...", "KEY=..." and URLs with a password. There is no telling where a value ends
+ * in the output of repr(), so the caller hides the whole text. */
+static bool text_has_secret(struct slice text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] != ':' && text.data[i] != '=')
+            continue;
+        if (ends_with_hidden_key(slice_of(text.data, i)) ||
+            starts_with_url_password(slice_of(text.data + i, text.len - i)))
+            return true;
+    }
+    return false;
+}
+
+/* With safe=True, a task's args and kwargs are its argsrepr and kwargsrepr. The result itself is
+ * text if the reply was truncated, perhaps between a key and its value. */
+static bool is_data_as_text(struct slice key, struct wire_reader value)
+{
+    struct wire_token token;
+    return (slice_is(key, "args") || slice_is(key, "kwargs") || slice_is(key, "result")) &&
+           !wire_read(&value, &token) && token.kind == WIRE_STR;
+}
+
+/* ---- answers ---- */
 
 /* Copies a job's `waits` without the ID of the job that holds its kind, which may be in a queue
  * that the reader cannot see. The ID is in `job`, and in the text "kind K is held until T by job
@@ -104,9 +192,24 @@ static int copy_sizes_of_cut_values(struct copy *c)
     return 0;
 }
 
-static int copy_redacted_value(struct copy *c, bool in_user_data);
+/* Returns the place of a key's value in one of muster's own maps. */
+static enum place place_under_key(struct slice map, struct slice key)
+{
+    if (hidden_keys && slice_is(key, "result") && is_celery_command(map))
+        return IN_CELERY_REPLY;
+    return is_user_data_key(key) ? IN_USER_DATA : IN_OWN_DATA;
+}
 
-static int copy_redacted_pair(struct copy *c, bool in_user_data)
+static int hide_value(struct copy *c)
+{
+    wire_cstr(c->to, REDACT_TEXT);
+    return wire_skip(&c->from, NULL);
+}
+
+static int copy_redacted_value(struct copy *c, enum place place);
+
+/* `map` begins with the map that contains the pair. */
+static int copy_redacted_pair(struct copy *c, struct slice map, enum place place)
 {
     struct wire_reader ahead = c->from;
     struct wire_token key;
@@ -115,18 +218,21 @@ static int copy_redacted_pair(struct copy *c, bool in_user_data)
         return MUSTER_EPROTO;
     wire_raw(c->to, bytes);
     if (key.kind != WIRE_STR)
-        return copy_redacted_value(c, in_user_data);
-    if (c->some_queues && !in_user_data && slice_is(key.bytes, "waits"))
+        return copy_redacted_value(c, place);
+    if (c->some_queues && place == IN_OWN_DATA && slice_is(key.bytes, "waits"))
         return copy_waits_without_holder_id(c);
-    if (hidden_keys && !in_user_data && is_cut_of_job(key.bytes, c->from))
+    if (hidden_keys && place == IN_OWN_DATA && is_cut_of_job(key.bytes, c->from))
         return copy_sizes_of_cut_values(c);
-    if (!in_user_data || !is_hidden_key(key.bytes))
-        return copy_redacted_value(c, in_user_data || is_user_data_key(key.bytes));
-    wire_cstr(c->to, REDACT_TEXT);
-    return wire_skip(&c->from, NULL);
+    if (place == IN_OWN_DATA)
+        place = place_under_key(map, key.bytes);
+    else if (is_hidden_key(key.bytes))
+        return hide_value(c);
+    if (place == IN_CELERY_REPLY && is_data_as_text(key.bytes, c->from))
+        return hide_value(c);
+    return copy_redacted_value(c, place);
 }
 
-static int copy_redacted_value(struct copy *c, bool in_user_data)
+static int copy_redacted_value(struct copy *c, enum place place)
 {
     struct wire_reader ahead = c->from;
     struct wire_token token;
@@ -134,20 +240,23 @@ static int copy_redacted_value(struct copy *c, bool in_user_data)
     int error = wire_read(&ahead, &token);
     if (error)
         return error;
+    if (place == IN_CELERY_REPLY && token.kind == WIRE_STR && text_has_secret(token.bytes))
+        return hide_value(c);
     if (token.kind != WIRE_ARRAY && token.kind != WIRE_MAP) {
         error = wire_skip(&c->from, &bytes);
         if (!error)
             wire_raw(c->to, bytes);
         return error;
     }
+    struct slice container = c->from.left;
     c->from = ahead;
     if (token.kind == WIRE_ARRAY)
         wire_array(c->to, token.count);
     else
         wire_map(c->to, token.count);
     for (uint32_t i = 0; i < token.count && !error; i++)
-        error = token.kind == WIRE_ARRAY ? copy_redacted_value(c, in_user_data)
-                                         : copy_redacted_pair(c, in_user_data);
+        error = token.kind == WIRE_ARRAY ? copy_redacted_value(c, place)
+                                         : copy_redacted_pair(c, container, place);
     return error;
 }
 
@@ -161,7 +270,7 @@ int redact_to_json_for_scope(struct slice value, bool some_queues, struct buf *o
         return error;
     buf_init(&shown, value.len * sizeof REDACT_TEXT + 16); /* one-byte values become longer */
     struct copy copy = {{value}, &shown, some_queues};
-    error = copy_redacted_value(&copy, false);
+    error = copy_redacted_value(&copy, IN_OWN_DATA);
     error = error ? error : shown.error;
     error = error ? error : msgpack_to_json(buf_slice(&shown), out);
     buf_fini(&shown);

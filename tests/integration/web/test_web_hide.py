@@ -17,6 +17,11 @@ ACCEPTED = [HIDDEN, ["token", HIDDEN], {"token": "real", "title": HIDDEN}, {"tok
             {"token": f"not {HIDDEN}"}, {"token": {HIDDEN: 1}},
             {"args": [1], "celery": {"headers": {"argsrepr": HIDDEN, "kwargsrepr": HIDDEN}}}]
 JID, TASK_ID = "b4a577edbccf1d805744efa9", "0f3c2a9e-51d7-4c1b-9a44-7be2d86f10aa"
+COMMAND = "shop.control/celery:host/17"
+SECRET_TEXTS = ["{'token': 'x'}", "a: 1\nTOKEN: 'x'", "Login(token = 'x')", r'{\"token\":1}',
+                "https://host/?token=x", "redis://:x@host", "see amqp://ada@example.org:x@host/"]
+HARMLESS_TEXTS = ["", ":", "://", "pong", "token", "shop.token [rate_limit=1]", "my_token: 1",
+                  "redis://:********@host:1/0", "amqp://ada@host:1", "http://host:1/@ada"]
 
 
 class Hide(WebCase):
@@ -66,6 +71,19 @@ class Hide(WebCase):
         self.assert_problem(self.ask("PUT", "/v1/schedules/one", schedule), 400, "invalid",
                             "the key token", "muster schedule show")
         self.assertIn("sesame", self.muster("schedule", "show", "one").out)
+
+    def test_text_is_hidden_only_in_the_replies_of_celery(self) -> None:
+        other = "access.control/check"
+        self.cluster.start_worker(name="echo", kinds={COMMAND: "cat", other: "cat"})
+        for reply, shown in ((SECRET_TEXTS, [HIDDEN] * len(SECRET_TEXTS)),
+                             (HARMLESS_TEXTS, HARMLESS_TEXTS),
+                             ({"args": "('x',)", "id": "1"}, {"args": HIDDEN, "id": "1"}),
+                             ("part of a truncated reply", HIDDEN)):
+            for kind, expected in (COMMAND, shown), (other, reply):
+                job = self.post("/v1/jobs", {"kind": kind, "args": reply}, status=201)
+                self.wait_state(job["id"], "completed")
+                for query in "", f"?token={job['watch_token']}":
+                    self.assertEqual(self.get(f"/v1/jobs/{job['id']}{query}")["result"], expected)
 
     def test_the_search_finds_only_whole_ids_in_their_own_fields(self) -> None:
         ids = {"jid": JID, "id": TASK_ID}
