@@ -33,20 +33,35 @@ redis.Redis.lrem = dying(redis.Redis.lrem, bool)
 move.ask = dying(move.ask, lambda args: args[0] == "POST")
 muster.cli.main()
 """
+# hold() takes a task without acknowledging it, and the exit is like that of a killed worker.
+FILL = """
+from kombu import Exchange, Queue
+feeds = Queue("feeds", Exchange("news", "topic"), "feed.#")
+by_topic = dict(queue=feeds, routing_key="feed.sport")
+channel = app.connection_for_write().channel()
+send, hold = mark.apply_async, channel.basic_get
+{}
+os._exit(0)
+"""
+COLONS = {"priority_steps": list(range(10)), "sep": ":"}
+PREFIX = {"global_keyprefix": "shop:"}
+WITH_APP = "-A", "shop"
 
 
-class Newest(CeleryCase):
-    settings = SMALL_PAYLOAD
-
-    def move(self, direction, status=0, **more):
+class MoveCase(CeleryCase):
+    def move(self, direction, status=0, flags=WITH_APP, **more):
         mover = self.start(self.python, "-c", MOVE, "celery", "move", direction, self.redis,
-                           "-A", "shop", **more)
+                           *flags, **more)
         self.assertEqual(mover.wait(90), status, mover.log())
         return mover.out() + mover.log()
 
     def query_redis(self, *words):
         return subprocess.check_output(
             ["redis-cli", "-s", self.cluster.folder / "redis.sock", *words], text=True).strip()
+
+
+class Newest(MoveCase):
+    settings = SMALL_PAYLOAD
 
     def test_tasks_keep_their_chains_and_counts_and_none_is_doubled(self):
         self.environment["SETTINGS"] = SETTINGS
@@ -108,6 +123,84 @@ class Newest(CeleryCase):
 
 class Installed(Newest):
     python = INSTALLED
+
+
+class Keys(MoveCase):
+    """The names of the keys in Redis depend on the application's broker_transport_options."""
+
+    def fill_redis(self, options: dict[str, object], code: str) -> None:
+        self.environment["SETTINGS"] = json.dumps({"broker_transport_options": options})
+        self.run_python(FILL.format(code), CELERY_BROKER_URL=self.redis)
+
+    def waiting(self) -> list[tuple[str, int]]:
+        return sorted((job["queue"], job["priority"]) for job in self.json("list", "--state=ready"))
+
+    def assert_asks_for_app(self, direction: str, *flags: str) -> None:
+        def contents() -> object:
+            return self.waiting(), set(self.query_redis("keys", "*").split())
+
+        before = contents()
+        self.assertRegex(self.move(direction, 1, flags), "^muster: nothing was moved.* -A ")
+        self.assertEqual(contents(), before)
+
+    def test_another_separator_needs_the_application(self):
+        self.fill_redis(COLONS, "send(); send(priority=5); send(queue='shard:5')\n"
+                                "send(queue='mail'); send(priority=3, **by_topic)")
+        self.assert_asks_for_app("--from")
+        for queue in "celery", "celery:5", "feeds":
+            self.assert_asks_for_app("--from", "-Q", queue)
+        self.assertIn("moved 1 ", self.move("--from", flags=["-Q", "mail"]))
+        self.move("--from")
+        self.assertEqual(self.waiting(),
+                         [("celery", 0), ("celery", 5), ("feeds", 3), ("mail", 0), ("shard:5", 0)])
+
+        self.assert_asks_for_app("--to")
+        self.assertIn("moved 1 ", self.move("--to", flags=["-Q", "mail"]))
+        self.move("--to")
+        self.assertEqual(self.query_redis("llen", "celery:5"), "1")
+
+    def test_other_steps_are_noticed_without_bindings(self):
+        self.fill_redis({"priority_steps": [0, 5]}, "send(); send(priority=7)")
+        self.query_redis("del", "_kombu.binding.celery")
+        self.assert_asks_for_app("--from")
+
+    def test_a_prefix_needs_the_application(self):
+        self.fill_redis(PREFIX, "send(**by_topic); send(); hold('celery')")
+        for queue in "feeds", "celery":
+            self.assert_asks_for_app("--from", "-Q", queue)
+        self.move("--from")
+        self.assertEqual(self.waiting(), [("celery", 0), ("feeds", 0)])
+        self.assert_asks_for_app("--to")
+
+    def test_another_application_keeps_its_tasks(self):
+        self.fill_redis(PREFIX, "send(); send(); hold('celery')")
+        self.fill_redis({}, "send()")
+        self.assert_asks_for_app("--from")
+        self.assertIn("moved 1 ", self.move("--from", flags=["-Q", "celery"]))
+        self.assertEqual(self.query_redis("exists", "shop:celery", "shop:unacked"), "2")
+
+    def test_queues_may_look_like_priorities_and_prefixes(self):
+        names = ["shard", "shard:5", "mail", "mail2", "eu:mail"]
+        self.fill_redis({}, f"for name in {names}: send(queue=name); send(queue=name, priority=5)\n"
+                            "send(queue=Queue('feeds:5', feeds.exchange, 'feeds')); send()")
+        self.query_redis("rename", "celery", "backlog")
+        self.query_redis("rpoplpush", "shard", "shard:5")
+        self.move("--from", flags=[])
+        unprioritized = ["shard:5", *names[1:], "feeds:5", "backlog"]
+        self.assertCountEqual(self.waiting(), [(name, 5) for name in names] +
+                              [(name, 0) for name in unprioritized])
+
+    def test_no_unacknowledged_task_is_lost(self):
+        self.fill_redis(COLONS, "send(priority=5, **by_topic); send(priority=4)\n"
+                                "send(queue=Queue('old', Exchange('gone', 'topic'), 'old'))\n"
+                                "hold('feeds'); hold('celery'); hold('old')")
+        self.query_redis("del", "_kombu.binding.gone")
+        self.move("--from", flags=["-Q", "feeds"])
+        self.assertEqual(self.waiting(), [("feeds", 5)])
+        self.assertIn("'gone' leads to no queue", self.move("--from", 1))
+        self.assertEqual(self.waiting(), [("celery", 4), ("feeds", 5)])
+        self.assertEqual(self.query_redis("hlen", "unacked"), "1")
+        self.assertEqual(self.query_redis("zcard", "unacked_index"), "1")
 
 
 if __name__ == "__main__":

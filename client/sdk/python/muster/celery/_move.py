@@ -5,8 +5,10 @@ import base64
 import json
 import re
 import sys
-from collections.abc import Iterator, Sequence
-from typing import Any
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import chain
+from typing import Any, NamedTuple, NoReturn
 
 from celery import Celery
 from celery.app.utils import find_app
@@ -24,6 +26,9 @@ from ._transport import muster_priority
 _PAGE = 100
 _PING = json.dumps({**JSON_CONTENT, "body": '{"method": "ping"}', "headers": {},
                     "properties": {"delivery_tag": "ping", "delivery_info": {}}})
+_BINDINGS_KEY = "_kombu.binding."  # between the global_keyprefix and the name of an exchange
+# A routing key, a topic's pattern and a queue, joined by a separator that is not known.
+_ANY_BINDING = re.compile(r"(.*?)(\W+)(\^.*\$|)\2(.+)")
 
 
 def _parse_task(text: bytes) -> Message | None:
@@ -37,6 +42,104 @@ def _parse_task(text: bytes) -> Message | None:
         return None
 
 
+def _unacknowledged_text(entry: bytes) -> bytes:
+    """Returns the message in an entry of the hash that records what workers hold."""
+    with suppress(ValueError, TypeError):
+        message, _exchange, _routing_key = json.loads(entry)
+        return json.dumps(message).encode()
+    return entry
+
+
+def _route_of(message: Message) -> tuple[str, str]:
+    delivery_info = message["properties"].get("delivery_info") or {}
+    return delivery_info.get("exchange") or "", delivery_info.get("routing_key") or ""
+
+
+def _ask_for_app(reason: str) -> NoReturn:
+    sys.exit(f"muster: nothing was moved, because {reason}. Name your application with -A so that "
+             "the move uses the same broker_transport_options. If several applications share this "
+             "Redis database, also choose your queues with -Q.")
+
+
+class _Binding(NamedTuple):
+    """Celery stores one in Redis when it declares a queue, and so reveals two of its options."""
+    prefix: str
+    sep: str
+    routing_key: str
+    pattern: str
+    queue: str
+
+    def matches(self, routing_key: str) -> bool:
+        if self.pattern:
+            return bool(re.match(self.pattern, routing_key))
+        return routing_key == self.routing_key
+
+
+def _parse_binding(text: str, prefix: str, expected_sep: str) -> _Binding | None:
+    if text.count(expected_sep) == 2:
+        return _Binding(prefix, expected_sep, *text.split(expected_sep))
+    if parts := _ANY_BINDING.fullmatch(text):
+        routing_key, sep, pattern, queue = parts.groups()
+        return _Binding(prefix, sep, routing_key, pattern, queue)
+    return None
+
+
+class _Layout:
+    """Tells which queues the keys in Redis belong to. A name alone cannot: `shard:5` may be a
+    queue, or priority 5 of the queue `shard`."""
+
+    def __init__(self, redis: Any, channel: Any) -> None:
+        self._redis, self._channel, self._prefix = redis, channel, channel.global_keyprefix
+        self._by_exchange: dict[str, list[_Binding]] = {}
+        self.bindings: list[_Binding] = []
+        for key in self.keys("set", f"*{_BINDINGS_KEY}*"):
+            self._read_bindings(key)
+        self._declared = {one.queue for one in self.bindings if one.prefix == self._prefix}
+
+    def keys(self, of_type: str, pattern: str = "*") -> set[bytes]:
+        keys = self._redis.scan_iter(pattern, count=1000, _type=of_type)
+        return {key for key in keys if key.startswith(self._prefix.encode())}
+
+    def _read_bindings(self, key: bytes) -> None:
+        prefix, _, exchange = key.decode(errors="replace").partition(_BINDINGS_KEY)
+        if exchange.endswith(".pidbox"):  # it carries no tasks, and its bindings pile up
+            return
+        for text in self._redis.smembers(key):
+            if binding := _parse_binding(text.decode(errors="replace"), prefix, self._channel.sep):
+                self.bindings.append(binding)
+                self._by_exchange.setdefault(exchange, []).append(binding)
+
+    def destinations(self, tasks: Iterable[Message], *, any_prefix: bool) -> set[str]:
+        """Returns the queues to which the tasks were sent."""
+        queues = set()
+        for exchange, routing_key in set(map(_route_of, tasks)):
+            if routing_key and not exchange:
+                queues.add(routing_key)
+            for binding in self._by_exchange.get(exchange, []):
+                if (any_prefix or binding.prefix == self._prefix) and binding.matches(routing_key):
+                    queues.add(binding.queue)
+        return queues
+
+    def queue_of(self, key: bytes, destinations: set[str]) -> str:
+        """Returns the queue of a list, provided that the move has the application's options."""
+        name = key.decode(errors="replace").removeprefix(self._prefix)
+        queue, _, step = name.rpartition(self._channel.sep)
+        has_step = queue and step in map(str, self._channel.priority_steps)
+        return queue if has_step and name not in destinations else name
+
+    def disguised_queues(self, name: str, destinations: set[str]) -> set[str]:
+        """Returns the destinations that an unknown prefix or priority has turned into this name."""
+        if name in destinations or name in self._declared:
+            return set()
+        return {queue for queue in destinations
+                if re.fullmatch(rf".*{re.escape(queue)}(\D+\d+)?", name)}
+
+    def is_of_another_app(self, key: bytes) -> bool:
+        """Whether the key has another prefix, although the move's own prefix is in use too."""
+        others = {one.prefix.encode() for one in self.bindings if one.prefix != self._prefix}
+        return bool(self._declared) and key.startswith(tuple(others))
+
+
 class Move:
     def __init__(self, app: Any, url: str, queues: list[str] | None) -> None:
         self._app, self._queues = app, queues
@@ -44,6 +147,8 @@ class Move:
         self._redis = Redis(connection_pool=self._channel.pool)  # this one prefixes no keys
         self._prefix = self._channel.global_keyprefix
         self._moved_key = f"{self._prefix}muster.moved"
+        self._unacked_key = f"{self._prefix}{self._channel.unacked_key}".encode()
+        self._layout = _Layout(self._redis, self._channel)
         self.moved = self.left = 0
 
     def _leave(self, what: str, why: object) -> None:
@@ -61,23 +166,66 @@ class Move:
         if self._redis.publish(topic, _PING):  # it returns the number of listeners
             raise MusterError("a Celery worker is still connected to Redis, and holds the delayed "
                               "tasks; stop it first")
-        steps = "|".join(map(str, self._channel.priority_steps))
-        key_form = re.compile(
-            f"{re.escape(self._prefix)}(.+?)(?:{re.escape(self._channel.sep)}(?:{steps}))?", re.S)
-        self._restore_unacknowledged()
-        for key in self._redis.scan_iter(count=1000, _type="list"):
-            parts = key_form.fullmatch(key.decode(errors="replace"))
-            if parts and self._is_chosen(parts[1]) and (self._queues or self._has_tasks(key)):
-                self._move_list(key, parts[1])
+        lists = self._find_lists()
+        self._check_unacknowledged()
+        for tag in self._redis.hkeys(self._unacked_key):
+            self._move_unacknowledged(tag)
+        for key, queue in lists.items():
+            self._move_list(key, queue)
 
-    def _has_tasks(self, key: bytes) -> bool:
-        ends = self._redis.lrange(key, 0, 9) + self._redis.lrange(key, -10, -1)
-        return any(map(_parse_task, ends))
+    def _find_lists(self) -> dict[bytes, str]:
+        """Returns the lists to move, with their queues. Refuses if it would misread a name."""
+        lists = {}
+        for key in self._layout.keys("list"):
+            ends = self._redis.lrange(key, 0, 9) + self._redis.lrange(key, -10, -1)
+            tasks = list(filter(None, map(_parse_task, ends)))
+            destinations = self._layout.destinations(tasks, any_prefix=True)
+            queue = self._layout.queue_of(key, destinations)
+            if real_queues := self._layout.disguised_queues(queue, destinations):
+                if self._is_chosen(queue) or self._is_wanted(key, real_queues):
+                    _ask_for_app(f"the list {key.decode(errors='replace')!r} holds tasks for the "
+                                 f"queue {min(real_queues)!r}, so their sender has a different "
+                                 "sep, priority_steps or global_keyprefix")
+            elif self._is_chosen(queue) and (self._queues or tasks):
+                lists[key] = queue
+        return lists
 
-    def _restore_unacknowledged(self) -> None:
-        """Puts back what killed workers held, as Celery would after its visibility_timeout."""
-        for tag in self._redis.hkeys(self._prefix + self._channel.unacked_key):
-            self._channel.qos.restore_by_tag(tag)
+    def _check_unacknowledged(self) -> None:
+        """Refuses if killed workers have left tasks where this move would not look."""
+        for key in self._layout.keys("hash", "*unacked*") - {self._unacked_key}:
+            texts = (_unacknowledged_text(entry) for _, entry in self._redis.hscan_iter(key))
+            tasks = filter(None, map(_parse_task, texts))
+            if self._is_wanted(key, self._layout.destinations(tasks, any_prefix=True)):
+                _ask_for_app(f"{key.decode(errors='replace')!r} holds unacknowledged tasks, so "
+                             "their worker has a different global_keyprefix or unacked_key")
+
+    def _is_wanted(self, key: bytes, queues: set[str]) -> bool:
+        """Whether the user expects a key with tasks for these queues to be moved."""
+        if self._queues and self._layout.is_of_another_app(key):
+            return False
+        return any(map(self._is_chosen, queues))
+
+    def _move_unacknowledged(self, tag: bytes) -> None:
+        """Moves a task that a killed worker held. kombu's restore_by_tag() would drop one that came
+        through a topic exchange, since only a worker's channel knows the types of exchanges."""
+        text = _unacknowledged_text(self._redis.hget(self._unacked_key, tag) or b"")
+        task = _parse_task(text)
+        queues = self._layout.destinations([task], any_prefix=False) if task else set()
+        if not queues and not self._queues:
+            self._leave_unrouted(task)
+        stored = [self._submit(text, queue) for queue in queues if self._is_chosen(queue)]
+        self.moved += sum(stored)
+        if queues and sum(stored) == len(queues):
+            index_key = self._prefix + self._channel.unacked_index_key
+            self._redis.pipeline().hdel(self._unacked_key, tag).zrem(index_key, tag).execute()
+
+    def _leave_unrouted(self, task: Message | None) -> None:
+        if task:
+            exchange, routing_key = _route_of(task)
+            self._leave(f"task {task['headers']['id']}", f"the exchange {exchange!r} leads to no "
+                        f"queue for the key {routing_key!r}; let a worker on Redis run it")
+        else:
+            self._leave("an unacknowledged message", "it is not a task of protocol 2")
 
     def _move_list(self, key: bytes, queue: str) -> None:
         left = 0  # the oldest are at the list's end, where those that stay gather
@@ -110,6 +258,23 @@ class Move:
             return False
 
     # ---- to Redis ----
+
+    def check_default_options(self) -> None:
+        """Refuses if the workers that used this Redis would not look where the tasks would go."""
+        bindings = self._layout.bindings
+        unprefixed = [one for one in bindings if not one.prefix]
+        declared = {to_name(one.queue) for one in bindings}
+        served = {to_name(one.queue) for one in unprefixed}
+        served_by_priority = {to_name(one.queue) for one in unprefixed
+                              if one.sep == self._channel.sep}
+        for job in chain(find_tasks(state="scheduled"), find_tasks(state="ready")):
+            queue = job["queue"]
+            if queue not in declared or not self._is_chosen(queue):
+                continue
+            if queue not in served:
+                _ask_for_app(f"the queue {queue!r} has a global_keyprefix in this Redis")
+            if job["priority"] and queue not in served_by_priority:
+                _ask_for_app(f"the queue {queue!r} has a different sep in this Redis")
 
     def to_redis(self) -> None:
         for worker in ask("GET", "workers"):
@@ -171,6 +336,8 @@ def main(words: Sequence[str]) -> int:
     app.set_current()
     try:
         move = Move(app, url, options.queues)
+        if options.to and not options.app:
+            move.check_default_options()
         move.from_redis() if options.source else move.to_redis()
     except (MusterError, *app.connection_for_write(url).connection_errors) as error:
         sys.exit(f"muster: {error}\nRepeat the command; no task is moved twice.")
