@@ -213,6 +213,10 @@ static void set_variables(const struct config *config)
         (void)setenv("MUSTER_DRAIN_TIMEOUT_MS", drain_ms, 1);
         (void)setenv("MUSTER_CHANNEL_SIGNALS", "1", 1);
     }
+    if (config->app && config->processes <= 1 && !config->queues.count)
+        (void)setenv("MUSTER_CHANNEL_UPDATES", "1", 1);
+    else
+        (void)unsetenv("MUSTER_CHANNEL_UPDATES");
     if (config->app && config->slots)
         (void)setenv("MUSTER_SLOTS", slots, 1);
     else if (config->app)

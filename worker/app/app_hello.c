@@ -200,6 +200,7 @@ static const char *parse_fields(struct app_hello *h, const struct app_options *o
     h->wants_stored = json_is_true(get_hello_field(h, "stored"));
     h->rerun_alone = json_is_true(get_hello_field(h, "rerun_alone"));
     h->signals = o->command && json_is_true(get_hello_field(h, "signals"));
+    h->updates = o->command && o->processes == 1 && json_is_true(get_hello_field(h, "updates"));
     h->slots = queue_list_total_slots(&h->queues, o->slots ? o->slots : shared);
     if (queue_list_total_slots(&h->queues, 0) && h->slots > SLOTS_MAX / o->processes)
         return TOO_MANY_SLOTS;
@@ -214,7 +215,7 @@ static uint64_t hash_hello(const struct app_hello *h)
 {
     const uint64_t numbers[] = {
         h->slots,       h->drain_ms, h->stop_ms, h->max_silence_ms, h->max_silence_floor_ms,
-        h->rerun_alone, h->signals};
+        h->rerun_alone, h->signals,  h->updates};
     uint64_t hash = hash_bytes(slice_of(numbers, sizeof numbers));
 
     for (uint32_t i = 0; i < h->kind_count; i++)

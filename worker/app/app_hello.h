@@ -17,6 +17,8 @@ struct app_hello {
     bool wants_stored;        /* it wants to know when an answer is on disk */
     bool rerun_alone;         /* after a crash, its jobs without retries run one to a process */
     bool signals;             /* it treats SIGTSTP and SIGTERM as Sidekiq does */
+    bool updates;             /* a later hello of the same process replaces it */
+    bool is_update;           /* it is such a later hello */
     uint64_t drain_ms;        /* its default for --drain-timeout; 0: none */
     uint64_t stop_ms;         /* its default for --stop-timeout; 0: none */
     uint64_t max_silence_ms;  /* its default for --max-silence; 0: none */

@@ -126,7 +126,8 @@ static void on_hello(struct app_process *p, struct slice line)
     p->hello_hash = hello.hash;
     p->signals = hello.signals;
     a->load_us = a->now_us - p->started_us;
-    if (a->offer.kind_count && hello.hash == a->hello.hash)
+    /* A new main process knows nothing of its predecessor's updates. */
+    if (a->offer.kind_count && hello.hash == a->hello.hash && (p->extra || !a->hello.is_update))
         app_hello_fini(&hello);
     else
         adopt_hello_as_offer(a, &hello);
@@ -135,6 +136,21 @@ static void on_hello(struct app_process *p, struct slice line)
     if (a->broken)
         command_log(&a->command, false, " can be started again");
     a->broken = false;
+}
+
+/* An update keeps the hash of the first hello, since the process still runs the same code. */
+static void on_hello_update(struct app_process *p, struct slice line)
+{
+    struct app_hello hello;
+    const char *rule = app_hello_parse(line, &p->app->options, &hello);
+
+    if (rule) {
+        channel_close_for_bad_line(p, rule, line);
+        return;
+    }
+    hello.hash = p->hello_hash;
+    hello.updates = hello.is_update = true;
+    adopt_hello_as_offer(p->app, &hello);
 }
 
 /* ---- processes that have ended ---- */
@@ -244,9 +260,12 @@ static void on_drain_request(struct app_process *p)
 static void on_line(struct app_process *p, struct slice line)
 {
     struct process_request request = runs_on_line(p, line);
+    bool says_hello = request.is_hello && p->stage == APP_SERVING && !p->extra;
 
-    if (p->app->parent && request.is_hello && p->stage == APP_SERVING)
+    if (says_hello && p->app->parent)
         on_hello(p, line);
+    else if (says_hello && p->app->hello.updates)
+        on_hello_update(p, line);
     else if (p->app->parent && request.has_slots)
         parent_set_slots(p->app, request.slots, line);
     if (request.quiet)

@@ -56,6 +56,31 @@ class App(Case):
         return error["code"], error["message"]
 
 
+class Updates(App):
+    def send_another_hello(self):
+        hello = {"hello": 1, "slots": 10, "kinds": ["b"], "queues": ["mail"]}
+        self.run_for_result(say=[hello])
+
+    def test_an_update_lasts_until_the_process_is_replaced(self):
+        worker = self.start_app_worker(hello={"updates": True})
+        running, pid = self.submit_and_wait_for_start(gate="gate")
+        self.send_another_hello()
+        waiting = self.submit_with_args()
+        self.assertEqual(self.run_for_result("--queue=mail", kind="b")["pid"], pid)
+        self.assertEqual(self.show(waiting)["state"], "ready")
+        self.cluster.open_gate()
+        self.assert_completed_without_failures(running)
+        worker.signal(signal.SIGHUP)
+        self.assert_completed_without_failures(waiting)
+
+    def test_updates_need_the_key_and_a_single_process(self):
+        for flags, hello in ((), {}), (("--processes=2",), {"updates": True}):
+            worker = self.start_app_worker(*flags, hello=hello)
+            self.send_another_hello()
+            self.assertEqual([one["kinds"] for one in self.json("workers")], [["a"]])
+            self.assertEqual(worker.stop(), 0)
+
+
 class Jobs(App):
     settings = SMALL_PAYLOAD
 
