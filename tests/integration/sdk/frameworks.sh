@@ -45,7 +45,7 @@ get_drivers() {
 }
 
 get_celery() {
-    from_conda_forge "$1" celery redis-py gevent sentry-sdk sqlalchemy pytest
+    from_conda_forge "$1" celery redis-py gevent eventlet sentry-sdk sqlalchemy pytest
 }
 
 # tests/integration/lib/runtimes.py checks these versions.

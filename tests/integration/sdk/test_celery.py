@@ -26,12 +26,11 @@ refused("leads to no queue", lambda: mark.apply_async(exchange="orders", routing
 refused("only Celery's tasks", lambda: connection.Producer().publish({}, routing_key="own"))
 refused("only a Celery worker", lambda: connection.SimpleQueue("own").get(timeout=1))
 refused("Flower", lambda: app.events.Receiver(connection).capture(timeout=1))
-refused("add_consumer", lambda: app.control.add_consumer("late"))
-refused("cancel_consumer", lambda: app.control.cancel_consumer("celery"))
 refused("pool_grow", lambda: app.control.pool_grow())
 refused("task_protocol 2", lambda: Celery(task_protocol=1).send_task("a", ignore_result=True))
 refused("MUSTER_URL", lambda: kombu.Connection("muster.broker://host:7680").connect())
 del os.environ["CELERY_RESULT_BACKEND"]
+refused("cannot be the result backend", lambda: Celery(backend="muster.broker://").backend)
 refused("rpc://", lambda: Celery(backend="rpc://").send_task("a").get(1))
 def start(count, backend=None, **options):
     other = Celery(backend=backend)

@@ -40,6 +40,17 @@ def refresh_max_payload() -> None:
         _max_payloads[urls] = limit, time.monotonic() + _CACHE_TIME
 
 
+def learn_max_payload() -> bool:
+    """Asks for the broker's max-payload if it is unknown. Returns whether it is known now."""
+    def is_known() -> bool:
+        limit, _ = _max_payloads.get(url_setting(), _UNKNOWN)
+        return limit < math.inf
+
+    if not is_known():
+        refresh_max_payload()
+    return is_known()
+
+
 def _packed_size(value: Any) -> int:
     """The bytes of plain JSON as msgpack, which is what max-payload counts."""
     if isinstance(value, str):

@@ -30,7 +30,7 @@ def await_gate(name):
 
 
 @signals.worker_shutting_down.connect
-def remember_shutdown(exitcode, **_):
+def remember_shutdown(how, exitcode, **_):
     """Celery 5.2 stops by raising from its signal handler, and Python drops the exception if a
     finalizer or a fork hook is running. Newer versions set this flag themselves."""
-    state.should_stop = exitcode
+    setattr(state, "should_stop" if how == "Warm" else "should_terminate", exitcode)

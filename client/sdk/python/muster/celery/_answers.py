@@ -6,7 +6,7 @@ from celery.exceptions import Ignore, Reject, Retry
 
 from .._run import Line, _error_message
 from ._jobs import Attempt
-from ._run import Traced, exception_of
+from ._run import NextAttempt, Traced, exception_of
 
 _DEATHS_MAX = 5  # in a row, of the process that runs a task with reject_on_worker_lost
 
@@ -29,15 +29,20 @@ def describe(error: BaseException) -> dict[str, str]:
     return {"code": code, "message": _error_message(error, code)[:1024]}
 
 
+def answer_for_retry(token: str, retry: NextAttempt, cause: BaseException | None) -> Line:
+    delay = milliseconds(retry.due - time.time())
+    checkpoint = {**retry.envelope, "retry_of": token}
+    if cause:
+        return {"checkpoint": checkpoint, "error": {**describe(cause), "retry_after": delay}}
+    return {"checkpoint": checkpoint, "snooze": delay}
+
+
 def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
     (failed, value, _), run = traced.result, traced.run
     error = exception_of(value) if failed else None
     if run.retry:
-        delay = milliseconds(run.retry_at - time.time())
-        checkpoint = {**run.retry, "retry_of": run.token}
-        if cause := error.exc if isinstance(error, Retry) else error:
-            return {"checkpoint": checkpoint, "error": {**describe(cause), "retry_after": delay}}
-        return {"checkpoint": checkpoint, "snooze": delay}
+        cause = error.exc if isinstance(error, Retry) else error
+        return answer_for_retry(run.token, run.retry, cause)
     if error is None or isinstance(error, (Ignore, Retry)):
         return {"ok": None}  # the result is in the application's backend
     if requeued:

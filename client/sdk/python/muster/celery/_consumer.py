@@ -1,30 +1,31 @@
 """The step that joins a Celery worker to muster, from its start to its shutdown."""
 import logging
-import os
 import select
+import sys
 import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
+from uuid import uuid4
 
 from celery import Task, bootsteps, signals
 from celery.exceptions import ImproperlyConfigured
 from celery.worker import state
 from celery.worker.consumer import Mingle
 
-from .._run import Line
-from ._control import control_kind, control_queue, worker_name
+from ._autoscale import ShrinkGuard
+from ._control import worker_name
 from ._dispatcher import Dispatcher
-from ._envelope import to_name
-from ._jobs import CANCEL_HANDLER
+from ._hello import QUEUES_MAX, TASKS_MAX, build_hello
 from ._link import Link
-from ._publish import LONGEST_RUN
+from ._open_jobs import OpenJobs
+from ._pool import PoolHooks, is_prefork
 from ._transport import Channel, check_result_backend
 
-_KINDS_MAX = 1024  # of a hello
 _ACCEPT_TIMEOUT = 10  # seconds
 # What this package uses of Celery without its being documented.
-_INTERNALS = {"pool": ["on_apply", "close"], "consumer": ["task_buckets"],
+_INTERNALS = {"pool": ["on_apply", "close", "uses_semaphore"],
+              "consumer": ["task_buckets", "call_soon", "add_task_queue", "cancel_task_queue"],
               "state": ["should_stop", "should_terminate", "revoked", "requests", "task_ready"],
               "transport": ["_callbacks", "_deliver"],
               "channel": ["_lookup", "_get_message_priority"]}
@@ -41,8 +42,8 @@ def _check_application(consumer: Any) -> None:
             if not hasattr(owners[owner], name):
                 raise ImproperlyConfigured(f"this Celery lacks {owner}.{name}; update muster-jobs")
     check_result_backend(consumer.app)
-    if len(consumer.app.tasks) + 2 > _KINDS_MAX:
-        raise ImproperlyConfigured(f"a worker of muster runs at most {_KINDS_MAX - 2} tasks, and "
+    if len(consumer.app.tasks) > TASKS_MAX:
+        raise ImproperlyConfigured(f"a worker of muster runs at most {TASKS_MAX} tasks, and "
                                    f"this one has {len(consumer.app.tasks)}; import fewer in each")
     for task in consumer.app.tasks.values():
         if task.Strategy != Task.Strategy:
@@ -50,8 +51,16 @@ def _check_application(consumer: Any) -> None:
                                        "as with celery-batches; make it an ordinary task")
 
 
+def _stop_only_between_events() -> None:
+    """With a single thread, Celery 5.2 stops by raising from its signal handler, which can lose a
+    job or a result that is being read. This makes it set a flag instead, as later versions do."""
+    if program := sys.modules.get("celery.apps.worker"):
+        vars(program)["active_thread_count"] = lambda: 2
+
+
 class MusterStep(bootsteps.StartStopStep):
     requires = ("celery.worker.consumer.tasks:Tasks",)
+    _latest_queues: tuple[str, ...] = ()  # what it serves, or served before it cancelled them all
 
     def include_if(self, consumer: Any) -> bool:
         return bool(consumer.conninfo.transport.driver_type == "muster")
@@ -60,45 +69,69 @@ class MusterStep(bootsteps.StartStopStep):
         _check_application(consumer)
         self._consumer = consumer
         self._link = Link(worker_name(consumer.hostname))
+        self._jobs = OpenJobs(self._link)
+        self._pool_hooks = PoolHooks(consumer.pool, self._jobs)
 
     def start(self, consumer: Any) -> None:
-        queues = tuple(queue.name for queue in consumer.task_consumer.queues)
-        self._dispatcher = Dispatcher(consumer, self._link, queues)
-        consumer.connection.transport.served_queues = queues
-        consumer.pool.close = partial(self._drain_and_close_pool, consumer.pool.close)
-        consumer.update_strategies = partial(self._update_tasks, consumer.update_strategies)
+        self._transport = consumer.connection.transport
+        self._dispatcher = Dispatcher(consumer, self._jobs, self._link.report_writer.fileno())
+        self._install_hooks(consumer)
+        self._note_served_queues()
         if consumer.hub:
-            consumer.hub.add_reader(self._link.logs, self._link.forward_logs)
+            consumer.hub.add_reader(self._link.reports, self._jobs.read_reports)
         else:
-            consumer.connection.transport.wait_for_jobs = self._wait_for_jobs
+            self._transport.wait_for_jobs = self._wait_for_jobs
         self._start_reading()
 
-    def _hello(self) -> Line:
-        consumer = self._consumer
-        app, worker = consumer.app, consumer.controller
-        hello = {
-            "hello": 1, "kinds": [*map(to_name, app.tasks), CANCEL_HANDLER],
-            "queues": [*map(to_name, consumer.connection.transport.served_queues)],
-            "slots": worker.max_concurrency or consumer.pool.limit,
-            "strict": app.conf.broker_transport_options.get("queue_order_strategy") == "priority",
-            "drain_timeout": LONGEST_RUN}  # a warm shutdown waits for every task
-        if app.conf.worker_enable_remote_control:
-            queue = control_queue(app.conf.control_exchange)
-            # A process ID tells workers with one name apart. All processes of one muster-worker
-            # must say the same hello, so they use their parent's.
-            process = os.getpid() if self._link.has_child else os.getppid()
-            hello["kinds"].append(f"{control_kind(queue, consumer.hostname)}{process}")
-            hello["queue_slots"] = {queue: 1}
-        return hello
+    def _install_hooks(self, consumer: Any) -> None:
+        self._pool_hooks.install()
+        if autoscaler := getattr(consumer.controller, "autoscaler", None):
+            ShrinkGuard(autoscaler, self._jobs).install()
+        consumer.update_strategies = partial(self._update_tasks, consumer.update_strategies)
+        if self._link.can_change_queues:
+            consumer.add_task_queue = partial(self._add_queue, consumer.add_task_queue)
+            consumer.cancel_task_queue = partial(self._cancel_queue, consumer.cancel_task_queue)
+        consumer.pool.close = partial(self._drain_and_close_pool, consumer.pool.close)
+        if is_prefork(consumer.pool):
+            _stop_only_between_events()
+        signals.worker_shutting_down.connect(self._on_shutdown_signal, dispatch_uid=uuid4())
+
+    # ---- what the worker serves ----
+
+    def _send_hello(self) -> None:
+        self._link.channel.send_hello(build_hello(self._consumer, self._link, self._latest_queues))
+
+    def _note_served_queues(self) -> None:
+        queues = tuple(queue.name for queue in self._consumer.task_consumer.queues)
+        self._transport.served_queues = queues
+        self._latest_queues = queues or self._latest_queues
 
     def _update_tasks(self, update_strategies: Callable[[], None]) -> None:
         """A reload, as in tests, may bring new tasks."""
         update_strategies()
-        self._link.channel.send_hello(self._hello())
+        self._send_hello()
+
+    def _add_queue(self, add: Callable[..., None], queue: str, *rest: Any, **options: Any) -> None:
+        if len({*self._transport.served_queues, queue}) > QUEUES_MAX:
+            raise ImproperlyConfigured(f"a worker of muster serves at most {QUEUES_MAX} queues; "
+                                       f"add {queue!r} to another worker")
+        self._transport.served_queues += (queue,)  # or the transport would refuse to consume it
+        try:
+            add(queue, *rest, **options)
+        finally:
+            self._note_served_queues()
+        self._send_hello()
+
+    def _cancel_queue(self, cancel: Callable[[str], None], queue: str) -> None:
+        cancel(queue)
+        self._note_served_queues()
+        self._send_hello()
+
+    # ---- reading the channel ----
 
     def _start_reading(self) -> None:
         self._is_reading = True
-        self._link.channel.send_hello(self._hello())
+        self._send_hello()
         if self._consumer.hub:
             self._consumer.hub.add_reader(self._link.channel, self._read)
 
@@ -108,9 +141,9 @@ class MusterStep(bootsteps.StartStopStep):
             self._consumer.hub.remove(self._link.channel)
 
     def _wait_for_jobs(self, timeout: float | None) -> None:
-        sources = [self._link.logs, self._link.channel] if self._is_reading else []
+        sources = [self._link.reports, self._link.channel] if self._is_reading else []
         readable, _, _ = select.select(sources, [], [], timeout)
-        self._link.forward_logs()
+        self._jobs.read_reports()
         if self._link.channel in readable:
             self._read()
 
@@ -119,7 +152,7 @@ class MusterStep(bootsteps.StartStopStep):
             self._dispatcher.on_lines(lines)
             return
         self._stop_reading()
-        self._dispatcher.forget_jobs()
+        self._jobs.forget_all()
         if self._link.replace_killed_child():
             logger.warning("muster-worker was killed, and starts again")
             self._start_reading()
@@ -129,15 +162,22 @@ class MusterStep(bootsteps.StartStopStep):
         else:
             state.should_stop = 0
 
+    # ---- the shutdown ----
+
+    def _on_shutdown_signal(self, **_: Any) -> None:
+        """Otherwise, an idle worker would notice the signal only after it has taken another job."""
+        self._link.wake_reader()
+
     def _drain_and_close_pool(self, close_pool: Callable[[], None]) -> None:
         """Running tasks finish after this."""
         if self._is_reading:
             self._stop_reading()
-            self._dispatcher.release_unstarted(self._link.stop_receiving())
+            self._jobs.open(self._link.stop_receiving())
+        self._pool_hooks.release_unstarted()
         if self._consumer.hub and state.should_terminate in (None, False):
-            # A closed prefork pool forgets the tasks that it has not seen start, though they may.
+            # A closed prefork pool forgets the tasks that it has not seen start.
             loop, deadline = self._consumer.hub.create_loop(), time.monotonic() + _ACCEPT_TIMEOUT
-            while self._dispatcher.has_unaccepted() and time.monotonic() < deadline:
+            while self._pool_hooks.has_unreported_start() and time.monotonic() < deadline:
                 next(loop)
         close_pool()
 

@@ -5,7 +5,7 @@ import logging
 import time
 from collections import deque
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from copy import copy
 from typing import Any
 
@@ -17,7 +17,7 @@ from .._errors import MusterError
 from .._http import request
 from .._outbox import Entry, get_outbox
 from ._envelope import Message, pack, to_name, unpack
-from ._jobs import Job, ask, find_jobs, find_tasks
+from ._jobs import Job, ask, find_tasks
 from ._publish import LONGEST_RUN, key_for
 
 _WORKERS_TIMEOUT = 1  # seconds; a web request may be waiting
@@ -25,10 +25,12 @@ _REVOKED_MAX = 2000  # IDs that a new worker is told; as UUIDs, they fit the def
 _COMMAND_OPTIONS = {"max_attempts": 1, "discard_failed": True, "expires_in": "5m",
                     "run_timeout": LONGEST_RUN}
 _RESIZE = "restart the worker with another size, or use `muster limit set`"
-_INSTEAD = {"add_consumer": "restart the worker with -Q, or use `muster resume`",
-            "cancel_consumer": "restart the worker with -Q, or use `muster pause`",
-            "enable_events": "use muster's page, or `muster monitor`",
+_INSTEAD = {"enable_events": "use muster's page, or `muster monitor`",
             "pool_grow": _RESIZE, "pool_shrink": _RESIZE, "autoscale": _RESIZE}
+_QUEUE_COMMANDS = "add_consumer", "cancel_consumer"
+CHANGES_QUEUES = "/queues"  # ends the control kind of a worker that can follow those two commands
+_TOO_LATE_CODES = "wrong_state", "not_found", "gone"
+_TOO_OLD_CODES = "invalid", "unknown_type"  # how muster before 0.3 refuses unless_running
 
 # By reply queue. It is global, since kombu sends and collects on different connections.
 awaited: dict[str, "Replies"] = {}
@@ -103,10 +105,18 @@ def _recipient_kinds(queue: str, hostnames: list[str] | None) -> Iterator[str]:
             yield from (kind for kind in worker["kinds"] if kind.startswith(prefixes))
 
 
-def _submit_command(queue: str, hostnames: list[str] | None, message: Message) -> list[str]:
+def _check_can_change_queues(method: str, kinds: set[str]) -> None:
+    for kind in kinds:
+        if not kind.endswith(CHANGES_QUEUES):
+            raise ImproperlyConfigured(
+                f"{method} needs workers on muster 0.4 or later, without muster's --queue or "
+                f"--processes, and {kind.split('/')[-2]} is not one; restart it with another -Q")
+
+
+def _submit_command(queue: str, kinds: set[str], message: Message) -> list[str]:
     outbox, envelope = get_outbox(), pack(message)
     entries = [Entry({"kind": kind, "queue": queue, "args": envelope, **_COMMAND_OPTIONS},
-                     next(outbox.keys)) for kind in set(_recipient_kinds(queue, hostnames))]
+                     next(outbox.keys)) for kind in kinds]
     outbox.send(entries, "once", block=True).result()
     job_ids = []
     for entry in entries:
@@ -116,11 +126,23 @@ def _submit_command(queue: str, hostnames: list[str] | None, message: Message) -
     return job_ids
 
 
-def _cancel_scheduled(task_ids: list[str] | str) -> None:
-    """Workers forget what was revoked, so a task that is due later is cancelled in muster."""
-    for task_id in [task_ids] if isinstance(task_ids, str) else task_ids:
-        for job in find_jobs(idempotency_key=key_for(task_id), state="scheduled"):
+def _cancel_unless_started(job: Job) -> None:
+    """A worker may have taken the job since it was listed. The command then decides its fate."""
+    try:
+        ask("POST", f"jobs/{job['id']}/cancel", unless_running="true")
+    except MusterError as error:
+        if error.code not in _TOO_LATE_CODES + _TOO_OLD_CODES:
+            raise
+        if error.code in _TOO_OLD_CODES and job["state"] == "scheduled":
             ask("POST", f"jobs/{job['id']}/cancel")
+
+
+def _cancel_waiting(task_ids: list[str] | str) -> None:
+    """Workers forget what was revoked, and a busy solo worker hears of it too late."""
+    for task_id in [task_ids] if isinstance(task_ids, str) else task_ids or ():
+        for job in find_tasks(idempotency_key=key_for(task_id)):
+            if job["state"] in ("scheduled", "ready"):
+                _cancel_unless_started(job)
 
 
 def broadcast(exchange: str, message: Message) -> None:
@@ -131,11 +153,26 @@ def broadcast(exchange: str, message: Message) -> None:
     if method in _INSTEAD:
         raise ImproperlyConfigured(f"muster does not support {method}; {_INSTEAD[method]}")
     with _optional_if_hello(method):
-        job_ids = _submit_command(control_queue(exchange), command["destination"], message)
+        queue = control_queue(exchange)
+        kinds = set(_recipient_kinds(queue, command["destination"]))
+        if method in _QUEUE_COMMANDS:
+            _check_can_change_queues(method, kinds)
+        job_ids = _submit_command(queue, kinds, message)
         if method == "revoke":
-            _cancel_scheduled(command["arguments"]["task_id"])
+            _cancel_waiting(command["arguments"]["task_id"])
         if reply_to := command.get("reply_to"):
             awaited[f"{reply_to['routing_key']}.{reply_to['exchange']}"] = Replies(method, job_ids)
+
+
+@contextmanager
+def _without_deferring(consumer: Any) -> Iterator[None]:
+    """Celery would change its queues only after it has replied, and would crash on an error."""
+    call_soon = consumer.call_soon
+    consumer.call_soon = lambda function, *arguments, **options: function(*arguments, **options)
+    try:
+        yield
+    finally:
+        consumer.call_soon = call_soon
 
 
 def run_command(node: Any, message: Any) -> object:
@@ -143,7 +180,9 @@ def run_command(node: Any, message: Any) -> object:
     message.accept = serialization.prepare_accept_content(node.mailbox.accept)
     command = message.decode()
     wants_reply = command.pop("reply_to", None)
-    reply = node.handle_message(command, message)
+    changes_queues = command["method"] in _QUEUE_COMMANDS
+    with _without_deferring(node.state.consumer) if changes_queues else nullcontext():
+        reply = node.handle_message(command, message)
     if command["method"] == "hello" and reply and "revoked" in reply:
         revoked = reply["revoked"]  # by ID, each with its time first
         newest = heapq.nlargest(_REVOKED_MAX, revoked, key=lambda one: float(revoked[one][0]))

@@ -3,10 +3,14 @@
 Nothing here goes through the library's fake, since Celery's own test modes replace the broker.
 """
 from collections.abc import Iterator
+from contextlib import contextmanager
 from copy import copy
 from typing import Any
 from urllib.parse import quote, urlencode
 
+from kombu.exceptions import OperationalError
+
+from .._errors import MusterError
 from .._http import request
 
 Job = dict[str, Any]  # in the JSON of muster's API, or a line of the channel
@@ -16,6 +20,14 @@ Attempt = dict[str, Any]
 CANCEL_HANDLER = "celery.cancelled"
 # The codes of attempts that muster ended without the task's answer.
 _UNANSWERED_CODES = "process_ended", "process_died", "bad_output", "worker_stopped"
+
+
+@contextmanager
+def as_kombu_errors() -> Iterator[None]:
+    try:
+        yield
+    except MusterError as error:
+        raise OperationalError(f"muster: {error}") from error
 
 
 def ask(method: str, path: str, limit: float = float("inf"), **query: object) -> Any:

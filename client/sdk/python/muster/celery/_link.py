@@ -3,14 +3,14 @@ import os
 import select
 import socket
 import subprocess
-import threading
+from collections.abc import Iterator
 from contextlib import suppress
 
 from .._channel import Channel
 from .._run import Line
 from ..cli import find_program
 from ._publish import LONGEST_RUN
-from ._run import LOG_PART_MAX
+from ._run import REPORT_MAX
 
 _ECHO_TIMEOUT = 5  # seconds
 
@@ -22,15 +22,20 @@ class Link:
         self._name = worker_name
         self._child: subprocess.Popen[bytes] | None = None
         self.channel = Channel() if "MUSTER_CHANNEL" in os.environ else self._start_child()
-        self.logs, self.log_writer = socket.socketpair(type=socket.SOCK_DGRAM)
-        self.logs.setblocking(False)
-        self.log_writer.setblocking(False)
+        # Running tasks report to the worker's main process through this pair.
+        self.reports, self.report_writer = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.reports.setblocking(False)
+        self.report_writer.setblocking(False)
         self._is_draining = False  # muster-worker has said that no more jobs come
-        self._lock = threading.RLock()  # keeps a job's log ahead of its answer
 
     @property
     def has_child(self) -> bool:
         return self._child is not None
+
+    @property
+    def can_change_queues(self) -> bool:
+        """Whether muster-worker would serve the queues of another hello."""
+        return self.has_child or "MUSTER_CHANNEL_UPDATES" in os.environ
 
     def _start_child(self) -> Channel:
         ours, theirs = socket.socketpair()
@@ -55,18 +60,20 @@ class Link:
         self._is_draining |= {"draining": True} in (lines or ())
         return lines
 
-    def forward_logs(self) -> None:
-        with self._lock, suppress(BlockingIOError):
-            while True:
-                token, _, text = self.logs.recv(2 * LOG_PART_MAX).partition(b" ")
-                self.channel.send_report({"token": token.decode(),
-                                          "log": text.decode(errors="replace")})
+    def take_reports(self) -> Iterator[list[str]]:
+        """Yields the topic, the job's token and the text of each report that has arrived."""
+        with suppress(BlockingIOError):
+            while report := self.reports.recv(REPORT_MAX):
+                yield report.decode(errors="replace").split(" ", 2)
+
+    def wake_reader(self) -> None:
+        """Makes `reports` readable. A signal handler may call this."""
+        with suppress(OSError):
+            self.report_writer.send(b"wake - -")
 
     def answer(self, token: str, line: Line) -> None:
-        with self._lock:
-            self.forward_logs()
-            self.channel.buffer_answer({"token": token, **line, "handled": True})
-            self.channel.flush()
+        self.channel.buffer_answer({"token": token, **line, "handled": True})
+        self.channel.flush()
 
     def stop_receiving(self) -> list[Line]:
         """Asks for no more jobs, and returns the lines that were on their way."""
@@ -81,7 +88,7 @@ class Link:
     def close(self) -> None:
         """Waits for the child, which holds the last answers until a broker has stored them."""
         self.channel.close()
-        self.logs.close()
-        self.log_writer.close()
+        self.reports.close()
+        self.report_writer.close()
         if self._child:
             self._child.wait()

@@ -3,12 +3,11 @@ a task, and an interrupted move can be repeated."""
 import argparse
 import base64
 import json
-import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NoReturn
 
 from celery import Celery
 from celery.app.utils import find_app
@@ -20,15 +19,14 @@ from .._errors import MusterError
 from .._failure import REFUSED_CODES
 from ._envelope import JSON_CONTENT, Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Job, ask, find_jobs, find_tasks, was_interrupted
-from ._publish import SubmitTries, key_for, to_job
+from ._publish import key_for, to_job
+from ._redis_layout import RedisLayout, route_of
+from ._submit import Sender, Submit, retry_policy_of
 from ._transport import muster_priority
 
 _PAGE = 100
 _PING = json.dumps({**JSON_CONTENT, "body": '{"method": "ping"}', "headers": {},
                     "properties": {"delivery_tag": "ping", "delivery_info": {}}})
-_BINDINGS_KEY = "_kombu.binding."  # between the global_keyprefix and the name of an exchange
-# A routing key, a topic's pattern and a queue, joined by a separator that is not known.
-_ANY_BINDING = re.compile(r"(.*?)(\W+)(\^.*\$|)\2(.+)")
 
 
 def _parse_task(text: bytes) -> Message | None:
@@ -50,94 +48,10 @@ def _unacknowledged_text(entry: bytes) -> bytes:
     return entry
 
 
-def _route_of(message: Message) -> tuple[str, str]:
-    delivery_info = message["properties"].get("delivery_info") or {}
-    return delivery_info.get("exchange") or "", delivery_info.get("routing_key") or ""
-
-
 def _ask_for_app(reason: str) -> NoReturn:
     sys.exit(f"muster: nothing was moved, because {reason}. Name your application with -A so that "
              "the move uses the same broker_transport_options. If several applications share this "
              "Redis database, also choose your queues with -Q.")
-
-
-class _Binding(NamedTuple):
-    """Celery stores one in Redis when it declares a queue, and so reveals two of its options."""
-    prefix: str
-    sep: str
-    routing_key: str
-    pattern: str
-    queue: str
-
-    def matches(self, routing_key: str) -> bool:
-        if self.pattern:
-            return bool(re.match(self.pattern, routing_key))
-        return routing_key == self.routing_key
-
-
-def _parse_binding(text: str, prefix: str, expected_sep: str) -> _Binding | None:
-    if text.count(expected_sep) == 2:
-        return _Binding(prefix, expected_sep, *text.split(expected_sep))
-    if parts := _ANY_BINDING.fullmatch(text):
-        routing_key, sep, pattern, queue = parts.groups()
-        return _Binding(prefix, sep, routing_key, pattern, queue)
-    return None
-
-
-class _Layout:
-    """Tells which queues the keys in Redis belong to. A name alone cannot: `shard:5` may be a
-    queue, or priority 5 of the queue `shard`."""
-
-    def __init__(self, redis: Any, channel: Any) -> None:
-        self._redis, self._channel, self._prefix = redis, channel, channel.global_keyprefix
-        self._by_exchange: dict[str, list[_Binding]] = {}
-        self.bindings: list[_Binding] = []
-        for key in self.keys("set", f"*{_BINDINGS_KEY}*"):
-            self._read_bindings(key)
-        self._declared = {one.queue for one in self.bindings if one.prefix == self._prefix}
-
-    def keys(self, of_type: str, pattern: str = "*") -> set[bytes]:
-        keys = self._redis.scan_iter(pattern, count=1000, _type=of_type)
-        return {key for key in keys if key.startswith(self._prefix.encode())}
-
-    def _read_bindings(self, key: bytes) -> None:
-        prefix, _, exchange = key.decode(errors="replace").partition(_BINDINGS_KEY)
-        if exchange.endswith(".pidbox"):  # it carries no tasks, and its bindings pile up
-            return
-        for text in self._redis.smembers(key):
-            if binding := _parse_binding(text.decode(errors="replace"), prefix, self._channel.sep):
-                self.bindings.append(binding)
-                self._by_exchange.setdefault(exchange, []).append(binding)
-
-    def destinations(self, tasks: Iterable[Message], *, any_prefix: bool) -> set[str]:
-        """Returns the queues to which the tasks were sent."""
-        queues = set()
-        for exchange, routing_key in set(map(_route_of, tasks)):
-            if routing_key and not exchange:
-                queues.add(routing_key)
-            for binding in self._by_exchange.get(exchange, []):
-                if (any_prefix or binding.prefix == self._prefix) and binding.matches(routing_key):
-                    queues.add(binding.queue)
-        return queues
-
-    def queue_of(self, key: bytes, destinations: set[str]) -> str:
-        """Returns the queue of a list, provided that the move has the application's options."""
-        name = key.decode(errors="replace").removeprefix(self._prefix)
-        queue, _, step = name.rpartition(self._channel.sep)
-        has_step = queue and step in map(str, self._channel.priority_steps)
-        return queue if has_step and name not in destinations else name
-
-    def disguised_queues(self, name: str, destinations: set[str]) -> set[str]:
-        """Returns the destinations that an unknown prefix or priority has turned into this name."""
-        if name in destinations or name in self._declared:
-            return set()
-        return {queue for queue in destinations
-                if re.fullmatch(rf".*{re.escape(queue)}(\D+\d+)?", name)}
-
-    def is_of_another_app(self, key: bytes) -> bool:
-        """Whether the key has another prefix, although the move's own prefix is in use too."""
-        others = {one.prefix.encode() for one in self.bindings if one.prefix != self._prefix}
-        return bool(self._declared) and key.startswith(tuple(others))
 
 
 class Move:
@@ -148,7 +62,7 @@ class Move:
         self._prefix = self._channel.global_keyprefix
         self._moved_key = f"{self._prefix}muster.moved"
         self._unacked_key = f"{self._prefix}{self._channel.unacked_key}".encode()
-        self._layout = _Layout(self._redis, self._channel)
+        self._layout = RedisLayout(self._redis, self._channel)
         self.moved = self.left = 0
 
     def _leave(self, what: str, why: object) -> None:
@@ -221,7 +135,7 @@ class Move:
 
     def _leave_unrouted(self, task: Message | None) -> None:
         if task:
-            exchange, routing_key = _route_of(task)
+            exchange, routing_key = route_of(task)
             self._leave(f"task {task['headers']['id']}", f"the exchange {exchange!r} leads to no "
                         f"queue for the key {routing_key!r}; let a worker on Redis run it")
         else:
@@ -244,13 +158,14 @@ class Move:
         message["queue"], task_id = queue, message["headers"]["id"]
         priority = muster_priority(self._channel, message, self._app.conf.broker_transport_options)
         try:
-            job = to_job(message, priority)
+            job, properties = to_job(message, priority), message["properties"]
             # Both keys are the same when the move is repeated. The second is for a reused ID.
-            for key in task_id, f"{task_id}/{message['properties']['delivery_tag']}":
-                submit = SubmitTries(job, message, key_for(key), may_spool=False)
-                if submit.store(wait_forever=False):
-                    return True
-            raise MusterError("another job has its key")
+            submit = Submit(job, message, key_for(task_id),
+                            lambda: key_for(f"{task_id}/{properties['delivery_tag']}"))
+            Sender(retry_policy_of(self._app), may_spool=False).store([submit])
+            if submit.is_repeat:
+                raise MusterError("another job has its key")
+            return True
         except (MusterError, ValueError) as error:
             if getattr(error, "code", "invalid") not in REFUSED_CODES:
                 raise

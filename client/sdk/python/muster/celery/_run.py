@@ -1,4 +1,5 @@
 """One run of a task, as the pool sees it. With prefork, this is in a child of the worker."""
+import io
 import logging
 import os
 import time
@@ -7,7 +8,7 @@ from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from billiard.einfo import ExceptionInfo
 from celery.exceptions import Retry, WorkerShutdown, WorkerTerminate
@@ -15,8 +16,10 @@ from celery.utils.serialization import get_pickleable_exception
 
 from .._values import to_json
 from ._envelope import Envelope, Message
+from ._start_gate import pass_gate
 
-LOG_PART_MAX = 60_000  # bytes; with the token, it fits a datagram
+REPORT_MAX = 1 << 16  # bytes of a datagram
+_LOG_PART_MAX = 60_000  # bytes
 _CHECKPOINT_MAX = 60_000  # bytes of JSON; muster allows 64 KiB
 
 
@@ -36,6 +39,13 @@ def task_ids(canvas: object) -> Iterator[object]:
             yield from task_ids(part)
 
 
+class NextAttempt(NamedTuple):
+    """What a task has sent with retry()."""
+
+    envelope: Envelope
+    due: float  # a Unix time
+
+
 @dataclass
 class Run:
     """It travels to the pool with the task, and back with the result."""
@@ -43,13 +53,22 @@ class Run:
     token: str
     retries: int
     identity: tuple[object, ...] | None  # None if the job has no attempt left for a retry
-    log_fd: int  # a datagram socket, which the worker's main process reads
+    report_fd: int  # a datagram socket, which the worker's main process reads
     worker_pid: int = field(default_factory=os.getpid)
-    sender: str = ""  # who sends its successors: its job, or any member of its chord
+    gate_fd: int | None = None  # of the StartGate, with prefork
+    chord_id: str | None = None  # the ID of its group, if that is the header of a chord
     successor_ids: tuple[object, ...] = ()  # of the tasks in its chain, callbacks and chord
     unsent_log: bytes = b""
-    retry: Envelope | None = field(default=None, repr=False)  # the message of the next attempt
-    retry_at: float = 0
+    retry: NextAttempt | None = field(default=None, repr=False)
+
+    @property
+    def job_id(self) -> str:
+        return self.token.partition(".")[0]
+
+    @property
+    def sender(self) -> str:
+        """Who sends its successors: its job, or any member of its chord."""
+        return f"group {self.chord_id}" if self.chord_id else f"job {self.job_id}"
 
     def take_retry(self, message: Message, envelope: Envelope, eta: datetime | None) -> bool:
         """Keeps the message if it is this task's retry, and can be the job's checkpoint.
@@ -60,15 +79,21 @@ class Run:
                 or message["headers"].get("retries") != self.retries + 1
                 or len(to_json(envelope).encode()) > _CHECKPOINT_MAX):
             return False
-        self.retry, self.retry_at = envelope, eta.timestamp() if eta else time.time()
+        self.retry = NextAttempt(envelope, eta.timestamp() if eta else time.time())
+        self._report("retry", to_json(self.retry).encode())
         return True
 
     def log(self, text: str) -> None:
-        """Sends the text at once if the main process has room, since the task may be killed."""
-        self.unsent_log = (self.unsent_log + text.encode(errors="replace"))[-LOG_PART_MAX:]
-        with suppress(OSError):
-            os.write(self.log_fd, b"%b %b" % (self.token.encode(), self.unsent_log))
+        self.unsent_log = (self.unsent_log + text.encode(errors="replace"))[-_LOG_PART_MAX:]
+        if self._report("log", self.unsent_log):
             self.unsent_log = b""
+
+    def _report(self, topic: str, data: bytes) -> bool:
+        """Tells the main process at once if it has room, since the task may yet be killed."""
+        # eventlet's os.write() would wait, and fails if two tasks call it at the same time.
+        with suppress(OSError), io.FileIO(self.report_fd, "w", closefd=False) as reports:
+            return bool(reports.write(f"{topic} {self.token} ".encode() + data))
+        return False
 
 
 current_run: ContextVar[Run | None] = ContextVar("muster.celery.current_run", default=None)
@@ -96,8 +121,10 @@ def exception_of(info: Any) -> BaseException:
     return error
 
 
-def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced:
-    """Calls Celery's tracer, which runs the task."""
+def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | None:
+    """Calls Celery's tracer, which runs the task. Returns None if it may no longer start."""
+    if run.gate_fd is not None and not pass_gate(run.gate_fd, run.token):
+        return None
     logging.root.addHandler(_job_log)
     if not (task_logger := logging.getLogger("celery.task")).propagate:
         task_logger.addHandler(_job_log)
@@ -108,7 +135,8 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced:
             retry.exc = get_pickleable_exception(retry.exc)  # Celery 5.2 does not see to this
         return Traced(run, result)
     except (Exception, WorkerShutdown, WorkerTerminate):
-        if os.getpid() != run.worker_pid:  # prefork reports these, but the other pools never would
+        # Only prefork reports these, and it would lose the retry, as when the backend is down.
+        if os.getpid() != run.worker_pid and not run.retry:
             raise
         return Traced(run, (1, ExceptionInfo(), 0))
     finally:

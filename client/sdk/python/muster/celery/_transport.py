@@ -1,28 +1,19 @@
 """The transport that kombu loads for muster.broker://."""
 import socket
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from typing import Any, NoReturn
+from weakref import WeakSet
 
 from celery import current_app
 from celery.exceptions import ImproperlyConfigured
-from kombu.exceptions import OperationalError
 from kombu.transport import virtual
 from kombu.utils.json import dumps
 
-from .._errors import MusterError
 from . import _control
+from ._caller import is_setting_up_queue, sending_app
 from ._envelope import JSON_CONTENT, Message, to_name
-from ._jobs import CANCEL_HANDLER, ask
+from ._jobs import CANCEL_HANDLER, as_kombu_errors, ask
 from ._publish import publish
-
-
-@contextmanager
-def _as_kombu_errors() -> Iterator[None]:
-    try:
-        yield
-    except MusterError as error:
-        raise OperationalError(f"muster: {error}") from error
 
 
 def check_result_backend(app: Any) -> None:
@@ -52,27 +43,35 @@ class Channel(virtual.Channel):
 
     def basic_publish(self, message: Message, exchange: str, routing_key: str,
                       **options: Any) -> Any:
-        with _as_kombu_errors():
+        with as_kombu_errors():
             if exchange.endswith(".pidbox"):
                 return _control.broadcast(exchange, message)
             if "task" in message["headers"]:
-                self._check_route(exchange, routing_key)
+                self._refuse_broadcast(exchange)
                 return super().basic_publish(message, exchange, routing_key, **options)
-        if exchange != current_app.conf.event_exchange:
+        if exchange != sending_app().conf.event_exchange:
             raise ImproperlyConfigured("muster carries only Celery's tasks, with task_protocol 2; "
                                        "give other messages a broker of their own")
 
-    def _check_route(self, exchange: str, routing_key: str) -> None:
-        if not exchange:
-            return
+    def _refuse_broadcast(self, exchange: str) -> None:
         if self.typeof(exchange).type == "fanout":
             raise ImproperlyConfigured(f"muster does not support the Broadcast queue {exchange!r}; "
                                        "give each worker a queue, and send the task to each")
-        for queue in list(current_app.amqp.queues.values()):  # muster stores no bindings
+
+    def _lookup(self, exchange: str, routing_key: str, default: str | None = None) -> list[str]:
+        """muster stores no bindings, so they come from the sending application's task_queues."""
+        app = sending_app()
+        for queue in list(app.amqp.queues.values()):
             queue(self).declare()
-        if not self._lookup(exchange, routing_key):
-            raise ImproperlyConfigured(f"the exchange {exchange!r} leads to no queue for the key "
-                                       f"{routing_key!r}; name a queue, or add it to task_queues")
+        bound_queues = super()._lookup(exchange, routing_key, default)
+        # Applications in one process share their connections, and so the bindings on them.
+        self.connection.routing_apps.add(app)
+        foreign_queues = {name for other in self.connection.routing_apps
+                          for name in list(other.amqp.queues) if name not in app.amqp.queues}
+        if queues := [name for name in bound_queues if name not in foreign_queues]:
+            return queues
+        raise ImproperlyConfigured(f"the exchange {exchange!r} leads to no queue for the key "
+                                   f"{routing_key!r}; name a queue, or add it to task_queues")
 
     def _put(self, queue: str, message: Message, **options: Any) -> None:
         priority = muster_priority(self, message, self.connection.client.transport_options)
@@ -94,16 +93,20 @@ class Channel(virtual.Channel):
     def after_reply_message_received(self, queue: str) -> None:
         _control.awaited.pop(queue, None)
 
-    def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
-        """Counts only when it is asked to, since every publisher declares its queues."""
-        declared = super().queue_declare(queue, passive, **options)
-        with _as_kombu_errors():
-            rows = ask("GET", "queues") if passive else []
-        return declared._replace(message_count=sum(
-            row["ready"] for row in rows if row["queue"] == to_name(declared.queue)))
+    def _size(self, queue: str) -> int:
+        if is_setting_up_queue():  # every sender does that, also while muster is down
+            return 0
+        with as_kombu_errors():
+            rows = ask("GET", "queues")
+        return sum(row["ready"] for row in rows if row["queue"] == to_name(queue))
+
+    @property
+    def client(self) -> NoReturn:
+        raise AttributeError("muster has no Redis client; to get the length of a queue, use "
+                             "queue_declare(name).message_count or muster.list_queues()")
 
     def _purge(self, queue: str) -> int:
-        with _as_kombu_errors():
+        with as_kombu_errors():
             answer = ask("POST", "jobs/cancel", queue=to_name(queue), state="ready")
             ask("POST", "jobs/cancel", queue=to_name(queue), kind=CANCEL_HANDLER)
         return int(answer["cancelled"])
@@ -119,15 +122,19 @@ class Transport(virtual.Transport):
     served_queues: tuple[str, ...] = ()
     wait_for_jobs: Callable[[float | None], None] | None = None
 
-    def __init__(self, client: Any, **options: Any) -> None:
+    def __init__(self, client: Any = None, **options: Any) -> None:
+        if client is None:  # Celery is creating a result backend
+            raise ImproperlyConfigured("muster.broker:// cannot be the result backend; set "
+                                       "result_backend to your Redis, or to db+postgresql://")
         if client.port or client.hostname not in (None, "localhost"):
             raise ImproperlyConfigured("muster.broker:// takes no host; set MUSTER_URL, and for "
                                        "workers also MUSTER_BACKEND")
         super().__init__(client, **options)
+        self.routing_apps: WeakSet[Any] = WeakSet()  # those that have declared their bindings here
 
     def drain_events(self, connection: Any, timeout: float | None = None) -> None:
         for queue in self._callbacks.keys() & _control.awaited.keys():
-            with _as_kombu_errors():
+            with as_kombu_errors():
                 reply = _control.awaited[queue].take(timeout)
             if reply:
                 self._deliver({**JSON_CONTENT, "body": dumps(reply),

@@ -1,0 +1,41 @@
+"""Decides whether a task that is on its way to a prefork child starts, or goes back to muster.
+
+A child sends the job's token before it starts the task. Once the gate is closed, the kernel refuses
+further tokens. So a task whose token has not arrived by then will never start.
+"""
+import os
+import socket
+from collections.abc import Iterator
+from contextlib import suppress
+
+_TOKEN_MAX = 64  # bytes
+
+
+class StartGate:
+    """Open it before the pool forks."""
+
+    def __init__(self) -> None:
+        self._reader, self._writer = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self._reader.setblocking(False)
+        self.fd = self._writer.fileno()
+
+    def take_tokens(self) -> Iterator[str]:
+        """Yields the tokens of the jobs that have passed since the last call."""
+        with suppress(BlockingIOError):
+            while token := self._reader.recv(_TOKEN_MAX):
+                yield token.decode()
+
+    def close(self) -> list[str]:
+        """Returns the last tokens."""
+        with self._reader, self._writer:
+            self._writer.shutdown(socket.SHUT_WR)  # this also applies to the children's copies
+            return list(self.take_tokens())
+
+
+def pass_gate(fd: int, token: str) -> bool:
+    """Returns whether this child may start the task."""
+    try:
+        os.write(fd, token.encode())
+    except OSError as error:  # the application may also have closed the descriptor
+        return not isinstance(error, BrokenPipeError)
+    return True
