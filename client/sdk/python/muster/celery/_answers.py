@@ -6,7 +6,7 @@ from celery.exceptions import Ignore, Reject, Retry
 
 from .._run import Line, _error_message
 from ._jobs import Attempt
-from ._run import NextAttempt, Traced, exception_of
+from ._run import NextAttempt, Traced
 
 _DEATHS_MAX = 5  # in a row, of the process that runs a task with reject_on_worker_lost
 
@@ -38,8 +38,7 @@ def answer_for_retry(token: str, retry: NextAttempt, cause: BaseException | None
 
 
 def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
-    (failed, value, _), run = traced.result, traced.run
-    error = exception_of(value) if failed else None
+    run, error = traced.run, traced.error
     if run.retry:
         cause = error.exc if isinstance(error, Retry) else error
         return answer_for_retry(run.token, run.retry, cause)

@@ -2,6 +2,7 @@
 import logging
 import select
 import sys
+import threading
 import time
 from collections.abc import Callable
 from functools import partial
@@ -182,6 +183,15 @@ class MusterStep(bootsteps.StartStopStep):
         close_pool()
 
     def shutdown(self, consumer: Any) -> None:
+        """The threads of a pool outlive a cold shutdown, and Python waits for them as it exits."""
+        executor = getattr(consumer.pool, "executor", None)
+        if executor and len(self._jobs) > 0:
+            threading.Thread(target=self._close_link_after, args=(executor,), daemon=False).start()
+        else:
+            self._link.close()
+
+    def _close_link_after(self, executor: Any) -> None:
+        executor.shutdown()
         self._link.close()
 
 

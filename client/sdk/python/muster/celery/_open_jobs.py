@@ -25,6 +25,7 @@ class OpenJob:
     is_in_pool: bool = False
     has_started: bool = False  # or can no longer be kept from starting
     requeued: bool = False  # Celery wants it to run again
+    reruns_if_killed: bool = False  # it has acks_late, and a cold shutdown has begun
 
     @property
     def token(self) -> str:

@@ -109,6 +109,9 @@ class PoolHooks:
             self._on_error(job, job.request.on_failure, result)
 
     def _answer_result(self, job: OpenJob, traced: Traced) -> None:
+        if isinstance(traced.error, SystemExit):  # as when Celery 5.2 stops a solo worker
+            self._answer_kill(job, traced.error)
+            return
         try:
             answer = _answers.answer_for_result(traced, job.request.task, job.requeued)
         except Exception as error:  # as when `throws` is a list
@@ -142,7 +145,7 @@ class PoolHooks:
         if job.run and job.run.retry:  # on Redis, it would have been sent before the kill
             answer = _answers.answer_for_retry(job.token, job.run.retry, error)
         else:
-            requeued = job.requeued or not job.request.acknowledged
+            requeued = job.requeued or job.reruns_if_killed or not job.request.acknowledged
             answer = _answers.answer_for_kill(error, job.attempts, requeued)
         self._jobs.answer(job, answer)
 
@@ -151,7 +154,7 @@ class PoolHooks:
     def _on_cold_shutdown(self, job: OpenJob, cancel: Callable[..., Any], *arguments: Any,
                           **options: Any) -> None:
         """What is not acknowledged by now must run again, even if its kill looks like a success."""
-        job.requeued = not job.request.acknowledged
+        job.reruns_if_killed = not job.request.acknowledged
         cancel(*arguments, **options)
 
     def release_unstarted(self) -> None:

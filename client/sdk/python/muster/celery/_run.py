@@ -114,6 +114,11 @@ class Traced:
     run: Run
     result: tuple[int, Any, Any]  # whether the task has failed, its value or error, and its time
 
+    @property
+    def error(self) -> BaseException | None:
+        failed, value, _ = self.result
+        return exception_of(value) if failed else None
+
 
 def exception_of(info: Any) -> BaseException:
     wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since billiard 4
@@ -130,10 +135,10 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | Non
         task_logger.addHandler(_job_log)
     earlier = current_run.set(run)
     try:
-        result = tracer(*arguments)
-        if result[0] and isinstance(retry := exception_of(result[1]), Retry):
+        traced = Traced(run, tracer(*arguments))
+        if isinstance(retry := traced.error, Retry):
             retry.exc = get_pickleable_exception(retry.exc)  # Celery 5.2 does not see to this
-        return Traced(run, result)
+        return traced
     except (Exception, WorkerShutdown, WorkerTerminate):
         # Only prefork reports these, and it would lose the retry, as when the backend is down.
         if os.getpid() != run.worker_pid and not run.retry:
