@@ -16,6 +16,7 @@ from kombu.utils.json import dumps
 from .._errors import MusterError
 from .._http import request
 from .._outbox import Entry, get_outbox
+from .._run import Line
 from ._envelope import Message, pack, to_name, unpack
 from ._jobs import Job, ask, find_tasks
 from ._publish import LONGEST_RUN, key_for
@@ -31,6 +32,9 @@ _QUEUE_COMMANDS = "add_consumer", "cancel_consumer"
 CHANGES_QUEUES = "/queues"  # ends the control kind of a worker that can follow those two commands
 _TOO_LATE_CODES = "wrong_state", "not_found", "gone"
 _TOO_OLD_CODES = "invalid", "unknown_type"  # how muster before 0.3 refuses unless_running
+# muster web shows a reply only to tokens that cover the queues after this text in the job's log.
+_LABEL = "The reply may describe these queues:"
+_WITHHELD = "[withheld]"  # what other tokens get
 
 # By reply queue. It is global, since kombu sends and collects on different connections.
 awaited: dict[str, "Replies"] = {}
@@ -82,6 +86,12 @@ class Replies:
 
 def _await_reply(job_id: str, deadline: float) -> Any:
     job: Job = request("GET", f"/v1/jobs/{job_id}", copy, max(0, deadline - time.monotonic()))
+    if job["result"] == _WITHHELD:
+        raise MusterError(
+            f"the reply of {job['worker']} is withheld, since it may describe queues that this "
+            "token does not cover; use a token for all of that worker's queues, or choose other "
+            "workers with `destination`. A worker before muster 0.4 needs an unrestricted token",
+            "denied")
     if isinstance(job["result"], str):
         raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
     return job["result"]
@@ -175,8 +185,17 @@ def _without_deferring(consumer: Any) -> Iterator[None]:
         consumer.call_soon = call_soon
 
 
-def run_command(node: Any, message: Any) -> object:
-    """Runs a command in a worker, and returns the result of its job."""
+def _label(command: dict[str, Any], reply: object, queues: set[str]) -> str:
+    method, arguments = command["method"], command.get("arguments") or {}
+    if method == "revoked" or (method == "scheduled" and not reply):
+        queues = set()  # hello has the same IDs, and the caller itself lists scheduled tasks
+    elif method in _QUEUE_COMMANDS:
+        queues = queues | {to_name(str(arguments.get("queue")))}
+    return " ".join([_LABEL, *sorted(queues)]) + "\n"
+
+
+def run_command(node: Any, message: Any, queues: set[str]) -> Line:
+    """Runs a command in a worker that knows about `queues`, and returns the answer to its job."""
     message.accept = serialization.prepare_accept_content(node.mailbox.accept)
     command = message.decode()
     wants_reply = command.pop("reply_to", None)
@@ -187,4 +206,7 @@ def run_command(node: Any, message: Any) -> object:
         revoked = reply["revoked"]  # by ID, each with its time first
         newest = heapq.nlargest(_REVOKED_MAX, revoked, key=lambda one: float(revoked[one][0]))
         reply["revoked"] = {one: revoked[one] for one in newest}
-    return json.loads(dumps({node.hostname: reply}), parse_constant=str) if wants_reply else None
+    if not wants_reply:
+        return {"ok": None}
+    return {"log": _label(command, reply, queues),
+            "ok": json.loads(dumps({node.hostname: reply}), parse_constant=str)}

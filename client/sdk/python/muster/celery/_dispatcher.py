@@ -7,11 +7,11 @@ from celery.backends.base import DisabledBackend
 from celery.worker import state
 from celery.worker.pidbox import Pidbox
 
-from .._errors import MusterError
+from .._errors import InvalidError, MusterError
 from .._run import Line
 from . import _answers
-from ._control import control_queue, run_command
-from ._envelope import Message, unpack
+from ._control import control_kind, control_queue, run_command
+from ._envelope import Message, to_name, unpack
 from ._jobs import ask, was_interrupted
 from ._open_jobs import OpenJob, OpenJobs
 from ._run import Run, identify
@@ -21,6 +21,9 @@ _RATE_WAIT_MAX = 0.1  # seconds for which a task may keep its slot while it wait
 _HOLD_MAX = 5  # seconds; a hold must not outlast a rate_limit that is changed or removed
 
 logger = logging.getLogger("muster")
+# Every queue that this process has served. Like Celery's own statistics and lists of tasks, it
+# outlasts cancel_consumer and a restart of the consumer.
+_known_queues: set[str] = set()
 
 
 class Dispatcher:
@@ -33,6 +36,7 @@ class Dispatcher:
 
     def on_lines(self, lines: list[Line]) -> None:
         self._jobs.open(lines)  # all at once, so that a shutdown in between releases the rest
+        _known_queues.update(line["queue"] for line in lines if "kind" in line)
         # Commands come first, since one may revoke a task that has arrived with it.
         for line in sorted(lines, key=lambda line: line.get("queue") != self._control_queue):
             job = self._jobs.get(line.get("token", ""))
@@ -56,14 +60,23 @@ class Dispatcher:
         except Exception as error:
             self._jobs.fail(job, error)
 
+    def _check_command(self, line: Line) -> None:
+        """muster web recognizes a reply by the job's kind, which the results of a batch lack."""
+        kind = control_kind(self._control_queue, self._consumer.hostname)
+        if not line["kind"].startswith(kind) or line.get("batch"):
+            raise InvalidError(f"{self._control_queue} is only for the commands of app.control; "
+                               "send tasks and batches to another queue")
+
     def _run_command(self, job: OpenJob) -> None:
-        channel = self._consumer.task_consumer.channel
+        self._check_command(job.line)
+        _known_queues.update(map(to_name, self._transport.served_queues))
+        message = self._consumer.task_consumer.channel.message_to_python(unpack(job.line))
         try:
-            reply = run_command(self._node, channel.message_to_python(unpack(job.line)))
+            answer = run_command(self._node, message, _known_queues)
         except SystemExit:  # the command is `shutdown`
             self._jobs.answer(job, {"ok": None})
             raise
-        self._jobs.answer(job, {"ok": reply})
+        self._jobs.answer(job, answer)
 
     def _announce_cancel(self, job: OpenJob) -> None:
         """Delivers a cancelled task as a revoked one, so that its result and chord learn of it."""
