@@ -318,8 +318,7 @@ void web_delete_finished(struct request *r)
     const struct id_order *c = parse_and_audit_ids(r, MUSTER_PARKED_DELETE);
     if (!c)
         return;
-    struct ask a = ask_delete(c->ids, c->count,
-                              grant_is_unrestricted(&r->grant) ? NULL : &r->grant.token->queues);
+    struct ask a = ask_delete(c->ids, c->count, grant_queues(&r->grant));
     pending_ask(r, &a, on_delete_finished_reply);
 }
 
@@ -338,7 +337,8 @@ static bool is_inherited(struct slice job, struct slice set_by, enum job_option 
 }
 
 /* Writes the job as a line for `muster submit --file`, without defaults. */
-static void write_export_line(struct slice job, struct buf *map, struct buf *out)
+static void write_export_line(const struct grant *g, struct slice job, struct buf *map,
+                              struct buf *out)
 {
     struct slice set_by = field_value(job, "set_by");
     buf_reset(map);
@@ -352,7 +352,7 @@ static void write_export_line(struct slice job, struct buf *map, struct buf *out
             wire_raw(put_key(&line, key), field_value(job, key));
     }
     wire_map_end(&line);
-    if (redact_to_json(buf_slice(map), out) || buf_append(out, "\n", 1))
+    if (redact_to_json_for_scope(buf_slice(map), grant_queues(g), out) || buf_append(out, "\n", 1))
         out->error = out->error ? out->error : MUSTER_EPROTO;
 }
 
@@ -373,7 +373,7 @@ static void on_export_reply(struct request *r, int error, muster_reply_t *reply)
             continue;
         if (field_job_ended_without_args(job))
             lacking = field_text(job, "id");
-        write_export_line(job, &map, &lines);
+        write_export_line(&r->grant, job, &map, &lines);
     }
     if (lacking.len)
         answer_problem(r, MUSTER_ESTATE,

@@ -8,6 +8,7 @@
 #include "client/web/request/pending.h"
 #include "client/web/request/redact.h"
 #include "client/web/request/token_scope.h"
+#include "client/web/request/worker_scope.h"
 #include "client/web/routes.h"
 #include "client/web/web.h"
 #include "proto/base/compare.h"
@@ -153,6 +154,18 @@ static bool parse_blocked_param(struct request *r, enum blocked_filter *ret)
     return valid;
 }
 
+/* A search in args and results could be used to guess hidden values or withheld replies. */
+static bool must_skip_values(struct request *r)
+{
+    const char *queue = http_param(r, "queue");
+    if (r->web->options.hide)
+        return true;
+    if (grant_is_unrestricted(&r->grant))
+        return false;
+    return queue ? worker_scope_is_control_queue(slice_str(queue))
+                 : worker_scope_has_control_queue(&r->grant);
+}
+
 static bool parse_search_params(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
@@ -165,7 +178,7 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
      * answer, and the progress of a search would reveal whether they contain a word. */
     if (!grant_is_unrestricted(&r->grant))
         ret->within = &r->grant.token->queues;
-    ret->no_values = r->web->options.hide != NULL; /* a search could reveal hidden values */
+    ret->no_values = must_skip_values(r);
     /* Libraries test with one job whether IDs can be found, so all shards must behave alike. */
     if (ret->no_values && brokers_all_support(r->web->client, CAN_ID_PATHS))
         ret->id_paths = redact_visible_id_paths();
@@ -228,7 +241,7 @@ static void on_count_reply(struct request *r, int error, muster_reply_t *reply)
     if (!parse_count_limit(r, &limit))
         return;
     uint64_t count = field_number(reply_body(reply), "count");
-    bool skipped_values = http_param(r, "text") && r->web->options.hide;
+    bool skipped_values = http_param(r, "text") && must_skip_values(r);
     buf_init(&out, 128);
     struct map_writer map = wire_map_begin(&out);
     put_number(&map, "count", min_u64(count, limit));

@@ -32,6 +32,13 @@ bool grant_is_unrestricted(const struct grant *g)
            access_is_whole(&g->token->queues);
 }
 
+const struct access *grant_queues(const struct grant *g)
+{
+    if (!g->token)
+        return &access_none;
+    return grant_is_unrestricted(g) ? NULL : &g->token->queues;
+}
+
 const char *grant_token_name(const struct grant *g)
 {
     return !g->token ? "nobody" : *g->token->name ? g->token->name : "this-machine";

@@ -23,6 +23,9 @@ bool grant_reaches_schedule(const struct grant *g, struct slice name, struct sli
 /* Whether the grant covers all queues and schedules, which is necessary for statistics that do not
  * belong to a queue. */
 bool grant_is_unrestricted(const struct grant *g);
+/* Returns the queues of a restricted grant, or NULL for an unrestricted one. For a watch token,
+ * they are those of the token that signed it. */
+const struct access *grant_queues(const struct grant *g);
 /* Returns a name for the log: the token's, "this-machine" on a server without tokens, or
  * "nobody". */
 const char *grant_token_name(const struct grant *g);

@@ -13,6 +13,7 @@
 #include "client/web/events/job_log.h"
 #include "client/web/http/params.h"
 #include "client/web/http/problem.h"
+#include "client/web/request/command_scope.h"
 #include "client/web/request/pending.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
@@ -48,7 +49,8 @@ struct follow {
     uint64_t refreshed_ms;       /* when the broker was last asked */
     char last[16];               /* the type of the job's latest event, such as "completed" */
     bool waits, ended;
-    bool unsure; /* the last question was not answered */
+    bool ordinary; /* it is known not to be one of Celery's commands */
+    bool unsure;   /* the last question was not answered */
 };
 
 struct follower {
@@ -89,6 +91,13 @@ static const struct buf *state_json_for_token(const struct follower *follower)
     return g->job ? &state->watched : grant_is_unrestricted(g) ? &state->whole : &state->limited;
 }
 
+/* The log of a command names all the queues of its worker. */
+static bool gets_log(const struct follower *follower)
+{
+    return follower->logs &&
+           (follower->of->ordinary || grant_is_unrestricted(&follower->stream.request->grant));
+}
+
 /* Sends an event. Its ID is the position in the job's log up to which the reader has it. The ID
  * need not identify the state, since a reader that reconnects gets the latest one. */
 static void put_event(struct follower *follower, const char *event, const struct buf *data)
@@ -121,7 +130,7 @@ static bool put_next_event(struct stream *s)
     } else if (follower->log.text.len) {
         put_event(follower, "log", &follower->log.text);
         buf_fini(&follower->log.text);
-    } else if (f->ended && (!follower->logs || follower->log.over)) {
+    } else if (f->ended && (!gets_log(follower) || follower->log.over)) {
         put_event(follower, "end", state_json_for_token(follower));
         s->ended = true;
     } else if (s->expired) { /* the log may have moved on to the next attempt without any text */
@@ -192,7 +201,7 @@ static void begin_stream(struct follower *follower)
         return;
     }
     stream_begin(&follower->stream, &f->all->events->streams);
-    if (follower->logs)
+    if (gets_log(follower))
         job_log_tick(&follower->log, clock_ms());
 }
 
@@ -232,6 +241,7 @@ static void on_job_found(struct follow *f, struct slice job)
     struct job_texts texts;
     enum job_state state = field_job_state(job);
     f->unsure = false;
+    f->ordinary = !command_scope_is_command(job);
     f->waits = state == JOB_SCHEDULED || state == JOB_READY;
     job_texts_init(&texts);
     if (job_texts_format(job, &texts)) {
@@ -522,7 +532,7 @@ void follows_tick(struct follows *all, uint64_t now_ms)
             request_job_refresh(f);
         LIST_FOREACH (it, &f->followers) {
             struct follower *follower = CONTAINER_OF(it, struct follower, link);
-            if (follower->logs && follower->answered && !follower->stream.ended)
+            if (follower->answered && !follower->stream.ended && gets_log(follower))
                 job_log_tick(&follower->log, now_ms);
         }
     }

@@ -20,7 +20,7 @@ static bool is_streamed_field(struct slice key, struct slice value)
     return value.len <= STREAMED_VALUE_MAX;
 }
 
-static int format_streamed_job(struct slice job, struct slice cut, bool some_queues,
+static int format_streamed_job(struct slice job, struct slice cut, const struct access *within,
                                struct buf *out)
 {
     struct field_list pairs = field_pairs_of(job);
@@ -33,8 +33,8 @@ static int format_streamed_job(struct slice job, struct slice cut, bool some_que
             !(slice_is(key, "result") && field_value(cut, "result").len))
             put_raw_pair(&map, key, value);
     wire_map_end(&map);
-    int error = fields.error ? fields.error
-                             : redact_to_json_for_scope(buf_slice(&fields), some_queues, out);
+    int error =
+        fields.error ? fields.error : redact_to_json_for_scope(buf_slice(&fields), within, out);
     buf_fini(&fields);
     return error;
 }
@@ -44,7 +44,7 @@ static int format_job_for_watch_token(struct slice job, struct buf *out)
     struct buf part;
     buf_init(&part, job.len + 256);
     token_scope_write_watch_fields(job, &part);
-    int error = format_streamed_job(buf_slice(&part), field_value(job, "cut"), false, out);
+    int error = format_streamed_job(buf_slice(&part), field_value(job, "cut"), &access_none, out);
     buf_fini(&part);
     return error;
 }
@@ -63,11 +63,12 @@ void job_texts_fini(struct job_texts *texts)
     buf_fini(&texts->watched);
 }
 
+/* All restricted readers share a text, so it has only what any of them may see. */
 int job_texts_format(struct slice job, struct job_texts *texts)
 {
     struct slice cut = field_value(job, "cut");
-    int error = format_streamed_job(job, cut, false, &texts->whole);
-    error = error ? error : format_streamed_job(job, cut, true, &texts->limited);
+    int error = format_streamed_job(job, cut, NULL, &texts->whole);
+    error = error ? error : format_streamed_job(job, cut, &access_none, &texts->limited);
     return error ? error : format_job_for_watch_token(job, &texts->watched);
 }
 

@@ -280,7 +280,7 @@ void answer_msgpack(struct request *r, unsigned status, struct slice value)
 {
     struct buf text;
     buf_init(&text, ANSWER_MAX_BYTES);
-    if (value.len && !redact_to_json_for_scope(value, !grant_is_unrestricted(&r->grant), &text) &&
+    if (value.len && !redact_to_json_for_scope(value, grant_queues(&r->grant), &text) &&
         !buf_append(&text, "\n", 1))
         http_answer(r, status, "application/json", &text);
     else

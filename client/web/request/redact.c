@@ -2,19 +2,17 @@
 #include "client/web/request/redact.h"
 
 #include <ctype.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <strings.h>
 
 #include "client/lib/reply_fields.h"
+#include "client/web/request/command_scope.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
 #include "proto/wire/map_writer.h"
 
 #define SIDEKIQ_ID_PATH "sidekiq.jid"
 #define CELERY_ID_PATH  "celery.headers.id"
-/* The kind of a remote control command consists of its queue, its worker and a process ID. */
-#define CELERY_COMMAND_KINDS "*.control/*/[0-9]*"
 
 static const char *hidden_keys; /* global, like the setting */
 
@@ -33,7 +31,7 @@ enum place {
 struct copy {
     struct wire_reader from;
     struct buf *to;
-    bool some_queues; /* the reader's token is limited */
+    const struct access *within; /* the reader's queues; NULL: its token is unrestricted */
 };
 
 /* Celery describes a task's arguments under these keys, only for display. */
@@ -63,13 +61,6 @@ static bool is_user_data_key(struct slice key)
 }
 
 /* ---- Celery's replies, which have arguments and settings as text ---- */
-
-static bool is_celery_command(struct slice job)
-{
-    char kind[NAME_MAX_BYTES + 1];
-    (void)snprintf(kind, sizeof kind, "%.*s", SLICE_FMT(field_text(job, "kind")));
-    return fnmatch(CELERY_COMMAND_KINDS, kind, 0) == 0;
-}
 
 static bool ends_with_word(struct slice text, struct slice word)
 {
@@ -195,7 +186,7 @@ static int copy_sizes_of_cut_values(struct copy *c)
 /* Returns the place of a key's value in one of muster's own maps. */
 static enum place place_under_key(struct slice map, struct slice key)
 {
-    if (hidden_keys && slice_is(key, "result") && is_celery_command(map))
+    if (hidden_keys && slice_is(key, "result") && command_scope_is_command(map))
         return IN_CELERY_REPLY;
     return is_user_data_key(key) ? IN_USER_DATA : IN_OWN_DATA;
 }
@@ -203,6 +194,18 @@ static enum place place_under_key(struct slice map, struct slice key)
 static int hide_value(struct copy *c)
 {
     wire_cstr(c->to, REDACT_TEXT);
+    return wire_skip(&c->from, NULL);
+}
+
+/* Replaces a field of a job with a value of a type that clients expect there. */
+static int withhold_field(struct copy *c, struct slice field)
+{
+    if (slice_is(field, "cut"))
+        return copy_sizes_of_cut_values(c);
+    if (slice_is(field, "attempts"))
+        wire_array(c->to, 0);
+    else
+        wire_cstr(c->to, COMMAND_SCOPE_WITHHELD);
     return wire_skip(&c->from, NULL);
 }
 
@@ -219,7 +222,9 @@ static int copy_redacted_pair(struct copy *c, struct slice map, enum place place
     wire_raw(c->to, bytes);
     if (key.kind != WIRE_STR)
         return copy_redacted_value(c, place);
-    if (c->some_queues && place == IN_OWN_DATA && slice_is(key.bytes, "waits"))
+    if (place == IN_OWN_DATA && command_scope_withholds(c->within, map, key.bytes))
+        return withhold_field(c, key.bytes);
+    if (c->within && place == IN_OWN_DATA && slice_is(key.bytes, "waits"))
         return copy_waits_without_holder_id(c);
     if (hidden_keys && place == IN_OWN_DATA && is_cut_of_job(key.bytes, c->from))
         return copy_sizes_of_cut_values(c);
@@ -260,16 +265,16 @@ static int copy_redacted_value(struct copy *c, enum place place)
     return error;
 }
 
-int redact_to_json_for_scope(struct slice value, bool some_queues, struct buf *out)
+int redact_to_json_for_scope(struct slice value, const struct access *within, struct buf *out)
 {
     struct buf shown;
-    if (!hidden_keys && !some_queues)
+    if (!hidden_keys && !within)
         return msgpack_to_json(value, out);
     int error = wire_reply_body_check(value); /* also limits its depth */
     if (error)
         return error;
     buf_init(&shown, value.len * sizeof REDACT_TEXT + 16); /* one-byte values become longer */
-    struct copy copy = {{value}, &shown, some_queues};
+    struct copy copy = {{value}, &shown, within};
     error = copy_redacted_value(&copy, IN_OWN_DATA);
     error = error ? error : shown.error;
     error = error ? error : msgpack_to_json(buf_slice(&shown), out);
@@ -279,7 +284,7 @@ int redact_to_json_for_scope(struct slice value, bool some_queues, struct buf *o
 
 int redact_to_json(struct slice value, struct buf *out)
 {
-    return redact_to_json_for_scope(value, false, out);
+    return redact_to_json_for_scope(value, NULL, out);
 }
 
 int redact_args_in_place(json_t *args)

@@ -6,6 +6,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/json/json.h"
+#include "proto/model/access.h"
 
 /* The text that is shown in place of a hidden value. */
 #define REDACT_TEXT "[hidden]"
@@ -15,9 +16,9 @@
 void redact_set_hidden_keys(const char *keys);
 /* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
 int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;
-/* Like redact_to_json(). If the reader's token covers only `some_queues`, it also leaves out which
- * job holds a kind. */
-int redact_to_json_for_scope(struct slice value, bool some_queues,
+/* Like redact_to_json(). For a restricted token, `within` has its queues; otherwise it is NULL.
+ * Such a token does not see which job holds a kind, nor what command_scope.h withholds. */
+int redact_to_json_for_scope(struct slice value, const struct access *within,
                              struct buf *out) MUSTER_MUSTCHECK;
 /* Replaces the values of the hidden keys in `args`, in place. Returns 0 or MUSTER_ENOMEM. */
 int redact_args_in_place(json_t *args) MUSTER_MUSTCHECK;

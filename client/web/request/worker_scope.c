@@ -10,7 +10,7 @@
 
 typedef bool entry_filter_fn(const struct grant *g, struct slice entry);
 
-static bool is_control_queue(struct slice queue)
+bool worker_scope_is_control_queue(struct slice queue)
 {
     if (queue.len < strlen(CONTROL_SUFFIX))
         return false;
@@ -22,7 +22,7 @@ bool worker_scope_has_control_queue(const struct grant *g)
 {
     const struct access *queues = &g->token->queues;
     for (uint32_t i = 0; i < queues->count; i++)
-        if (is_control_queue(queues->patterns[i]))
+        if (worker_scope_is_control_queue(queues->patterns[i]))
             return grant_reaches_queue(g, queues->patterns[i]);
     return grant_reaches_queue(g, slice_str("celery" CONTROL_SUFFIX));
 }
@@ -50,7 +50,7 @@ static bool is_visible_kind(const struct grant *g, struct slice entry)
         return true;
     for (size_t i = 0; i < kind.len; i++) {
         struct slice queue = slice_of(kind.data, i);
-        if (kind.data[i] == '/' && is_control_queue(queue))
+        if (kind.data[i] == '/' && worker_scope_is_control_queue(queue))
             return grant_reaches_queue(g, queue);
     }
     return false;
@@ -65,7 +65,7 @@ static bool is_visible_worker(const struct grant *g, struct slice worker)
     for (struct slice queue; field_list_next(&queues, &queue);) {
         if (!is_visible_queue(g, queue))
             serves_others = true;
-        else if (!is_control_queue(decode_name(queue)))
+        else if (!worker_scope_is_control_queue(decode_name(queue)))
             return true;
     }
     return !serves_others;

@@ -6,6 +6,7 @@
 #include "client/web/http/http.h"
 #include "muster/client.h"
 
+bool worker_scope_is_control_queue(struct slice queue);
 /* Whether the token covers celery.control, or names the control queue of another exchange. */
 bool worker_scope_has_control_queue(const struct grant *g);
 /* A pending_reply_fn that answers with what the token may see of the workers, or with the error. */

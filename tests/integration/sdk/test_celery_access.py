@@ -11,11 +11,17 @@ from lib.programs import wait_for
 INSPECT = "inspect = app.control.inspect(timeout=60, limit=1)\n"
 # Celery masks settings by their names, but neither inside lists nor in every URL.
 SETTINGS = {"accounts": [{"password": "sesame"}], "redbeat_redis_url": "redis://:sesame@cache/1"}
+ATTEMPT = """
+def attempt(command):
+    try:
+        return command()
+    except Exception as error:
+        return str(error)
+"""
+WITHHELD = "withheld.*token does not cover"
 
 
 class Newest(CeleryCase):
-    flags = ("--hide=password",)
-
     def add_token(self, *flags: str) -> str:
         made = self.muster("web", "token", "extra", *flags, f"--tokens={self.folder}/tokens")
         self.web.signal(signal.SIGHUP)
@@ -24,8 +30,22 @@ class Newest(CeleryCase):
 
     def evaluate(self, code: str, **environment: str) -> Any:
         """Runs code that sets `result`, and returns that."""
-        printed = self.run_python(f"{INSPECT}{code}\nprint(json.dumps(result))", **environment)
+        printed = self.run_python(f"{INSPECT}{ATTEMPT}{code}\nprint(json.dumps(result))",
+                                  **environment)
         return json.loads(printed)
+
+    def read_commands(self, token: str) -> str:
+        """Returns everything that the token can read about the jobs in the control queue."""
+        header = {"Authorization": f"Bearer {token}"}
+        ids = [job["id"] for job in self.json("list", "--queue=celery.control")]
+        paths = ["jobs", "jobs?preview=256", *(f"jobs/{one}?wait=1s" for one in ids)]
+        seen = [self.get(f"/v1/{path}", **header) for path in paths]
+        seen += self.ask("POST", "/v1/jobs/export", {"ids": ids}, **header).json_lines()
+        streams = [Reader(self, f"/v1/jobs/{one}/events?log=true", headers=header) for one in ids]
+        for stream in streams:
+            stream.wait_end()
+            seen += [event.data for event in stream.events]
+        return str(seen)
 
     def test_a_token_for_some_queues(self) -> None:
         token = self.add_token("--role=submit", "--queue=celery,celery.control")
@@ -57,8 +77,40 @@ class Newest(CeleryCase):
             self.assertNotRegex(str(self.get(f"/v1/{path}", **header)),
                                 f"payroll|shop.wait|{theirs['id']}")
 
+    def test_replies_are_withheld_once_the_worker_serves_another_queue(self) -> None:
+        token = self.add_token("--role=submit", "--queue=celery,celery.control")
+        self.start_worker("-n", "w@test")
+        self.run_python("wait.delay('gate')")
+        self.await_notes("start")
+        ask_all = ("names = 'active active_queues stats registered conf report'.split()\n"
+                   "result = [attempt(getattr(inspect, name)) for name in names]\n")
+        for reply in self.evaluate(ask_all, MUSTER_API_TOKEN=token):
+            self.assertEqual(list(reply), ["w@test"], reply)
+
+        change = "app.control.{}_consumer('payroll', reply=True, timeout=60, limit=1)\n".format
+        self.run_python(change("cancel") + change("add") +
+                        "wait.apply_async(['salary'], queue='payroll')")
+        self.await_notes("start", 2)
+        self.assertIn("salary", str(self.evaluate(ask_all + change("cancel"))))
+        hello, *replies = self.evaluate(f"{ask_all}result.insert(0, inspect.hello('new@test'))",
+                                        MUSTER_API_TOKEN=token)
+        self.assertIn("revoked", hello["w@test"])
+        for reply in replies:
+            self.assertRegex(str(reply), WITHHELD)
+        self.assertNotRegex(self.read_commands(token), "payroll|salary|'body'")
+        self.assertNotIn("withheld", self.read_commands(self.tokens["submit"]))
+
+        # In these forms, muster web could not tell that the result is a reply.
+        command = self.json("list", "--queue=celery.control")[0]
+        for form in {"kind": "shop.mark"}, {"batch": "replies", "keep_result": True}:
+            copy = {key: command[key] for key in ("kind", "queue", "args")} | form
+            self.wait_state(self.post("/v1/jobs", copy, status=201)["id"], "parked")
+
     def test_hide_covers_the_replies(self) -> None:
-        header = {"Authorization": f"Bearer {self.add_token('--role=read')}"}
+        self.start_web("--hide=password")
+        self.environment["MUSTER_URL"] = self.url
+        token = self.add_token("--role=read")
+        header = {"Authorization": f"Bearer {token}"}
         self.start_worker("-n", "w@test", SETTINGS=json.dumps(SETTINGS))
         self.run_python("secret = {'password': 'sesame', 'user': 'ada'}\n"
                         "mark.apply_async([secret], secret, countdown=900)\n"
@@ -76,13 +128,7 @@ class Newest(CeleryCase):
         for name in "stats", "registered", "active_queues", "query":
             self.assertNotIn("[hidden]", str(replies[name]["w@test"]))
 
-        for path in "jobs", "jobs?preview=256":
-            self.assertNotIn("sesame", str(self.get(f"/v1/{path}", **header)))
-        for job in self.json("list", "--queue=celery.control"):
-            self.assertNotIn("sesame", str(self.get(f"/v1/jobs/{job['id']}", **header)))
-            stream = Reader(self, f"/v1/jobs/{job['id']}/events?log=true", headers=header)
-            stream.wait_end()
-            self.assertNotIn("sesame", str([event.data for event in stream.events]))
+        self.assertNotIn("sesame", self.read_commands(token))
         self.assertEqual(self.get("/v1/jobs?text=sesame", **header)["jobs"], [])
         found = self.get("/v1/jobs?text=task-1", **header)["jobs"]
         self.assertEqual([job["kind"] for job in found], ["shop.wait"])

@@ -8,5 +8,6 @@ muster_integration(web_access web_api web_batches web_browser web_cron web_detai
 muster_integration(web_body_limit web_large_jobs web_lifetime web_mounted web_schedules)
 muster_integration(web_no_room web_shard_away)
 muster_integration(web_shard_orders web_steps)
+muster_integration(web_commands)
 muster_integration(web_hide)
 muster_integration(web_copies web_page_large web_page_steps web_reads web_reports web_search)
