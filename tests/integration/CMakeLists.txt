@@ -11,7 +11,7 @@ set(long conformance conformance_steps crash_loop data_sync django nextjs packag
          postgres_away rails released released_conformance released_data released_libraries ruby
          salvage salvage_seeded schedule_kills scheduler sdk_command sdk_shards sql_views waiting
          sidekiq sidekiq_kills sidekiq_unchanged celery celery_compared celery_kills celery_move
-         rerun_alone sidekiq_disturbed
+         rerun_alone sidekiq_disturbed celery_disturbed
          web_events web_history web_lost web_views slow_links hung_broker random_stalls slow_storage)
 
 # These test the manual, the libraries and the page's scripts, so they save time with the programs

@@ -2,9 +2,11 @@
 import contextlib
 import json
 import os
+import shlex
 import shutil
 import signal
 import subprocess
+import textwrap
 from typing import Any
 
 from lib.programs import Program, bin_folder, wait_for
@@ -57,10 +59,10 @@ class CeleryCase(WebCase):
         headers.setdefault("Authorization", f"Bearer {self.tokens['operate']}")
         return super().ask(method, path, body, **headers)
 
-    def start(self, *command: Any, **more: str) -> Program:
+    def start(self, *command: Any, cwd: Any = None, stdin: Any = None, **more: str) -> Program:
         environment = {**self.environment, "MUSTER_API_TOKEN": self.tokens["submit"], **more}
         program = self.cluster.start(f"step{self.cluster.started}", command, environment,
-                                     cwd=self.folder)
+                                     cwd=cwd or self.folder, stdin=stdin)
         self.addCleanup(kill_group, program)  # the children of an older Celery outlive it
         return program
 
@@ -70,9 +72,14 @@ class CeleryCase(WebCase):
     def start_worker(self, *flags: str, app: str = "shop", **more: str) -> Program:
         return self.start(*self.celery_command(*flags, app=app), **more)
 
+    def start_under_muster(self, *flags: str, **more: str) -> Program:
+        return self.start(bin_folder() / "muster-worker", "--app",
+                          f"exec {shlex.join(self.celery_command(*flags))}", **more)
+
     def run_python(self, code: str, status: int = 0, **more: str) -> str:
         """Runs code with the names of shop.py, and returns what it has printed."""
-        program = self.start(self.python, "-c", f"from shop import *\n{code}", **more)
+        program = self.start(self.python, "-c", f"from shop import *\n{textwrap.dedent(code)}",
+                             **more)
         self.assertEqual(program.wait(90), status, program.out() + program.log())
         return program.out() + (program.log() if status else "")
 
@@ -80,6 +87,14 @@ class CeleryCase(WebCase):
         """Returns the jobs of a task of shop.py, oldest first."""
         jobs = self.json("list", f"--kind=shop.{kind}", "--limit=10000")
         return sorted(jobs, key=lambda job: job["id"])
+
+    def wait_job(self, kind: str, state: str, index: int = 0) -> Any:
+        return self.wait_state(self.jobs(kind)[index]["id"], state, timeout=90)
+
+    def await_joined(self) -> None:
+        """Waits until the broker knows a Celery worker, so that commands reach it."""
+        wait_for(lambda: any("shop.mark" in one["kinds"] for one in self.json("workers")),
+                 "the worker has joined", 90)
 
     def open_gate(self, name: str) -> None:
         (self.folder / name).touch()

@@ -1,14 +1,13 @@
 """Tests what muster adds to an unchanged Celery application, and what it refuses."""
 import json
 import os
-import shlex
 import signal
 import textwrap
 
 from lib.celery import INSTALLED, CeleryCase
 from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
-from lib.programs import alive, bin_folder, wait_for
+from lib.programs import alive, wait_for
 
 REFUSALS = r"""
 import kombu, kombu.common
@@ -46,13 +45,6 @@ refused("at most 1022", lambda: start(1023))
 class Shop(CeleryCase):
     settings = SMALL_PAYLOAD
     flags = ("--hide=password",)
-
-    def wait_job(self, kind, state, index=0):
-        return self.wait_state(self.jobs(kind)[index]["id"], state, timeout=90)
-
-    def start_under_muster(self, *flags, **more):
-        return self.start(bin_folder() / "muster-worker", "--app",
-                          f"exec {shlex.join(self.celery_command(*flags))}", **more)
 
     def kill_with_children(self, worker):
         worker.signal_tree(signal.SIGKILL)

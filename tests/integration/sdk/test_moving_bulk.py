@@ -48,12 +48,16 @@ class Bullmq(SyncCase, BullmqCase):
 
 
 class Celery(SyncCase, CeleryCase):
-    def test_chunks(self) -> None:
-        with self.assert_few_syncs(jobs=USERS // 100):
+    def test_group(self) -> None:
+        with self.assert_few_syncs():
             self.run_python(f"send_welcome, user_ids = mark, range({USERS})\n"
-                            + find_example("celery", ".chunks("))
-        self.start_worker()
-        self.assertCountEqual(self.await_notes("mark", USERS), [[user] for user in range(USERS)])
+                            + find_example("celery", "group("))
+        self.start_worker("-P", "solo")
+        self.assertEqual(self.await_notes("mark", USERS), [[user] for user in range(USERS)])
+
+    def test_chord_of_chains(self) -> None:
+        with self.assert_few_syncs(jobs=100):
+            self.run_python("chord([mark.s(n) | mark.s() for n in range(100)])(mark.s())")
 
 
 class Ruby(SyncCase, SidekiqCase):

@@ -5,7 +5,7 @@ import os
 import signal
 import threading
 
-from celery import Celery, chain, chord, signals  # noqa: F401  (the tests' code uses them)
+from celery import Celery, chain, chord, group, signals  # noqa: F401  (for the tests' code)
 from notes import await_gate, note, until  # noqa: F401
 
 app = Celery("shop")
@@ -15,6 +15,12 @@ app.conf.update(worker_lost_wait=0.2, **json.loads(os.environ.get("SETTINGS", "{
 @signals.task_revoked.connect
 def note_revoked(request, **_):
     note("revoked", request.id)
+
+
+@signals.worker_process_init.connect
+def load_slowly(**_):
+    note("loading")
+    until(lambda: not os.path.exists("slow children"))
 
 
 @app.task
@@ -68,6 +74,29 @@ def retry_later(self, number):
 @app.task(acks_late=True, reject_on_worker_lost=True)
 def die():
     os.kill(os.getpid(), signal.SIGKILL)
+
+
+def kill_task(*_):
+    """Kills whatever runs the task: its greenlet or its process."""
+    import greenlet
+    if greenlet.getcurrent().parent:
+        raise greenlet.GreenletExit()
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+killed = app.task(name="shop.killed")(kill_task)
+
+
+def end_badly(self, _error, _task_id, args, *_):
+    """Celery has sent the retry by now."""
+    {"kill": kill_task, "hang": lambda: await_gate("never"), "exit": leave.run}[args[0]]()
+
+
+@app.task(bind=True, on_retry=end_badly)
+def retry_then(self, way):
+    if not self.request.retries:
+        raise self.retry(countdown=0, time_limit=90)
+    note("retried", way)
 
 
 @app.task

@@ -27,7 +27,7 @@ class GroupBuffer:
 
     def add(self, submit: Submit, sender: Sender) -> None:
         if not self._sender:
-            # The first task goes alone. Without a broker, a bulk request would wait for its timeout.
+            # The first task goes alone. Without a broker, a bulk request would not fail fast.
             self._sender = sender
             sender.store([submit])
             return

@@ -1,0 +1,113 @@
+"""Tests the ways in which Celery's pools can end a task, or fail to start one."""
+import json
+import re
+import signal
+
+from lib.celery import INSTALLED, CeleryCase
+from lib.main import main
+from lib.programs import let_time_pass, wait_for
+
+
+class Pools(CeleryCase):
+    settings = {"lease": "10s"}
+
+    def check_shutdown_before_the_start(self, number):
+        """The second task is in the pool, but the child that would run it is still loading."""
+        self.run_python("wait.delay('slow children'); mark.apply_async(task_id='second')")
+        worker = self.start_worker("-c", "1", "--max-tasks-per-child=1",
+                                   SETTINGS=json.dumps({"worker_proc_alive_timeout": 120}))
+        self.await_notes("start")
+        self.open_gate("slow children")
+        wait_for(lambda: "[second] received" in worker.log(), "it has arrived")
+        self.await_notes("loading", 2)
+        worker.signal(number)
+        if number == signal.SIGTERM:  # a cold shutdown may first wait for the child
+            self.wait_job("mark", "ready")
+        wait_for(lambda: re.search("(?m)^worker: ", worker.out() + worker.log()), "it is stopping")
+        (self.folder / "slow children").unlink()
+        worker.wait()
+        self.start_worker("-P", "solo")
+        self.wait_job("mark", "completed")
+        self.assertEqual(self.notes("mark"), [[]])
+
+    def check_retries_survive(self, *ways):
+        self.run_python(f"for way in {ways}:\n"
+                        " retry_then.apply_async([way], time_limit=5 if way == 'hang' else None)")
+        self.assertCountEqual(self.await_notes("retried", len(ways)), [[way] for way in ways])
+
+
+class Newest(Pools):
+    def test_a_warm_shutdown_returns_a_task_that_no_child_has_started(self):
+        self.check_shutdown_before_the_start(signal.SIGTERM)
+
+    def test_a_cold_shutdown_returns_a_task_that_no_child_has_started(self):
+        self.check_shutdown_before_the_start(signal.SIGQUIT)
+
+    def test_a_retry_survives_the_end_of_its_process(self):
+        self.start_worker("-c", "3")
+        self.check_retries_survive("kill", "hang", "exit")
+
+    def check_green_pool(self, pool):
+        worker = self.start_worker("-P", pool, "-c", "3")
+        self.run_python("for _ in range(3): killed.delay()\n"
+                        "for name in 'abc': wait.apply_async([name], task_id=name)")
+        self.await_notes("start", 3)
+        self.assertEqual({job["error"]["code"] for job in self.jobs("killed")}, {"WorkerLostError"})
+        for name, job in zip("abc", self.jobs("wait")):
+            wait_for(lambda: f"waiting for {name}" in self.muster("logs", job["id"]).out, "its log")
+        self.run_python("app.control.revoke(['a', 'b'], terminate=True)")
+        self.muster("cancel", self.jobs("wait")[2]["id"])
+        for index in range(3):
+            self.wait_job("wait", "cancelled", index)
+        self.check_retries_survive("kill", "exit")
+        self.assertEqual(worker.stop(), 0)
+
+    def test_gevent(self):
+        self.check_green_pool("gevent")
+
+    def test_eventlet(self):
+        self.check_green_pool("eventlet")
+
+    def test_autoscale_shrinks_only_after_the_backlog(self):
+        """Each round outlasts the keepalive, and its tasks end together."""
+        self.run_python("for gate in 'aaabbb': wait.delay(gate)")
+        worker = self.start_worker("--autoscale=3,1", AUTOSCALE_KEEPALIVE="5")
+        self.await_notes("start", 3)
+        let_time_pass(5, "the keepalive")
+        self.open_gate("a")
+        self.await_notes("start", 6)
+        self.assertNotIn("Scaling down", worker.log())
+        self.open_gate("b")
+        wait_for(lambda: "Scaling down" in worker.log(), "the idle pool shrinks")
+
+
+class Installed(Pools):
+    python = INSTALLED
+
+    def test_a_cold_shutdown_returns_a_task_that_no_child_has_started(self):
+        self.check_shutdown_before_the_start(signal.SIGQUIT)
+
+    def test_threads_that_outlive_a_cold_shutdown_report_their_outcome(self):
+        self.run_python("wait.delay('gate')")
+        worker = self.start_worker("-P", "threads")
+        self.await_notes("start")
+        worker.signal(signal.SIGQUIT)
+        wait_for(lambda: "draining" in [one["state"] for one in self.json("workers")], "it stops")
+        let_time_pass(1, "Celery would close the channel")
+        self.open_gate("gate")
+        worker.wait()
+        self.wait_job("wait", "completed")
+
+    def test_a_solo_worker_does_not_park_the_acks_late_task_that_it_stops(self):
+        """Celery 5.2 interrupts the task. Later versions wait for it."""
+        self.run_python("wait_late.delay('gate')")
+        worker = self.start_worker("-P", "solo")
+        self.await_notes("start")
+        worker.signal(signal.SIGTERM)
+        self.open_gate("gate")
+        worker.wait()
+        self.assertIn(self.jobs("wait_late")[0]["state"], ("scheduled", "ready", "completed"))
+
+
+if __name__ == "__main__":
+    main()
