@@ -1,7 +1,7 @@
 """Takes one Celery application through the same disturbances on Redis and on muster. The fates of
 its tasks may differ only as the table in docs/moving/celery.md says.
 
-Set TEST_CELERY_POOL to use another pool than prefork."""
+Set TEST_CELERY_POOL to use a pool other than prefork."""
 import abc
 import contextlib
 import json
@@ -25,6 +25,11 @@ TWICE = "starts twice and finishes"
 UNDISTURBED = {"plain": ONCE, "late": ONCE, "retrying": TWICE, "new": ONCE}
 GUIDE_NAMES = {"without `acks_late`": ["plain", "retrying"], "with `acks_late`": ["late"],
                "calls `retry()` meanwhile": ["retrying"], "returns meanwhile": ["plain"]}
+GUIDE_FATES = {"The task is lost.": "starts once and is lost",
+               "The task is parked.": "starts once and is parked",
+               "The retry is lost.": "starts once and is lost", "The retry runs.": TWICE,
+               "The result is lost.": ONCE,
+               "The result is lost, and the job is parked.": f"{ONCE} but is parked"}
 
 
 def documented_fates(event: str, column: str) -> dict[str, str]:
@@ -32,7 +37,7 @@ def documented_fates(event: str, column: str) -> dict[str, str]:
     section = guide.partition("### Deploys and failures\n")[2].partition("\n#")[0]
     header, *cells = (row.split(" | ") for row in re.findall(r"(?m)^\| (.+) \|$", section))
     rows = [dict(zip(header, row, strict=True)) for row in cells]
-    return {task: row[column] for row in rows if row["event"] == event
+    return {task: GUIDE_FATES[row[column]] for row in rows if row["event"] == event
             for task in GUIDE_NAMES[row["running task"]]}
 
 
@@ -105,6 +110,7 @@ class Side(abc.ABC):
         self.send(*RUNNING)
         self.await_notes("ready", *self.workers)
         self.await_notes("start", *RUNNING)
+        self.await_notes("accepted", *RUNNING)
 
     def start_other_worker(self, *queues: str) -> None:
         self.start_worker("other@test", queues, 2)
@@ -144,6 +150,15 @@ class OnRedis(Side):
         self.broker = RedisServer(case, "broker")
         super().__init__(case, CELERY_BROKER_URL=self.broker.url)
 
+    def ask(self, *command: str) -> list[str]:
+        return subprocess.check_output(["redis-cli", "-s", self.broker.socket, *command],
+                                       text=True).split()
+
+    def start_busy_workers(self, free_slots: int) -> None:
+        super().start_busy_workers(free_slots)
+        if POOL != "solo":  # it acknowledges a task only afterwards
+            wait_for(lambda: self.ask("hlen", "unacked") == ["1"], "only `late` is unacknowledged")
+
     def over_link(self) -> dict[str, str]:
         port = self.link.to_unix_socket(str(self.broker.socket), "127.0.0.1")
         return {"CELERY_BROKER_URL": f"redis://127.0.0.1:{port}"}
@@ -152,8 +167,7 @@ class OnRedis(Side):
         return self.broker.outage()
 
     def unfinished_jobs(self) -> list[tuple[str, str]]:
-        keys = subprocess.check_output(["redis-cli", "-s", self.broker.socket, "keys", "*"])
-        return [(key, "ready") for key in keys.decode().split()]
+        return [(key, "ready") for key in self.ask("keys", "*")]
 
 
 class OnMuster(Side):

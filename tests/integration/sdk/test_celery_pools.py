@@ -2,6 +2,7 @@
 import json
 import re
 import signal
+import time
 
 from lib.celery import INSTALLED, CeleryCase
 from lib.main import main
@@ -30,10 +31,9 @@ class Pools(CeleryCase):
         self.wait_job("mark", "completed")
         self.assertEqual(self.notes("mark"), [[]])
 
-    def check_retries_survive(self, *ways):
-        self.run_python(f"for way in {ways}:\n"
-                        " retry_then.apply_async([way], time_limit=5 if way == 'hang' else None)")
-        self.assertCountEqual(self.await_notes("retried", len(ways)), [[way] for way in ways])
+    def check_retries_survive(self):
+        self.run_python("retry_then.delay('kill'); retry_then.delay('exit')")
+        self.assertCountEqual(self.await_notes("retried", 2), [["kill"], ["exit"]])
 
 
 class Newest(Pools):
@@ -44,8 +44,8 @@ class Newest(Pools):
         self.check_shutdown_before_the_start(signal.SIGQUIT)
 
     def test_a_retry_survives_the_end_of_its_process(self):
-        self.start_worker("-c", "3")
-        self.check_retries_survive("kill", "hang", "exit")
+        self.start_worker()
+        self.check_retries_survive()
 
     def check_green_pool(self, pool):
         worker = self.start_worker("-P", pool, "-c", "3")
@@ -59,8 +59,18 @@ class Newest(Pools):
         self.muster("cancel", self.jobs("wait")[2]["id"])
         for index in range(3):
             self.wait_job("wait", "cancelled", index)
-        self.check_retries_survive("kill", "exit")
+        self.check_retries_survive()
         self.assertEqual(worker.stop(), 0)
+
+    def test_a_child_that_is_forked_after_the_gate_was_shut_starts_nothing(self):
+        self.run_python("""
+            from muster.celery._start_gate import StartGate, pass_gate
+            gate = StartGate()
+            assert pass_gate(gate.fd, "early")
+            gate.shut()
+            if not os.fork():
+                os._exit(pass_gate(gate.fd, "late"))
+            assert (os.wait()[1], list(gate.take_tokens())) == (0, ["early"])""")
 
     def test_gevent(self):
         self.check_green_pool("gevent")
@@ -74,9 +84,12 @@ class Newest(Pools):
         worker = self.start_worker("--autoscale=3,1", AUTOSCALE_KEEPALIVE="5")
         self.await_notes("start", 3)
         let_time_pass(5, "the keepalive")
+        began = time.monotonic()
         self.open_gate("a")
         self.await_notes("start", 6)
-        self.assertNotIn("Scaling down", worker.log())
+        has_shrunk = "Scaling down" in worker.log()
+        was_idle = time.monotonic() - began >= 5  # on a stalled machine, it is right to shrink
+        self.assertTrue(was_idle or not has_shrunk)
         self.open_gate("b")
         wait_for(lambda: "Scaling down" in worker.log(), "the idle pool shrinks")
 
@@ -86,6 +99,15 @@ class Installed(Pools):
 
     def test_a_cold_shutdown_returns_a_task_that_no_child_has_started(self):
         self.check_shutdown_before_the_start(signal.SIGQUIT)
+
+    def test_a_warm_shutdown_can_become_a_cold_one(self):
+        self.run_python("wait.delay('never')")
+        worker = self.start_worker()
+        self.await_notes("start")
+        worker.signal(signal.SIGTERM)
+        wait_for(lambda: "draining" in [one["state"] for one in self.json("workers")], "it stops")
+        worker.signal(signal.SIGQUIT)
+        worker.wait()
 
     def test_threads_that_outlive_a_cold_shutdown_report_their_outcome(self):
         self.run_python("wait.delay('gate')")

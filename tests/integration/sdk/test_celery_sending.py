@@ -97,6 +97,7 @@ class Newest(CeleryCase):
                         "os._exit(0)  # without waiting for muster", **spool)
         self.restart_web()
         self.run_python("import muster; until(lambda: not muster.spool_status().files)\n"
+                        "until(muster._precheck.learn_max_payload)\n"
                         "mark.delay('x' * 200_000)\n"
                         "until(lambda: not muster.spool_status().files)", **spool)
         self.assertEqual(["body" in self.show(job["id"])["args"] for job in self.jobs("mark")],

@@ -44,7 +44,7 @@ class Workers(CeleryCase):
                    "--app", shlex.join(self.celery_command("-P", "solo", "-n", "fixed@test")))
         self.await_joined()
         self.assertRegex(self.run_python("app.control.cancel_consumer('celery')", status=1),
-                         "ImproperlyConfigured: .*--queue.*fixed:test")
+                         "ImproperlyConfigured: .*fixed:test.*--queue")
 
     def test_a_busy_solo_worker_skips_revoked_tasks(self):
         self.start_worker("-P", "solo")

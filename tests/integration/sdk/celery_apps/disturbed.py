@@ -3,6 +3,7 @@ are named on standard input. Each has a queue of the same name."""
 import sys
 
 from celery import Celery, signals
+from celery.worker.request import Request
 from notes import await_gate, note
 
 app = Celery("disturbed")
@@ -25,6 +26,12 @@ def note_left(task, **_):
     note("left", task.name)
 
 
+class NotingRequest(Request):
+    def on_accepted(self, *arguments):
+        super().on_accepted(*arguments)
+        note("accepted", self.name)
+
+
 def run(self):
     note("start", self.name)
     await_gate(self.name)
@@ -35,7 +42,7 @@ def run(self):
 
 
 for name in "plain", "late", "retrying", "new":
-    app.task(name=name, queue=name, bind=True, acks_late=name == "late")(run)
+    app.task(name=name, queue=name, bind=True, acks_late=name == "late", Request=NotingRequest)(run)
 
 if __name__ == "__main__":
     app.backend.on_task_call = lambda *_: None  # the sender itself does not need the backend

@@ -1,6 +1,7 @@
 """How the applications tell a test what they have seen, wait for it, and stop for it."""
 import json
 import os
+import sys
 import time
 
 from celery import signals
@@ -32,5 +33,7 @@ def await_gate(name):
 @signals.worker_shutting_down.connect
 def remember_shutdown(how, exitcode, **_):
     """Celery 5.2 stops by raising from its signal handler, and Python drops the exception if a
-    finalizer or a fork hook is running. Newer versions set this flag themselves."""
-    setattr(state, "should_stop" if how == "Warm" else "should_terminate", exitcode)
+    finalizer or a fork hook is running. Newer versions set this flag themselves, and so does muster
+    for the default pool."""
+    if "-P" in sys.argv:
+        setattr(state, "should_stop" if how == "Warm" else "should_terminate", exitcode)

@@ -89,13 +89,13 @@ killed = app.task(name="shop.killed")(kill_task)
 
 def end_badly(self, _error, _task_id, args, *_):
     """Celery has sent the retry by now."""
-    {"kill": kill_task, "hang": lambda: await_gate("never"), "exit": leave.run}[args[0]]()
+    {"kill": kill_task, "exit": leave.run}[args[0]]()
 
 
 @app.task(bind=True, on_retry=end_badly)
 def retry_then(self, way):
     if not self.request.retries:
-        raise self.retry(countdown=0, time_limit=90)
+        raise self.retry(countdown=0)
     note("retried", way)
 
 

@@ -52,15 +52,17 @@ def _check_application(consumer: Any) -> None:
                                        "as with celery-batches; make it an ordinary task")
 
 
-def _stop_only_between_events() -> None:
+def _defer_shutdown_signals(is_reading: Callable[[], bool]) -> None:
     """With a single thread, Celery 5.2 stops by raising from its signal handler, which can lose a
-    job or a result that is being read. This makes it set a flag instead, as later versions do."""
-    if program := sys.modules.get("celery.apps.worker"):
-        vars(program)["active_thread_count"] = lambda: 2
+    job or a result that is being read. With more, it sets a flag, as later versions always do."""
+    program: Any = sys.modules.get("celery.apps.worker")
+    if count_threads := getattr(program, "active_thread_count", None):
+        program.active_thread_count = lambda: 2 if is_reading() else count_threads()
 
 
 class MusterStep(bootsteps.StartStopStep):
     requires = ("celery.worker.consumer.tasks:Tasks",)
+    _is_reading = _has_hooks = False
     _latest_queues: tuple[str, ...] = ()  # what it serves, or served before it cancelled them all
 
     def include_if(self, consumer: Any) -> bool:
@@ -76,7 +78,8 @@ class MusterStep(bootsteps.StartStopStep):
     def start(self, consumer: Any) -> None:
         self._transport = consumer.connection.transport
         self._dispatcher = Dispatcher(consumer, self._jobs, self._link.report_writer.fileno())
-        self._install_hooks(consumer)
+        if not self._has_hooks:  # Celery may restart its consumer
+            self._install_hooks(consumer)
         self._note_served_queues()
         if consumer.hub:
             consumer.hub.add_reader(self._link.reports, self._jobs.read_reports)
@@ -85,6 +88,7 @@ class MusterStep(bootsteps.StartStopStep):
         self._start_reading()
 
     def _install_hooks(self, consumer: Any) -> None:
+        self._has_hooks = True
         self._pool_hooks.install()
         if autoscaler := getattr(consumer.controller, "autoscaler", None):
             ShrinkGuard(autoscaler, self._jobs).install()
@@ -94,7 +98,7 @@ class MusterStep(bootsteps.StartStopStep):
             consumer.cancel_task_queue = partial(self._cancel_queue, consumer.cancel_task_queue)
         consumer.pool.close = partial(self._drain_and_close_pool, consumer.pool.close)
         if is_prefork(consumer.pool):
-            _stop_only_between_events()
+            _defer_shutdown_signals(lambda: self._is_reading)
         signals.worker_shutting_down.connect(self._on_shutdown_signal, dispatch_uid=uuid4())
 
     # ---- what the worker serves ----
@@ -184,6 +188,7 @@ class MusterStep(bootsteps.StartStopStep):
 
     def shutdown(self, consumer: Any) -> None:
         """The threads of a pool outlive a cold shutdown, and Python waits for them as it exits."""
+        self._pool_hooks.close()
         executor = getattr(consumer.pool, "executor", None)
         if executor and len(self._jobs) > 0:
             threading.Thread(target=self._close_link_after, args=(executor,), daemon=False).start()

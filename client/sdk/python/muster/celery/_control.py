@@ -119,8 +119,8 @@ def _check_can_change_queues(method: str, kinds: set[str]) -> None:
     for kind in kinds:
         if not kind.endswith(CHANGES_QUEUES):
             raise ImproperlyConfigured(
-                f"{method} needs workers on muster 0.4 or later, without muster's --queue or "
-                f"--processes, and {kind.split('/')[-2]} is not one; restart it with another -Q")
+                f"the worker {kind.split('/')[-2]} cannot follow {method}, because it predates "
+                "muster 0.4 or runs under --queue or --processes; restart it with a different -Q")
 
 
 def _submit_command(queue: str, kinds: set[str], message: Message) -> list[str]:
@@ -147,12 +147,19 @@ def _cancel_unless_started(job: Job) -> None:
             ask("POST", f"jobs/{job['id']}/cancel")
 
 
+def _cancel_if_waiting(task_id: str) -> None:
+    for job in find_tasks(idempotency_key=key_for(task_id)):
+        if job["state"] in ("scheduled", "ready"):
+            _cancel_unless_started(job)
+
+
 def _cancel_waiting(task_ids: list[str] | str) -> None:
     """Workers forget what was revoked, and a busy solo worker hears of it too late."""
-    for task_id in [task_ids] if isinstance(task_ids, str) else task_ids or ():
-        for job in find_tasks(idempotency_key=key_for(task_id)):
-            if job["state"] in ("scheduled", "ready"):
-                _cancel_unless_started(job)
+    if isinstance(task_ids, (list, tuple, set)):
+        # A submit token cannot cancel in bulk, but concurrent cancels also share their syncs.
+        list(get_outbox().threads.map(_cancel_if_waiting, task_ids))
+    else:
+        _cancel_if_waiting(task_ids)
 
 
 def broadcast(exchange: str, message: Message) -> None:

@@ -23,7 +23,7 @@ _HOLD_MAX = 5  # seconds; a hold must not outlast a rate_limit that is changed o
 
 logger = logging.getLogger("muster")
 # Every queue that this process has served. Like Celery's own statistics and lists of tasks, it
-# outlasts cancel_consumer and a restart of the consumer.
+# is global and outlasts cancel_consumer.
 _known_queues: set[str] = set()
 
 

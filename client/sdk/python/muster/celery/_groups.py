@@ -12,7 +12,7 @@ from .._outbox import LINES_MAX
 from ._jobs import as_kombu_errors
 from ._submit import Sender, Submit
 
-_HOLD_MAX = 0.25  # seconds; a generator of tasks may be slow, or even wait for the earlier ones
+_FLUSH_DELAY = 0.25  # seconds; a generator of tasks may be slow, or even wait for the earlier ones
 
 
 class GroupBuffer:
@@ -36,17 +36,19 @@ class GroupBuffer:
         if self._is_overdue or len(self._submits) == LINES_MAX:
             self.flush()
         elif not self._timer:
-            self._timer = threading.Timer(_HOLD_MAX, self._try_overdue, (sender,))
+            self._timer = threading.Timer(_FLUSH_DELAY, self._try_overdue, (sender,))
             with suppress(RuntimeError):  # Python is exiting
                 self._timer.start()
 
-    def flush(self) -> None:
+    def flush(self, *, best_effort: bool = False) -> None:
         if self._timer:
             self._timer.cancel()
         with self._lock:
             submits, self._submits = self._submits, []
             self._timer, self._is_overdue = None, False
-        if self._sender:
+        if self._sender and best_effort:
+            self._sender.try_once(submits)
+        elif self._sender:
             self._sender.store(submits)
 
     def _try_overdue(self, sender: Sender) -> None:
@@ -78,13 +80,15 @@ def _acquire_producer(context: Any) -> Any:
     return producer
 
 
-def _release_producer(context: Any, *exception: Any) -> Any:
-    suppresses_exception = _original_exit(context, *exception)
-    if hasattr(context, "muster_buffer"):
-        current_buffer.reset(context.muster_token)
-        with as_kombu_errors():
-            context.muster_buffer.flush()
-    return suppresses_exception
+def _release_producer(context: Any, error_type: Any, *details: Any) -> Any:
+    """An error that is on its way, such as a time limit, must not wait for an outage to end."""
+    try:
+        return _original_exit(context, error_type, *details)
+    finally:
+        if hasattr(context, "muster_buffer"):
+            current_buffer.reset(context.muster_token)
+            with as_kombu_errors():
+                context.muster_buffer.flush(best_effort=error_type is not None)
 
 
 # A group holds one producer from its first task to its last, through a FallbackContext. A wrapper

@@ -23,8 +23,8 @@ def _silence_limit(options: dict[str, Any]) -> Line:
 
 
 def _own_control_kind(queue: str, hostname: str, link: Link) -> str:
-    # A process ID tells workers with one name apart. All processes of one muster-worker must say
-    # the same hello, so they use their parent's.
+    # A process ID tells apart workers with the same name. All processes of one muster-worker must
+    # send the same hello, so they use their parent's.
     process = os.getpid() if link.has_child else os.getppid()
     suffix = CHANGES_QUEUES if link.can_change_queues else ""
     return f"{control_kind(queue, hostname)}{process}{suffix}"

@@ -23,7 +23,7 @@ class OpenJob:
     attempts: list[Attempt] = field(default_factory=list)  # read only if it may have run
     eta: str | None = None
     is_in_pool: bool = False
-    has_started: bool = False  # or can no longer be kept from starting
+    may_have_started: bool = False
     requeued: bool = False  # Celery wants it to run again
     reruns_if_killed: bool = False  # it has acks_late, and a cold shutdown has begun
 
@@ -49,14 +49,15 @@ class OpenJobs:
     def __init__(self, link: Link) -> None:
         self._link = link
         self._by_token: dict[str, OpenJob] = {}
-        self._lock = threading.RLock()  # keeps a job's log ahead of its answer
+        self._lock = threading.RLock()  # a job is open until its log and its answer are sent
         self.on_task_end: Callable[[], None] | None = None  # called while its job is still open
 
     def __iter__(self) -> Iterator[OpenJob]:
         return iter(list(self._by_token.values()))
 
     def __len__(self) -> int:
-        return len(self._by_token)
+        with self._lock:
+            return len(self._by_token)
 
     def get(self, token: str) -> OpenJob | None:
         return self._by_token.get(token)
@@ -81,8 +82,8 @@ class OpenJobs:
         """Only a job's first answer counts."""
         if job.is_in_pool and self.on_task_end:
             self.on_task_end()
-        if self._by_token.pop(job.token, None):
-            with self._lock:
+        with self._lock:
+            if self._by_token.pop(job.token, None):
                 self.read_reports()
                 self._link.answer(job.token, line)
 

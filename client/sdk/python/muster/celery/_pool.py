@@ -1,5 +1,5 @@
 """Follows each task through Celery's pool, and answers its job when the task has ended."""
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 from uuid import uuid4
@@ -46,7 +46,7 @@ class PoolHooks:
             request.request_dict["eta"] = job.eta
             request.on_reject = lambda logger, errors, requeue: setattr(job, "requeued", requeue)
             request.execute_using_pool = partial(self._execute, job, request.execute_using_pool)
-            request.cancel = partial(self._on_cold_shutdown, job, request.cancel)
+            request.cancel = partial(self._on_cancel, job, request.cancel)
 
     def _execute(self, job: OpenJob, execute: Callable[..., Any], pool: Any) -> Any:
         """If a task cannot enter the pool, only TaskRevokedError makes Celery free its place."""
@@ -67,7 +67,7 @@ class PoolHooks:
         if not (job := self._job_of(request["properties"])):  # it was stopped while it waited
             raise TaskRevokedError(task_id)
         job.is_in_pool = True
-        job.has_started = not self._gate
+        job.may_have_started = not self._gate
         options["accept_callback"] = partial(self._on_accepted, job, options["accept_callback"])
         options["callback"] = partial(self._on_result, job, options["callback"])
         options["error_callback"] = partial(self._on_error, job, options["error_callback"])
@@ -75,15 +75,14 @@ class PoolHooks:
         return apply(trace, (job.run, tracer, *arguments), kwargs, **options)
 
     def _on_accepted(self, job: OpenJob, callback: Callable[..., Any], *arguments: Any) -> None:
-        job.has_started = True
-        if self._gate:  # or its tokens would pile up
-            self._mark_started(self._gate.take_tokens())
+        job.may_have_started = True
+        self._read_gate()  # or its tokens would pile up
         callback(*arguments)
 
-    def _mark_started(self, tokens: Iterable[str]) -> None:
-        for token in tokens:
+    def _read_gate(self) -> None:
+        for token in self._gate.take_tokens() if self._gate else ():
             if job := self._jobs.get(token):
-                job.has_started = True
+                job.may_have_started = True
 
     # ---- the ways in which a task ends ----
 
@@ -98,7 +97,7 @@ class PoolHooks:
                 callback(result.result)
             finally:
                 self._answer_result(job, result)
-        elif result is None:  # it has found the gate closed
+        elif result is None:  # it has found the gate shut
             self._jobs.release(job)
         elif isinstance(result, tuple):  # gevent and eventlet report a killed task as a success
             try:
@@ -151,20 +150,24 @@ class PoolHooks:
 
     # ---- at a shutdown ----
 
-    def _on_cold_shutdown(self, job: OpenJob, cancel: Callable[..., Any], *arguments: Any,
-                          **options: Any) -> None:
-        """What is not acknowledged by now must run again, even if its kill looks like a success."""
+    def _on_cancel(self, job: OpenJob, cancel: Callable[..., Any], *arguments: Any,
+                   **options: Any) -> None:
+        """An unacknowledged task must run again, even if the pool reports its kill as a success."""
         job.reruns_if_killed = not job.request.acknowledged
         cancel(*arguments, **options)
 
     def release_unstarted(self) -> None:
         if self._gate:
-            gate, self._gate = self._gate, None
-            self._mark_started(gate.close())
+            self._gate.shut()
+            self._read_gate()
         for job in self._jobs:
-            if not job.has_started:
+            if not job.may_have_started:
                 self._jobs.release(job)
 
     def has_unreported_start(self) -> bool:
         """Whether a child has started a task, and the pool has not heard of it yet."""
-        return any(job.has_started and not job.request.time_start for job in self._jobs)
+        return any(job.may_have_started and not job.request.time_start for job in self._jobs)
+
+    def close(self) -> None:
+        if self._gate:
+            self._gate.close()

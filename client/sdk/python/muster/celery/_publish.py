@@ -10,7 +10,8 @@ from ._envelope import Message, pack, to_name
 from ._groups import current_buffer
 from ._jobs import CANCEL_HANDLER, Job, find_jobs
 from ._run import Run, current_run
-from ._submit import RETRY_FOREVER, Sender, Submit, random_key, retry_policy_of
+from ._submit import (RETRY_FOREVER, RETRY_THROUGH_OUTAGES, Sender, Submit, random_key,
+                      retry_policy_of)
 
 LONGEST_RUN = f"{49 * 86_400_000}ms"  # 49 days
 # Celery decides about retries and time limits, so muster's are at their maximum.
@@ -54,7 +55,7 @@ def _choose_sender(run: Run | None) -> Sender:
     if run:  # its chain would break if it gave up
         return Sender(RETRY_FOREVER, may_spool=False)
     if is_beat():  # it has already marked the entry as sent
-        return Sender(RETRY_FOREVER, may_spool=True)
+        return Sender(RETRY_THROUGH_OUTAGES, may_spool=True)
     return Sender(retry_policy_of(sending_app()), may_spool=True)
 
 
@@ -74,7 +75,7 @@ def publish(message: Message, priority: int) -> None:
     if run and run.take_retry(message, job["args"], eta_of(message)):
         return
     if run:
-        job["meta"] = f"sent by {run.sender}"
+        job["meta"] = f"sent by {run.origin}"
     submit = Submit(job, message, key_for(task_id), partial(_key_for_reused_id, job, task_id, run))
     sender, buffer = _choose_sender(run), current_buffer.get()
     if buffer and _is_in_group(message, job):

@@ -66,7 +66,7 @@ class Run:
         return self.token.partition(".")[0]
 
     @property
-    def sender(self) -> str:
+    def origin(self) -> str:
         """Who sends its successors: its job, or any member of its chord."""
         return f"group {self.chord_id}" if self.chord_id else f"job {self.job_id}"
 

@@ -1,6 +1,6 @@
 """Decides whether a task that is on its way to a prefork child starts, or goes back to muster.
 
-A child sends the job's token before it starts the task. Once the gate is closed, the kernel refuses
+A child sends the job's token before it starts the task. Once the gate is shut, the kernel refuses
 further tokens. So a task whose token has not arrived by then will never start.
 """
 import os
@@ -25,11 +25,13 @@ class StartGate:
             while token := self._reader.recv(_TOKEN_MAX):
                 yield token.decode()
 
-    def close(self) -> list[str]:
-        """Returns the last tokens."""
-        with self._reader, self._writer:
-            self._writer.shutdown(socket.SHUT_WR)  # this also applies to the children's copies
-            return list(self.take_tokens())
+    def shut(self) -> None:
+        """The descriptors stay open, since the pool may still fork a child that needs to know."""
+        self._writer.shutdown(socket.SHUT_WR)  # this also applies to the children's copies
+
+    def close(self) -> None:
+        self._reader.close()
+        self._writer.close()
 
 
 def pass_gate(fd: int, token: str) -> bool:

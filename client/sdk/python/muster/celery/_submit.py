@@ -31,7 +31,14 @@ def _warn_of_outage(error: MusterError, pauses: Iterator[float], retries: int) -
     return next(pauses)
 
 
+def _give_up_on_full_queue(error: MusterError, pauses: Iterator[float], retries: int) -> float:
+    if error.code == "parked_full":  # the sender's other queues still work
+        raise error
+    return _warn_of_outage(error, pauses, retries)
+
+
 RETRY_FOREVER: RetryPolicy = {**_PAUSES, "errback": _warn_of_outage}
+RETRY_THROUGH_OUTAGES: RetryPolicy = {**_PAUSES, "errback": _give_up_on_full_queue}
 
 
 def retry_policy_of(app: Any) -> RetryPolicy:
