@@ -43,6 +43,19 @@ class Newest(Pools):
     def test_a_cold_shutdown_returns_a_task_that_no_child_has_started(self):
         self.check_shutdown_before_the_start(signal.SIGQUIT)
 
+    def test_a_soft_shutdown_takes_no_more_tasks(self):
+        settings = json.dumps({"worker_soft_shutdown_timeout": 900})
+        for count, pool in enumerate(("prefork", "gevent"), 1):
+            self.run_python("wait.delay('never')")
+            worker = self.start_worker("-P", pool, SETTINGS=settings)
+            self.await_notes("start", count)
+            self.run_python("inspect = app.control.inspect(timeout=60, limit=1)\n"
+                            "until(lambda: any(inspect.active().values()))")
+            worker.signal(signal.SIGQUIT)
+            wait_for(lambda: [one["state"] for one in self.json("workers")].count("draining")
+                     == count, "the broker sends it no more jobs")
+            self.assertTrue(worker.alive())
+
     def test_a_retry_survives_the_end_of_its_process(self):
         self.start_worker()
         self.check_retries_survive()

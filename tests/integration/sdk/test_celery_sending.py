@@ -71,6 +71,22 @@ class Newest(CeleryCase):
     def test_groups(self):
         self.run_python(GROUPS)
 
+    def test_a_group_retries_with_one_task_when_muster_goes_down(self):
+        sizes = self.run_python(f"""
+            import kombu.exceptions, muster._outbox as outbox
+            send_lines = outbox.send_lines
+            def send_then_kill(call, lines, **options):
+                print(len(lines))
+                answers = send_lines(call, lines, **options)
+                os.kill({self.web.pid}, signal.SIGKILL)
+                return answers
+            outbox.send_lines = send_then_kill
+            try:
+                group(mark.s() for _ in range(9))()
+            except kombu.exceptions.OperationalError:
+                print("raised")""").split()
+        self.assertEqual(sizes[-4:], ["1", "1", "1", "raised"])
+
     def test_each_application_has_its_own_routes_in_any_thread(self):
         self.run_python(ROUTES)
         self.assertEqual([job["queue"] for job in self.jobs("mark")],

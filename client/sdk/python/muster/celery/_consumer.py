@@ -1,13 +1,11 @@
 """The step that joins a Celery worker to muster, from its start to its shutdown."""
 import logging
 import select
-import sys
 import threading
 import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any
-from uuid import uuid4
 
 from celery import Task, bootsteps, signals
 from celery.exceptions import ImproperlyConfigured
@@ -20,7 +18,8 @@ from ._dispatcher import Dispatcher
 from ._hello import QUEUES_MAX, TASKS_MAX, build_hello
 from ._link import Link
 from ._open_jobs import OpenJobs
-from ._pool import PoolHooks, is_prefork
+from ._pool import PoolHooks
+from ._signals import ShutdownSignals
 from ._transport import Channel, check_result_backend
 
 _ACCEPT_TIMEOUT = 10  # seconds
@@ -52,14 +51,6 @@ def _check_application(consumer: Any) -> None:
                                        "as with celery-batches; make it an ordinary task")
 
 
-def _defer_shutdown_signals(is_reading: Callable[[], bool]) -> None:
-    """With a single thread, Celery 5.2 stops by raising from its signal handler, which can lose a
-    job or a result that is being read. With more, it sets a flag, as later versions always do."""
-    program: Any = sys.modules.get("celery.apps.worker")
-    if count_threads := getattr(program, "active_thread_count", None):
-        program.active_thread_count = lambda: 2 if is_reading() else count_threads()
-
-
 class MusterStep(bootsteps.StartStopStep):
     requires = ("celery.worker.consumer.tasks:Tasks",)
     _is_reading = _has_hooks = False
@@ -74,6 +65,7 @@ class MusterStep(bootsteps.StartStopStep):
         self._link = Link(worker_name(consumer.hostname))
         self._jobs = OpenJobs(self._link)
         self._pool_hooks = PoolHooks(consumer.pool, self._jobs)
+        self._signals = ShutdownSignals()
 
     def start(self, consumer: Any) -> None:
         self._transport = consumer.connection.transport
@@ -97,9 +89,7 @@ class MusterStep(bootsteps.StartStopStep):
             consumer.add_task_queue = partial(self._add_queue, consumer.add_task_queue)
             consumer.cancel_task_queue = partial(self._cancel_queue, consumer.cancel_task_queue)
         consumer.pool.close = partial(self._drain_and_close_pool, consumer.pool.close)
-        if is_prefork(consumer.pool):
-            _defer_shutdown_signals(lambda: self._is_reading)
-        signals.worker_shutting_down.connect(self._on_shutdown_signal, dispatch_uid=uuid4())
+        self._signals.install(consumer.pool)
 
     # ---- what the worker serves ----
 
@@ -135,21 +125,27 @@ class MusterStep(bootsteps.StartStopStep):
     # ---- reading the channel ----
 
     def _start_reading(self) -> None:
-        self._is_reading = True
+        self._is_reading = self._signals.is_watched = True
         self._send_hello()
         if self._consumer.hub:
             self._consumer.hub.add_reader(self._link.channel, self._read)
+            self._consumer.hub.add_reader(self._signals, self._on_shutdown_signal)
 
     def _stop_reading(self) -> None:
-        self._is_reading = False
+        self._is_reading = self._signals.is_watched = False
         if self._consumer.hub:
             self._consumer.hub.remove(self._link.channel)
+            self._consumer.hub.remove(self._signals)
 
     def _wait_for_jobs(self, timeout: float | None) -> None:
-        sources = [self._link.reports, self._link.channel] if self._is_reading else []
+        sources: list[Any] = [self._link.reports]
+        if self._is_reading:
+            sources += [self._signals, self._link.channel]
         readable, _, _ = select.select(sources, [], [], timeout)
         self._jobs.read_reports()
-        if self._link.channel in readable:
+        if self._signals in readable:
+            self._on_shutdown_signal()
+        elif self._link.channel in readable:
             self._read()
 
     def _read(self) -> None:
@@ -169,16 +165,19 @@ class MusterStep(bootsteps.StartStopStep):
 
     # ---- the shutdown ----
 
-    def _on_shutdown_signal(self, **_: Any) -> None:
-        """Otherwise, an idle worker would notice the signal only after it has taken another job."""
-        self._link.wake_reader()
+    def _on_shutdown_signal(self) -> None:
+        self._drain()
+        self._signals.run_deferred_handler()
 
-    def _drain_and_close_pool(self, close_pool: Callable[[], None]) -> None:
-        """Running tasks finish after this."""
+    def _drain(self) -> None:
         if self._is_reading:
             self._stop_reading()
             self._jobs.open(self._link.stop_receiving())
         self._pool_hooks.release_unstarted()
+
+    def _drain_and_close_pool(self, close_pool: Callable[[], None]) -> None:
+        """Running tasks finish after this."""
+        self._drain()
         if self._consumer.hub and state.should_terminate in (None, False):
             # A closed prefork pool forgets the tasks that it has not seen start.
             loop, deadline = self._consumer.hub.create_loop(), time.monotonic() + _ACCEPT_TIMEOUT
@@ -188,6 +187,7 @@ class MusterStep(bootsteps.StartStopStep):
 
     def shutdown(self, consumer: Any) -> None:
         """The threads of a pool outlive a cold shutdown, and Python waits for them as it exits."""
+        self._signals.close()
         self._pool_hooks.close()
         executor = getattr(consumer.pool, "executor", None)
         if executor and len(self._jobs) > 0:

@@ -18,7 +18,6 @@ from ._run import Run, identify
 
 _HISTORY_TIMEOUT = 1  # seconds for which asking about a job may block Celery's loop
 _RATE_WAIT_MAX = 0.1  # seconds for which a task may keep its slot while it waits for its rate_limit
-_RELEASE_PAUSE = 1  # seconds; a worker that has stopped consuming may get the same job again
 _HOLD_MAX = 5  # seconds; a hold must not outlast a rate_limit that is changed or removed
 
 logger = logging.getLogger("muster")
@@ -53,7 +52,7 @@ class Dispatcher:
             if job.line["queue"] == self._control_queue:
                 self._run_command(job)
             elif not self._is_consuming():
-                self._consumer.timer.call_after(_RELEASE_PAUSE, self._jobs.release, (job,))
+                self._jobs.release(job)
             elif job.is_cancel_handler:
                 self._announce_cancel(job)
             else:

@@ -66,11 +66,6 @@ class Link:
             while report := self.reports.recv(REPORT_MAX):
                 yield report.decode(errors="replace").split(" ", 2)
 
-    def wake_reader(self) -> None:
-        """Makes `reports` readable. A signal handler may call this."""
-        with suppress(OSError):
-            self.report_writer.send(b"wake - -")
-
     def answer(self, token: str, line: Line) -> None:
         self.channel.buffer_answer({"token": token, **line, "handled": True})
         self.channel.flush()

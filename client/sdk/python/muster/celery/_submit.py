@@ -133,6 +133,9 @@ class Sender:
     def try_once(self, submits: list[Submit]) -> None:
         """Leaves any errors in the submits."""
         due = [submit for submit in submits if submit.is_pending]
+        if len(due) > 1 and due[0].error:  # in an outage, only a single job fails fast
+            self.try_once(due[:1])
+            due = [] if due[0].is_pending else due[1:]
         while due:
             self._send(due)
             due = [submit for submit in due if submit.is_pending and not submit.error]

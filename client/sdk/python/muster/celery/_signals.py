@@ -1,0 +1,63 @@
+"""Moves Celery's handlers of shutdown signals into the worker's loop.
+
+Those handlers can raise an exception, sleep through a soft shutdown, or stop the pool. Outside the
+loop, that could lose a job that is being read, and the worker would go on receiving jobs.
+"""
+import os
+import signal
+import socket
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from celery.concurrency import solo
+
+from ._pool import is_prefork
+
+_WARM, _COLD = "worker_Warm", "worker_Cold"  # the names of Celery's handlers
+
+
+def _can_defer(handler_name: str, pool: Any) -> bool:
+    """A task in this process may be waiting for worker_shutting_down, and may block the loop."""
+    if handler_name == _WARM:
+        return is_prefork(pool)
+    return not isinstance(pool, solo.TaskPool)
+
+
+class ShutdownSignals:
+    """It becomes readable with the first signal. Later ones go straight to Celery."""
+
+    def __init__(self) -> None:
+        self._reader, self._writer = socket.socketpair()
+        self._pid = os.getpid()
+        self._deferred: Callable[[], None] | None = None
+        self.is_watched = False  # whether the loop would notice a signal
+
+    def install(self, pool: Any) -> None:
+        for number in signal.SIGTERM, signal.SIGINT, signal.SIGQUIT:
+            handler: Any = signal.getsignal(number)
+            if (name := getattr(handler, "__name__", "")) in (_WARM, _COLD):
+                with suppress(ValueError):  # this worker is not in the main thread
+                    signal.signal(number, partial(self._on_signal, handler, _can_defer(name, pool)))
+
+    def fileno(self) -> int:
+        return self._reader.fileno()
+
+    def run_deferred_handler(self) -> None:
+        if self._deferred:
+            self._deferred()
+
+    def close(self) -> None:
+        self.is_watched = False
+        self._reader.close()
+        self._writer.close()
+
+    def _on_signal(self, handler: Callable[..., None], can_defer: bool, *arguments: Any) -> None:
+        if self.is_watched and os.getpid() == self._pid:
+            self.is_watched = False
+            self._writer.send(b"!")
+            if can_defer:
+                self._deferred = partial(handler, *arguments)
+                return
+        handler(*arguments)
