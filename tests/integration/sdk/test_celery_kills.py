@@ -81,6 +81,7 @@ class Flows(Kills, CeleryCase):
             worker = self.start_worker("-c", "4")
             self.await_notes("mark", len(self.notes("mark")) + 10)
             self.assertEqual(worker.stop(), 0)
+            self.assertNotIn("could not ensure all messages", worker.log())
             self.assertEqual(self.count("completed"), len(self.notes("mark")))
             self.assertEqual(self.count("parked", "running"), 0)
 

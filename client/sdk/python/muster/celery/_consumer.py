@@ -179,9 +179,10 @@ class MusterStep(bootsteps.StartStopStep):
         """Running tasks finish after this."""
         self._drain()
         if self._consumer.hub and state.should_terminate in (None, False):
-            # A closed prefork pool forgets the tasks that it has not seen start.
+            # A closed prefork pool forgets unaccepted tasks. Their results would be lost, and their
+            # children would wait 30 s for them to be read.
             loop, deadline = self._consumer.hub.create_loop(), time.monotonic() + _ACCEPT_TIMEOUT
-            while self._pool_hooks.has_unreported_start() and time.monotonic() < deadline:
+            while self._pool_hooks.has_unaccepted() and time.monotonic() < deadline:
                 next(loop)
         close_pool()
 

@@ -24,6 +24,7 @@ class PoolHooks:
     def __init__(self, pool: Any, jobs: OpenJobs) -> None:
         self._pool, self._jobs = pool, jobs
         self._gate = StartGate() if is_prefork(pool) else None  # the others start a task at once
+        self._in_pool_at_shutdown: list[OpenJob] = []
 
     def install(self) -> None:
         """Call this once the pool has started."""
@@ -161,12 +162,14 @@ class PoolHooks:
             self._gate.shut()
             self._read_gate()
         for job in self._jobs:
+            if job.is_in_pool:
+                self._in_pool_at_shutdown.append(job)
             if not job.may_have_started:
                 self._jobs.release(job)
 
-    def has_unreported_start(self) -> bool:
-        """Whether a child has started a task, and the pool has not heard of it yet."""
-        return any(job.may_have_started and not job.request.time_start for job in self._jobs)
+    def has_unaccepted(self) -> bool:
+        """Whether the pool has yet to hear that a child has a task, even a released one."""
+        return any(not job.request.time_start for job in self._in_pool_at_shutdown)
 
     def close(self) -> None:
         if self._gate:
