@@ -1,6 +1,5 @@
 """Tests the ways in which Celery's pools can end a task, or fail to start one."""
 import json
-import re
 import signal
 import time
 
@@ -22,9 +21,7 @@ class Pools(CeleryCase):
         wait_for(lambda: "[second] received" in worker.log(), "it has arrived")
         self.await_notes("loading", 2)
         worker.signal(number)
-        if number == signal.SIGTERM:  # a cold shutdown may first wait for the child
-            self.wait_job("mark", "ready")
-        wait_for(lambda: re.search("(?m)^worker: ", worker.out() + worker.log()), "it is stopping")
+        self.wait_job("mark", "ready")
         (self.folder / "slow children").unlink()
         worker.wait()
         self.start_worker("-P", "solo")
@@ -112,6 +109,13 @@ class Installed(Pools):
 
     def test_a_cold_shutdown_returns_a_task_that_no_child_has_started(self):
         self.check_shutdown_before_the_start(signal.SIGQUIT)
+
+    def test_a_warm_shutdown_under_load_hears_from_every_child(self):
+        self.run_python("group(mark.s() for _ in range(300))()", CELERY_RESULT_BACKEND="")
+        worker = self.start_worker("-c", "4")
+        self.await_notes("mark", 10)
+        self.assertEqual(worker.stop(), 0)
+        self.assertLessEqual({job["state"] for job in self.jobs("mark")}, {"completed", "ready"})
 
     def test_a_warm_shutdown_can_become_a_cold_one(self):
         self.run_python("wait.delay('never')")

@@ -22,7 +22,7 @@ from ._pool import PoolHooks
 from ._signals import ShutdownSignals
 from ._transport import Channel, check_result_backend
 
-_ACCEPT_TIMEOUT = 10  # seconds
+_ACCEPT_TIMEOUT, _ACCEPT_PAUSE = 10, 0.01  # seconds
 # What this package uses of Celery without its being documented.
 _INTERNALS = {"pool": ["on_apply", "close", "uses_semaphore"],
               "consumer": ["task_buckets", "call_soon", "add_task_queue", "cancel_task_queue"],
@@ -54,6 +54,7 @@ def _check_application(consumer: Any) -> None:
 class MusterStep(bootsteps.StartStopStep):
     requires = ("celery.worker.consumer.tasks:Tasks",)
     _is_reading = _has_hooks = False
+    _accept_deadline = 0.0
     _latest_queues: tuple[str, ...] = ()  # what it serves, or served before it cancelled them all
 
     def include_if(self, consumer: Any) -> bool:
@@ -167,22 +168,34 @@ class MusterStep(bootsteps.StartStopStep):
 
     def _on_shutdown_signal(self) -> None:
         self._drain()
-        self._signals.run_deferred_handler()
+        self._run_handler_when_accepted()
+
+    def _run_handler_when_accepted(self) -> None:
+        """Celery 5.2 no longer hears from its children once the handler has ended its loop."""
+        if self._signals.defers_warm_shutdown and self._is_awaiting_pool():
+            self._consumer.hub.call_later(_ACCEPT_PAUSE, self._run_handler_when_accepted)
+        else:
+            self._signals.run_deferred_handler()
+
+    def _is_awaiting_pool(self) -> bool:
+        """A closed prefork pool forgets unaccepted tasks. Their results would be lost, and their
+        children would wait 30 s for them to be read."""
+        has_time = time.monotonic() < self._accept_deadline
+        return bool(self._consumer.hub) and has_time and self._pool_hooks.has_unaccepted()
 
     def _drain(self) -> None:
         if self._is_reading:
             self._stop_reading()
             self._jobs.open(self._link.stop_receiving())
         self._pool_hooks.release_unstarted()
+        self._accept_deadline = self._accept_deadline or time.monotonic() + _ACCEPT_TIMEOUT
 
     def _drain_and_close_pool(self, close_pool: Callable[[], None]) -> None:
         """Running tasks finish after this."""
         self._drain()
         if self._consumer.hub and state.should_terminate in (None, False):
-            # A closed prefork pool forgets unaccepted tasks. Their results would be lost, and their
-            # children would wait 30 s for them to be read.
-            loop, deadline = self._consumer.hub.create_loop(), time.monotonic() + _ACCEPT_TIMEOUT
-            while self._pool_hooks.has_unaccepted() and time.monotonic() < deadline:
+            loop = self._consumer.hub.create_loop()
+            while self._is_awaiting_pool():
                 next(loop)
         close_pool()
 

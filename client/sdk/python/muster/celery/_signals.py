@@ -32,6 +32,7 @@ class ShutdownSignals:
         self._reader, self._writer = socket.socketpair()
         self._pid = os.getpid()
         self._deferred: Callable[[], None] | None = None
+        self.defers_warm_shutdown = False
         self.is_watched = False  # whether the loop would notice a signal
 
     def install(self, pool: Any) -> None:
@@ -59,5 +60,6 @@ class ShutdownSignals:
             self._writer.send(b"!")
             if can_defer:
                 self._deferred = partial(handler, *arguments)
+                self.defers_warm_shutdown = handler.__name__ == _WARM
                 return
         handler(*arguments)
