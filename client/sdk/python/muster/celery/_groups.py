@@ -1,6 +1,7 @@
 """Sends the tasks of a group in bulk. Its apply_async() still returns only when all are stored."""
 import sys
 import threading
+from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
 from typing import Any
@@ -25,18 +26,18 @@ class GroupBuffer:
         self._is_overdue = False
         self._lock = threading.Lock()  # the timer has its own thread
 
-    def add(self, submit: Submit, sender: Sender) -> None:
+    def add(self, submit: Submit, choose_sender: Callable[[], Sender]) -> None:
         if not self._sender:
             # The first task goes alone. Without a broker, a bulk request would not fail fast.
-            self._sender = sender
-            sender.store([submit])
+            self._sender = choose_sender()
+            self._sender.store([submit])
             return
         with self._lock:
             self._submits.append(submit)
         if self._is_overdue or len(self._submits) == LINES_MAX:
             self.flush()
         elif not self._timer:
-            self._timer = threading.Timer(_FLUSH_DELAY, self._try_overdue, (sender,))
+            self._timer = threading.Timer(_FLUSH_DELAY, self._try_overdue, (self._sender,))
             with suppress(RuntimeError):  # Python is exiting
                 self._timer.start()
 

@@ -77,10 +77,10 @@ def publish(message: Message, priority: int) -> None:
     if run:
         job["meta"] = f"sent by {run.origin}"
     submit = Submit(job, message, key_for(task_id), partial(_key_for_reused_id, job, task_id, run))
-    sender, buffer = _choose_sender(run), current_buffer.get()
+    buffer = current_buffer.get()
     if buffer and _is_in_group(message, job):
-        buffer.add(submit, sender)
+        buffer.add(submit, partial(_choose_sender, run))
         return
     if buffer:
         buffer.flush()  # to keep the order
-    sender.store([submit])
+    _choose_sender(run).store([submit])
