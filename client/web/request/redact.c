@@ -104,8 +104,8 @@ static bool starts_with_url_password(struct slice text)
     return false;
 }
 
-/* Looks for "KEY: ...", "KEY=..." and URLs with a password. There is no telling where a value ends
- * in the output of repr(), so the caller hides the whole text. */
+/* Whether the text contains a hidden key followed by ":" or "=", or a URL with a password. The
+ * caller hides the whole text, because it cannot reliably tell where the secret ends. */
 static bool text_has_secret(struct slice text)
 {
     for (size_t i = 0; i < text.len; i++) {

@@ -120,7 +120,7 @@ class Dispatcher:
                 self._jobs.answer(job, answer)
 
     def _is_consuming(self) -> bool:
-        """It stops with its last queue, or at any moment in a cold shutdown."""
+        """Celery stops consuming when its last queue is cancelled, or during a cold shutdown."""
         return any(queue in self._transport._callbacks for queue in self._transport.served_queues)
 
     def _rate_limit_wait(self, task: Any) -> float:

@@ -26,7 +26,7 @@ def _can_defer(handler_name: str, pool: Any) -> bool:
 
 
 class ShutdownSignals:
-    """It becomes readable with the first signal. Later ones go straight to Celery."""
+    """Wakes the loop when the first signal arrives. Later signals go straight to Celery."""
 
     def __init__(self) -> None:
         self._reader, self._writer = socket.socketpair()
