@@ -82,7 +82,11 @@ void web_stats(struct request *r)
 
 void web_queues(struct request *r)
 {
+    bool metrics = false;
+    if (!param_flag(r, "metrics", &metrics))
+        return;
     struct ask a = ask_queues();
+    a.request.queues.metrics = metrics;
     pending_ask(r, &a, token_scope_answer_list);
 }
 
