@@ -39,11 +39,12 @@ class BullmqCase(WebCase):
         (folder / "notes").touch()
         return folder
 
-    def start_redis(self, folder: pathlib.Path) -> None:
+    def start_redis(self, folder: pathlib.Path, save: str = "") -> Program:
         socket = folder / "redis.sock"
-        self.cluster.start(f"redis-{folder.name}",
-                           ["redis-server", "--port", "0", "--unixsocket", socket, "--save", ""])
+        command = ["redis-server", "--port", "0", "--unixsocket", str(socket), "--save", save]
+        server = self.cluster.start(f"redis-{folder.name}", command, cwd=folder)
         wait_for(socket.exists, "Redis listens")
+        return server
 
     def start_web(self, *flags: str, **more: Any) -> None:
         file = f"--tokens={self.cluster.folder}/tokens"
@@ -63,6 +64,14 @@ class BullmqCase(WebCase):
                        "MUSTER_BACKEND": self.cluster.endpoints["backend"], **more}
         return self.cluster.start(f"node{self.cluster.started}", ["node", *args], environment,
                                   cwd=folder)
+
+    def start_on_both(self, *args: str,
+                      bullmq: str = "bullmq") -> list[tuple[pathlib.Path, Program]]:
+        """Returns a folder and a process for Redis, and the same for muster."""
+        redis, muster = (self.make_project(name, bullmq) for name in ("redis", "muster"))
+        self.start_redis(redis)
+        return [(redis, self.start_node(*args, folder=redis)),
+                (muster, self.start_node(*ON_MUSTER, *args, folder=muster))]
 
     def start_worker(self, options: dict[str, Any] | None = None, **more: str) -> Program:
         return self.start_node(*ON_MUSTER, "shop.cjs", "work", json.dumps(options or {}), **more)

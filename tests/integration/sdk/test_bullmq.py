@@ -1,4 +1,5 @@
 """What BullMQ does on muster that has no counterpart on Redis, and `work()` in an application."""
+import json
 import os
 import signal
 
@@ -12,19 +13,17 @@ REFUSED = {
     "parent": 'queue.add("x", {}, { parent: { id: "p", queue: "bull:shop" } })',
     "lifo": 'queue.addBulk([{ name: "x" }, { name: "x", opts: { lifo: true } }])',
     "deduplication.ttl": 'queue.add("x", {}, { deduplication: { id: "d", ttl: 9 } })',
-    "jobId together": 'queue.add("x", {}, { jobId: "j", deduplication: { id: "d" } })',
+    "jobId together": 'queue.add("x", {}, { jobId: "j",'
+                      ' deduplication: { id: "d", keepLastIfActive: true } })',
     "changeDelay()": "job.changeDelay(1)",
     "changePriority()": "job.changePriority({ priority: 1 })",
     "updateData() outside": "job.updateData({})",
-    "updateProgress() outside": "job.updateProgress(1)",
-    "log() outside": 'job.log("x")',
     "retrying a completed": 'job.retry("completed")',
     "resetAttemptsMade": 'job.retry("failed", { resetAttemptsMade: true })',
     "limit in": 'queue.upsertJobScheduler("s", { every: 1000, limit: 2 })',
     "every: 1500": 'queue.upsertJobScheduler("s", { every: 1500 })',
     "together with every": 'queue.add("x", {}, { repeat: { every: 1000, pattern: "* * * * *" } })',
     "getDelayedCount(timestamp)": "queue.getDelayedCount(1)",
-    "getMetrics()": 'queue.getMetrics("completed")',
     "custom events": 'new QueueEventsProducer("shop", { connection }).publishEvent({})',
     "lastEventId": 'new QueueEvents("shop", { connection, lastEventId: "0" })',
 }
@@ -120,6 +119,73 @@ class Backend(BullmqCase):
             worker = self.start_worker(options)
             wait_for(lambda: self.children(worker), "it has joined")
             self.assertEqual((worker.stop(), self.get("/v1/limits")[0]["rate"]), (0, "500/1s"))
+
+    def test_a_slow_limiter_has_a_burst_and_yields_to_later_workers_and_operators(self):
+        def limit_after_start(per_day):
+            limiter = f"{{ max: {per_day}, duration: 86400000 }}" if per_day else "undefined"
+            self.evaluate(f"""
+                const worker = new Worker("shop", async () => {{}},
+                                          {{ connection, limiter: {limiter} }});
+                await until(() => queue.getWorkersCount());
+                await worker.close()""")
+            wait_for(lambda: len(self.json("workers")) == 1, "the Worker has left")
+            return [(one["rate"], one["burst"]) for one in self.get("/v1/limits") if one["rate"]]
+
+        self.assertEqual(limit_after_start(1000), [("900/1d1ms", 100)])
+        self.assertEqual(limit_after_start(19), [("19/1d", 1)])
+        self.assertEqual(limit_after_start(25), [("23/1d1ms", 2)])
+        self.assertEqual(limit_after_start(None), [])
+        self.muster("limit", "set", "--queue=shop", "--rate=900/1d", "--burst=100")
+        self.assertEqual(limit_after_start(50), [("900/1d", 100)])
+
+    def test_a_worker_restores_its_limiter_after_a_global_rate(self):
+        worker = self.start_worker({"limiter": {"max": 2, "duration": 1000}, "stalledInterval": 50})
+        wait_for(lambda: self.children(worker), "it has joined")
+        self.evaluate("await queue.setGlobalRateLimit(9, 1); await queue.removeGlobalRateLimit()")
+        wait_for(lambda: [one["rate"] for one in self.get("/v1/limits")] == ["2/1s"], "it is back")
+
+    def test_a_queue_in_two_databases_is_refused_and_on_two_hosts_warned_of(self):
+        connections = ["{ db: 1 }", '{ url: "redis://localhost/2" }', "{ options: { db: 3 } }",
+                       '{ db: 1 }, prefix: "one"', '{ db: "0", url: "redis://me:sesame@other" }']
+        calls = ", ".join(f'() => new Queue("shop", {{ connection: {c} }})' for c in connections)
+        program = self.start_node(*ON_MUSTER, "shop.cjs", "eval", MESSAGES % calls)
+        self.assertEqual(program.wait(), 0, program.log())
+        *refused, with_prefix, other_host = json.loads(program.out())
+        for db, message in enumerate(refused, 1):
+            self.assertRegex(message, f"databases 0 and {db}.*prefix")
+        self.assertEqual((with_prefix, other_host), ("no error", "no error"))
+        self.assertRegex(program.log(), r"redis.sock and other:6379, .*prefix")
+
+    def test_a_late_listener_still_reads_the_results_of_surplus_jobs(self):
+        results = self.evaluate("""
+            const events = new QueueEvents("shop", { connection, autorun: false });
+            await events.waitUntilReady();
+            const worker = new Worker("shop", async (job) => job.data, { connection });
+            for (const data of [1, 2, 3]) await queue.add("x", data, { removeOnComplete: 1 });
+            await until(async () => !(await queue.getJobCountByTypes("waiting", "active")));
+            const late = Date.now() + 2100;
+            await until(() => Date.now() > late);
+            await worker.close();
+            const results = [];
+            events.on("completed", ({ returnvalue }) => results.push(returnvalue)).run();
+            await until(() => results.includes(3));
+            return events.close().then(() => results)""")
+        self.assertEqual(results, [1, 2, 3])
+
+    def test_metrics_have_a_point_for_each_past_minute(self):
+        points = self.evaluate("""
+            const worker = new Worker("shop", async () => {}, { connection });
+            const realNow = Date.now;
+            const points = await until(async () => {
+              await queue.add("x");
+              Date.now = () => realNow() + 60000;
+              const { data } = await queue.getMetrics("completed");
+              Date.now = realNow;
+              return data.length && data;
+            });
+            return worker.close().then(() => points)""")
+        self.assertLessEqual(len(points), 2)
+        self.assertGreater(sum(points), 0)
 
     def test_a_blocked_event_loop_keeps_its_job(self):
         self.evaluate('await queue.add("blocking")')

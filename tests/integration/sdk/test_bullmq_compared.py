@@ -4,7 +4,7 @@ import json
 import re
 import signal
 
-from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.bullmq import BullmqCase
 from lib.cluster import SMALL_PAYLOAD
 from lib.main import main
 from lib.programs import alive, wait_for
@@ -24,16 +24,9 @@ def read_notes(folder):
 class Compared(BullmqCase):
     settings = SMALL_PAYLOAD
 
-    def start_on_both(self, script, bullmq="bullmq"):
-        """Returns a folder and a process for Redis, and the same for muster."""
-        redis, muster = (self.make_project(name, bullmq) for name in ("redis", "muster"))
-        self.start_redis(redis)
-        return [(redis, self.start_node(script, folder=redis)),
-                (muster, self.start_node(*ON_MUSTER, script, folder=muster))]
-
     def compare(self, bullmq):
         self.cluster.start_muster("scheduler", "scheduler")
-        sides = self.start_on_both("compared.cjs", bullmq)
+        sides = self.start_on_both("compared.cjs", bullmq=bullmq)
         for folder, program in sides:
             self.assertEqual(program.wait(300), 0, program.log())
             self.assertEqual(self.notes("unexpected error", folder), [])

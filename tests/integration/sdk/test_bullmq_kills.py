@@ -55,21 +55,21 @@ class Killed(Kills, BullmqCase):
         print(f"{len(self.notes('started'))} runs of {len(jobs)} jobs")
         self.verify_backup("backup")
 
-    def test_a_job_that_kills_its_process_is_parked(self):
+    def test_a_job_that_kills_its_process_is_parked_despite_a_high_max_stalled_count(self):
         self.evaluate('await queue.add("fatal", {}, { jobId: "f", attempts: 9 })')
-        application = self.start_worker()
+        application = self.start_worker({"maxStalledCount": 9})
 
         def is_parked():
             nonlocal application
             if not application.alive():
-                application = self.start_worker()
+                application = self.start_worker({"maxStalledCount": 9})
             return self.get("/v1/jobs?state=parked")["jobs"]
 
         self.assertEqual(wait_for(is_parked, "it is parked", 120)[0]["error"]["code"], "lost")
         self.assertEqual(len(self.notes("started")), 3)
         failed = self.evaluate('const job = await queue.getJob("f");'
-                               "return [await job.getState(), job.stalledCounter]")
-        self.assertEqual(failed, ["failed", 3])
+                               "return [await job.getState(), job.stalledCounter, job.failedReason]")
+        self.assertEqual(failed, ["failed", 3, "job stalled more than allowable limit"])
 
 
 if __name__ == "__main__":

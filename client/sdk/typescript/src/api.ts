@@ -91,6 +91,11 @@ export async function listQueues(): Promise<Required<QueueInfo>[]> {
   const rows =
     state.fake?.queueRows() ??
     (await request((rows: QueueInfo[]) => Array.isArray(rows) && rows, "GET", "/v1/queues"));
+  return sumQueueRows(rows);
+}
+
+/** @internal */
+export function sumQueueRows(rows: object[]): Required<QueueInfo>[] {
   const queues = new Map<string, Required<QueueInfo>>();
   for (const row of rows as (QueueInfo & { oldest_waiting_s?: number })[]) {
     const sum =

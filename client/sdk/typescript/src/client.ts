@@ -72,6 +72,8 @@ interface RequestOptions {
   token?: string | undefined;
   /** The request is repeated only if it has certainly not been sent. */
   once?: boolean;
+  /** The request is repeated only once, whatever the timeout is. */
+  brief?: boolean;
   /** The request is repeated until this run is stopped, however long that takes. */
   run?: SteppingRun;
 }
@@ -95,8 +97,8 @@ export async function request<Value>(
   path: string,
   options: RequestOptions = {},
 ): Promise<Value> {
-  const { wait, body, token, run } = options;
-  let call = new Call(wait);
+  const { wait, body, token, run, brief } = options;
+  let call = new Call({ ...wait, brief });
   let query = wait?.ms ? `?wait=${wait.ms}ms` : "";
   while (true) {
     let reply = await call.send(method, path + query, body, token);

@@ -36,11 +36,14 @@ export class SubmitError extends MusterError {
   readonly mayExist: boolean;
   /** If the job exists, `muster show --idempotency-key` finds it by this. */
   readonly idempotencyKey: string;
+  /** @internal The error without the job's fate. */
+  declare readonly reason: MusterError;
 
   constructor(reason: MusterError, mayExist: boolean, idempotencyKey: string) {
     const fate = mayExist ? "the job may have been stored" : "the job was not stored";
     super(reason.code, `${fate}: ${reason.message}`, reason.cause ? { cause: reason.cause } : {});
     if (reason.temporary) this.temporary = true;
+    Object.defineProperty(this, "reason", { value: reason }); // not enumerable
     this.mayExist = mayExist;
     this.idempotencyKey = idempotencyKey;
   }

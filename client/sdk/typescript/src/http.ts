@@ -33,6 +33,8 @@ export interface Wait {
 interface CallOptions extends Partial<Wait> {
   /** Each URL gets at most one request, so no time is kept back for a retry. */
   singleTry?: boolean;
+  /** Each URL gets at most two requests, because the caller itself waits out an outage. */
+  brief?: boolean | undefined;
   background?: boolean;
   /** The jobs of a bulk submit are stored in their order. */
   inOrder?: boolean | undefined;
@@ -187,6 +189,7 @@ export class Call {
   async failOverAndPause(): Promise<boolean> {
     if (!this.failOver() && this.#leftMs > 0) {
       const rounds = this.#failures / this.urls.length;
+      if (this.options.brief && rounds > 1) return false;
       const pauseMs = Math.min(25 * 2 ** rounds, 1000) * (0.5 + Math.random() / 2);
       await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
     }

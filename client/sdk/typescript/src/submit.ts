@@ -25,7 +25,8 @@ export interface NewJobs {
   /** From `submitMany()`: each job's number is appended to the idempotency key. */
   many: boolean;
   spool?: SpoolMode | undefined;
-  /** They get their IDs after all earlier jobs with this flag, and are never spooled. */
+  /** They get their IDs after all earlier jobs with this flag. In an outage they fail quickly, and
+   * are never spooled. */
   inOrder?: boolean;
 }
 
@@ -193,7 +194,7 @@ async function sendUntilSettled(
   { temporary, patient, inOrder }: Mode,
   waitForShards: boolean,
 ): Promise<MusterError | undefined> {
-  const call = new Call({ inOrder });
+  const call = new Call({ inOrder, brief: inOrder });
   const outage = outageOf(call);
   const failsFast = () => !patient && outage.failsFast;
   // During an outage, one job at a time probes whether a broker answers.
@@ -218,7 +219,7 @@ async function sendUntilSettled(
     last = again[0]?.[1];
     if (!last) continue;
     const mayRetry = hasNewKeys ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
-    if (!mayRetry && isOutage(last)) outage.recordTimeout(call);
+    if (!mayRetry && !inOrder && isOutage(last)) outage.recordTimeout(call);
     if (!mayRetry || failsFast()) break;
   }
   return last?.error;
@@ -275,7 +276,7 @@ export async function sendAllInOrder(
     const lastError = await sendUntilSettled(part, mode, waitForShards).catch((error) =>
       error instanceof MusterError ? error : new MusterError("io", String(error)),
     );
-    if (lastError && (waitForShards || !isSingleBrokerFailure(part, lastError)))
+    if (lastError && (waitForShards || mode.inOrder || !isSingleBrokerFailure(part, lastError)))
       return failUnsettled(entries, lastError);
     if (end < open.length) refuseGroupsBehind(part, entries, mode);
     const held = part.some(({ grouped, settled }) => grouped && !settled);

@@ -1,8 +1,10 @@
 // What the test applications share. None of them knows of muster.
+const { AsyncLocalStorage } = require("node:async_hooks");
 const { appendFileSync } = require("node:fs");
 const { setTimeout: pause } = require("node:timers/promises");
 
-exports.connection = { path: process.env.REDIS_SOCKET };
+const { REDIS_PORT: port, REDIS_SOCKET: path } = process.env;
+exports.connection = port ? { port } : { path };
 
 /** Appends a line to the file `notes`, which the test reads. */
 exports.note = (...values) => appendFileSync("notes", `${JSON.stringify(values)}\n`);
@@ -15,6 +17,13 @@ exports.until = async (check) => {
   }
   throw new Error(`in vain: ${check}`);
 };
+
+const clockShift = new AsyncLocalStorage();
+const realNow = Date.now;
+Date.now = () => realNow() + (clockShift.getStore() ?? 0);
+
+/** Runs `code` with a clock that is ahead. Closing a Worker this way deletes its surplus jobs. */
+exports.aMinuteLater = (code) => clockShift.run(61_000, code);
 
 /** On Redis, QueueEvents may be ready before it reads, and then misses events. */
 exports.awaitFirstEvent = async (queue, events) => {

@@ -2,7 +2,7 @@
 // notes what it has observed. A case whose name is in the guide's "What differs" must differ.
 const { once } = require("node:events");
 const { DelayedError, Queue, QueueEvents, UnrecoverableError, Worker } = require("bullmq");
-const { awaitFirstEvent, connection, note, until } = require("./common.cjs");
+const { aMinuteLater, awaitFirstEvent, connection, note, until } = require("./common.cjs");
 
 const HOUR = 3_600_000;
 const range = (count) => [...Array(count).keys()];
@@ -179,28 +179,27 @@ const same = {
       const now = Date.now();
       await until(() => Date.now() > now + 1); // or two jobs could finish in one millisecond
     }
-    await until(async () => !(await queue.getJob("c")));
+    await aMinuteLater(() => worker.close());
     return [removed, (await queue.getCompleted()).map(({ id }) => id)];
   },
 
   async "jobs that are removed as they end leave the others alone"({ queue, work }) {
     const worker = work(async () => {}, { removeOnComplete: { count: 0 } });
     await run(queue, worker, { jobId: "kept", removeOnComplete: false });
-    const end = Date.now() + 2100; // muster deletes no younger job
-    await until(() => Date.now() > end);
     await run(queue, worker, {});
-    await worker.close();
+    await aMinuteLater(() => worker.close());
     const counting = work(async () => {});
     for (const removeOnComplete of [true, true, 2])
       await run(queue, counting, { removeOnComplete });
-    await counting.close();
+    await aMinuteLater(() => counting.close());
     return [await queue.getJobState("kept"), await queue.getCompletedCount()];
   },
 
   async "failed jobs beyond a count"({ queue, work }) {
     const worker = work(fail("no"), { removeOnFail: { count: 2 } });
     for (const _ of range(4)) await run(queue, worker, {}, "failed");
-    return until(async () => (await queue.getFailedCount()) === 2);
+    await aMinuteLater(() => worker.close());
+    return queue.getFailedCount();
   },
 
   async "a count spares the jobs that finish later"({ queue, work }) {
@@ -208,9 +207,7 @@ const same = {
     await run(queue, worker, { jobId: "0-old" }, "failed");
     for (const removeOnFail of [{ count: 1, age: null }, false, false, false])
       await run(queue, worker, { removeOnFail }, "failed");
-    const end = Date.now() + 2100; // muster deletes no younger job
-    await until(async () => Date.now() > end && !(await queue.getJob("0-old")));
-    await worker.close();
+    await aMinuteLater(() => worker.close());
     return queue.getFailedCount();
   },
 
@@ -252,6 +249,77 @@ const same = {
       "completed",
     );
     return [before, (await add(3)).id === first.id];
+  },
+
+  async keepLastIfActive({ queue, work }) {
+    const deduplication = { id: "d", keepLastIfActive: true };
+    const add = (n) => queue.add(`name${n}`, n, { deduplication, attempts: n, backoff: HOUR });
+    const first = await add(2);
+    const ids = [(await add(3)).id];
+    const seen = [];
+    const processor = async ({ name, data, opts }) => {
+      if (seen.push([name, data, opts.attempts]) > 1) return;
+      for (const { id } of [await add(4), ...(await Promise.all([add(5), add(6)]))]) ids.push(id);
+      ids.push(await queue.getDeduplicationJobId("d"));
+      throw new Error("once");
+    };
+    await once(work(processor, { concurrency: 3 }), "failed");
+    await add(7);
+    await first.promote();
+    await until(async () => (await queue.getCompletedCount()) === 2);
+    const stored = (await queue.getCompleted()).map(summary).sort();
+    return [seen, ids.map((id) => id === first.id), stored, await queue.count()];
+  },
+
+  async "jobs that step aside with moveToDelayed(now)"({ queue, work }) {
+    await queue.addBulk(["use", "use", "make"].map((name) => ({ name })));
+    let isMade = false;
+    work(async (job, token) => {
+      isMade ||= job.name === "make";
+      if (isMade) return;
+      await job.moveToDelayed(Date.now(), token);
+      throw new DelayedError();
+    });
+    return until(async () => (await queue.getCompletedCount()) === 3);
+  },
+
+  async "log() and updateProgress() in a listener"({ queue, work }) {
+    await queue.add("x", {});
+    const [job] = await once(work(fail("no")), "failed");
+    return failure(Promise.all([job.log("late"), job.updateProgress(1)]));
+  },
+
+  async "retryJobs() leaves out the jobs beyond a count"({ queue, work }) {
+    const worker = work(fail("no"));
+    for (const jobId of "abc") await run(queue, worker, { jobId, removeOnFail: 1 }, "failed");
+    await worker.close();
+    await queue.retryJobs();
+    return queue.getJobCounts();
+  },
+
+  async "the totals of getMetrics()"({ queue, work }) {
+    const totals = async () => (await queue.exportPrometheusMetrics()).match(/(?<=_total.*} )\d+/g);
+    const empty = await queue.getMetrics("failed");
+    const processor = async (job) => job.attemptsMade || fail("no")();
+    const worker = work(processor, { metrics: { maxDataPoints: 60 } });
+    for (const removeOnFail of [true, false]) await run(queue, worker, { removeOnFail }, "failed");
+    await run(queue, worker, { attempts: 2, removeOnComplete: true });
+    await queue.clean(0, 0, "failed");
+    return [empty, await totals()];
+  },
+
+  async "a daily quota, also after obliterate()"({ queue, work }) {
+    let runs = 0;
+    const limiter = { max: 100, duration: 24 * HOUR };
+    const worker = work(async () => runs++, { limiter, maximumRateLimitDelay: 20 });
+    await run(queue, worker);
+    await queue.setGlobalRateLimit(5000, 24 * HOUR);
+    const global = await queue.getGlobalRateLimit();
+    await queue.removeGlobalRateLimit();
+    await queue.obliterate();
+    await queue.addBulk(range(110).map(() => ({ name: "x" })));
+    await until(async () => runs > 10 && !(await queue.getActiveCount()));
+    return [global, runs <= 101, await queue.getGlobalRateLimit()];
   },
 
   async "waitUntilFinished() for jobs that are removed as they end"({ queue, work, listen }) {

@@ -29,12 +29,13 @@ function work(options = "{}") {
   };
   const worker = new bullmq.Worker("shop", processor, { connection, ...JSON.parse(options) });
   worker.on("completed", (job) => note("completed", job.id));
+  worker.on("failed", (job, error) => note("failed", job.id, error.message));
   worker.on("error", (error) => note("error", error.message));
   process.on("SIGTERM", () => worker.close());
 }
 
 async function evaluate(code) {
-  const names = { ...bullmq, connection, note, queue: new bullmq.Queue("shop", { connection }) };
+  const names = { ...bullmq, connection, note, until, queue: new bullmq.Queue("shop", { connection }) };
   const run = new evaluate.constructor(...Object.keys(names), code);
   console.log(JSON.stringify((await run(...Object.values(names))) ?? null));
 }

@@ -5,7 +5,8 @@ import { FOR_LINE } from "../json.js";
 import { formatNotStoredNote } from "../result.js";
 import { missingLock } from "./errors.js";
 import { lineToJson, metaOf, packResult, packSaved, type Saved, savedOf } from "./format.js";
-import { STACK_HEADING, toDuration } from "./format.js";
+import { STACK_HEADING, STALLED, toDuration, withoutFinalFailure } from "./format.js";
+import type { OfflineQueue } from "./offline-queue.js";
 import { readJob } from "./remote-queue.js";
 import type { Delivery, Supply } from "./supply.js";
 
@@ -42,7 +43,7 @@ export class ActiveJob {
   isInProcessor = false;
   lockedUntil = 0;
   /** When the job is to run again. Until its processor has ended, it can still be updated. */
-  postponedTo: number | undefined;
+  postponedTo: number | "front" | undefined;
   #saved: Saved;
   #logRows = 0;
 
@@ -52,24 +53,34 @@ export class ActiveJob {
     /** BullMQ's token for the job. */
     readonly lock: string,
   ) {
-    this.#saved = savedOf(delivery.line);
+    this.#saved = withoutFinalFailure(savedOf(delivery.line));
     this.json = lineToJson(delivery.line, metaOf(delivery.line), this.#saved);
   }
 
+  /** Whether so many runs have ended without an answer that `checkStalls()` must ask the broker. */
+  mayHaveStalled(maxStalledCount: number): boolean {
+    if (this.json.repeatJobKey && maxStalledCount > 0) return false; // BullMQ exempts these
+    const run = Number(this.delivery.token.split(".")[1]);
+    return run - this.json.attemptsStarted > maxStalledCount;
+  }
+
   /**
-   * With `maxStalledCount: 0`, a job whose run was lost must fail instead of running again. Returns
-   * false if the broker cannot be asked, and the job was given back.
+   * Makes the job fail instead of running, if it was lost too often. Returns false if the job was
+   * given back, because it must never run twice and the broker cannot be asked.
    */
-  async checkForLostRun(): Promise<boolean> {
-    const { token, line } = this.delivery;
-    if (token === `${line.id}.${this.json.attemptsStarted}`) return true; // each run has answered
-    const row = await readJob(line.id).catch(() => undefined);
-    if (!row) await this.supply.answer(this.delivery, '"snooze":"1s"');
-    const last = row?.attempts.findLast(({ outcome }) => !GIVEN_BACK.includes(outcome));
+  async checkStalls(maxStalledCount: number): Promise<boolean> {
+    const row = await readJob(this.delivery.line.id).catch(() => undefined);
+    if (!row) {
+      if (maxStalledCount === 0) await this.supply.answer(this.delivery, '"snooze":"1s"');
+      return maxStalledCount > 0;
+    }
+    const last = row.attempts.findLast(({ outcome }) => !GIVEN_BACK.includes(outcome));
     // With the code "lost", the broker has parked the job, and somebody has retried it.
-    if (last?.outcome === "lost" && last.code !== "lost")
-      this.json.deferredFailure = "job stalled more than allowable limit";
-    return row !== undefined;
+    const hasStalled = last?.outcome === "lost" && last.code !== "lost";
+    this.json.stalledCounter = Math.max(row.losses, Number(hasStalled));
+    if (hasStalled && this.json.stalledCounter > maxStalledCount)
+      this.json.deferredFailure = STALLED;
+    return true;
   }
 
   /** Returns 1, or 0 if the job is lost. */
@@ -94,12 +105,12 @@ export class ActiveJob {
   }
 
   /** Resolves when the data is stored. The channel does not tell that, so the broker is asked. */
-  async updateData(data: unknown): Promise<void> {
+  async updateData(data: unknown, offline: OfflineQueue): Promise<void> {
     const updates = (this.#saved.updates ?? 0) + 1;
     this.#update({ data: data === undefined ? {} : data, updates }, "updateData");
     for (let pauseMs = 2; !this.delivery.onSettled; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      const row = await readJob(this.delivery.line.id);
+      const row = await offline.retry(() => readJob(this.delivery.line.id));
       if (row && (savedOf(row).updates ?? 0) >= updates) return;
       if (this.delivery.isLost || row?.state === "cancelled" || !row)
         throw missingLock(this.json.id, "updateData");
@@ -136,11 +147,14 @@ export class ActiveJob {
     const error = JSON.stringify({ code, message: failedReason, ...retry });
     if (stack) this.log(STACK_HEADING + stack);
     const failures = (this.#saved.failures ?? 0) + 1;
-    return this.#endRun(`"${type}":${error}`, { failedReason, stacktrace, failures, ...more });
+    const change: Saved = { failedReason, stacktrace, failures, ...more };
+    if (type === "park") change.final = true;
+    return this.#endRun(`"${type}":${error}`, change);
   }
 
-  async postpone(delay: number): Promise<void> {
-    this.postponedTo = Date.now() + delay;
+  /** After any delay, even of 0, the job goes to the back of the queue. */
+  async postpone(delay: number | "front"): Promise<void> {
+    this.postponedTo = delay === "front" ? delay : Date.now() + delay;
     if (!this.isInProcessor) await this.answerIfOpen();
   }
 
@@ -149,8 +163,9 @@ export class ActiveJob {
     if (this.delivery.onSettled || this.delivery.isLost) return;
     // BullMQ drops a job if, say, its backoff throws. On Redis it stalls, but here it would stay.
     if (this.postponedTo === undefined) return this.fail("park", { failedReason: DROPPED }, {});
-    const delay = Math.max(0, this.postponedTo - Date.now());
-    return this.#endRun(delay ? `"snooze":"${toDuration(delay)}"` : '"release":true', { delay });
+    if (this.postponedTo === "front") return this.#endRun('"release":true', { delay: 0 });
+    const delay = Math.max(1, this.postponedTo - Date.now());
+    return this.#endRun(`"snooze":"${toDuration(delay)}"`, { delay });
   }
 
   #endRun(fields: string, change: Saved): Promise<void> {

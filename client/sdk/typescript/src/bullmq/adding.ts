@@ -1,34 +1,38 @@
 // Adds jobs: BullMQ's options become muster's.
 import type { IQueueBackend, JobJson } from "bullmq";
-import type { Submitted } from "../client.js";
 import { invalidError } from "../errors.js";
-import { storeJobs } from "../job.js";
 import type { CheckedOptions } from "../options.js";
-import { checkSupported } from "./errors.js";
-import { type Keep, LINGER_MS, type Meta, pack, toDuration, toKeep } from "./format.js";
+import { ANY_CHANGE, jobAdd, queueChange } from "./call-order.js";
+import { type AddPlan, findHolder, needsLookUp, planKeepLast } from "./deduplication.js";
+import { checkSupported, warnOnce } from "./errors.js";
+import { finishedOn, idOf, type Keep, LINGER_MS, type Meta, metaOf, pack } from "./format.js";
+import { type Row, toDuration, toKeep } from "./format.js";
+import { CALL_BYTES, type PendingCall } from "./offline-queue.js";
+import { type NewJob, send } from "./outbox.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import type { Trimmers } from "./retention.js";
 
 /** Adds the scheduler for a job with the option `repeat` of BullMQ 5, and returns the job's ID. */
 type AddRepeatable = (job: JobJson) => Promise<string>;
 
+/** The tag of an add that has not reached the outbox yet. Later adds must not overtake it. */
+const HELD_ADD = "held add";
 const META_MAX_BYTES = 1024;
 /** The highest of BullMQ's priorities at each of muster's. 0 stands for none. */
 const PRIORITY_LEVELS = [0, 1, 2, 3, 4, 5, 10, 20, 100, Infinity];
 
 const firstPriorities = new Map<string, number>();
-let hasWarnedOfPriorities = false;
 
 function toPriority(queue: string, priority = 0): number {
   const level = PRIORITY_LEVELS.findIndex((highest) => !(priority > highest)); // NaN is none
-  if (priority <= 5 || hasWarnedOfPriorities) return level;
+  if (priority <= 5) return level;
   const key = `${level} ${queue}`;
   const other = firstPriorities.get(key) ?? priority;
   firstPriorities.set(key, other);
-  hasWarnedOfPriorities = other !== priority;
-  if (hasWarnedOfPriorities)
-    console.warn(
-      `muster: the priorities ${other} and ${priority} are equal in the queue ${queue}; muster ` +
+  if (other !== priority)
+    warnOnce(
+      "priorities",
+      `the priorities ${other} and ${priority} are equal in the queue ${queue}; muster ` +
         "tells apart 1, 2, 3, 4, 5, up to 10, up to 20, up to 100, and the rest",
     );
   return level;
@@ -56,19 +60,26 @@ export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
   };
 }
 
-function toOptions(queue: string, { name, opts, timestamp }: JobJson): CheckedOptions {
+function toNewJob(queue: string, { name, data = "{}", opts, timestamp }: JobJson): NewJob {
   const options = sharedOptions(queue, { bullmq: `${name}`, opts, at: timestamp });
-  const delay = Number(opts.delay);
+  const delay = Number(opts.delay) || 0;
   if (delay > 0 && opts.timestamp) options.at = new Date(timestamp + delay).toISOString();
-  else if (delay > 0) options.delay = toDuration(delay);
   if (opts.jobId) {
     options.idempotencyKey = opts.jobId;
     options.idempotencyUntil = toKeep(opts.removeOnComplete).count === 0 ? "ended" : "deleted";
-  } else if (opts.deduplication) {
+  }
+  if (opts.deduplication) {
     options.uniqueKey = String(opts.deduplication.id);
     options.uniqueUntil = "ended";
   }
-  return options;
+  return { kind: queue, args: pack(data), options, delayMs: options.at ? 0 : delay };
+}
+
+const bytesOf = ({ data }: JobJson) => CALL_BYTES + (data?.length ?? 0);
+
+function sharesDeduplicationId(row: Row, { opts }: JobJson): boolean {
+  const id = opts.deduplication?.id;
+  return id !== undefined && !finishedOn(row) && metaOf(row).opts.deduplication?.id === id;
 }
 
 export function addingMethods(
@@ -76,39 +87,89 @@ export function addingMethods(
   trimmers: Trimmers,
   addRepeatable: AddRepeatable,
 ) {
-  const definition = { kind: queue.name, options: {}, schema: undefined, handler: undefined };
+  const { callOrder, offline } = queue;
 
-  /** The job that has a `jobId` may only be waiting for its deletion. */
-  async function freeJobId(holderId: string): Promise<boolean> {
-    const row = await readJob(holderId);
-    if (row?.state !== "completed" && row?.state !== "parked") return !row;
-    return trimmers[row.state].deleteIfSurplus(row);
+  /** A finished job may only be waiting for its deletion. Then it is deleted now. */
+  async function keepsJobId(row: Row | undefined): Promise<boolean> {
+    if (row?.state !== "completed" && row?.state !== "parked") return row !== undefined;
+    return !(await trimmers[row.state].deleteIfSurplus(row));
   }
 
-  async function submit(job: JobJson, options: CheckedOptions, freedId = ""): Promise<string> {
-    for (const key of ["drain", `remove ${job.opts.jobId}`])
-      if (queue.pending.has(key)) await queue.pending.get(key);
-    const args = [pack(job.data ?? "{}")];
-    const jobs = { definition, args, options, keys: undefined, many: false, inOrder: true };
-    const [{ id, duplicate }] = (await storeJobs(jobs)) as [Submitted];
-    if (!job.opts.jobId) return id;
-    if (id === freedId) throw invalidError(`${job.opts.jobId} is the idempotency key of job ${id}`);
-    return duplicate && (await freeJobId(id)) ? submit(job, options, id) : job.opts.jobId;
+  /** A job with a `jobId` is not sent if it would be merged, because the broker would give that ID
+   * to the job that it is merged into. */
+  async function planAdd(json: JobJson, job: NewJob): Promise<AddPlan> {
+    const { jobId } = json.opts;
+    if (!jobId) return planKeepLast(queue, json, job);
+    const holder = await findHolder(queue, `${job.options.uniqueKey}`);
+    if (!holder) return { job };
+    const isDuplicate = await keepsJobId(await queue.find(jobId));
+    return { id: isDuplicate ? jobId : idOf(holder) };
+  }
+
+  /** Returns BullMQ's ID of the job that made an add a duplicate, or undefined to send it again. */
+  async function findOriginal(json: JobJson, musterId: string): Promise<string | undefined> {
+    const { jobId } = json.opts;
+    const row = await readJob(musterId);
+    if (!jobId) return row ? idOf(row) : musterId;
+    if (row && sharesDeduplicationId(row, json)) return idOf(row);
+    const isKept = await keepsJobId(row);
+    return isKept && row && idOf(row) === jobId ? jobId : undefined;
+  }
+
+  async function submit(json: JobJson, plan: AddPlan, call: PendingCall): Promise<string> {
+    if (!plan.job) return plan.id;
+    const { jobId } = json.opts;
+    for (let previousId = ""; ; ) {
+      const { id, duplicate } = await send(plan.job, call);
+      if (plan.id || !duplicate) return plan.id || jobId || id;
+      if (id === previousId)
+        throw invalidError(`job ${id} holds the jobId "${jobId}"; remove it, or use another jobId`);
+      const original = await call.retry(() => findOriginal(json, id));
+      if (original) return original;
+      previousId = id;
+    }
+  }
+
+  function addInOrder(json: JobJson, job: NewJob, call: PendingCall): Promise<string> {
+    const { after, tags } = jobAdd(json.opts);
+    const earlierChanges = callOrder.after(after);
+    const earlierAdds = callOrder.after([HELD_ADD]);
+    const looksUp = needsLookUp(json.opts);
+    if (!earlierChanges && !earlierAdds && !looksUp)
+      return callOrder.track(submit(json, { job }, call), tags);
+
+    async function awaitTurn(): Promise<AddPlan> {
+      await earlierChanges;
+      const plan = looksUp ? await call.retry(() => planAdd(json, job)) : { job };
+      await earlierAdds;
+      return plan;
+    }
+    const turn = awaitTurn();
+    const added = turn.then((plan) => submit(json, plan, call));
+    callOrder.track(turn, [HELD_ADD]);
+    return callOrder.track(added, tags);
   }
 
   /** Throws if the job is refused, and otherwise returns a function that adds it. */
-  function prepare(job: JobJson): () => Promise<string> {
-    if (Object(job.opts).repeat && !job.repeatJobKey) return () => addRepeatable(job);
-    const options = toOptions(queue.name, job);
-    return () => submit(job, options);
+  function prepare(json: JobJson): (call: PendingCall) => Promise<string> {
+    if (Object(json.opts).repeat && !json.repeatJobKey)
+      return (call) => callOrder.run(queueChange(), () => call.retry(() => addRepeatable(json)));
+    const job = toNewJob(queue.name, json);
+    return (call) => addInOrder(json, job, call);
+  }
+
+  function runChange<T>(change: (call: PendingCall) => Promise<T>, bytes: number): Promise<T> {
+    return offline.run((call) => callOrder.track(change(call), [ANY_CHANGE]), bytes);
   }
 
   return {
-    addJob: async (job) => queue.track(prepare(job)()),
+    addJob: async (json) => runChange(prepare(json), bytesOf(json)),
 
     async addJobs(entries, onJobAdded) {
       const adds = entries.map(({ job }) => prepare(job));
-      const results = await queue.track(Promise.allSettled(adds.map((add) => add())));
+      const bytes = entries.reduce((sum, { job }) => sum + bytesOf(job), 0);
+      const addAll = (call: PendingCall) => Promise.allSettled(adds.map((add) => add(call)));
+      const results = await runChange(addAll, bytes);
       for (const [i, result] of results.entries())
         if (result.status === "fulfilled") onJobAdded?.(i, result.value);
       return results.map((result) => {

@@ -3,18 +3,22 @@ import { EventEmitter } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import type { IQueueBackend, QueueEvents, QueueOptions, Worker } from "bullmq";
 import { addingMethods } from "./adding.js";
+import { RULES } from "./call-order.js";
+import { checkSameDatabase, redisOptionsOf } from "./connection.js";
 import { REFUSED_CALLS, refuse } from "./errors.js";
 import { EventReader } from "./events.js";
 import { toQueueName } from "./format.js";
 import { limitMethods } from "./limits.js";
 import { managingMethods } from "./managing.js";
+import { metricsMethods } from "./metrics.js";
+import { OfflineQueue } from "./offline-queue.js";
 import { readingMethods } from "./reading.js";
 import { RemoteQueue } from "./remote-queue.js";
 import { Trimmer } from "./retention.js";
 import { Runner, runningMethods } from "./running.js";
 import { schedulerMethods } from "./schedulers.js";
 
-type Options = Pick<QueueOptions, "prefix" | "settings">;
+type Options = Pick<QueueOptions, "connection" | "prefix" | "settings">;
 
 /** The object that a backend is for, unless it is a Queue. */
 export interface Owner {
@@ -29,10 +33,27 @@ const refusedMethods = Object.fromEntries(
   ]),
 ) as Record<keyof typeof REFUSED_CALLS, () => Promise<never>>;
 
+/** Makes the methods that ask muster keep their order, and outlast an outage. */
+function applyRules(backend: IQueueBackend, queue: RemoteQueue): void {
+  for (const [name, ruleFor] of Object.entries(RULES)) {
+    const method = Reflect.get(backend, name);
+    const ruled = (...args: [never]) => queue.call(ruleFor(...args), () => method(...args));
+    Reflect.set(backend, name, ruled);
+  }
+}
+
+function openQueue(name: string, opts: Options, owner: Owner, onOutage: (error: Error) => void) {
+  const options = redisOptionsOf(opts.connection);
+  checkSameDatabase(name, options);
+  if (owner.worker || owner.queueEvents) options.maxRetriesPerRequest = null; // as BullMQ does
+  return new RemoteQueue(name, new OfflineQueue(options, onOutage));
+}
+
 export function createBackend(name: string, opts: Options, owner: Owner): IQueueBackend {
   const { prefix = "bull", settings } = opts;
-  const queue = new RemoteQueue(toQueueName(prefix, name));
-  const onError = (error: Error) => void owner.worker?.emit("error", error);
+  const emitter = new EventEmitter().on("error", () => {}); // BullMQ forwards these to the owner
+  const onError = (error: Error) => void emitter.emit("error", error);
+  const queue = openQueue(toQueueName(prefix, name), opts, owner, onError);
   const trimmers = {
     completed: new Trimmer(queue, "completed", onError),
     parked: new Trimmer(queue, "parked", onError),
@@ -44,11 +65,12 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
   async function finishChanges(): Promise<void> {
     for (const trimmer of Object.values(trimmers)) trimmer.flush();
     await setImmediate(); // a call may still be on its way through BullMQ
-    await Promise.all(queue.pending.values());
+    await queue.callOrder.afterAll();
   }
 
   function close(force = false): Promise<void> {
     events?.stream.close();
+    queue.offline.close(force);
     backend.closing ??= Promise.resolve(runner?.close(force)).then(force ? null : finishChanges);
     return backend.closing;
   }
@@ -66,10 +88,10 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
     setName: async () => {},
     close,
     disconnect: () => close(true),
-    readEvents: async () => events?.read() ?? [],
+    readEvents: () => queue.offline.retry(async () => events?.read() ?? []),
   } satisfies Partial<IQueueBackend>;
 
-  const backend = Object.assign(new EventEmitter(), {
+  const backend = Object.assign(emitter, {
     closing: undefined as Promise<void> | undefined,
     remoteQueue: queue,
     eventReader: events,
@@ -79,8 +101,10 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
     ...addingMethods(queue, trimmers, schedulers.addRepeatable),
     ...runningMethods(queue, trimmers, runner),
     ...readingMethods(queue),
-    ...managingMethods(queue, schedulers.removeAll),
+    ...managingMethods(queue, trimmers, schedulers.removeAll),
     ...limitMethods(queue),
+    ...metricsMethods(queue),
   });
+  applyRules(backend, queue);
   return backend;
 }

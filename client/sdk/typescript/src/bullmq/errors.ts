@@ -18,7 +18,6 @@ export const REFUSED_CALLS = {
   clearLogs: ["clearLogs()", "logs are cut to size without it"],
   removeDeduplicationKey: ["removeDeduplicationKey()", "remove the job that has the key"],
   deleteDeduplicationKey: ["removeDeduplicationKey()", "remove the job that has the key"],
-  getMetrics: ["getMetrics()", "read /metrics of muster web"],
   getCountsPerPriority: ["getCountsPerPriority()", "use getWaitingCount()"],
   publishEvent: ["custom events", "add a job to a queue for them"],
 } as const;
@@ -26,9 +25,19 @@ export const REFUSED_CALLS = {
 export function checkSupported({ parent, lifo, jobId, deduplication }: JobsOptions): void {
   if (parent) refuse("the option parent", FLOWS);
   if (lifo) refuse("the option lifo", "give urgent jobs no priority, and the others priority 1");
-  if (jobId && deduplication) refuse("jobId together with deduplication", "use one of them");
-  for (const key of ["ttl", "replace", "keepLastIfActive"] as const)
-    if (deduplication?.[key]) refuse(`the option deduplication.${key}`, ONLY_ID);
+  const { ttl, replace, keepLastIfActive, reschedule } = Object(deduplication);
+  if (jobId && keepLastIfActive) refuse("jobId together with keepLastIfActive", "leave out jobId");
+  // BullMQ itself ignores the ttl of a job with keepLastIfActive.
+  if (ttl && !keepLastIfActive) refuse("the option deduplication.ttl", ONLY_ID);
+  if (replace) refuse("the option deduplication.replace", ONLY_ID);
+  if (reschedule) warnOnce("reschedule", "deduplication.reschedule does not postpone a job");
+}
+
+const warnedTopics = new Set<string>();
+
+export function warnOnce(topic: string, message: string): void {
+  if (!warnedTopics.has(topic)) console.warn(`muster: ${message}`);
+  warnedTopics.add(topic);
 }
 
 export function refuse(what: string, advice: string): never {

@@ -5,8 +5,8 @@ import { MusterError } from "../errors.js";
 import { errorIfResultNotStored } from "../result.js";
 import { refuse } from "./errors.js";
 import { EventStream, type FeedEvent } from "./event-stream.js";
-import { type Row, rowToJson, savedOf, toMillis } from "./format.js";
-import { hasFailed, outcomeOf } from "./reading.js";
+import { hasFailed, type Row, rowToJson, savedOf, toMillis } from "./format.js";
+import { outcomeOf } from "./reading.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 
 type BullEvent = { event: string } & Record<string, unknown>;

@@ -34,6 +34,8 @@ export interface Saved {
   runs?: number;
   failedReason?: string | undefined;
   stacktrace?: string[];
+  /** The last run has failed for good. If the job is no longer failed, it has been retried. */
+  final?: true;
   delay?: number;
   /** The Worker's `removeOnComplete` or `removeOnFail`, if the job has none. */
   keep?: Keep;
@@ -67,11 +69,14 @@ export interface Row extends Line {
   finished_at: string | null;
   attempts: (Attempt & { started_at: string | null; ended_at: string | null })[];
   /** The values that a preview has left out. */
-  cut?: { result?: object; checkpoint?: object };
+  cut?: Partial<Record<"args" | "result" | "checkpoint", { bytes: number }>>;
 }
 
 /** In an attempt's log, this separates the rows of `job.log()` from the error. */
 export const STACK_HEADING = "--- stack trace ---\n";
+
+/** Applications compare `failedReason` with this text of BullMQ. */
+export const STALLED = "job stalled more than allowable limit";
 
 const DURATION_MAX_MS = 3650 * 86_400_000;
 
@@ -133,6 +138,17 @@ export function unpack(value: unknown): string {
   }
 }
 
+/** A debounced submit replaces only a job's args, so these carry the new name and options too. */
+export function packReplacement({ name, opts, data = "{}" }: JobJson): string {
+  return `{"$bullmq":${pack(JSON.stringify({ name, opts }))},"data":${pack(data)}}`;
+}
+
+function unpackArgs(args: unknown): Partial<JobJson> {
+  const { $bullmq: replaced, data } = Object(args);
+  if (!replaced) return { data: unpack(args) };
+  return { ...JSON.parse(unpack(replaced)), data: unpack(data) };
+}
+
 /** A job that another library has submitted to the queue is named after its kind. */
 export function metaOf({ meta, kind }: Pick<Line, "meta" | "kind">): Meta {
   try {
@@ -153,6 +169,11 @@ function savedInResult({ id, result }: Row): unknown {
 export function savedOf(job: Line | Row): Saved {
   const fields = Object.entries(job.checkpoint ?? savedInResult(job as Row) ?? {});
   return Object.fromEntries(fields.map(([name, value]) => [name, JSON.parse(unpack(value))]));
+}
+
+/** `retry()` clears the reason of the failure, but the checkpoint still has it. */
+export function withoutFinalFailure({ final, ...saved }: Saved): Saved {
+  return final ? { ...saved, failedReason: undefined } : saved;
 }
 
 /** Each field is packed on its own, so that `--hide` leaves the counters readable. */
@@ -194,6 +215,10 @@ export function stateOf(row: Row | undefined): JobState | "unknown" {
   return (row && STATES[row.state]) ?? "unknown";
 }
 
+/** A job that fails with `removeOnFail: true` ends as cancelled, with the error of its attempt. */
+export const hasFailed = ({ state, error }: Row): boolean =>
+  state === "parked" || (state === "cancelled" && error !== null && error.code !== "cancelled");
+
 export const finishedOn = (row: Row): number | undefined =>
   toMillis(row.finished_at ?? (row.state === "parked" ? row.attempts.at(-1)?.ended_at : null));
 
@@ -204,7 +229,8 @@ export function lineToJson(line: Line, { bullmq: name, opts, at, scheduler }: Me
     id: opts.jobId || line.id,
     name,
     opts,
-    data: "data" in saved ? JSON.stringify(saved.data) : unpack(line.args),
+    ...unpackArgs(line.args),
+    ...("data" in saved && { data: JSON.stringify(saved.data) }),
     timestamp: at ?? toMillis(line.nominal_time) ?? now,
     priority: opts.priority ?? 0,
     delay: 0,
@@ -222,6 +248,8 @@ export function rowToJson(row: Row): JobJson {
   const [meta, saved] = [metaOf(row), savedOf(row)];
   const json = lineToJson(row, meta, saved);
   const isCompleted = row.state === "completed";
+  const startedAt = row.started_at ?? row.attempts.at(-1)?.started_at;
+  const isRetried = saved.final && stateOf(row) === "waiting";
   return {
     ...json,
     timestamp: meta.at ?? toMillis(row.nominal_time ?? row.created_at),
@@ -231,13 +259,14 @@ export function rowToJson(row: Row): JobJson {
     stalledCounter: row.losses,
     failedReason: failedReasonOf(row, saved),
     returnvalue: isCompleted ? returnValueOf(row) : undefined,
-    processedOn: toMillis(row.started_at ?? row.attempts.at(-1)?.started_at),
+    processedOn: isRetried ? undefined : toMillis(startedAt),
     finishedOn: finishedOn(row),
   } as JobJson;
 }
 
 /** muster keeps less of a message than the checkpoint does, but alone knows of lost workers. */
-function failedReasonOf({ error }: Row, { failedReason }: Saved): string | undefined {
-  const own = error?.message ?? error?.code;
-  return error?.code === "lost" ? own : (failedReason ?? own);
+function failedReasonOf(row: Row, saved: Saved): string | undefined {
+  if (!hasFailed(row)) return withoutFinalFailure(saved).failedReason;
+  if (row.error?.code === "lost") return STALLED;
+  return saved.failedReason ?? row.error?.message ?? row.error?.code;
 }

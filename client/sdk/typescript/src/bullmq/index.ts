@@ -63,11 +63,13 @@ function waitByMusterId(): void {
   const { waitUntilFinished } = Job.prototype;
   Job.prototype.waitUntilFinished = async function (...args) {
     const queue: RemoteQueue | undefined = Object(this).backend?.remoteQueue;
-    const row = this.opts.jobId && (await queue?.findAny(this.opts.jobId));
+    const { jobId } = this.opts;
+    const ttl = args[1] || undefined;
+    const row = jobId && (await queue?.offline.retry(() => queue.findAny(jobId), ttl));
     const job = row ? Object.create(this, { id: { value: row.id } }) : this;
     const wait = () => Reflect.apply(waitUntilFinished, job, args);
     const reader: EventReader | undefined = Object(args[0]).backend?.eventReader;
-    const hasMusterId = row || !this.opts.jobId;
+    const hasMusterId = row || !jobId;
     return reader && hasMusterId ? reader.withWaiter(job.id, wait) : wait();
   };
 }

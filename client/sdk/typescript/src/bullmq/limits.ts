@@ -1,16 +1,17 @@
 // A Worker's `limiter`, and a Queue's global concurrency and rate, are the queue's limit in muster.
 import type { IQueueBackend, RateLimiterOptions } from "bullmq";
-import { parseDuration } from "../duration.js";
+import { queueChange } from "./call-order.js";
+import { ignoring } from "./errors.js";
 import { toDuration, toMillis } from "./format.js";
-import { type RemoteQueue, read, shared, write } from "./remote-queue.js";
+import { globalRateOf, isFromLimiter, isSameRate, type Rate, toRate } from "./rates.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import { read, shared, write } from "./requests.js";
 
-interface Limit {
+interface Limit extends Rate {
   queue: string | null;
   group_key: string | null;
   each_group: boolean;
   concurrency: number | null;
-  rate: string | null;
-  burst: number | null;
   used: number;
   held_until: string | null;
 }
@@ -29,27 +30,60 @@ async function changeLimit({ name }: RemoteQueue, change: object): Promise<numbe
   return 1;
 }
 
-const formatRate = (max: unknown, duration: unknown) => `${max}/${toDuration(Number(duration))}`;
+/** The limiters of the Workers that are open in this process. */
+const openLimiters = new Set<Limiter>();
 
-/** "10/2s" → 10 and 2000 */
-function parseRate(rate: string): RateLimiterOptions {
-  const [max, per = ""] = rate.split("/");
-  return { max: Number(max), duration: parseDuration(/^\d/.test(per) ? per : `1${per}`, "rate") };
+/** Keeps the queue's rate equal to a Worker's `limiter`, unless someone has set another rate. */
+export class Limiter {
+  readonly rate: Rate | undefined;
+  #hasRemovedOne = false;
+
+  constructor(
+    readonly queue: RemoteQueue,
+    options: RateLimiterOptions | undefined,
+  ) {
+    this.rate = options && toRate(options, "limiter");
+  }
+
+  /** Sets the limiter, or changes or removes the one that older code has set. */
+  async apply(): Promise<void> {
+    const limit = await readLimit(this.queue);
+    const wanted = this.rate ?? NO_RATE;
+    if ((limit.rate && !isFromLimiter(limit)) || isSameRate(limit, wanted)) return;
+    await changeLimit(this.queue, wanted);
+    if (this.rate) return;
+    this.#hasRemovedOne = true;
+    console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${this.queue.name}`);
+  }
+
+  /** Puts back a limiter that has gone. During a deploy that removes the limiter, old Workers do so
+   * too, and so the new Worker keeps removing it. */
+  async check(): Promise<void> {
+    const isMissing = this.rate && !(await readLimit(this.queue)).rate;
+    if (isMissing || this.#hasRemovedOne) await this.apply();
+  }
+
+  open(): void {
+    if (this.rate) openLimiters.add(this);
+  }
+
+  close(): void {
+    openLimiters.delete(this);
+  }
 }
 
-/** A burst of 1 marks a Worker's limiter. Any other rate was set on purpose, and wins over it. */
-const isFromLimiter = ({ burst }: Partial<Limit>) => burst === 1;
+/** Returns the rate that remains without a global one. Workers of other processes restore theirs
+ * at their next check. */
+function limiterRate({ name }: RemoteQueue, limit: Partial<Limit>): Partial<Rate> {
+  if (isFromLimiter(limit)) return { rate: limit.rate ?? null, burst: limit.burst ?? null };
+  return [...openLimiters].findLast(({ queue }) => queue.name === name)?.rate ?? NO_RATE;
+}
 
-/** Sets the queue's rate to the Worker's `limiter`, or removes the one that older code has set. */
-export async function applyLimiter(queue: RemoteQueue, limiter?: RateLimiterOptions) {
-  const limit = await readLimit(queue);
-  if (limit.rate && !isFromLimiter(limit)) return;
-  const { max, duration } = limit.rate ? parseRate(limit.rate) : ({} as RateLimiterOptions);
-  if (max === limiter?.max && duration === limiter?.duration) return;
-  const rate = limiter && formatRate(limiter.max, limiter.duration);
-  await changeLimit(queue, rate ? { rate, burst: 1 } : NO_RATE);
-  if (!rate)
-    console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${queue.name}`);
+/** Removes all of a queue's limit except a Worker's limiter. */
+export async function resetLimit(queue: RemoteQueue): Promise<void> {
+  const kept = limiterRate(queue, await readLimit(queue));
+  await write("DELETE", `limits?queue=${queue.name}`).catch(ignoring("not_found"));
+  if (kept.rate) await changeLimit(queue, kept);
 }
 
 export function limitMethods(queue: RemoteQueue) {
@@ -58,7 +92,7 @@ export function limitMethods(queue: RemoteQueue) {
 
   async function getQueueMeta(): Promise<Record<string, string>> {
     const [limit, { paused }] = await Promise.all([readLimit(queue), queue.totals()]);
-    const rate = limit.rate && !isFromLimiter(limit) ? parseRate(limit.rate) : {};
+    const rate = globalRateOf(limit);
     const fields = { ...local, ...rate, concurrency: limit.concurrency, paused: paused && 1 };
     const present = Object.entries(fields).filter(([, value]) => value);
     return Object.fromEntries(present.map(([name, value]) => [name, String(value)]));
@@ -74,14 +108,15 @@ export function limitMethods(queue: RemoteQueue) {
     },
     async setQueueMeta({ concurrency, max, duration, ...rest }) {
       Object.assign(local, rest);
-      if (concurrency !== undefined) await changeLimit(queue, { concurrency });
-      if (max !== undefined)
-        await changeLimit(queue, { rate: formatRate(max, duration), burst: null });
-      return 1;
+      if (concurrency === undefined && max === undefined) return 1;
+      const quota = { max: Number(max), duration: Number(duration) };
+      const change = { concurrency, ...(max !== undefined && toRate(quota, "global")) };
+      return queue.call(queueChange(), () => changeLimit(queue, change));
     },
     async removeQueueMetaFields(fields) {
       if (fields.includes("concurrency")) return changeLimit(queue, { concurrency: null });
-      return isFromLimiter(await readLimit(queue)) ? 0 : changeLimit(queue, NO_RATE);
+      const limit = await readLimit(queue);
+      return isFromLimiter(limit) ? 0 : changeLimit(queue, limiterRate(queue, limit));
     },
     async isMaxed() {
       const { used = 0, concurrency } = await readLimit(queue);

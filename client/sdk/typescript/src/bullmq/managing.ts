@@ -1,12 +1,14 @@
 // Orders about a queue and its jobs: pause, remove, retry, promote and clean.
 import type { IQueueBackend } from "bullmq";
-import { api } from "../api.js";
 import { ignoring, missingJob, notInState, refuse } from "./errors.js";
-import { finishedOn, idOf, type Row, rowToJson, stateOf } from "./format.js";
-import { orderJob, type RemoteQueue, withQuery, write } from "./remote-queue.js";
-import { deleteVerb } from "./retention.js";
+import { idOf, type Row, rowToJson, stateOf, toMillis } from "./format.js";
+import { resetLimit } from "./limits.js";
+import { orderJob, type RemoteQueue } from "./remote-queue.js";
+import { withQuery, write } from "./requests.js";
+import { deleteVerb, type Trimmers } from "./retention.js";
 
 const musterIds = (rows: Row[]) => rows.map(({ id }) => id);
+const dueAt = (row: Row) => toMillis(row.run_at) ?? 0;
 
 function checkRetry(state: string, isReset: unknown = false): void {
   const advice = "add a new job with the same data";
@@ -14,14 +16,18 @@ function checkRetry(state: string, isReset: unknown = false): void {
   if (isReset) refuse("resetAttemptsMade and resetAttemptsStarted", advice);
 }
 
-export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Promise<void>) {
+export function managingMethods(
+  queue: RemoteQueue,
+  trimmers: Trimmers,
+  removeSchedulers: () => Promise<void>,
+) {
   const orderAll = (verb: string, query = {}) =>
-    api("POST", withQuery(`jobs/${verb}`, { ...queue.filter, ...query }));
+    write("POST", withQuery(`jobs/${verb}`, { ...queue.filter, ...query }));
 
   async function orderOne(id: string, state: string, verb: string, command: string) {
     const row = await queue.find(id);
     if (!row) throw missingJob(id, command);
-    const order = () => api("POST", `jobs/${row.id}/${verb}`).catch(ignoring("wrong_state"));
+    const order = () => write("POST", `jobs/${row.id}/${verb}`).catch(ignoring("wrong_state"));
     if (stateOf(row) !== state || !(await order())) throw notInState(id, state, command);
   }
 
@@ -45,22 +51,24 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
   }
 
   async function drain(withDelayed: boolean): Promise<void> {
+    // The read comes first, so that a stalled link cannot deliver the order after later adds.
+    const { blocked } = await queue.totals();
     // Scheduled jobs come first, since they may become ready. Those with `deduplication` may
     // count as scheduled while they only wait.
     if (withDelayed) await orderAll("cancel", { state: "scheduled" });
-    else if ((await queue.totals()).blocked)
-      await removeEach(await queue.list("waiting", { test: (row) => row.blocked }));
+    else if (blocked) await removeEach(await queue.list("waiting", { test: (row) => row.blocked }));
     await orderAll("cancel", { state: "ready" });
   }
 
   return {
-    pause: (on) => queue.track(pause(on)),
-    remove: (id) => queue.track(remove(id), `remove ${id}`),
-    drain: (withDelayed) => queue.track(drain(withDelayed), "drain"),
+    pause,
+    remove,
+    drain,
     promote: (id) => orderOne(id, "delayed", "run-now", "promote"),
 
     async promoteJobs() {
-      for (const { id } of await queue.list("delayed", { oldestFirst: true }))
+      const rows = await queue.list("delayed", { oldestFirst: true });
+      for (const { id } of rows.sort((a, b) => dueAt(a) - dueAt(b)))
         await orderJob(id, "run-now").catch(ignoring("wrong_state", "gone"));
       return 0;
     },
@@ -72,9 +80,7 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
 
     async retryFinishedJobs(state = "failed", _count, until = Infinity) {
       checkRetry(state);
-      const test = (row: Row) => (finishedOn(row) ?? 0) <= until;
-      const rows = await queue.list("failed", { test, oldestFirst: true });
-      await queue.order("retry", musterIds(rows));
+      await queue.order("retry", await trimmers.parked.listKept(until));
       return 0;
     },
 
@@ -101,7 +107,7 @@ export function managingMethods(queue: RemoteQueue, removeSchedulers: () => Prom
       const completed: string[] = [];
       for await (const { id } of queue.scan("completed")) completed.push(id);
       await queue.order("delete-finished", completed);
-      await write("DELETE", `limits?queue=${queue.name}`).catch(ignoring("not_found"));
+      await resetLimit(queue);
       await pause(false);
       return 0;
     },

@@ -1,10 +1,13 @@
 // Reads jobs, their counts and the queue's workers.
 import type { IQueueBackend, JobType } from "bullmq";
 import { errorIfResultNotStored } from "../result.js";
+import { jobRead } from "./call-order.js";
 import { countCompleted } from "./counting.js";
+import { findHolder } from "./deduplication.js";
 import { missingJob, refuse } from "./errors.js";
-import { idOf, type Row, rowToJson, STACK_HEADING, stateOf } from "./format.js";
-import { type RemoteQueue, read, readJob, shared } from "./remote-queue.js";
+import { hasFailed, idOf, type Row, rowToJson, STACK_HEADING, stateOf } from "./format.js";
+import { type RemoteQueue, readJob } from "./remote-queue.js";
+import { read, shared } from "./requests.js";
 
 /** These are lists in Redis, and BullMQ reverses them itself for an ascending range. */
 const REVERSED_TYPES = ["wait", "waiting", "active"];
@@ -45,7 +48,7 @@ export function readingMethods(queue: RemoteQueue) {
 
     /** The status is 1 for completed, 2 for failed, -1 for missing, and otherwise 0. */
     async isFinished(id, withValue) {
-      const outcome = queue.findAny(id).then((row) => outcomeOf(id, row));
+      const outcome = queue.call(jobRead(id), async () => outcomeOf(id, await queue.findAny(id)));
       // waitUntilFinished() would turn an error into an unhandled rejection.
       const [status, value] = await outcome.catch(({ message }) => [2, message] as const);
       return withValue ? [status, value] : status;
@@ -81,7 +84,8 @@ export function readingMethods(queue: RemoteQueue) {
     },
 
     async getDeduplicationJobId(key) {
-      return (await queue.lookUp({ unique_key: key }))[0]?.id ?? null;
+      const holder = await findHolder(queue, key);
+      return holder ? idOf(holder) : null;
     },
 
     /** Lists the workers as Redis's CLIENT LIST would, with the names that BullMQ looks for. */
@@ -99,10 +103,6 @@ export function readingMethods(queue: RemoteQueue) {
     getIgnoredChildrenFailures: async () => ({}),
   } satisfies Partial<IQueueBackend>;
 }
-
-/** A job that fails with `removeOnFail: true` ends as cancelled, with the error of its attempt. */
-export const hasFailed = ({ state, error }: Row): boolean =>
-  state === "parked" || (state === "cancelled" && error !== null && error.code !== "cancelled");
 
 /** Returns the status for `isFinished()`, and the return value or the reason of the failure. */
 export function outcomeOf(id: string, row: Row | undefined): [number, string] {

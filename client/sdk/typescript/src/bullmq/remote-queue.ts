@@ -1,12 +1,12 @@
 // One queue, as seen through the HTTP API.
-import { api, listQueues } from "../api.js";
-import { request } from "../client.js";
-import type { Request } from "../http.js";
+import { sumQueueRows } from "../api.js";
 import type { QueueInfo } from "../info.js";
+import { CallOrder, type Rule } from "./call-order.js";
 import { ignoring } from "./errors.js";
 import { finishedOn, idOf, LINGER_MS, ownKeepOf, type Row, stateOf, toDuration } from "./format.js";
+import type { OfflineQueue } from "./offline-queue.js";
+import { type Query, read, shared, withQuery, write } from "./requests.js";
 
-type Query = Record<string, string>;
 type Page = { jobs: Row[]; next: string | null };
 type Count = { count: number; exact: boolean };
 
@@ -20,7 +20,6 @@ interface ScanOptions {
 }
 
 export const PAGE_MAX = 1000;
-const READS_MAX = 16;
 const LOWEST_ID = "0".repeat(13);
 const PREVIEW = { preview: "256" }; // bytes
 const NOT_LINGERING = { except_retain_for: toDuration(LINGER_MS) };
@@ -40,50 +39,9 @@ const SKIP_FILTERS: Record<string, Query> = {
 };
 
 /** An older muster web or broker refuses counts, previews and the filters above. */
-const ignoreUnsupported = ignoring("invalid", "unknown_type");
+export const ignoreUnsupported = ignoring("invalid", "unknown_type");
 
-let reads = 0;
-const waitingReads: (() => void)[] = [];
-
-/** Makes a GET request. Only a few run at once, since BullMQ may ask for thousands of jobs. */
-export async function read<Reply>(path: string, query: Query = {}): Promise<Reply> {
-  if (reads < READS_MAX) reads++;
-  else await new Promise<void>((resume) => waitingReads.push(resume));
-  try {
-    return await api<Reply>("GET", withQuery(path, query));
-  } finally {
-    const next = waitingReads.shift();
-    if (next) next();
-    else reads--;
-  }
-}
-
-/** Lets concurrent calls share a read. They share the next one, and never one that is under way,
- * so that a caller sees its own writes. */
-export function shared<T>(load: () => Promise<T>): () => Promise<T> {
-  let previous: Promise<unknown> = Promise.resolve();
-  let next: Promise<T> | undefined;
-  return () => {
-    if (next) return next;
-    next = previous.then(() => {
-      next = undefined;
-      return load();
-    });
-    previous = Promise.allSettled([next]).then(() => {});
-    return next;
-  };
-}
-
-const readQueues = shared(listQueues);
-
-export function withQuery(path: string, query: Query): string {
-  return `${path}?${new URLSearchParams(query)}`.replace(/\?$/, "");
-}
-
-/** Makes a request that is safe to repeat while muster is down. The body is JSON. */
-export function write(method: Request["method"], path: string, body?: string): Promise<object> {
-  return request((reply: object) => reply, method, `/v1/${path}`, { body });
-}
+const readQueues = shared(() => read<QueueInfo[]>("queues").then(sumQueueRows));
 
 /** Cancels a job or runs it now, without getting its data back. */
 export async function orderJob(id: string, verb: string, query: Query = {}): Promise<object> {
@@ -106,18 +64,17 @@ function mayLackKeep(row: Row): boolean {
 }
 
 export class RemoteQueue {
-  /** The changes under way. Redis finishes its calls in order, even those that nobody awaits. */
-  readonly pending = new Map<unknown, Promise<unknown>>();
+  readonly callOrder = new CallOrder();
 
   /** `name` is muster's name of the queue, and also the kind of its jobs. */
-  constructor(readonly name: string) {}
+  constructor(
+    readonly name: string,
+    readonly offline: OfflineQueue,
+  ) {}
 
-  /** Makes `close()` wait for a change, and also those calls that look for its `key`. */
-  track<T>(change: Promise<T>, key: unknown = change): Promise<T> {
-    const forget = () => this.pending.get(key) === settled && this.pending.delete(key);
-    const settled: Promise<unknown> = change.then(forget, forget);
-    this.pending.set(key, settled);
-    return change;
+  /** Runs a call of the application when its turn has come, and again after an outage. */
+  call<T>(rule: Rule, attempt: () => Promise<T>): Promise<T> {
+    return this.offline.run((call) => this.callOrder.run(rule, () => call.retry(attempt)));
   }
 
   /** Finds a job by BullMQ's or muster's ID, even if BullMQ counts it as removed. */
@@ -206,7 +163,7 @@ export class RemoteQueue {
   /** Gives an order for a list of jobs, such as "retry". Those in another state are skipped. */
   async order(verb: string, ids: readonly string[]): Promise<void> {
     for (let i = 0; i < ids.length; i += PAGE_MAX)
-      await api("POST", `jobs/${verb}`, { ids: ids.slice(i, i + PAGE_MAX) });
+      await write("POST", `jobs/${verb}`, JSON.stringify({ ids: ids.slice(i, i + PAGE_MAX) }));
   }
 
   /** Removes a job that was seen in this state. Returns false if it is running, or has moved on. */

@@ -2,20 +2,27 @@
 // failed jobs, and the options of a Worker, which are not known when a job is added.
 import {
   finishedOn,
+  idOf,
   type Keep,
   keepOf,
   keepOptionOf,
+  LINGER_MS,
   ownKeepOf,
   type Row,
   savedOf,
+  unpack,
 } from "./format.js";
-import { endedSince, type RemoteQueue, shared } from "./remote-queue.js";
+import { endedSince, type RemoteQueue } from "./remote-queue.js";
+import { isOutageError, shared } from "./requests.js";
 
 export type Trimmers = Record<"completed" | "parked", Trimmer>;
-type FinishedJob = Keep & { id: string; at: number };
+type FinishedJob = Keep & { id: string; hasJobId: boolean; at: number; bytes: number };
 
 /** How long a surplus job stays at least, so that QueueEvents can read its result. */
 const GRACE_MS = 2000;
+/** This much of a queue's surplus stays for `LINGER_MS`. More could push jobs that should be kept
+ * out of the broker's history. */
+const LINGERING_MAX = { jobs: 5000, bytes: 8 * 2 ** 20 };
 /** The pause after a trim is this many times its duration, since a trim reads all finished jobs. */
 const PAUSE_FACTOR = 20;
 /** Beyond this many checks at once, as for `addBulk()`, one scan costs less than their counts. */
@@ -24,15 +31,40 @@ const CHECKS_MAX = 16;
 export const deleteVerb = (state: string) => (state === "completed" ? "delete-finished" : "delete");
 
 /** As on Redis, a job's count and age apply to all jobs that had finished when it did. */
-function selectSurplus(jobs: FinishedJob[]): FinishedJob[] {
+function selectSurplus(newestFirst: FinishedJob[]): FinishedJob[] {
   let [room, oldest] = [Infinity, 0];
-  const newestFirst = jobs.sort((a, b) => b.at - a.at);
   return newestFirst.filter(({ at, count = Infinity, age = Infinity }) => {
     if (count === 0) return true; // that is only about the job itself
     room = Math.min(room, count) - 1;
     oldest = Math.max(oldest, at - 1000 * age);
     return room < 0 || at < oldest;
   });
+}
+
+/** Returns those of the surplus jobs, given newest first, that have lingered long enough. */
+function selectDue(surplus: FinishedJob[]): FinishedJob[] {
+  const now = Date.now();
+  let bytes = 0;
+  return surplus.filter((job, index) => {
+    bytes += job.bytes;
+    const hasRoom = index < LINGERING_MAX.jobs && bytes <= LINGERING_MAX.bytes;
+    // An add can only tell that a `jobId` is free if the job has a count of its own.
+    const blocksJobId = job.hasJobId && job.count === undefined;
+    return now - job.at >= (hasRoom && !blocksJobId ? LINGER_MS : GRACE_MS);
+  });
+}
+
+function toFinishedJob(row: Row): FinishedJob {
+  const sizeOf = (name: "args" | "result") =>
+    row.cut?.[name]?.bytes ?? unpack(row[name] ?? null).length;
+  const bytes = sizeOf("args") + sizeOf("result");
+  return {
+    ...keepOf(row),
+    id: row.id,
+    hasJobId: idOf(row) !== row.id,
+    at: finishedOn(row) ?? 0,
+    bytes,
+  };
 }
 
 /** Returns the words by which the broker finds the jobs that have the same `Keep` as this one. */
@@ -47,7 +79,7 @@ export class Trimmer {
   #timer: NodeJS.Timeout | undefined;
   #pauseMs = GRACE_MS;
   #checks = 0;
-  readonly #findSurplus = shared(() => this.#scan());
+  readonly #findSurplus = shared(() => this.#scan().then(selectSurplus));
 
   constructor(
     private readonly queue: RemoteQueue,
@@ -61,9 +93,19 @@ export class Trimmer {
 
   /** Starts a scheduled trim now. */
   flush(): void {
-    if (this.#timer) this.queue.track(this.#trim()).catch(this.onError);
+    if (this.#timer) void this.queue.callOrder.track(this.#trim(), ["trim"]);
     clearTimeout(this.#timer);
     this.#timer = undefined;
+  }
+
+  /** Returns the IDs of the jobs that had finished by a time, oldest first, for a retry. Surplus
+   * jobs are deleted, since they would count as kept again once the newer ones have left. */
+  async listKept(until: number): Promise<string[]> {
+    const jobs = await this.#scan();
+    const surplus = new Set(selectSurplus(jobs));
+    await this.#delete([...surplus]);
+    const kept = jobs.filter((job) => job.at <= until && !surplus.has(job));
+    return kept.map(({ id }) => id).reverse();
   }
 
   /** Deletes a job now if its own count or age no longer covers it. Says whether it did. */
@@ -94,21 +136,32 @@ export class Trimmer {
   }
 
   async #trim(): Promise<void> {
-    const surplus = await this.#findSurplus();
-    const due = surplus.filter(({ at }) => at <= Date.now() - GRACE_MS).map(({ id }) => id);
-    if (due.length < surplus.length) this.schedule();
-    await this.queue.order(deleteVerb(this.state), due);
+    try {
+      const surplus = await this.#findSurplus();
+      const due = selectDue(surplus);
+      if (due.length < surplus.length) this.schedule();
+      await this.#delete(due);
+    } catch (error) {
+      if (isOutageError(error)) this.schedule();
+      else this.onError(error as Error);
+    }
   }
 
+  #delete(jobs: FinishedJob[]): Promise<void> {
+    const ids = jobs.map(({ id }) => id);
+    return this.queue.order(deleteVerb(this.state), ids);
+  }
+
+  /** Returns the finished jobs, newest first. */
   async #scan(): Promise<FinishedJob[]> {
     const began = performance.now();
     const jobs: FinishedJob[] = [];
     for await (const row of this.queue.scan(this.state, { type: this.state })) {
-      const keep = keepOf(row);
-      const isLeftToBroker = keep.count === 0 && !savedOf(row).keep;
-      if (!isLeftToBroker) jobs.push({ ...keep, id: row.id, at: finishedOn(row) ?? 0 });
+      const job = toFinishedJob(row);
+      const isLeftToBroker = job.count === 0 && !savedOf(row).keep;
+      if (!isLeftToBroker) jobs.push(job);
     }
     this.#pauseMs = Math.max(GRACE_MS, PAUSE_FACTOR * (performance.now() - began));
-    return selectSurplus(jobs);
+    return jobs.sort((a, b) => b.at - a.at);
   }
 }

@@ -1,10 +1,11 @@
 // What a Worker asks of its backend: to get jobs, and to end them.
 import type { IQueueBackend, JobsOptions, Worker } from "bullmq";
 import { ActiveJob } from "./active-job.js";
-import { lockMismatch, missingLock, refuse } from "./errors.js";
+import { lockMismatch, missingLock, refuse, warnOnce } from "./errors.js";
 import { REMOVED_MARK, type Saved, toKeep } from "./format.js";
-import { applyLimiter } from "./limits.js";
+import { Limiter } from "./limits.js";
 import type { RemoteQueue } from "./remote-queue.js";
+import { isOutageError } from "./requests.js";
 import type { Trimmers } from "./retention.js";
 import { Supply } from "./supply.js";
 
@@ -18,6 +19,8 @@ const keyOf = (queue: RemoteQueue, id: string | undefined) => `${queue.name} ${i
 /** The part of the backend that only a Worker has. */
 export class Runner {
   readonly supply: Supply;
+  readonly #limiter: Limiter;
+  #isLimiterSet = false;
   #claims = 0;
   #limiterTimer: NodeJS.Timeout | undefined;
 
@@ -26,6 +29,7 @@ export class Runner {
     readonly worker: Worker,
   ) {
     this.supply = new Supply(queue.name, worker);
+    this.#limiter = new Limiter(queue, worker.opts.limiter);
     this.#checkDrainedEvents();
     this.#followProcessors();
     queueMicrotask(() => this.#start());
@@ -36,8 +40,10 @@ export class Runner {
     const { worker, queue, supply } = this;
     if (!worker.id || worker.closing) return;
     if (!worker.opts.limiter) supply.child.start();
+    this.#limiter.open();
     try {
-      await applyLimiter(queue, worker.opts.limiter);
+      await queue.offline.retry(() => this.#limiter.apply());
+      this.#isLimiterSet = true;
       supply.child.start();
     } catch (error) {
       if (worker.closing) return;
@@ -46,18 +52,31 @@ export class Runner {
     }
   }
 
+  /** Reports the error of a check in the background, unless that is only an outage. */
+  #onCheckError(error: Error): void {
+    if (!isOutageError(error)) this.worker.emit("error", error);
+  }
+
+  checkLimiter(): void {
+    if (this.#isLimiterSet) this.#limiter.check().catch((error) => this.#onCheckError(error));
+  }
+
+  #hasWork(): Promise<boolean> {
+    return this.queue.offline.retry(() => this.queue.hasWork());
+  }
+
   /** BullMQ emits `drained` whenever it gets no job, but here one may be on its way. */
   #checkDrainedEvents(): void {
     const { worker } = this;
     const emit = worker.emit.bind(worker) as (event: string, ...args: unknown[]) => boolean;
     const emitIfDrained = async () => {
       const claims = this.#claims;
-      const isDrained = !(await this.queue.hasWork()) && claims === this.#claims;
+      const isDrained = !(await this.#hasWork()) && claims === this.#claims;
       if (isDrained && !this.supply.hasJob && !worker.closing) emit("drained");
     };
     worker.emit = (event: string, ...args: unknown[]) => {
       if (event !== "drained") return emit(event, ...args);
-      if (worker.listenerCount(event)) emitIfDrained().catch((error) => emit("error", error));
+      if (worker.listenerCount(event)) emitIfDrained().catch((error) => this.#onCheckError(error));
       return true;
     };
   }
@@ -87,14 +106,16 @@ export class Runner {
     const key = keyOf(this.queue, job.json.id);
     activeJobs.set(key, job);
     delivery.onStop = (reason) => this.worker.cancelJob(job.json.id, reason);
-    const mayStart = this.worker.opts.maxStalledCount !== 0 || (await job.checkForLostRun());
+    const { maxStalledCount = 1 } = this.worker.opts;
+    const mayStart =
+      !job.mayHaveStalled(maxStalledCount) || (await job.checkStalls(maxStalledCount));
     if (!mayStart) activeJobs.delete(key);
     return mayStart ? [job.json, job.json.id, 0, 0] : [];
   }
 
   /** `getNextJob()` expects a job if the queue has one, but that must first be handed out. */
   async moveToActive(lock: string): Promise<unknown[]> {
-    if (!this.worker.isRunning() && !this.supply.hasJob && (await this.queue.hasWork()))
+    if (!this.worker.isRunning() && !this.supply.hasJob && (await this.#hasWork()))
       await this.supply.waitForJob(HAND_OUT_MS);
     return this.claim(lock);
   }
@@ -105,22 +126,30 @@ export class Runner {
       (job) => job.supply === this.supply && !job.isInProcessor && job.lockedUntil < Date.now(),
     );
     for (const { json } of stalled) activeJobs.delete(keyOf(this.queue, json.id));
-    await Promise.all(stalled.map((job) => job.postpone(0)));
+    await Promise.all(stalled.map((job) => job.postpone("front")));
     return stalled.map(({ json }) => json.id);
   }
 
   close(force: boolean): Promise<void> {
     clearTimeout(this.#limiterTimer);
+    this.#limiter.close();
     return this.supply.close(force);
   }
 }
 
 export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: Runner) {
-  function ownJob(id: string | undefined, call: string, lock?: string): ActiveJob {
+  /** Returns the job if its processor is running in this process. */
+  function ownJob(id: string | undefined, call: string, lock?: string): ActiveJob | undefined {
     const job = activeJobs.get(keyOf(queue, id));
     if (job && lock && lock !== job.lock) throw lockMismatch(job.json.id, call);
-    if (job && !job.delivery.onSettled) return job;
-    return refuse(`${call}() outside of the job's processor`, "keep that in your database");
+    return job?.delivery.onSettled ? undefined : job;
+  }
+
+  /** Reports often come from listeners, where an error would end the process. */
+  function ownJobOrWarn(id: string, call: string): ActiveJob | undefined {
+    const job = ownJob(id, call);
+    if (!job) warnOnce(call, `${call}() has no effect outside of the job's processor (job ${id})`);
+    return job;
   }
 
   /** Returns the active job, which the caller must end. BullMQ's token "0" matches any. */
@@ -177,17 +206,24 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
     retryJob: async (id, _lifo, lock, opts) => void (await moveToDelayed(id, 0, 0, lock, opts)),
     /** Returns 0 as the time to wait, since the broker itself holds a queue that is rate limited. */
     async moveJobFromActiveToWait(id, lock) {
-      await take(id, lock, "moveJobFromActiveToWait").postpone(0);
+      await take(id, lock, "moveJobFromActiveToWait").postpone("front");
       return 0;
     },
 
-    updateData: async (job, data) =>
-      ownJob(job.id, "updateData", Object(job).token).updateData(data),
-    updateProgress: async (id, progress) => ownJob(id, "updateProgress").updateProgress(progress),
-    addLog: async (id, row) => ownJob(id, "log").log(row),
+    async updateData(job, data) {
+      const active = ownJob(job.id, "updateData", Object(job).token);
+      if (!active)
+        refuse("updateData() outside of the job's processor", "keep that in your database");
+      await active.updateData(data, queue.offline);
+    },
+    updateProgress: async (id, value) => ownJobOrWarn(id, "updateProgress")?.updateProgress(value),
+    addLog: async (id, row) => ownJobOrWarn(id, "log")?.log(row) ?? 0,
 
     extendLock: async (id, _lock, ms) => activeJobs.get(keyOf(queue, id))?.extendLock(ms) ?? 0,
     extendLocks: async () => [], // a processor keeps its job, whose lease the child holds
-    moveStalledJobsToWait: async () => runner?.releaseStalled() ?? [],
+    async moveStalledJobsToWait() {
+      runner?.checkLimiter();
+      return runner?.releaseStalled() ?? [];
+    },
   } satisfies Partial<IQueueBackend>;
 }

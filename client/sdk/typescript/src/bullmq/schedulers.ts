@@ -6,7 +6,8 @@ import { snakeCaseKeys } from "../options.js";
 import { sharedOptions } from "./adding.js";
 import { ignoring, refuse } from "./errors.js";
 import { metaOf, pack, shortHash, toDuration, toMillis, toName, unpack } from "./format.js";
-import { type RemoteQueue, read, shared, write } from "./remote-queue.js";
+import type { RemoteQueue } from "./remote-queue.js";
+import { read, shared, write } from "./requests.js";
 
 interface Schedule {
   name: string;
@@ -73,7 +74,6 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     const body = (more: object) =>
       `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
     const timing = toTiming(repeat);
-    await queue.pending.get(pathOf(key));
     const old = startsNow && repeat.every ? await find(key) : undefined;
     const runsNow = startsNow && (!old || Number(old.every ?? 0) !== Number(repeat.every));
     const schedule = (await write("PUT", pathOf(key), body(timing))) as Schedule;
@@ -103,13 +103,13 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     addJobScheduler(key, nextMillis, data, template, repeat) {
       const hasBegun = (repeat.startDate ?? 0) <= Date.now();
       const startsNow = repeat.every ? hasBegun : nextMillis <= Date.now();
-      return queue.track(put(key, data, template, repeat, startsNow));
+      return put(key, data, template, repeat, startsNow);
     },
     updateJobSchedulerNextMillis: async () => null,
     /** Returns 0 for success, as Redis's script does. */
     async removeJobScheduler(key) {
       const removal = write("DELETE", pathOf(key)).catch(ignoring("not_found"));
-      return (await queue.track(removal, pathOf(key))) ? 0 : 1;
+      return (await removal) ? 0 : 1;
     },
     async getJobScheduler(key) {
       const hash = await find(key);

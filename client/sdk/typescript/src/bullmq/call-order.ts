@@ -1,0 +1,125 @@
+// Redis carries out a connection's calls in order, even those that nobody awaits. Here calls run
+// concurrently, so that they share disk syncs, and each waits only for the earlier changes that
+// could affect it.
+import type { IQueueBackend, JobsOptions } from "bullmq";
+
+/** A call starts after the earlier calls that have one of the tags in `after`. */
+export interface Rule {
+  after: string[];
+  tags: string[];
+}
+
+export const ANY_CHANGE = "change";
+const QUEUE_CHANGE = "queue change";
+const CLEANING = "cleaning";
+const JOB_CHANGE = "job change";
+const DEDUPLICATED_ADD = "deduplicated add";
+
+const queueRead = (): Rule => ({ after: [ANY_CHANGE], tags: [] });
+export const queueChange = (): Rule => ({ after: [ANY_CHANGE], tags: [ANY_CHANGE, QUEUE_CHANGE] });
+
+/** Cleaning finished jobs can take seconds, and does not affect an add without a `jobId`. */
+function cleaning(state: string): Rule {
+  if (state !== "completed" && state !== "failed") return queueChange();
+  return { after: [ANY_CHANGE], tags: [ANY_CHANGE, CLEANING] };
+}
+
+export function jobRead(id: string): Rule {
+  return { after: [QUEUE_CHANGE, CLEANING, `add ${id}`, `change ${id}`], tags: [] };
+}
+
+/** Any job may hold a deduplication ID, so its changes keep their order with such adds. */
+function jobChange(id: string): Rule {
+  return {
+    after: [...jobRead(id).after, DEDUPLICATED_ADD],
+    tags: [ANY_CHANGE, JOB_CHANGE, `change ${id}`],
+  };
+}
+
+function schedulerChange(key: string): Rule {
+  return { after: [QUEUE_CHANGE, `scheduler ${key}`], tags: [ANY_CHANGE, `scheduler ${key}`] };
+}
+
+/** The outbox keeps adds in order. Only one that must look up both of its IDs waits for others. */
+export function jobAdd({ jobId, deduplication }: JobsOptions): Rule {
+  const rule: Rule = { after: [QUEUE_CHANGE], tags: [] };
+  if (jobId) {
+    rule.after.push(CLEANING, `change ${jobId}`);
+    rule.tags.push(`add ${jobId}`);
+  }
+  if (deduplication) {
+    rule.after.push(JOB_CHANGE);
+    rule.tags.push(DEDUPLICATED_ADD, `deduplicate ${deduplication.id}`);
+    if (jobId) rule.after.push(`add ${jobId}`, `deduplicate ${deduplication.id}`);
+  }
+  return rule;
+}
+
+/** The rule for each method that asks muster, from the method's first argument. Adds,
+ * `isFinished()` and `setQueueMeta()` apply their rules themselves. */
+export const RULES = {
+  pause: queueChange,
+  drain: queueChange,
+  promoteJobs: queueChange,
+  retryFinishedJobs: queueChange,
+  cleanJobsByState: cleaning,
+  obliterate: queueChange,
+  removeQueueMetaFields: queueChange,
+  setRateLimit: queueChange,
+  removeRateLimitKey: queueChange,
+  remove: jobChange,
+  promote: jobChange,
+  retryFinishedJob: ({ id }: { id: string }) => jobChange(id),
+  addJobScheduler: schedulerChange,
+  removeJobScheduler: schedulerChange,
+  getJobData: jobRead,
+  getState: jobRead,
+  getJobLogs: jobRead,
+  isJobInState: queueRead,
+  getRanges: queueRead,
+  getCounts: queueRead,
+  getMetrics: queueRead,
+  getDeduplicationJobId: queueRead,
+  getClientList: queueRead,
+  getQueueMeta: queueRead,
+  getQueueMetaField: queueRead,
+  getQueueMetaFields: queueRead,
+  hasQueueMetaField: queueRead,
+  isMaxed: queueRead,
+  getRateLimitTtl: queueRead,
+  getJobScheduler: queueRead,
+  getJobSchedulerData: queueRead,
+  getJobSchedulersCount: queueRead,
+  getJobSchedulersRange: queueRead,
+} satisfies Partial<Record<keyof IQueueBackend, (subject: never) => Rule>>;
+
+const ignore = (): void => {};
+
+export class CallOrder {
+  /** By tag, a promise that resolves when all calls with that tag have ended. */
+  readonly #open = new Map<string, Promise<void>>();
+
+  /** Returns undefined if no call with one of the tags is under way. */
+  after(tags: readonly string[]): Promise<unknown> | undefined {
+    if (!tags.some((tag) => this.#open.has(tag))) return undefined;
+    return Promise.all(tags.map((tag) => this.#open.get(tag)));
+  }
+
+  afterAll(): Promise<unknown> {
+    return Promise.all(this.#open.values());
+  }
+
+  track<T>(call: Promise<T>, tags: readonly string[]): Promise<T> {
+    for (const tag of tags) {
+      const ended = call.then(ignore, ignore);
+      const allEnded = this.#open.get(tag)?.then(() => ended) ?? ended;
+      this.#open.set(tag, allEnded);
+      void allEnded.then(() => this.#open.get(tag) === allEnded && this.#open.delete(tag));
+    }
+    return call;
+  }
+
+  run<T>({ after, tags }: Rule, start: () => Promise<T>): Promise<T> {
+    return this.track(this.after(after)?.then(start) ?? start(), tags);
+  }
+}

@@ -1,0 +1,71 @@
+// What muster still reads from BullMQ's `connection`: how long calls may wait, and which database a
+// queue was in.
+import { invalidError } from "../errors.js";
+import { state, timeoutMs } from "../state.js";
+import { warnOnce } from "./errors.js";
+
+/** The options of ioredis or node-redis. */
+export interface RedisOptions {
+  url?: string;
+  host?: string;
+  port?: number | string;
+  path?: string;
+  db?: number | string;
+  database?: number;
+  enableOfflineQueue?: boolean;
+  disableOfflineQueue?: boolean;
+  maxRetriesPerRequest?: number | null;
+  commandTimeout?: number;
+}
+
+interface Address {
+  server: string;
+  db: number;
+}
+
+/** ioredis retries 20 times by default. With BullMQ's growing pauses, that takes some minutes. */
+const DEFAULT_RETRIES = 20;
+const DEFAULT_WAIT_MS = 5 * 60_000;
+const FIRST_PAUSE_MS = 1000;
+const ADDRESSES_MAX = 10_000;
+
+/** By queue name, the first address that this process has used. */
+const addresses = new Map<string, Address>();
+
+/** A connection is a client, a cluster client, or the options for one. */
+export function redisOptionsOf(connection: unknown): RedisOptions {
+  const options = Object(connection).options ?? connection;
+  return { ...options?.redisOptions, ...options };
+}
+
+/** Returns how long a call waits for an outage to end. */
+export function offlineWaitMs(options: RedisOptions): number {
+  const { maxRetriesPerRequest: retries = DEFAULT_RETRIES } = options;
+  if (options.enableOfflineQueue === false || options.disableOfflineQueue) return 0;
+  if (state.config.timeout) return timeoutMs();
+  if (retries === null) return Infinity;
+  return retries < DEFAULT_RETRIES ? retries * FIRST_PAUSE_MS : DEFAULT_WAIT_MS;
+}
+
+function addressOf({ url = "", host, port, path, db, database }: RedisOptions): Address {
+  const parsed = /^rediss?:/.test(url) && URL.canParse(url) ? new URL(url) : undefined;
+  const hostname = (parsed?.hostname || host || "localhost").replace(/^127\.0\.0\.1$/, "localhost");
+  const dbInUrl = parsed?.pathname.slice(1) || parsed?.searchParams.get("db");
+  return {
+    server: path || `${hostname}:${parsed?.port || port || 6379}`,
+    db: Number(dbInUrl || db || database) || 0,
+  };
+}
+
+/** Queues that only their connections keep apart would be merged. Two hosts may be two names for
+ * the same server, so they only get a warning. */
+export function checkSameDatabase(queue: string, options: RedisOptions): void {
+  const address = addressOf(options);
+  const first = addresses.get(queue) ?? address;
+  if (addresses.size < ADDRESSES_MAX) addresses.set(queue, first);
+  const advice = "but muster has only one queue of that name; give each queue its own prefix";
+  if (first.db !== address.db)
+    throw invalidError(`"${queue}" uses the databases ${first.db} and ${address.db}, ${advice}`);
+  if (first.server !== address.server)
+    warnOnce(`hosts ${queue}`, `"${queue}" uses ${first.server} and ${address.server}, ${advice}`);
+}

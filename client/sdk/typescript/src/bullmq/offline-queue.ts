@@ -1,0 +1,121 @@
+// Holds calls while muster is down, and repeats them when it is back, as ioredis does.
+import { setTimeout as pause } from "node:timers/promises";
+import { MusterError } from "../errors.js";
+import { offlineWaitMs, type RedisOptions } from "./connection.js";
+import { isOutageError, isReady, shared } from "./requests.js";
+
+const PROBE_PAUSE_MS = 250;
+/** How long calls still wait after `close()`. It covers a quick restart of muster. */
+const CLOSE_WAIT_MS = 2000;
+const HELD_MAX_BYTES = 128 * 2 ** 20;
+/** The memory that a call or a job takes, without its data. */
+export const CALL_BYTES = 4096;
+
+/** The memory that the open calls of the whole process take. */
+let heldBytes = 0;
+
+/** Pauses, and says whether muster is back. All waiting calls share one request. */
+export const probe = shared(() => pause(PROBE_PAUSE_MS).then(isReady));
+
+/** The calls of one Queue, Worker or QueueEvents. Times are those of `performance.now()`. */
+export class OfflineQueue {
+  /** After `close()`, the time at which all calls stop waiting. */
+  closesAt = Infinity;
+  /** The latest failure, until a call succeeds. */
+  outage: { error: MusterError; at: number } | undefined;
+
+  constructor(
+    private readonly options: RedisOptions,
+    private readonly onOutage: (error: Error) => void,
+  ) {}
+
+  /** Runs a call of the application, which counts towards the memory limit and can time out. */
+  run<T>(body: (call: PendingCall) => Promise<T>, bytes = CALL_BYTES): Promise<T> {
+    const call = new PendingCall(this, offlineWaitMs(this.options), heldBytes < HELD_MAX_BYTES);
+    const result = body(call).finally(() => {
+      heldBytes -= bytes;
+    });
+    heldBytes += bytes;
+    const { commandTimeout } = this.options;
+    return commandTimeout ? call.withTimeout(result, commandTimeout) : result;
+  }
+
+  /** Repeats a request that the backend makes by itself. */
+  retry<T>(attempt: () => Promise<T>, limitMs = Infinity): Promise<T> {
+    const waitMs = Math.min(offlineWaitMs(this.options), limitMs);
+    return new PendingCall(this, waitMs, true).retry(attempt);
+  }
+
+  recordFailure(error: MusterError): void {
+    const isNew = !this.outage;
+    this.outage = { error, at: performance.now() };
+    if (isNew && this.closesAt === Infinity) this.onOutage(error);
+  }
+
+  close(force: boolean): void {
+    this.closesAt = Math.min(this.closesAt, performance.now() + (force ? 0 : CLOSE_WAIT_MS));
+  }
+}
+
+export class PendingCall {
+  readonly #began = performance.now();
+  #timeout: MusterError | undefined;
+
+  constructor(
+    private readonly queue: OfflineQueue,
+    private readonly waitMs: number,
+    private readonly hasRoom: boolean,
+  ) {}
+
+  get ageMs(): number {
+    return performance.now() - this.#began;
+  }
+
+  /** The error with which the call must give up. A failure of an earlier call counts too, or else
+   * a long line of calls would have to fail one by one. */
+  get finalError(): MusterError | undefined {
+    const { outage, closesAt } = this.queue;
+    if (this.#timeout || !outage || outage.at < this.#began) return this.#timeout;
+    if (!this.hasRoom) {
+      const message = `too many calls are waiting for muster (128 MiB): ${outage.error.message}`;
+      return new MusterError(outage.error.code, message);
+    }
+    const isOverdue = this.ageMs >= this.waitMs || performance.now() >= closesAt;
+    return isOverdue ? outage.error : undefined;
+  }
+
+  recordFailure(error: MusterError): void {
+    this.queue.recordFailure(error);
+  }
+
+  recordAnswer(): void {
+    this.queue.outage = undefined;
+  }
+
+  /** Repeats `attempt` until muster answers it, or the call must give up. */
+  async retry<T>(attempt: () => Promise<T>): Promise<T> {
+    while (true) {
+      if (this.finalError) throw this.finalError;
+      try {
+        const value = await attempt();
+        this.recordAnswer();
+        return value;
+      } catch (error) {
+        if (!isOutageError(error)) throw error;
+        do this.recordFailure(error);
+        while (!this.finalError && !(await probe()));
+      }
+    }
+  }
+
+  /** As with ioredis, a request that is under way at the timeout can still take effect. */
+  withTimeout<T>(result: Promise<T>, ms: number): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        this.#timeout = new MusterError("timeout", "Command timed out");
+        reject(this.#timeout);
+      }, ms);
+      result.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
+  }
+}

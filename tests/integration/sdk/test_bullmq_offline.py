@@ -1,0 +1,60 @@
+"""The limits of BullMQ's wait for muster. test_bullmq_disturbed.py compares the wait itself."""
+from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.main import main
+from lib.programs import wait_for
+from lib.relay import Link
+
+
+class Offline(BullmqCase):
+    def test_close_ends_the_waiting_calls_and_lets_the_process_exit(self):
+        self.web.kill()
+        self.cluster.broker.kill()
+        errors = self.evaluate("""
+            const worker = new Worker("shop", async () => {}, { connection });
+            const events = new QueueEvents("shop", { connection });
+            const calls = Array.from({ length: 1000 }, () =>
+              [queue.add("x", {}, { jobId: "a" }), queue.getJob("a"), queue.remove("a")]);
+            const ends = Promise.allSettled(calls.flat());
+            await new Promise((done) => queue.on("error", done));
+            await Promise.all([queue.close(), worker.close(), events.close()]);
+            return (await ends).map(({ reason }) => [reason.code, reason.mayExist])""")
+        self.assertEqual(errors, [["unreachable", stored] for stored in (False, None, None)] * 1000)
+
+    def test_a_configured_timeout_ends_the_wait(self):
+        self.cluster.broker.kill()
+        wait_for(lambda: self.ask("GET", "/readyz").status == 503, "muster web has noticed")
+        code = self.evaluate('(await import("muster-jobs")).configure({ timeout: "1s" });'
+                             'return queue.add("x").catch((error) => error.name)')
+        self.assertEqual(code, "SubmitError")
+
+    def test_calls_beyond_the_memory_limit_fail_and_the_others_are_stored_in_order(self):
+        self.web.kill()
+        program = self.start_node(*ON_MUSTER, "shop.cjs", "eval", """
+            const adds = Array.from({ length: 33000 }, () => queue.add("x"));
+            const ends = Promise.allSettled(adds);
+            note("refused", await adds.at(-1).catch(String));
+            const ids = (await ends).flatMap(({ value }) => value?.id ?? []);
+            note("stored", ids.length, await queue.count(), `${ids}` === `${ids.toSorted()}`)""")
+        self.assertIn("not stored: too many calls", self.await_notes("refused")[0][0])
+        self.start_web(f"--listen=127.0.0.1:{self.port}")
+        self.assertEqual(program.wait(120), 0, program.log())
+        [[confirmed, stored, is_in_order]] = self.notes("stored")
+        self.assertEqual((confirmed // 1000, stored, is_in_order), (32, confirmed, True))
+
+    def test_a_job_whose_answer_is_lost_in_an_outage_is_stored_once(self):
+        link = Link()
+        self.addCleanup(link.close)
+        url = link.to(f"tcp://127.0.0.1:{self.port}").replace("tcp", "http")
+        link.hang_connection(b"POST /v1/jobs", slice(None))
+        code = 'queue.on("error", () => note("outage")); note("added", (await queue.add("x")).id)'
+        self.start_node(*ON_MUSTER, "shop.cjs", "eval", code, MUSTER_URL=url)
+        wait_for(lambda: self.json("list"), "the job is stored")
+        self.web.kill()
+        link.drop_hung_connection()
+        self.await_notes("outage")
+        self.start_web(f"--listen=127.0.0.1:{self.port}")
+        self.assertEqual(self.await_notes("added"), [[job["id"] for job in self.json("list")]])
+
+
+if __name__ == "__main__":
+    main()
