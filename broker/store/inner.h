@@ -361,6 +361,9 @@ int ledger_sweep(struct store *s) MUSTER_MUSTCHECK;
 /* Notes the time of the transaction. */
 void retain_time(struct store *s, uint64_t now_ms);
 int retain(struct store *s) MUSTER_MUSTCHECK;
+/* Deletes the finished jobs that exceed the limits of age, count or size, but only a limited number
+ * more per call than this transaction has added. */
+int retain_history(struct store *s) MUSTER_MUSTCHECK;
 
 /* ---- ops_overdue.c: jobs with an expiry or total_timeout ---- */
 

@@ -182,7 +182,7 @@ int retain(struct store *s)
 {
     int error = history_sweep(s);
     if (!error)
-        error = history_trim(s);
+        error = retain_history(s);
     if (!error)
         error = trim_parked(s);
     if (!error)

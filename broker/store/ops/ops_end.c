@@ -2,6 +2,7 @@
  * only deletes one row and adds some bytes; jobs with a row by id cost more. */
 #include <stdlib.h>
 
+#include "broker/model/bullmq_job.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/tables/steps.h"
 
@@ -44,6 +45,8 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
     memcpy(x->notify, spec->notify, sizeof(x->notify));
     x->history.lapse_ms = history_lapse_ms(&x->history, spec);
     x->history.retain_for_ms = spec->retain_for_ms;
+    x->history.removed = job_is_removed(spec, x->row->state);
+    s->history.has_bullmq |= job_is_bullmq(spec);
     /* The answer to a cancel shows the job, however briefly it is kept. */
     x->unkept = x->history.lapse_ms == x->row->finished_ms && !x->row->by_hand;
     uint8_t *place = buf_reserve(&s->gather, spec_bound(spec));
@@ -58,10 +61,11 @@ static int keep_spec(struct store *s, struct ending *x, const struct job_spec *s
 }
 
 /* A job with retain_for has asked for its args. They only move from its row to the history, so they
- * need no share of args_room. */
+ * need no share of args_room. A job that BullMQ removes as it ends only lingers for its outcome. */
 static bool take_room_for_args(struct store *s, const struct ending *x, size_t bytes)
 {
-    if (x->history.lapse_ms != UINT64_MAX && s->options.retain_args_is_default)
+    bool only_lingers = x->history.removed && !x->row->by_hand;
+    if (x->history.lapse_ms != UINT64_MAX && !only_lingers && s->options.retain_args_is_default)
         return !s->refuse && bytes <= s->options.retain_bytes;
     if (bytes > s->options.retain_args || bytes > s->args_room)
         return false;

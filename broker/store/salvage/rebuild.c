@@ -94,6 +94,9 @@ static int copy_history_row_noting_ids(struct rebuild *r, enum table table, stru
         r->dropped[table] = true;
         return 0;
     }
+    /* A row that has moved may also be found, as a stray, under its former number. */
+    if (ids.len && idmap_get(&r->finished, slice_u64_at(ids, 0)))
+        return 0;
     int error = 0;
     for (size_t i = 0; i < ids.len / 8 && !error; i++)
         error = idmap_put(&r->finished, slice_u64_at(ids, i), r);

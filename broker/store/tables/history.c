@@ -13,15 +13,12 @@
 
 /* Keeps rows small enough for LMDB to store them without contiguous overflow pages, which are hard
  * to find in a fragmented file. */
-#define ROW_TARGET   1900
-#define BUF_MAX      (256u << 20)
-#define TURNOVER_MS  60000
-#define TRIM_ROWS    64  /* deleted in one commit, besides as many as it writes */
-#define SWEEP_ROWS   4   /* read in one commit, besides twice as many as it writes */
-#define SWEEP_LOOKS  256 /* rows without a lapsed job that one commit passes */
-#define ROWS_PER_JOB 4   /* of retain_jobs, at most: an emptied row stays until it is the oldest */
-#define PLAIN_MAX    192 /* bytes of a job without its texts and values: at most */
-#define PLAIN_USUAL  64
+#define ROW_TARGET  1900
+#define BUF_MAX     (256u << 20)
+#define SWEEP_ROWS  4   /* read in one commit, besides twice as many as it writes */
+#define SWEEP_LOOKS 256 /* rows without a lapsed job that one commit passes */
+#define PLAIN_MAX   192 /* bytes of a job without its texts and values: at most */
+#define PLAIN_USUAL 64
 
 struct edit { /* of a row that was written before */
     uint64_t row, erased;
@@ -62,6 +59,32 @@ static struct history_row *info_of(struct history *h, uint64_t row)
 struct history_row *history_row_of(struct store *s, const struct history_entry *entry)
 {
     return info_of(&s->history, entry->row);
+}
+
+struct history_row *history_row_at(struct history *h, uint64_t row)
+{
+    return info_of(h, row);
+}
+
+/* Adds a row to the transaction's totals, or with a `sign` of -1, subtracts it. */
+static void count_row(struct history *h, const struct history_row *info, int64_t sign)
+{
+    uint64_t jobs = (uint64_t)(sign * info->jobs), bytes = (uint64_t)(sign * info->bytes);
+    h->jobs_new += jobs;
+    h->bytes_new += bytes;
+    if (!info->jobs) {
+        h->spare_new.empty_bytes += bytes;
+    } else if (info->removed) {
+        h->spare_new.removed_jobs += jobs;
+        h->spare_new.removed_bytes += bytes;
+    }
+}
+
+static void commit_totals(struct history *h)
+{
+    h->jobs = h->jobs_new;
+    h->bytes = h->bytes_new;
+    h->spare = h->spare_new;
 }
 
 uint32_t history_row_bytes(struct store *s, uint64_t id)
@@ -115,8 +138,7 @@ static int reserve_infos(struct store *s, uint64_t end)
     return 0;
 }
 
-int history_know_row(struct store *s, uint64_t number, uint64_t newest_ms, uint32_t jobs,
-                     uint32_t bytes)
+int history_know_row(struct store *s, uint64_t number, struct history_row info)
 {
     struct history *h = &s->history;
     if (!h->jobs && !h->bytes)
@@ -124,14 +146,11 @@ int history_know_row(struct store *s, uint64_t number, uint64_t newest_ms, uint3
     int error = reserve_infos(s, number + 1);
     if (error)
         return error;
-    *info_of(h, number) =
-        (struct history_row){.newest_ms = newest_ms,
-                             .lapse_ms = s->format < STORE_FORMAT_LIFETIME ? UINT64_MAX : 0,
-                             .jobs = jobs,
-                             .bytes = bytes};
-    h->next = h->next_committed = number + 1;
-    h->jobs = h->jobs_new = h->jobs + jobs;
-    h->bytes = h->bytes_new = h->bytes + bytes;
+    info.lapse_ms = s->format < STORE_FORMAT_LIFETIME ? UINT64_MAX : 0;
+    *info_of(h, number) = info;
+    h->next = h->next_committed = h->next_before_commit = number + 1;
+    count_row(h, &info, 1);
+    commit_totals(h);
     return 0;
 }
 
@@ -252,7 +271,7 @@ int history_add(struct store *s, const struct history_job *job)
     int error =
         job->last && !attempt_is_plain(job->last) ? format_need(s, STORE_FORMAT_LONG_WORK) : 0;
     bool full = row_size(h) + bound - PLAIN_MAX + PLAIN_USUAL > ROW_TARGET;
-    if (!error && h->ids.len && (full || job->log_follows))
+    if (!error && h->ids.len && (full || job->log_follows || job->removed != h->packs_removed))
         error = history_flush(s);
     if (!error)
         error = remember(s, job);
@@ -262,6 +281,7 @@ int history_add(struct store *s, const struct history_job *job)
         h->lapse_ms = job->lapse_ms;
     if (!h->ids.len)
         h->base_ms = s->now_ms;
+    h->packs_removed = job->removed;
     uint8_t *place = buf_reserve(&h->jobs_packed, bound);
     if (!place)
         return store_nomem(s);
@@ -311,9 +331,9 @@ int history_flush(struct store *s)
     *info_of(h, h->next) = (struct history_row){.newest_ms = h->base_ms,
                                                 .lapse_ms = h->lapse_ms,
                                                 .jobs = jobs,
+                                                .removed = h->packs_removed,
                                                 .bytes = (uint32_t)s->scratch.len};
-    h->jobs_new += jobs;
-    h->bytes_new += s->scratch.len;
+    count_row(h, info_of(h, h->next), 1);
     h->next++;
     begin_row(h);
     return 0;
@@ -328,10 +348,10 @@ static int note_edit(struct store *s, uint64_t row, uint64_t erased)
     const struct edit edit = {.row = row, .erased = erased, .before = *info};
     if (buf_append(&h->edits, &edit, sizeof edit))
         return store_nomem(s);
-    h->bytes_new = h->bytes_new - info->bytes + s->scratch.len;
-    h->jobs_new -= erased != 0;
+    count_row(h, info, -1);
     info->bytes = (uint32_t)s->scratch.len;
     info->jobs -= erased != 0;
+    count_row(h, info, 1);
     return 0;
 }
 
@@ -389,19 +409,50 @@ int history_add_log(struct store *s, uint64_t id, uint32_t run, struct slice log
     return rewrite(s, &e, last.number, 0);
 }
 
+/* Writes a committed row that has lost the jobs in s->gather. They are now in the row `to`, or
+ * deleted if that is before the first one. */
+static int rewrite_without_gathered(struct store *s, const struct enc *e, uint64_t row, uint64_t to)
+{
+    struct slice ids = buf_slice(&s->gather);
+    int error = rewrite(s, e, row, 0);
+    for (size_t i = 0; !error && i < ids.len / sizeof(uint64_t); i++) {
+        error = note_edit(s, row, slice_u64_at(ids, i));
+        history_index_move(&s->history.index, slice_u64_at(ids, i), (uint32_t)to);
+    }
+    return error;
+}
+
+int history_empty_row(struct store *s, uint64_t row)
+{
+    struct enc e;
+    int error = history_encode_emptied(s, row, &e);
+    return error ? error : rewrite_without_gathered(s, &e, row, s->history.first - 1);
+}
+
+int history_move_row(struct store *s, uint64_t from, uint64_t to)
+{
+    struct history *h = &s->history;
+    struct enc e;
+    int error = history_encode_copy(s, from, &e);
+    if (!error)
+        error = rewrite(s, &e, to, 0);
+    if (error)
+        return error;
+    count_row(h, info_of(h, to), -1);
+    *info_of(h, to) = *info_of(h, from);
+    count_row(h, info_of(h, to), 1);
+    error = history_encode_emptied(s, from, &e);
+    return error ? error : rewrite_without_gathered(s, &e, from, to);
+}
+
 static int sweep_row(struct store *s, uint64_t row)
 {
     struct history *h = &s->history;
     struct enc e;
     uint64_t lapse_ms;
     int error = history_encode_unlapsed(s, row, &e, &lapse_ms);
-    struct slice lapsed = buf_slice(&s->gather);
-    if (!error && lapsed.len)
-        error = rewrite(s, &e, row, 0);
-    for (size_t i = 0; !error && i < lapsed.len / sizeof(uint64_t); i++) {
-        error = note_edit(s, row, slice_u64_at(lapsed, i));
-        history_index_move(&h->index, slice_u64_at(lapsed, i), (uint32_t)h->first - 1);
-    }
+    if (!error && s->gather.len)
+        error = rewrite_without_gathered(s, &e, row, h->first - 1);
     if (!error)
         info_of(h, row)->lapse_ms = lapse_ms;
     return error;
@@ -426,13 +477,11 @@ int history_sweep(struct store *s)
     return error;
 }
 
-static int drop_oldest(struct store *s)
+int history_drop_oldest(struct store *s)
 {
     struct history *h = &s->history;
     struct key k;
-    const struct history_row *info = info_of(h, h->first_new);
-    h->jobs_new -= info->jobs;
-    h->bytes_new -= info->bytes;
+    count_row(h, info_of(h, h->first_new), -1);
     return row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new++));
 }
 
@@ -442,29 +491,8 @@ int history_shrink(struct store *s, uint64_t bytes)
     uint64_t kept = h->bytes_new > bytes ? h->bytes_new - bytes : 0;
     int error = 0;
     while (!error && h->bytes_new > kept && h->first_new < h->next)
-        error = drop_oldest(s);
+        error = history_drop_oldest(s);
     return error;
-}
-
-int history_trim(struct store *s)
-{
-    struct history *h = &s->history;
-    const struct store_options *o = &s->options;
-    uint64_t oldest_ms = s->now_ms > o->retain_age_ms ? s->now_ms - o->retain_age_ms : 0;
-    uint64_t most = TRIM_ROWS + h->next - h->next_committed;
-    for (uint64_t n = 0; n < most && h->first_new < h->next; n++) {
-        const struct history_row *info = info_of(h, h->first_new);
-        bool too_many = h->jobs_new > o->retain_jobs || h->bytes_new > o->retain_bytes ||
-                        (h->next - h->first_new) / ROWS_PER_JOB > o->retain_jobs;
-        if (!too_many && info->jobs && info->newest_ms >= oldest_ms)
-            break;
-        int error = drop_oldest(s);
-        if (error)
-            return error;
-        if (info->jobs && s->now_ms - info->newest_ms < TURNOVER_MS)
-            h->turned_ms = s->now_ms;
-    }
-    return 0;
 }
 
 /* It is over a second after the burst, or when the clock goes back. */
@@ -496,8 +524,7 @@ void history_committed(struct store *s)
     (void)!history_index_add(&h->index, h->pending, h->pending_count, (uint32_t)h->first_new);
     h->first = h->first_new;
     h->next_committed = h->next;
-    h->jobs = h->jobs_new;
-    h->bytes = h->bytes_new;
+    commit_totals(h);
     if (before > h->jobs)
         history_index_trimmed(&h->index, before - h->jobs, (uint32_t)h->first);
     forget_packed(h);
@@ -521,5 +548,7 @@ void history_aborted(struct store *s)
     h->first_new = h->first;
     h->jobs_new = h->jobs;
     h->bytes_new = h->bytes;
+    h->spare_new = h->spare;
+    h->evict_at = h->compact_from = 0;
     h->next = h->next_committed;
 }

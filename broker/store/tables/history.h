@@ -4,7 +4,10 @@
  * the order in which they are written, and trimmed as a whole, oldest first.
  *
  * A job *lapses* when its retain_for is over. From then on readers skip it, until history_sweep()
- * takes it out of its row. */
+ * takes it out of its row.
+ *
+ * Jobs that BullMQ counts as *removed* share rows only with each other, so that retain_history()
+ * can evict them first. */
 #ifndef BROKER_STORE_TABLES_HISTORY_H
 #define BROKER_STORE_TABLES_HISTORY_H
 
@@ -41,6 +44,7 @@ struct history_job {
     struct slice steps;         /* encoded by steps_pack() */
     struct slice args;          /* encoded last, where older programs ignore them */
     bool log_follows;           /* its run goes on; gets a row of its own, for history_add_log() */
+    bool removed;               /* as job_is_removed() */
 };
 
 /* The recorded last attempt of a job that is alone in its row. Only valid until the next write. */
@@ -54,6 +58,13 @@ struct history_row { /* for trimming */
     uint64_t newest_ms;
     uint64_t lapse_ms; /* none of its jobs lapses before; 0: not known yet */
     uint32_t jobs, bytes;
+    bool removed; /* it has only removed jobs */
+};
+
+/* The part of the history's totals that must not push out other jobs. */
+struct history_spare {
+    uint64_t removed_jobs, removed_bytes;
+    uint64_t empty_bytes; /* of rows without jobs */
 };
 
 struct history {
@@ -63,20 +74,28 @@ struct history {
     struct history_row *infos;
     size_t info_cap;
     uint64_t jobs, bytes;
+    struct history_spare spare;
+    bool has_bullmq;    /* a job of BullMQ has been seen since the store was opened */
     uint64_t turned_ms; /* when a row that was less than a minute old was last trimmed */
     uint64_t sweep_at;  /* the row with which history_sweep() continues */
+    uint64_t evict_at;  /* no row of removed jobs is before it */
+    /* A compaction continues below `compact_from`. The rows from there on, and before `compact_to`,
+     * are empty. */
+    uint64_t compact_from, compact_to;
     struct history_index index;
     struct history_labels labels;
 
     /* for the current transaction */
     uint64_t first_new; /* rows before it are deleted by this transaction */
     uint64_t jobs_new, bytes_new;
+    struct history_spare spare_new;
     struct history_entry *pending; /* jobs in rows that this transaction adds */
     size_t pending_count, pending_cap;
     bool pending_sorted;
 
     /* the row being packed */
     uint64_t base_ms, lapse_ms;
+    bool packs_removed;
     struct buf ids, offsets, names, jobs_packed;
     struct buf edits; /* of rows by this transaction, to undo them */
     uint32_t name_count;
@@ -103,8 +122,7 @@ void history_fini(struct history *h);
 /* Reads the ids of all rows. */
 int history_load(struct store *s) MUSTER_MUSTCHECK;
 /* Adds a row to the totals when the store is opened. Call in the order of row numbers. */
-int history_know_row(struct store *s, uint64_t number, uint64_t newest_ms, uint32_t jobs,
-                     uint32_t bytes) MUSTER_MUSTCHECK;
+int history_know_row(struct store *s, uint64_t number, struct history_row info) MUSTER_MUSTCHECK;
 /* Adds a job to the row being packed, and writes the row if it is full. */
 int history_add(struct store *s, const struct history_job *job) MUSTER_MUSTCHECK;
 /* Adds what a run logged that went on after its job had been cancelled, if the job is still there.
@@ -120,6 +138,10 @@ int history_encode_without(struct store *s, const struct history_entry *entry, s
  * row without them. *ret_lapse_ms is when the first of the others lapses. */
 int history_encode_unlapsed(struct store *s, uint64_t number, struct enc *ret,
                             uint64_t *ret_lapse_ms) MUSTER_MUSTCHECK;
+/* Leaves the IDs of a row's jobs in s->gather, and begins a record with the row without them. */
+int history_encode_emptied(struct store *s, uint64_t number, struct enc *ret) MUSTER_MUSTCHECK;
+/* Begins a record with a copy of the row. */
+int history_encode_copy(struct store *s, uint64_t number, struct enc *ret) MUSTER_MUSTCHECK;
 /* MUSTER_ENOTFOUND: the job shares its row, or only the times of its last attempt are recorded. */
 int history_last(struct store *s, const struct history_entry *entry,
                  struct history_last *ret) MUSTER_MUSTCHECK;
@@ -127,9 +149,11 @@ int history_last(struct store *s, const struct history_entry *entry,
 int history_flush(struct store *s) MUSTER_MUSTCHECK;
 /* Removes lapsed jobs from a few more rows than this transaction has added. */
 int history_sweep(struct store *s) MUSTER_MUSTCHECK;
-/* Deletes the oldest rows that exceed the limits of age, count or size, but only a limited number
- * more per call than this transaction has added. */
-int history_trim(struct store *s) MUSTER_MUSTCHECK;
+/* Deletes all jobs of a committed row. */
+int history_empty_row(struct store *s, uint64_t row) MUSTER_MUSTCHECK;
+/* Moves all jobs of a committed row to one that is empty. */
+int history_move_row(struct store *s, uint64_t from, uint64_t to) MUSTER_MUSTCHECK;
+int history_drop_oldest(struct store *s) MUSTER_MUSTCHECK;
 /* Deletes the oldest rows, until they add up to `bytes` or none is left. */
 int history_shrink(struct store *s, uint64_t bytes) MUSTER_MUSTCHECK;
 /* Whether jobs finish so fast that they are kept for less than a minute. */
@@ -179,5 +203,6 @@ bool history_is_new(const struct history *h, const struct history_entry *entry);
 uint32_t history_row_bytes(struct store *s, uint64_t id);
 /* What is known about the job's row. */
 struct history_row *history_row_of(struct store *s, const struct history_entry *entry);
+struct history_row *history_row_at(struct history *h, uint64_t row);
 
 #endif

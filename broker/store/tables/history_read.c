@@ -1,6 +1,7 @@
 /* history_read.c: finds and decodes finished jobs. */
 #include <stdlib.h>
 
+#include "broker/model/bullmq_job.h"
 #include "broker/store/inner.h"
 #include "broker/store/tables/history_row.h"
 #include "broker/store/tables/steps.h"
@@ -270,6 +271,25 @@ int history_encode_without(struct store *s, const struct history_entry *entry, s
     return encode_omitting(s, *ret_number, &row, id, ret);
 }
 
+int history_encode_emptied(struct store *s, uint64_t number, struct enc *ret)
+{
+    struct packed_row row;
+    int error = row_open(s, number, &row);
+    if (error)
+        return error;
+    buf_reset(&s->gather);
+    if (buf_append(&s->gather, row.ids.data, row.ids.len))
+        return store_nomem(s);
+    return encode_omitting(s, number, &row, row.ids, ret);
+}
+
+int history_encode_copy(struct store *s, uint64_t number, struct enc *ret)
+{
+    struct packed_row row;
+    int error = row_open(s, number, &row);
+    return error ? error : encode_omitting(s, number, &row, SLICE_EMPTY, ret);
+}
+
 /* Appends the IDs of the row's lapsed jobs to s->gather. */
 static int find_lapsed(struct store *s, uint64_t number, const struct packed_row *row,
                        uint64_t *ret_lapse_ms)
@@ -444,6 +464,25 @@ bool history_row_follows(uint64_t last, uint64_t number)
     return number > last && number <= (last ? last + 1 + GAP_MAX : INT64_MAX);
 }
 
+/* Older brokers have packed removed jobs together with others, so the first job cannot vouch for
+ * the rest. */
+static struct history_row classify_row(struct history *h, const struct packed_row *row,
+                                       size_t bytes)
+{
+    struct packed_job p;
+    uint32_t removed = 0;
+    for (; removed < row->count && job_parse(row, removed, &p); removed++) {
+        const struct job_spec spec = spec_of(&p.job);
+        h->has_bullmq |= job_is_bullmq(&spec);
+        if (!job_is_removed(&spec, p.job.state))
+            break;
+    }
+    return (struct history_row){.newest_ms = row->newest_ms,
+                                .jobs = row->count,
+                                .removed = removed == row->count,
+                                .bytes = (uint32_t)bytes};
+}
+
 static int load_row(struct store *s, const struct cursor *c, struct history_entry **entries,
                     size_t *count)
 {
@@ -461,7 +500,7 @@ static int load_row(struct store *s, const struct cursor *c, struct history_entr
     *entries = bigger;
     take_ids(&row, number, bigger + *count);
     *count += row.count;
-    return history_know_row(s, number, row.newest_ms, row.count, (uint32_t)c->value.len);
+    return history_know_row(s, number, classify_row(h, &row, c->value.len));
 }
 
 int history_load(struct store *s)

@@ -1,0 +1,131 @@
+/* retain_history.c: decides which rows leave the history.
+ *
+ * A finished job of BullMQ holds its jobId, so jobs that BullMQ has removed must not push it out,
+ * and neither must the empty rows that they leave behind. */
+#include "broker/store/inner.h"
+#include "broker/store/tables/history_row.h"
+#include "proto/base/compare.h"
+
+#define TURNOVER_MS  60000
+#define TRIM_ROWS    64 /* deleted in one commit, besides those that keep pace with new ones */
+#define ROWS_PER_JOB 4  /* of retain_jobs, at most, where empty rows are not compacted */
+
+/* So much of the newest removed jobs stays even in a full history, for QueueEvents to read. */
+#define REMOVED_JOBS  25000
+#define REMOVED_BYTES (64u << 20)
+
+/* A compaction may copy the whole history, so it waits until there are this many empty rows. */
+#define EMPTY_ROWS_PER_JOB 2            /* of retain_jobs */
+#define EMPTY_SHARE        16           /* retain_bytes is divided by it */
+#define COMPACT_BYTES      (256u << 10) /* a commit stops copying rows after so many */
+
+/* Compacting rows and then deleting them has to outpace writing them, hence the factor. */
+static uint64_t rows_per_commit(const struct history *h)
+{
+    if (h->has_bullmq)
+        return TRIM_ROWS + 4 * (h->next - h->next_before_commit);
+    return TRIM_ROWS + h->next - h->next_committed;
+}
+
+static bool exceeds_limits(const struct store *s, uint64_t jobs, uint64_t bytes)
+{
+    return jobs > s->options.retain_jobs || bytes > s->options.retain_bytes;
+}
+
+static bool has_too_many_kept(const struct store *s)
+{
+    const struct history *h = &s->history;
+    const struct history_spare *spare = &h->spare_new;
+    if (h->has_bullmq)
+        return exceeds_limits(s, h->jobs_new - spare->removed_jobs,
+                              h->bytes_new - spare->removed_bytes - spare->empty_bytes);
+    return exceeds_limits(s, h->jobs_new, h->bytes_new) ||
+           (h->next - h->first_new) / ROWS_PER_JOB > s->options.retain_jobs;
+}
+
+static int drop_oldest_rows(struct store *s)
+{
+    struct history *h = &s->history;
+    uint64_t oldest_ms = s->now_ms - min_u64(s->now_ms, s->options.retain_age_ms);
+    uint64_t most = rows_per_commit(h);
+    for (uint64_t n = 0; n < most && h->first_new < h->next; n++) {
+        const struct history_row *info = history_row_at(h, h->first_new);
+        if (!has_too_many_kept(s) && info->jobs && info->newest_ms >= oldest_ms)
+            break;
+        int error = history_drop_oldest(s);
+        if (error)
+            return error;
+        if (info->jobs && s->now_ms - info->newest_ms < TURNOVER_MS)
+            h->turned_ms = s->now_ms;
+    }
+    return 0;
+}
+
+static bool has_too_many_removed(const struct store *s)
+{
+    const struct history *h = &s->history;
+    const struct store_options *o = &s->options;
+    bool many = h->spare_new.removed_jobs > min_u64(o->retain_jobs, REMOVED_JOBS);
+    bool large = h->spare_new.removed_bytes > min_u64(o->retain_bytes, REMOVED_BYTES);
+    return (many && h->jobs_new > o->retain_jobs) || (large && h->bytes_new > o->retain_bytes);
+}
+
+/* One new row may outweigh thousands of old ones, so this goes on while the history has grown. */
+static int evict_removed_rows(struct store *s)
+{
+    struct history *h = &s->history;
+    uint64_t most = rows_per_commit(h), evicted = 0;
+    int error = 0;
+    h->evict_at = max_u64(h->evict_at, h->first_new);
+    for (; !error && h->evict_at < h->next_committed && has_too_many_removed(s); h->evict_at++) {
+        bool has_grown = h->jobs_new > h->jobs || h->bytes_new > h->bytes;
+        if (evicted >= most && !has_grown)
+            break;
+        const struct history_row *info = history_row_at(h, h->evict_at);
+        if (info->jobs && info->removed) {
+            error = history_empty_row(s, h->evict_at);
+            evicted++;
+        }
+    }
+    return error;
+}
+
+static bool needs_compaction(struct store *s)
+{
+    struct history *h = &s->history;
+    uint64_t bytes = h->spare_new.empty_bytes, rows = bytes / (FRAME_OVERHEAD + HISTORY_ROW_HEAD);
+    bool too_many = rows > EMPTY_ROWS_PER_JOB * s->options.retain_jobs ||
+                    bytes > s->options.retain_bytes / EMPTY_SHARE;
+    return too_many && history_row_at(h, h->first_new)->jobs;
+}
+
+/* Row numbers are consecutive, so an empty row can only be deleted once it is the oldest. This
+ * moves the other rows up over the empty ones, newest first, which preserves their order. */
+static int compact_rows(struct store *s)
+{
+    struct history *h = &s->history;
+    uint64_t written_before = s->written_bytes;
+    int error = 0;
+    if (h->compact_from <= h->first_new && needs_compaction(s))
+        h->compact_from = h->compact_to = h->next_before_commit;
+    for (uint64_t n = rows_per_commit(h); !error && n && h->compact_from > h->first_new; n--) {
+        if (s->written_bytes - written_before >= COMPACT_BYTES)
+            break;
+        uint64_t from = --h->compact_from;
+        if (!history_row_at(h, from)->jobs)
+            continue;
+        uint64_t to = --h->compact_to;
+        if (from != to)
+            error = history_move_row(s, from, to);
+    }
+    return error;
+}
+
+int retain_history(struct store *s)
+{
+    int error = drop_oldest_rows(s);
+    if (error || !s->history.has_bullmq || s->refuse) /* a full disk has no room to rewrite rows */
+        return error;
+    error = evict_removed_rows(s);
+    return error ? error : compact_rows(s);
+}
