@@ -4,10 +4,14 @@
 #define BROKER_MODEL_BULLMQ_JOB_H
 
 #include "broker/model/job_spec.h"
+#include "proto/base/compare.h"
 #include "proto/model/job_state.h"
 
 #define BULLMQ_META_START "{\"bullmq\":\""
 #define BULLMQ_LINGER_MS  60001 /* the retain_for that stands for `removeOnComplete: true` */
+/* A Worker's `removeOnComplete` puts this pair of a msgpack map near the start of the result. */
+#define BULLMQ_REMOVED_MARK "\xb0$removedByWorker\xc3"
+#define BULLMQ_MARK_WITHIN  64 /* bytes */
 
 static inline bool job_is_bullmq(const struct job_spec *spec)
 {
@@ -15,11 +19,19 @@ static inline bool job_is_bullmq(const struct job_spec *spec)
     return spec->meta.len >= len && slice_is(slice_of(spec->meta.data, len), BULLMQ_META_START);
 }
 
-/* Whether BullMQ counts a job that has finished in this state as removed. */
-static inline bool job_is_removed(const struct job_spec *spec, uint8_t state)
+static inline bool result_has_removed_mark(struct slice result)
 {
-    return job_is_bullmq(spec) &&
-           (state != JOB_COMPLETED || spec->retain_for_ms == BULLMQ_LINGER_MS);
+    size_t len = min_u64(result.len, BULLMQ_MARK_WITHIN);
+    return len && memmem(result.data, len, BULLMQ_REMOVED_MARK, sizeof BULLMQ_REMOVED_MARK - 1);
+}
+
+/* Whether BullMQ counts a job that has finished in this way as removed. */
+static inline bool job_is_removed(const struct job_spec *spec, uint8_t state, struct slice result)
+{
+    if (!job_is_bullmq(spec))
+        return false;
+    return state != JOB_COMPLETED || spec->retain_for_ms == BULLMQ_LINGER_MS ||
+           result_has_removed_mark(result);
 }
 
 #endif

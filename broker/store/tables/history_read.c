@@ -474,7 +474,7 @@ static struct history_row classify_row(struct history *h, const struct packed_ro
     for (; removed < row->count && job_parse(row, removed, &p); removed++) {
         const struct job_spec spec = spec_of(&p.job);
         h->has_bullmq |= job_is_bullmq(&spec);
-        if (!job_is_removed(&spec, p.job.state))
+        if (!job_is_removed(&spec, p.job.state, p.job.result))
             break;
     }
     return (struct history_row){.newest_ms = row->newest_ms,

@@ -21,10 +21,11 @@ await events.waitUntilReady();
 const worker = new Worker("pages", async (job) => {
   if (job.name === "bad") throw new Error("no such page");
   return job.data;
-}, { connection });
+}, { connection, removeOnComplete: { count: 0 } });
 const run = async (name, opts) => (await pages.add(name, data, opts)).waitUntilFinished(events);
 const ways = {
   removeOnComplete: async () => assert.equal(await run("good", { removeOnComplete: true }), data),
+  workersOption: async () => assert.equal(await run("good"), data),
   removeOnFail: () => assert.rejects(run("bad", { removeOnFail: true }), /no such page/),
   remove: () => idle.add("index", data).then((job) => job.remove()),
   drain: () => idle.add("index", data).then(() => idle.drain()),

@@ -297,6 +297,16 @@ const same = {
     return queue.getJobCounts();
   },
 
+  async "a Worker's removeOnFail does not apply once a retry has completed"({ queue, work }) {
+    const processor = async (job) => job.id === "a" || job.attemptsMade || fail("no")();
+    const worker = work(processor, { removeOnFail: { count: 1 } });
+    await run(queue, worker, { jobId: "a", removeOnComplete: 5 });
+    await run(queue, worker, {}, "failed");
+    await Promise.all([once(worker, "completed"), queue.retryJobs()]);
+    await aMinuteLater(() => worker.close());
+    return queue.getCompletedCount();
+  },
+
   async "the totals of getMetrics()"({ queue, work }) {
     const totals = async () => (await queue.exportPrometheusMetrics()).match(/(?<=_total.*} )\d+/g);
     const empty = await queue.getMetrics("failed");

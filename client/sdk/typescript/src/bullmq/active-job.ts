@@ -132,7 +132,7 @@ export class ActiveJob {
   }
 
   complete(value: unknown, more: Saved): Promise<void> {
-    const json = packResult(value, { ...this.#saved, ...more });
+    const json = packResult(value, { ...more, ...this.#saved }); // the broker looks at the start
     const fits = Buffer.byteLength(json) <= (FOR_LINE.maxBytes as number);
     return this.#answer(`"ok":${fits ? json : `"${formatNotStoredNote("it exceeds 15 MiB")}"`}`);
   }

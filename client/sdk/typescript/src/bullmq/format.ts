@@ -171,8 +171,8 @@ export function savedOf(job: Line | Row): Saved {
   return Object.fromEntries(fields.map(([name, value]) => [name, JSON.parse(unpack(value))]));
 }
 
-/** `retry()` clears the reason of the failure, but the checkpoint still has it. */
-export function withoutFinalFailure({ final, ...saved }: Saved): Saved {
+/** After `retry()`, the checkpoint still has the failure's reason and the Worker's `Keep`. */
+export function withoutFinalFailure({ final, keep: _, ...saved }: Saved): Saved {
   return final ? { ...saved, failedReason: undefined } : saved;
 }
 

@@ -22,7 +22,7 @@ type FinishedJob = Keep & { id: string; hasJobId: boolean; at: number; bytes: nu
 const GRACE_MS = 2000;
 /** This much of a queue's surplus stays for `LINGER_MS`. More could push jobs that should be kept
  * out of the broker's history. */
-const LINGERING_MAX = { jobs: 5000, bytes: 8 * 2 ** 20 };
+const LINGERING_MAX = { jobs: 2000, bytes: 8 * 2 ** 20 };
 /** The pause after a trim is this many times its duration, since a trim reads all finished jobs. */
 const PAUSE_FACTOR = 20;
 /** Beyond this many checks at once, as for `addBulk()`, one scan costs less than their counts. */
