@@ -15,6 +15,7 @@
 #include "client/web/http/problem.h"
 #include "client/web/request/command_scope.h"
 #include "client/web/request/pending.h"
+#include "client/web/request/redact.h"
 #include "client/web/request/token_scope.h"
 #include "client/web/routes.h"
 #include "proto/base/limits.h"
@@ -355,7 +356,7 @@ static void on_feed_live(struct feed_listener *l)
 static void on_progress(struct follow *f, struct slice item)
 {
     buf_reset(&f->progress);
-    if (msgpack_to_json(field_value(item, "progress"), &f->progress))
+    if (redact_to_json(field_value(item, "progress"), &f->progress))
         return;
     f->progresses++;
     wake_followers(f);

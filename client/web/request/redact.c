@@ -7,12 +7,16 @@
 
 #include "client/lib/reply_fields.h"
 #include "client/web/request/command_scope.h"
+#include "client/web/request/json_scan.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
 #include "proto/wire/map_writer.h"
 
 #define SIDEKIQ_ID_PATH "sidekiq.jid"
 #define CELERY_ID_PATH  "celery.headers.id"
+#define REDACT_JSON     "\"" REDACT_TEXT "\""
+/* Under this key, the library for BullMQ stores a value that muster would refuse, as JSON text. */
+#define WRAPPER_KEY "$json"
 
 static const char *hidden_keys; /* global, like the setting */
 
@@ -43,8 +47,8 @@ static bool is_description_key(struct slice key)
 static bool is_hidden_key(struct slice key)
 {
     struct slice one;
-    /* These have Celery's and BullMQ's data as text, in which no key could be found. */
-    if (hidden_keys && (is_description_key(key) || slice_is(key, "$json")))
+    /* A description is free text, in which keys cannot be found reliably. */
+    if (hidden_keys && is_description_key(key))
         return true;
     for (const char *keys = hidden_keys; item_take(&keys, &one);)
         if (one.len && one.len == key.len &&
@@ -125,6 +129,103 @@ static bool is_data_as_text(struct slice key, struct wire_reader value)
     struct wire_token token;
     return (slice_is(key, "args") || slice_is(key, "kwargs") || slice_is(key, "result")) &&
            !wire_read(&value, &token) && token.kind == WIRE_STR;
+}
+
+/* ---- JSON as text: progress, truncated results, and BullMQ's wrapped values ---- */
+
+static struct slice without_quotes(struct slice quoted)
+{
+    return slice_of(quoted.data + 1, quoted.len - 2);
+}
+
+static bool is_hidden_quoted_key(struct slice quoted)
+{
+    if (!memchr(quoted.data, '\\', quoted.len))
+        return is_hidden_key(without_quotes(quoted));
+    json_t *key;
+    int error = json_load(quoted, JSON_DECODE_ANY, &key, NULL);
+    if (error)
+        return error == MUSTER_ENOMEM; /* the key is unknown, so it may be a hidden one */
+    bool is_hidden = is_hidden_key(slice_str(json_string_value(key)));
+    json_decref(key);
+    return is_hidden;
+}
+
+/* Advances `text` past the next value to hide. A wrapper within the text is escaped twice, so it is
+ * hidden as a whole if it has a secret. One that is hidden already is found too. */
+static bool take_secret(struct slice *text, struct slice *ret_key, struct slice *ret_value)
+{
+    for (struct slice quoted; json_scan_key(text, &quoted);) {
+        *ret_key = without_quotes(quoted);
+        bool is_hidden = is_hidden_quoted_key(quoted);
+        if (!is_hidden && !slice_is(*ret_key, WRAPPER_KEY))
+            continue;
+        *ret_value = json_scan_value(text);
+        if (is_hidden || text_has_secret(*ret_value) || slice_is(*ret_value, REDACT_JSON))
+            return true;
+    }
+    return false;
+}
+
+static bool take_suffix(struct slice *text, const char *suffix)
+{
+    size_t len = strlen(suffix);
+    if (len > text->len || !slice_is(slice_of(text->data + text->len - len, len), suffix))
+        return false;
+    text->len -= len;
+    return true;
+}
+
+/* Returns the length of the note with which a worker ends a truncated result, or 0. */
+static size_t cut_note_length(struct slice text)
+{
+    struct slice rest = text;
+    if (!take_suffix(&rest, " bytes]"))
+        return 0;
+    while (rest.len && isdigit(rest.data[rest.len - 1]))
+        rest.len--;
+    return take_suffix(&rest, "\n[cut: the output had ") ? text.len - rest.len : 0;
+}
+
+/* Initializes `out` with the text, in which only the secrets differ. So JSON stays valid, and a
+ * truncated result keeps its note. Returns 0 or the buffer's error. */
+static int mask_json_text(struct slice text, struct buf *out)
+{
+    struct slice rest = slice_of(text.data, text.len - cut_note_length(text));
+    size_t copied = 0;
+    buf_init(out, (text.len + 1) * sizeof REDACT_JSON);
+    for (struct slice key, value; take_secret(&rest, &key, &value);) {
+        size_t start = (size_t)(value.data - text.data);
+        (void)buf_append(out, text.data + copied, start - copied);
+        (void)buf_append(out, REDACT_JSON, strlen(REDACT_JSON));
+        copied = start + value.len;
+    }
+    return buf_append(out, text.data + copied, text.len - copied);
+}
+
+/* Whether the value is a string that stands for users' data. Other strings stay as they are. */
+static bool is_json_text(struct slice key, struct wire_reader value, enum place place)
+{
+    struct wire_token token;
+    if (!hidden_keys || wire_read(&value, &token) || token.kind != WIRE_STR)
+        return false;
+    if (place == IN_OWN_DATA)
+        return slice_is(key, "text"); /* of progress; muster's own texts contain no JSON */
+    if (place == IN_CELERY_REPLY)
+        return false; /* stricter rules apply there */
+    return slice_is(key, WRAPPER_KEY) || (slice_is(key, "result") && cut_note_length(token.bytes));
+}
+
+static int copy_masked_json_text(struct copy *c)
+{
+    struct wire_token text;
+    struct buf masked;
+    if (wire_read(&c->from, &text))
+        return MUSTER_EPROTO;
+    int error = mask_json_text(text.bytes, &masked);
+    wire_str(c->to, buf_slice(&masked));
+    buf_fini(&masked);
+    return error;
 }
 
 /* ---- answers ---- */
@@ -234,6 +335,8 @@ static int copy_redacted_pair(struct copy *c, struct slice map, enum place place
         return hide_value(c);
     if (place == IN_CELERY_REPLY && is_data_as_text(key.bytes, c->from))
         return hide_value(c);
+    if (is_json_text(key.bytes, c->from, place))
+        return copy_masked_json_text(c);
     return copy_redacted_value(c, place);
 }
 
@@ -287,14 +390,27 @@ int redact_to_json(struct slice value, struct buf *out)
     return redact_to_json_for_scope(value, NULL, out);
 }
 
+static int mask_wrapper_in_place(json_t *object)
+{
+    json_t *text = json_object_get(object, WRAPPER_KEY);
+    struct buf masked;
+    if (!json_string_length(text))
+        return 0;
+    int error =
+        mask_json_text(slice_of(json_string_value(text), json_string_length(text)), &masked);
+    error = error ? error : json_string_setn_nocheck(text, (const char *)masked.data, masked.len);
+    buf_fini(&masked);
+    return error ? MUSTER_ENOMEM : 0;
+}
+
 int redact_args_in_place(json_t *args)
 {
     const char *key;
     json_t *value;
     size_t index;
-    int error = 0;
     if (!hidden_keys)
         return 0;
+    int error = mask_wrapper_in_place(args);
     json_object_foreach(args, key, value)
     {
         if (!is_hidden_key(slice_str(key)))
@@ -329,6 +445,15 @@ const char *redact_visible_id_paths(void)
 
 /* ---- input ---- */
 
+/* Returns the hidden key under which a wrapper's JSON text has REDACT_TEXT, or an empty slice. */
+static struct slice find_placeholder_in_text(struct slice text)
+{
+    for (struct slice key, value; take_secret(&text, &key, &value);)
+        if (memmem(value.data, value.len, REDACT_JSON, strlen(REDACT_JSON)))
+            return key;
+    return SLICE_EMPTY;
+}
+
 /* Reads one value, and returns the hidden key under which it has REDACT_TEXT, or an empty slice.
  * `within` is the hidden key above the value, if any. Values come from JSON, so keys are strings.
  */
@@ -337,15 +462,19 @@ static struct slice find_placeholder(struct wire_reader *r, struct slice within)
     struct wire_token token;
     if (wire_read(r, &token))
         return SLICE_EMPTY;
+    if (token.kind == WIRE_STR && slice_is(token.bytes, REDACT_TEXT))
+        return within;
+    if (token.kind == WIRE_STR && slice_is(within, WRAPPER_KEY))
+        return find_placeholder_in_text(token.bytes);
     if (token.kind != WIRE_ARRAY && token.kind != WIRE_MAP)
-        return token.kind == WIRE_STR && slice_is(token.bytes, REDACT_TEXT) ? within : SLICE_EMPTY;
+        return SLICE_EMPTY;
     struct slice found = SLICE_EMPTY;
     for (uint32_t i = 0; i < token.count && !found.len; i++) {
         struct wire_token key = {.kind = WIRE_NIL};
         if (token.kind == WIRE_MAP && wire_read(r, &key))
             break;
-        bool hides =
-            key.kind == WIRE_STR && is_hidden_key(key.bytes) && !is_description_key(key.bytes);
+        bool hides = key.kind == WIRE_STR && !is_description_key(key.bytes) &&
+                     (is_hidden_key(key.bytes) || slice_is(key.bytes, WRAPPER_KEY));
         found = find_placeholder(r, hides ? key.bytes : within);
     }
     return found;

@@ -12,7 +12,8 @@
 #define REDACT_TEXT "[hidden]"
 
 /* Sets the keys from the setting `hide` at the start: "password,token", or NULL. The caller keeps
- * ownership. They apply to args, results and checkpoints, at any depth, ignoring case. */
+ * ownership. They apply to args, results, checkpoints and JSON in a progress text, at any depth,
+ * ignoring case. */
 void redact_set_hidden_keys(const char *keys);
 /* Like msgpack_to_json(), for jobs, events and anything that contains users' data. */
 int redact_to_json(struct slice value, struct buf *out) MUSTER_MUSTCHECK;

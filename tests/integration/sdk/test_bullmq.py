@@ -98,7 +98,8 @@ class Backend(BullmqCase):
         self.assertIn("sesame", str(self.show(job)))
         self.assertNotIn("sesame", str(self.get(f"/v1/jobs/{job}")))
         seen = self.evaluate(f'return queue.getJob("{job}")')
-        self.assertEqual((seen["data"], seen["returnvalue"]), ("[hidden]", "x"))
+        data = {"size": 1, "password": "[hidden]", "nul": "\0", "returnvalue": "updated"}
+        self.assertEqual((seen["data"], seen["returnvalue"]), (data, "x"))
 
     def test_a_submit_token_runs_jobs_but_manages_nothing(self):
         token = {"MUSTER_API_TOKEN": self.tokens["submit"]}

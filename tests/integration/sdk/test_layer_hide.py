@@ -1,5 +1,9 @@
-"""Tests that a job which is read under --hide and pushed again never loses its secret."""
-from lib.bullmq import BullmqCase
+"""Tests that --hide covers all of a job's values, and that a copy never loses its secret."""
+import json
+
+from lib.bullmq import ON_MUSTER, BullmqCase
+from lib.cluster import SMALL_PAYLOAD
+from lib.events import Reader
 from lib.main import main
 from lib.programs import free_ports, wait_for
 from lib.sidekiq import APPLICATIONS, SidekiqCase
@@ -9,6 +13,7 @@ READ = """jid = Echo.perform_in(3600, { "token" => "sesame" })
     job = Sidekiq::ScheduledSet.new.find_job(jid)
 """
 ADVICE = r"contains \[hidden\].*--hide.*muster show ID.*muster list --state cancelled"
+MASKED = {"page": 3, "token": "[hidden]"}
 
 
 class Sidekiq(SidekiqCase):
@@ -59,6 +64,75 @@ class Sidekiq(SidekiqCase):
 
 class Bullmq(BullmqCase):
     flags = ("--hide=token",)
+    settings = {**BullmqCase.settings, **SMALL_PAYLOAD}
+
+    def assert_no_secret(self, job: str) -> None:
+        self.assertIn("sesame", str(self.show(job)))
+        for path in (f"jobs/{job}", f"jobs/{job}?preview=1024", "jobs", "jobs?preview=1024",
+                     "workers", "schedules"):
+            self.assertEqual(str(self.get(f"/v1/{path}")).count("sesame"), 0, path)
+        self.assertEqual(self.get("/v1/jobs?text=sesame")["jobs"], [])
+
+    def test_progress_is_masked_everywhere(self) -> None:
+        job = self.post("/v1/jobs", {"kind": "shop", "queue": "shop"}, status=201)
+        login = {"Authorization": f"Bearer {self.tokens['operate']}"}
+        readers = [Reader(self, "/v1/events?topic=progress", headers=login),
+                   Reader(self, f"/v1/jobs/{job['id']}/events", headers=login),
+                   Reader(self, f"/v1/jobs/{job['id']}/events?token={job['watch_token']}")]
+        self.start_node(*ON_MUSTER, "shop.cjs", "eval", """
+            new QueueEvents("shop").on("progress", ({ data }) => note("progress", data));
+            let step = 0;
+            const report = (job) => job.updateProgress([step++, { page: 3, token: "sesame" }]);
+            const run = (job) => new Promise(() => setInterval(report, 100, job));
+            new Worker("shop", run, { connection });""")
+        (_, progress), = self.await_notes("progress")[0]
+        self.assertEqual(progress, MASKED)
+        for reader, kind in zip(readers, ("message", "progress", "progress")):
+            wait_for(lambda: "page" in str(reader.data_of_type(kind)), "progress is streamed")
+            self.assertNotIn("sesame", str([event.data for event in reader.events]))
+        self.assert_no_secret(job["id"])
+
+    def test_a_cut_result_is_masked_and_keeps_its_saved_state(self) -> None:
+        seen = self.evaluate("""const events = new QueueEvents("shop");
+            const secret = { page: 3, token: "sesame" }, long = "sesame".repeat(50000);
+            const results = [Array(20000).fill(secret), { token: long }, ["\\0", { token: long }]];
+            const worker = new Worker("shop", async (job) => {
+              await job.updateProgress(secret);
+              return results[job.data];
+            }, { connection });
+            await events.waitUntilReady();
+            const errors = [];
+            for (const index of results.keys()) {
+              const job = await queue.add("a", index);
+              errors.push(await job.waitUntilFinished(events).catch((error) => error.message));
+            }
+            await Promise.all([worker.close(), events.close()]);
+            return (await queue.getCompleted()).map((job) => [job.id, job.progress, errors.pop()]);
+            """)
+        self.assertEqual(len(seen), 3)
+        for job, progress, error in seen:
+            self.assertEqual(progress, MASKED)
+            self.assertIn("was cut", error)
+            self.assert_no_secret(job)
+
+    def test_values_that_are_stored_as_text_lose_only_their_secrets(self) -> None:
+        deep = json.loads("[" * 40 + "]" * 40)
+        unusual = ["urn:7146281937465012224", "\0 token: 1", "\ud83d", 1e20, deep, {"$json": "1"}]
+        values = [*unusual, [unusual, {**MASKED, "token": "sesame"}]]
+        seen = self.evaluate(f"const values = {json.dumps(values)};" + """
+            const events = new QueueEvents("shop"), seen = [];
+            const worker = new Worker("shop", async (job) => job.data, { connection });
+            await events.waitUntilReady();
+            for (const data of values) {
+              const job = await queue.add("a", data);
+              await queue.upsertJobScheduler("s", { pattern: "0 0 29 2 *" }, { data });
+              const { template } = await queue.getJobScheduler("s");
+              const result = await job.waitUntilFinished(events);
+              seen.push([(await queue.getJob(job.id)).data, result, template.data]);
+            }
+            await Promise.all([worker.close(), events.close()]);
+            return seen;""")
+        self.assertEqual(seen, [[value] * 3 for value in (*unusual, [unusual, MASKED])])
 
     def test_a_copy_is_refused_and_the_original_can_be_recovered(self) -> None:
         messages = self.evaluate("""const messages = [];

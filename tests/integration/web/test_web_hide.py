@@ -9,12 +9,14 @@ from lib.web import WebCase
 HIDDEN = "[hidden]"
 SECRET = {"token": HIDDEN}
 REFUSED = [SECRET, {"TOKEN": HIDDEN}, {"a": [1, {"b": {}}], "c": [[SECRET]]},
-           {"token": {"old": [HIDDEN]}}, {"$json": HIDDEN},
+           {"token": {"old": [HIDDEN]}}, {"$json": HIDDEN}, {"$json": json.dumps([1, SECRET])},
+           {"$json": json.dumps({"token": [HIDDEN]})}, {"$json": json.dumps({"$json": HIDDEN})},
            {"args": [{**SECRET, "_aj_symbol_keys": ["token"]}], "sidekiq": {"wrapped": "A"}},
            {"args": [], "sidekiq": SECRET},
            {"args": [], "kwargs": SECRET, "celery": {"headers": {"id": "1"}}}]
 ACCEPTED = [HIDDEN, ["token", HIDDEN], {"token": "real", "title": HIDDEN}, {"tokens": HIDDEN},
             {"token": f"not {HIDDEN}"}, {"token": {HIDDEN: 1}},
+            {"$json": json.dumps({"token": "real", "title": HIDDEN})}, {"$json": ""},
             {"args": [1], "celery": {"headers": {"argsrepr": HIDDEN, "kwargsrepr": HIDDEN}}}]
 JID, TASK_ID = "b4a577edbccf1d805744efa9", "0f3c2a9e-51d7-4c1b-9a44-7be2d86f10aa"
 COMMAND = "shop.control/celery:host/17"

@@ -1,0 +1,65 @@
+/* json_scan.c: finds keys and values in JSON text, in linear time and without recursion. */
+#include "client/web/request/json_scan.h"
+
+#include <ctype.h>
+
+/* Returns the index of the first unescaped quote at or after `from`, or the length of the text. */
+static size_t find_quote(struct slice text, size_t from)
+{
+    for (size_t i = from; i < text.len; i++) {
+        if (text.data[i] == '"')
+            return i;
+        if (text.data[i] == '\\')
+            i++;
+    }
+    return text.len;
+}
+
+static size_t skip_spaces(struct slice text, size_t from)
+{
+    while (from < text.len && isspace(text.data[from]))
+        from++;
+    return from;
+}
+
+/* Every quote is tried as the start of a key, since text before the JSON may have a stray one. */
+bool json_scan_key(struct slice *text, struct slice *ret_key)
+{
+    size_t start = find_quote(*text, 0);
+    while (start < text->len) {
+        size_t end = find_quote(*text, start + 1);
+        size_t colon = skip_spaces(*text, end + 1);
+        if (colon < text->len && text->data[colon] == ':') {
+            *ret_key = slice_of(text->data + start, end + 1 - start);
+            slice_skip(text, skip_spaces(*text, colon + 1));
+            return true;
+        }
+        start = end;
+    }
+    return false;
+}
+
+static size_t value_length(struct slice text)
+{
+    size_t depth = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        bool closes = c == '}' || c == ']';
+        if (!depth && (closes || c == ',' || c == '\n'))
+            return i;
+        if (c == '"')
+            i = find_quote(text, i + 1);
+        else if (c == '{' || c == '[')
+            depth++;
+        else if (closes)
+            depth--;
+    }
+    return text.len;
+}
+
+struct slice json_scan_value(struct slice *text)
+{
+    struct slice value = slice_of(text->data, value_length(*text));
+    slice_skip(text, value.len);
+    return value;
+}
