@@ -11,9 +11,9 @@
 struct schedule_def {
     struct slice name;
     struct slice bytes; /* the whole SCHEDULE as received, for schedulers */
-    /* when it is due: only compared here */
+    /* when it is due */
     struct slice cron, timezone;
-    uint64_t every_s, start_ms, end_ms;
+    uint64_t every_s, offset_s, start_ms, end_ms;
     /* which job */
     struct slice queue, kind, args;
     struct job_request asked;
@@ -21,7 +21,8 @@ struct schedule_def {
     uint8_t overlap;  /* enum overlap */
     uint8_t catch_up; /* enum catch_up */
     uint64_t window_ms, jitter_ms;
-    bool paused; /* initially */
+    bool paused;         /* initially */
+    bool ignore_started; /* for OVERLAP_SKIP, a run counts only until it starts */
 };
 
 /* How late a run may be. */
@@ -29,6 +30,16 @@ static inline uint64_t schedule_def_window_ms(const struct schedule_def *def)
 {
     bool short_one = def->catch_up == CATCH_UP_NONE && def->window_ms > CATCH_UP_NONE_WINDOW_MS;
     return short_one ? CATCH_UP_NONE_WINDOW_MS : def->window_ms;
+}
+
+/* Returns the first nominal time after `after_ms` of a schedule with an interval, even if the
+ * schedule ends before it. */
+static inline uint64_t schedule_def_next_ms(const struct schedule_def *def, uint64_t after_ms)
+{
+    uint64_t every_ms = def->every_s * 1000;
+    uint64_t from_ms = after_ms < def->start_ms ? def->start_ms : after_ms + 1;
+    uint64_t next_ms = from_ms - from_ms % every_ms + def->offset_s * 1000;
+    return next_ms < from_ms ? next_ms + every_ms : next_ms;
 }
 
 #endif

@@ -201,6 +201,12 @@ static bool fixed_previous(const struct plan *plan, int64_t before, struct occur
 
 /* ---- interval ---- */
 
+/* Returns the last time of an interval plan up to and including `utc`. */
+static int64_t interval_floor(const struct plan *plan, int64_t utc)
+{
+    return civil_floor_div(utc - plan->offset_s, plan->every_s) * plan->every_s + plan->offset_s;
+}
+
 static void tell_multiple(const struct plan *plan, int64_t utc, struct occurrence *ret)
 {
     struct zone_period p;
@@ -226,7 +232,7 @@ bool plan_next(const struct plan *plan, int64_t after, struct occurrence *ret)
     if (after >= last)
         return false;
     if (plan->every_s)
-        tell_multiple(plan, (civil_floor_div(after, plan->every_s) + 1) * plan->every_s, ret);
+        tell_multiple(plan, interval_floor(plan, after) + plan->every_s, ret);
     else if (plan->cron.wildcard)
         found = wildcard_next(plan, after, ret);
     else
@@ -243,7 +249,7 @@ bool plan_previous(const struct plan *plan, int64_t before, struct occurrence *r
     if (before <= FIRST || (plan->start && before <= plan->start))
         return false;
     if (plan->every_s)
-        tell_multiple(plan, civil_floor_div(before - 1, plan->every_s) * plan->every_s, ret);
+        tell_multiple(plan, interval_floor(plan, before - 1), ret);
     else if (plan->cron.wildcard)
         found = wildcard_previous(plan, before, ret);
     else

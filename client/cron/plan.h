@@ -14,6 +14,7 @@ struct plan {
     struct cron cron;        /* unless every_s is set */
     const struct zone *zone; /* borrowed; NULL: UTC */
     uint32_t every_s;        /* due at all multiples of it; 0: cron */
+    uint32_t offset_s;       /* added to the multiples of every_s */
     int64_t start, end;      /* only times in [start, end); 0: no limit */
 };
 

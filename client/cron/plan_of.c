@@ -44,6 +44,7 @@ int plan_of(struct zones *zones, const struct msg_schedule *schedule, struct pla
         return MUSTER_EINVAL;
     }
     ret->every_s = (uint32_t)schedule->every_s;
+    ret->offset_s = (uint32_t)schedule->offset_s;
     int error = schedule->every_s ? 0 : read_cron(schedule->cron, &ret->cron, why, why_size);
     return error ? error : find_zone(zones, schedule->timezone, &ret->zone, why, why_size);
 }

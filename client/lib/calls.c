@@ -38,6 +38,7 @@ static uint64_t schedules_need(const struct msg_schedule_put *put)
         if (!wire_decode_schedule(one, &s, NULL, 0))
             needed |= (s.on_failure.len || s.discard_failed ? CAN_ON_FAILURE : 0) |
                       (s.handle_cancelled ? CAN_SAGAS : 0) |
+                      (s.offset_s || s.ignore_started ? CAN_SCHEDULE_OFFSET : 0) |
                       (s.has & MSG_BIT(schedule, retain_for_ms) ? CAN_LIFETIME : 0);
         at += one.len;
     }

@@ -224,7 +224,7 @@ static int take_duration(const struct reading *r)
 static int take_every(const struct reading *r)
 {
     int error = take_duration(r);
-    uint64_t ms = r->entry->schedule.every_s;
+    uint64_t ms = *(const uint64_t *)((const char *)&r->entry->schedule + r->row->offset);
     if (error)
         return error;
     return ms % 1000 ? refuse(r, "whole seconds", NULL) : store(r, ms / 1000);
@@ -496,6 +496,14 @@ static void check_fields(struct checking *c)
              name(c, ENTRY_kind));
     if (has(e, ENTRY_start) && has(e, ENTRY_end) && e->schedule.end_ms <= e->schedule.start_ms)
         tell(c, ENTRY_end, "%s must be after %s", name(c, ENTRY_end), name(c, ENTRY_start));
+    bool has_rule = has(e, ENTRY_cron) || has(e, ENTRY_every);
+    bool shifts = has(e, ENTRY_offset) && e->schedule.offset_s;
+    if (has_rule && shifts && e->schedule.offset_s >= e->schedule.every_s)
+        tell(c, ENTRY_offset, "%s needs %s, and must be shorter than that interval",
+             name(c, ENTRY_offset), name(c, ENTRY_every));
+    if (e->schedule.ignore_started && e->schedule.overlap != OVERLAP_SKIP)
+        tell(c, ENTRY_ignore_started, "%s works only if %s is skip", name(c, ENTRY_ignore_started),
+             name(c, ENTRY_overlap));
 }
 
 /* UTC needs no field. */
@@ -524,6 +532,7 @@ static void check_runs(struct checking *c, const struct zone *zone)
     struct plan plan = {.cron = e->cron,
                         .zone = zone,
                         .every_s = (uint32_t)s->every_s,
+                        .offset_s = (uint32_t)s->offset_s,
                         .start = (int64_t)(s->start_ms / 1000),
                         .end = (int64_t)(s->end_ms / 1000)};
     struct occurrence first;
@@ -546,7 +555,7 @@ int entry_check(const struct entry *e, struct zones *zones, int64_t now, entry_t
     check_fields(&c);
     bool known = find_zone(&c, &zone);
     uint64_t of_time = FIELD_BIT(ENTRY_cron) | FIELD_BIT(ENTRY_every) | FIELD_BIT(ENTRY_start) |
-                       FIELD_BIT(ENTRY_end);
+                       FIELD_BIT(ENTRY_end) | FIELD_BIT(ENTRY_offset);
     if (!c.error && known && !(e->wrong & of_time))
         check_runs(&c, zone);
     return c.error ? c.error : e->wrong ? MUSTER_EINVAL : 0;

@@ -7,9 +7,9 @@
 
 struct schedule_text {
     char name[32], cron[32], queue[16], kind[16], args[32];
-    uint64_t every_s, delay_ms, expires_in_ms, window_ms, jitter_ms;
+    uint64_t every_s, offset_s, delay_ms, expires_in_ms, window_ms, jitter_ms;
     uint8_t priority, overlap, catch_up;
-    bool paused;
+    bool paused, ignore_started;
     uint32_t salt; /* makes the definition different without changing when it is due */
 };
 

@@ -177,7 +177,7 @@ static struct fire_note *judge_overlap(struct core *core, struct schedule *s,
     *ret_refusal = VERDICT_LATER;
     if (item->overlap != OVERLAP_ALLOW && s->unstored > 0)
         return NULL; /* the store may say that there is no such run */
-    if (runs_expire(core, s, item))
+    if (runs_drop_started(core, s, item) || runs_expire(core, s, item))
         return NULL;
     bool alone = s->run_count == 0 && !s->waiting_ms;
     if (alone || item->overlap == OVERLAP_ALLOW)
@@ -399,7 +399,8 @@ static struct fire_note *fire_one(struct core *core, const struct event *e, uint
     }
     enum fire_verdict refusal;
     struct fire_item item = item_at(core, e, at, s);
-    struct fire_note *note = consider(core, s, &item, &refusal);
+    bool has_time = offset_correct_item(core, s, &item, &refusal);
+    struct fire_note *note = has_time ? consider(core, s, &item, &refusal) : NULL;
     if (!note)
         r->verdicts[at] = (uint8_t)refusal;
     if (!note && refusal == VERDICT_KNOWN)

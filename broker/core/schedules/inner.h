@@ -29,6 +29,12 @@ void fire_waiting(struct core *core, struct schedule *s);
 /* Continues a FIRE after the store has read the jobs that the new run will cancel. */
 void fire_found(struct core *core, struct op *op);
 
+/* ---- offset.c ---- */
+/* Replaces a time that ignores the schedule's offset with the next time that the schedule owes.
+ * Returns false, and sets *ret_refusal, if it owes none. */
+bool offset_correct_item(const struct core *core, const struct schedule *s, struct fire_item *item,
+                         enum fire_verdict *ret_refusal);
+
 /* ---- runs.c ---- */
 /* Call this when the end of a schedule's job is durable. */
 void run_ended(struct core *core, uint64_t id);
@@ -49,6 +55,9 @@ bool runs_read_row(struct core *core, struct schedule *s, const struct fire_item
 /* Jobs expire only when they are examined, so this checks whether a run that should have expired is
  * in the way. Returns true if the item has to wait until that is known and stored. */
 bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *item);
+/* Forgets the runs that have started, if the schedule has `ignore_started`. Returns true if the
+ * item has to wait for the store first. */
+bool runs_drop_started(struct core *core, struct schedule *s, const struct fire_item *item);
 /* Cancels all runs of the schedule, which must be in memory. */
 void runs_cancel(struct core *core, struct schedule *s);
 

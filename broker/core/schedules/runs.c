@@ -158,6 +158,26 @@ bool runs_expire(struct core *core, struct schedule *s, const struct fire_item *
     return any;
 }
 
+/* A job in doubt counts as started, because one run too many does less harm than a skipped one. */
+static bool has_started(const struct job *job)
+{
+    return job->head.attempts > 0 || job->place == PLACE_OUT || job->place == PLACE_DOUBT;
+}
+
+bool runs_drop_started(struct core *core, struct schedule *s, const struct fire_item *item)
+{
+    if (!s->def.ignore_started || item->overlap != OVERLAP_SKIP)
+        return false;
+    if (reading_runs(core, s, item))
+        return true;
+    for (uint32_t i = s->run_count; i-- > 0;) {
+        const struct job *job = job_find(core, s->runs[i]);
+        if (job && has_started(job))
+            run_remove(core, s, job->head.id);
+    }
+    return s->unstored > 0; /* a run that had waited under queue_one was just submitted */
+}
+
 void runs_cancel(struct core *core, struct schedule *s)
 {
     for (uint32_t i = 0; i < s->run_count; i++) {

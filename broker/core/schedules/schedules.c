@@ -169,6 +169,15 @@ static bool same_times(const struct schedule_def *a, const struct schedule_def *
            a->every_s == b->every_s && a->start_ms == b->start_ms && a->end_ms == b->end_ms;
 }
 
+/* Whether a new offset would make the schedule owe a time in the past. Other changes of the offset
+ * leave `through` alone, so replicas that create a schedule together all read the same time. */
+static bool shifts_into_past(const struct core *core, const struct schedule *s,
+                             const struct schedule_def *def)
+{
+    bool shifts = def->every_s && def->offset_s != s->def.offset_s;
+    return shifts && schedule_def_next_ms(def, s->through_ms) <= core->wall_ms;
+}
+
 /* Returns true if it is new or has changed. */
 static bool put_one(struct core *core, struct slice source, const struct schedule_def *def,
                     uint64_t *after)
@@ -179,7 +188,7 @@ static bool put_one(struct core *core, struct slice source, const struct schedul
     if (s && slice_eq(s->def.bytes, def->bytes))
         return false;
     bool is_new = !s, was_paused = s && s->paused;
-    bool other_times = is_new || !same_times(&s->def, def);
+    bool other_times = is_new || !same_times(&s->def, def) || shifts_into_past(core, s, def);
     bool says_pause = is_new || s->def.paused != def->paused;
     if (is_new)
         s = schedule_new(core, ++core->schedules.high, source, def);

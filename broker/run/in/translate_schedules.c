@@ -38,11 +38,14 @@ static int take_rule(struct translation *r, const struct msg_schedule *m, struct
     bool zone = m->has & MSG_BIT(schedule, timezone);
     def->cron = m->cron;
     def->every_s = m->every_s;
+    def->offset_s = m->offset_s;
     def->timezone = zone ? m->timezone : slice_str("UTC");
     if (cron == every)
         return record_refusal(r, MUSTER_EINVAL, "use exactly one of cron and every");
     if (every && m->every_s == 0)
         return record_refusal(r, MUSTER_EINVAL, "every: must be at least 1 s");
+    if (m->offset_s && m->offset_s >= m->every_s)
+        return record_refusal(r, MUSTER_EINVAL, "offset: must be shorter than every");
     if (cron && !printable(m->cron))
         return record_refusal(r, MUSTER_EINVAL, "cron: must be printable ASCII characters");
     if (!zone_sane(def->timezone))
@@ -90,6 +93,7 @@ static int take_policy(struct translation *r, const struct msg_schedule *m,
                        struct schedule_def *def)
 {
     def->overlap = (uint8_t)m->overlap;
+    def->ignore_started = m->ignore_started != 0;
     def->catch_up = (uint8_t)m->catch_up;
     def->window_ms = MSG_OR(schedule, m, catch_up_window_ms, CATCH_UP_WINDOW_DEFAULT_MS);
     def->jitter_ms = m->jitter_ms;

@@ -90,6 +90,9 @@ static void parse_schedule_options(const struct trace *t, const struct command *
     to->overlap = parse_overlap_option(t, c, OVERLAP_SKIP);
     to->catch_up = (uint8_t)parsed;
     to->paused = command_has_word(c, "paused");
+    to->ignore_started = command_has_word(c, "ignore_started");
+    to->every_s = command_duration_option(t, c, "every", 0) / 1000;
+    to->offset_s = command_duration_option(t, c, "offset", 0) / 1000;
     to->salt = (uint32_t)command_number_option(t, c, "salt", 0);
 }
 

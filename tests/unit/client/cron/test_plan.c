@@ -241,6 +241,13 @@ static void test_every(void **state)
     assert_true(plan_next(&plan, 0, &got));
     assert_int_equal(got.utc, 2070);
     assert_false(plan_previous(&plan, 2070, &got));
+    plan = (struct plan){.every_s = 90, .offset_s = 7};
+    for (int64_t utc = -83; utc < 7; utc++) {
+        assert_true(plan_next(&plan, utc, &got));
+        assert_int_equal(got.utc, 7);
+        assert_true(plan_previous(&plan, utc + 91, &got));
+        assert_int_equal(got.utc, 7);
+    }
     plan = (struct plan){.every_s = UINT32_MAX};
     assert_true(plan_next(&plan, 1, &got));
     assert_int_equal(got.utc, UINT32_MAX);
