@@ -31,6 +31,8 @@ class Schedule(JobOptions, total=False):
     every: Duration
     timezone: str | None
     overlap: Literal["skip", "queue_one", "allow", "cancel_old"] | None
+    ignore_started: bool | None
+    offset: Duration
     catch_up: Literal["latest", "none", "all"] | None
     catch_up_window: Duration
     jitter: Duration

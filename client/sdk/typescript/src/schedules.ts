@@ -29,6 +29,10 @@ interface Fields extends Omit<JobOptions, (typeof KEYS | typeof DEPENDENT_OPTION
   timezone?: string | undefined;
   /** What happens if an earlier run has not ended. Default: "skip". */
   overlap?: "skip" | "queue_one" | "allow" | "cancel_old" | undefined;
+  /** With "skip", an earlier run counts only until it starts. */
+  ignoreStarted?: boolean | undefined;
+  /** Shifts the times of `every`. */
+  offset?: Duration | undefined;
   /** Which runs are made up for after an outage. Default: "latest", within "1h". */
   catchUp?: "latest" | "none" | "all" | undefined;
   catchUpWindow?: Duration | undefined;

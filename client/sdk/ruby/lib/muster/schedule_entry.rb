@@ -4,7 +4,7 @@ module Muster
   # Turns a schedule, as the application writes it, into the complete entry that muster stores.
   module ScheduleEntry
     FIELDS = %i[cron every timezone overlap catch_up catch_up_window jitter start end paused
-                description].freeze
+                description offset ignore_started].freeze
     LIBRARY_OPTIONS = %i[sql after_commit spool].freeze
     JOB_OPTIONS = (Options::TYPES.keys - Options::SUBMIT_ONLY - LIBRARY_OPTIONS).freeze
 
@@ -46,9 +46,9 @@ module Muster
 
       def convert_field(key, value)
         case key
-        when :every, :catch_up_window, :jitter then Options.to_ms_text(value, key)
+        when :every, :offset, :catch_up_window, :jitter then Options.to_ms_text(value, key)
         when :start, :end then Options.to_time(value, key).sub(/\.\d+Z\z/, "Z")
-        when :paused then Values.check(value, key)
+        when :paused, :ignore_started then Values.check(value, key)
         else Options.to_text(value, key)
         end
       end

@@ -2,37 +2,26 @@
 // chain of jobs that could break.
 import { defaultRepeatStrategy } from "bullmq";
 import type { IQueueBackend, JobJson, JobsOptions, RepeatableOptions } from "bullmq";
+import type { MusterError } from "../errors.js";
 import { snakeCaseKeys } from "../options.js";
 import { sharedOptions } from "./adding.js";
-import { ignoring, refuse } from "./errors.js";
-import { metaOf, pack, shortHash, toDuration, toMillis, toName, unpack } from "./format.js";
+import { ignoring, refuse, warnOnce } from "./errors.js";
+import { metaOf, pack, shortHash, toMillis, toName, unpack } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { read, shared, write } from "./requests.js";
-
-interface Schedule {
-  name: string;
-  /** The time up to which its runs are decided; at first, that of its creation. */
-  through: string;
-  next: { utc: string }[];
-  entry: { kind: string; meta: string | null; args: unknown };
-}
+import type { Phase, Schedule, Strategy } from "./scheduler-times.js";
+import { storeFixed, storeInterval, toTiming } from "./scheduler-times.js";
 
 /** The option `repeat` of BullMQ 3 to 5, which BullMQ 6 would ignore. */
 type OldRepeat = RepeatableOptions & { key?: string; cron?: string; immediately?: boolean };
 
-const toSecond = (ms: number | undefined) =>
-  ms ? new Date(Math.ceil(ms / 1000) * 1000).toISOString().replace(".000", "") : undefined;
+/** Whether the broker or muster web is too old for `offset` and `ignore_started`. */
+const isTooOld = ({ code, message }: MusterError) =>
+  code === "unknown_type" || /unknown field "(offset|ignore_started)"/.test(message);
 
-function toTiming(repeat: Omit<RepeatableOptions, "name">): object {
-  const { pattern, every, tz, limit, offset, startDate, endDate } = repeat;
-  if (pattern && every) refuse("a pattern together with every", "use one of them");
-  if (limit) refuse("limit in a job scheduler", "use endDate");
-  if (offset) refuse("offset in a job scheduler", "use a pattern");
-  if (every && every % 1000) refuse(`every: ${every}`, "use whole seconds");
-  const timezone = tz || Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const rule = every ? { every: toDuration(every) } : { cron: pattern, timezone };
-  return { ...rule, start: toSecond(startDate), end: toSecond(endDate), overlap: "queue_one" };
-}
+const UPGRADE_ADVICE =
+  "upgrade the broker and muster web, and then upsert your job schedulers again; until " +
+  "then, `every` counts from 1970, and a run that hangs or awaits a retry holds up later runs";
 
 /** Returns the scheduler as BullMQ reads it from a hash in Redis. */
 function toHash({ entry, next }: Schedule): Record<string, string> {
@@ -48,8 +37,10 @@ const readSchedules = shared(() => read<Schedule[]>("schedules", { source: "app"
 export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
   const pathOf = (key: string) => `schedules/${queue.name}~${toName(key)}`;
 
+  const readSchedule = (key: string) => read<Schedule>(pathOf(key)).catch(ignoring("not_found"));
+
   async function find(key: string): Promise<Record<string, string> | undefined> {
-    const schedule = await read<Schedule>(pathOf(key)).catch(ignoring("not_found"));
+    const schedule = await readSchedule(key);
     return schedule && toHash(schedule);
   }
 
@@ -65,18 +56,26 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     data: string,
     { jobId: _id, delay: _delay, deduplication: _key, ...template }: JobsOptions,
     { name, ...repeat }: RepeatableOptions,
-    startsNow: boolean,
+    strategy: Strategy,
   ): Promise<[string, number]> {
     if (hasOwnStrategy) refuse("repeatStrategy", "use a pattern or every");
-    const opts = { ...template, repeat: { ...repeat, offset: undefined } };
+    const opts = { ...template, repeat: { ...repeat, offset: repeat.offset || undefined } };
     const options = sharedOptions(queue.name, { bullmq: name, opts, scheduler: key });
     const job = `"kind":"${queue.name}","args":${pack(data)}`;
     const body = (more: object) =>
       `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
     const timing = toTiming(repeat);
-    const old = startsNow && repeat.every ? await find(key) : undefined;
-    const runsNow = startsNow && (!old || Number(old.every ?? 0) !== Number(repeat.every));
-    const schedule = (await write("PUT", pathOf(key), body(timing))) as Schedule;
+    const putWith = (more: object) =>
+      write("PUT", pathOf(key), body({ ...timing, ...more })) as Promise<Schedule>;
+    // On Redis, a job adds its successor when it starts, so only a waiting job holds up the next.
+    const store = (phase?: Phase) =>
+      putWith({ ...phase, ignore_started: true }).catch((error) => {
+        if (!isTooOld(error)) throw error;
+        if (repeat.offset) refuse("offset in this version", "upgrade the broker and muster web");
+        warnOnce("scheduler version", UPGRADE_ADVICE);
+        return putWith({ overlap: "queue_one" });
+      });
+    const { schedule, runsNow } = await strategy({ read: () => readSchedule(key), store });
     // Replicas that start together get the same key, and so add only one first job.
     const occasion = `${key} ${repeat.every ?? Date.now()} ${schedule.through}`;
     const first = { idempotency_key: shortHash(occasion) };
@@ -92,18 +91,22 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     const [startDate, endDate] = [repeat.startDate, repeat.endDate].map((date) =>
       date ? +new Date(date) : undefined,
     );
+    if (offset) refuse("offset in the option repeat", "use upsertJobScheduler()");
     if (pattern) defaultRepeatStrategy(Date.now(), { pattern, tz }); // throws if it is invalid
     const identity = JSON.stringify([opts.jobId, endDate, tz, pattern, every]);
     const timing = { name, pattern, every, tz, limit, offset, startDate, endDate };
     const key = repeat.key ?? `${name}.${shortHash(identity)}`;
-    return (await put(key, data, template, timing, Boolean(repeat.immediately)))[0];
+    const strategy: Strategy = (draft) => storeFixed(draft, timing, Boolean(repeat.immediately));
+    return (await put(key, data, template, timing, strategy))[0];
   }
 
   const methods = {
     addJobScheduler(key, nextMillis, data, template, repeat) {
-      const hasBegun = (repeat.startDate ?? 0) <= Date.now();
-      const startsNow = repeat.every ? hasBegun : nextMillis <= Date.now();
-      return put(key, data, template, repeat, startsNow);
+      const every = Number(repeat.every);
+      const startsNow = nextMillis <= Date.now();
+      const strategy: Strategy = (draft) =>
+        every ? storeInterval(draft, { ...repeat, every }) : storeFixed(draft, repeat, startsNow);
+      return put(key, data, template, repeat, strategy);
     },
     updateJobSchedulerNextMillis: async () => null,
     /** Returns 0 for success, as Redis's script does. */
