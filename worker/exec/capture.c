@@ -152,7 +152,7 @@ static int text_result(struct slice text, uint64_t total, bool cut, size_t max, 
     return out->error;
 }
 
-int capture_cut(struct slice value, size_t max, struct buf *out)
+int capture_cut(struct slice value, size_t max, bool always_note, struct buf *out)
 {
     struct wire_reader r = {value};
     struct wire_token token;
@@ -164,7 +164,7 @@ int capture_cut(struct slice value, size_t max, struct buf *out)
         err = msgpack_to_json(value, &json);
     if (!err) {
         struct slice text = token.kind == WIRE_STR ? token.bytes : buf_slice(&json);
-        err = text_result(text, text.len, false, max, out);
+        err = text_result(text, text.len, always_note, max, out);
     }
     buf_fini(&json);
     return err;

@@ -24,9 +24,9 @@ void capture_remark(struct capture *c, size_t at, struct slice line);
  * MUSTER_ENOMEM. */
 int capture_result(const struct capture *c, size_t max, struct buf *out, char *why,
                    size_t why_size);
-/* Stores a msgpack value that is larger than `max` as text, and cuts that if necessary. Returns 0
- * or an error. */
-int capture_cut(struct slice value, size_t max, struct buf *out);
+/* Stores a msgpack value that is larger than `max` as text, and cuts that if necessary. With
+ * `always_note`, even a text that fits ends with the note of a cut. Returns 0 or an error. */
+int capture_cut(struct slice value, size_t max, bool always_note, struct buf *out);
 /* Copies the last line that is visible on a terminal. Empty if there is none. */
 void capture_last_line(const struct capture *c, char *out, size_t out_size);
 /* Copies the line that says why the command failed, as it would be visible on a terminal: its last

@@ -13,8 +13,9 @@
 #include "worker/serve/serve_messages.h"
 
 /* The work is done, whatever happens to its result: one that is too large is cut. */
-static void complete(muster_run_t *run, const struct command *command, struct slice result)
+static void complete(muster_run_t *run, const struct command *command, const struct serve_answer *a)
 {
+    struct slice result = a->result;
     size_t max = muster_run_result_max(run);
     char why[100] = "";
     struct buf text;
@@ -22,7 +23,8 @@ static void complete(muster_run_t *run, const struct command *command, struct sl
     buf_init(&text, max + RESULT_MAX_BYTES);
     if (result.len > max) {
         snprintf(why, sizeof why, "it has %zu bytes, this broker takes %zu", result.len, max);
-        result = capture_cut(result, max, &text) ? SLICE_EMPTY : buf_slice(&text);
+        /* A framework that handles its jobs would take a text without the note for the value. */
+        result = capture_cut(result, max, a->handled, &text) ? SLICE_EMPTY : buf_slice(&text);
     }
     if (muster_run_complete(run, result.data, result.len))
         muster_run_complete(run, NULL, 0);
@@ -36,7 +38,7 @@ void serve_outcome_answer(muster_run_t *run, const struct command *command,
     enum job_stop stop = run_stop(run);
 
     if (a->verdict == SERVE_OK && stop != STOP_TIMEOUT)
-        complete(run, command, a->result);
+        complete(run, command, a);
     else if (a->verdict == SERVE_SNOOZE && stop <= STOP_DRAIN)
         muster_run_snooze(run, a->delay_ms);
     else if (a->verdict == SERVE_HOLD && stop <= STOP_DRAIN)

@@ -95,7 +95,8 @@ class Bullmq(BullmqCase):
     def test_a_cut_result_is_masked_and_keeps_its_saved_state(self) -> None:
         seen = self.evaluate("""const events = new QueueEvents("shop");
             const secret = { page: 3, token: "sesame" }, long = "sesame".repeat(50000);
-            const results = [Array(20000).fill(secret), { token: long }, ["\\0", { token: long }]];
+            const results = [Array(20000).fill(secret), { token: long }, ["\\0", { token: long }],
+                             [secret, Array(40000).fill(0.5)]];  // too large only as msgpack
             const worker = new Worker("shop", async (job) => {
               await job.updateProgress(secret);
               return results[job.data];
@@ -109,7 +110,7 @@ class Bullmq(BullmqCase):
             await Promise.all([worker.close(), events.close()]);
             return (await queue.getCompleted()).map((job) => [job.id, job.progress, errors.pop()]);
             """)
-        self.assertEqual(len(seen), 3)
+        self.assertEqual(len(seen), 4)
         for job, progress, error in seen:
             self.assertEqual(progress, MASKED)
             self.assertIn("was cut", error)
