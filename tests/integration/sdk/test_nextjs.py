@@ -1,4 +1,6 @@
-"""docs/examples/nextjs, as its README says: installed with the tarballs, tested, built and used."""
+"""docs/examples/nextjs, as its README says: installed with the tarballs, tested, built and used.
+Also the Next.js section of docs/moving/bullmq.md, which reuses the example's packages."""
+import concurrent.futures
 import contextlib
 import datetime
 import functools
@@ -6,6 +8,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import socketserver
 import sqlite3
@@ -16,10 +19,12 @@ import threading
 import unittest
 import urllib.request
 
-from lib import page, sdk, web_servers
+from lib import bullmq, page, sdk, web_servers
 from lib.cluster import Cluster
 from lib.main import main
+from lib.pages import FENCED
 from lib.programs import free_ports, marked, wait_for
+from lib.web import WebCase
 
 # the variable that names the folder in which the example is installed
 INSTALLED = "MUSTER_TEST_SHOP"
@@ -193,6 +198,108 @@ class Shop(unittest.TestCase):
 
     def wait_for_report(self):
         wait_for(lambda: self.newest_job("report.daily").get("state") == "completed", "the report")
+
+
+def copy_with_dependencies(package, modules):
+    """Copies a package of the BullMQ tests, since Next.js follows no link out of a project."""
+    if (modules / package).exists():
+        return
+    shutil.copytree(bullmq.MODULES / package, modules / package)
+    manifest = json.loads((modules / package / "package.json").read_text())
+    for dependency in manifest.get("dependencies", ()):
+        copy_with_dependencies(dependency, modules)
+
+
+def write_bullmq_project(project):
+    """Combines the guide's files with a route, a processor and the example's packages."""
+    shop = pathlib.Path(os.environ[INSTALLED])
+    shutil.copytree(web_servers.APPLICATIONS / "nextjs_bullmq", project, dirs_exist_ok=True)
+    sdk.run_for_stdout("cp", "-al", shop / "node_modules", project)
+    for name in "package.json", "tsconfig.json":
+        shutil.copy(shop / name, project)
+    for package in "bullmq", "ioredis":
+        copy_with_dependencies(package, project / "node_modules")
+    guide = (sdk.TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
+    section = guide.split("\n## Next.js\n")[1].split("\n## ")[0]
+    for _, code in FENCED.findall(section):
+        if heading := re.match(r"// (\S+)\n", code):
+            (project / heading[1]).write_text(code)
+
+
+def build_standalone():
+    """Builds with no muster to reach, and deletes all but the standalone folder."""
+    if not (bullmq.MODULES / "bullmq").exists():
+        raise unittest.SkipTest("needs npm ci --prefix tests/integration/sdk/bullmq")
+    folder = pathlib.Path(os.environ[INSTALLED]).parent
+    with tempfile.TemporaryDirectory(dir=folder) as project:
+        write_bullmq_project(pathlib.Path(project))
+        sdk.run_for_stdout("npm", "run", "build", cwd=project)
+        return shutil.move(f"{project}/.next/standalone", folder)
+
+
+def setUpModule():
+    """The second build runs during Shop's tests, which come first and leave a core idle."""
+    builder = concurrent.futures.ThreadPoolExecutor()
+    unittest.addModuleCleanup(builder.shutdown)
+    StandaloneBullmq.build = builder.submit(build_standalone)
+
+
+class StandaloneBullmq(WebCase):
+    build: concurrent.futures.Future[str]
+
+    @classmethod
+    def setUpClass(cls):
+        cls.standalone = cls.build.result()
+
+    def start_server(self, folder):
+        port, = free_ports(1)
+        self.route = f"http://127.0.0.1:{port}/mail"
+        server = self.cluster.start("server", ["node", "server.js"], {
+            "HOSTNAME": "127.0.0.1", "PORT": str(port), "MUSTER_BIN": "",
+            "MUSTER_URL": self.url, "MUSTER_BACKEND": self.cluster.endpoints["backend"]},
+            cwd=folder)
+        self.addCleanup(server.kill)
+        server.wait_ready("Ready")
+        return server
+
+    def call_route(self, method):
+        request = urllib.request.Request(self.route, method=method)
+        with urllib.request.urlopen(request, timeout=60) as answer:
+            return answer.read().decode()
+
+    def wait_for_schedule(self, server):
+        return wait_for(lambda: self.get("/v1/schedules"),
+                        lambda: f"the schedule\n{server.tail()}")
+
+    def test_sigterm_waits_for_the_running_job(self):
+        server = self.start_server(self.standalone)
+        self.wait_for_schedule(server)  # The Worker's file runs without a first request.
+        running, waiting = self.call_route("POST"), self.call_route("POST")
+        server.wait_ready("sending the mail")
+        server.signal(signal.SIGTERM)
+        server.wait_ready("still sending after SIGTERM")
+        self.assertEqual(self.call_route("GET"), "up")
+        server.signal(signal.SIGUSR2)
+        self.assertEqual(server.wait(), 128 + signal.SIGTERM)  # Next.js's own graceful exit
+        states = [self.show(job)["state"] for job in (running, waiting)]
+        self.assertEqual(states, ["completed", "ready"])
+        self.assertNotRegex(server.log(), "Error|Redis")
+
+    def test_server_starts_while_muster_is_down(self):
+        self.web.stop()
+        server = self.start_server(self.standalone)
+        self.assertEqual(self.call_route("GET"), "up")
+        self.start_web(f"--listen=127.0.0.1:{self.port}")
+        schedule = self.wait_for_schedule(server)[0]["entry"]
+        self.assertEqual((schedule["cron"], schedule["timezone"]), ("0 9 * * *", "Europe/Berlin"))
+
+    def test_error_for_missing_programs_names_the_setting(self):
+        incomplete = self.cluster.folder / "incomplete"
+        shutil.copytree(self.standalone, incomplete, symlinks=True, copy_function=os.link,
+                        ignore=shutil.ignore_patterns("muster-jobs-linux-*"))
+        server = self.start_server(incomplete)
+        wait_for(lambda: "outputFileTracingIncludes" in server.log(),
+                 lambda: f"the advice\n{server.tail()}")
 
 
 def install_and_test():

@@ -65,6 +65,7 @@ export function findProgram(name: string): string {
   throw invalidError(
     `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
       "`./run release` builds in muster's source, or set MUSTER_BIN to their folder. " +
-      "npm leaves that file out with --omit=optional",
+      "npm leaves that file out with --omit=optional. For a standalone build of Next.js, add " +
+      `outputFileTracingIncludes: { "/*": ["./node_modules/${PACKAGE}/**/*"] } to next.config`,
   );
 }
