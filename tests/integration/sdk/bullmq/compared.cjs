@@ -603,6 +603,13 @@ const different = {
     return queue.getDelayedCount();
   },
 
+  "log()": async ({ queue }) => (await queue.add("x", {})).log("queued"),
+
+  async "getMetrics()"({ queue, work }) {
+    await run(queue, work(fail("no")), {}, "failed");
+    return (await queue.getMetrics("failed")).meta.count;
+  },
+
   async repeat({ queue }) {
     for (const _ of range(2)) await queue.add("x", {}, { repeat: { pattern: "0 0 1 1 *" } });
     return [await queue.getJobSchedulersCount(), await queue.getWaitingCount()];
