@@ -51,6 +51,8 @@ static struct app_process *process_new(struct app *a)
     p->channel = p->control = p->listener = -1;
     p->started_us = a->now_us;
     list_init(&p->runs);
+    start_marks_init(&p->marks);
+    idmap_init(&p->withdrawn);
     buf_init(&p->in, SIZE_MAX / 2);  /* channel_next_line() limits the size */
     buf_init(&p->out, SIZE_MAX / 2); /* UNWRITTEN_MAX limits the size */
     list_push_back(&a->processes, &p->link);
@@ -66,6 +68,8 @@ void channel_free_process(struct app_process *p)
     unwatch_and_close(p, &p->listener);
     buf_fini(&p->in);
     buf_fini(&p->out);
+    start_marks_fini(&p->marks);
+    idmap_fini(&p->withdrawn);
     list_remove(&p->link);
     free(p);
     errno = saved;

@@ -11,7 +11,7 @@
 static bool serves_ordinary_jobs(const struct app_process *p)
 {
     return p->stage == APP_SERVING && !p->extra && !p->group_size && !p->unresponsive &&
-           !p->app->paused && !p->quiet;
+           !p->frozen && !p->app->paused && !p->quiet;
 }
 
 /* Whether suspects are waiting for a shared process to become empty. They have to where no extra
@@ -32,10 +32,15 @@ static uint32_t count_slots_reserved_for_suspects(const struct app *a)
     return a->waiting_count && processes_can_serve_suspects_soon(a) ? a->waiting_count : 0;
 }
 
+static uint32_t count_usable_slots(const struct app_process *p)
+{
+    return p->slot_limit ? (uint32_t)min_u64(p->slot_limit, p->app->slots) : p->app->slots;
+}
+
 static bool can_accept_job(const struct app_process *p)
 {
-    return p->stage == APP_SERVING && !p->stuck_count && !p->unresponsive &&
-           p->run_count < p->app->slots && p->out.len - p->written < UNWRITTEN_MAX;
+    return p->stage == APP_SERVING && !p->stuck_count && !p->unresponsive && !p->frozen &&
+           p->run_count < count_usable_slots(p) && p->out.len - p->written < UNWRITTEN_MAX;
 }
 
 static struct app_process *find_least_busy_process(const struct app *a)
@@ -154,7 +159,7 @@ uint32_t dispatch_capacity(const struct app *a)
     LIST_FOREACH (it, &a->processes) {
         const struct app_process *p = process_at(it);
         if (serves_ordinary_jobs(p))
-            shared += a->slots;
+            shared += count_usable_slots(p);
         else
             elsewhere += p->run_count;
     }

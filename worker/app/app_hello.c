@@ -2,6 +2,7 @@
  * options. */
 #include "worker/app/app_hello.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "proto/base/limits.h"
@@ -9,6 +10,7 @@
 #include "proto/base/text/encoding_detect.h"
 #include "proto/base/text/text.h"
 #include "proto/json/json.h"
+#include "worker/app/start_marks.h"
 
 static const char hello_rule[] = "the first line is like {\"hello\":1,\"kinds\":[\"email.send\"]}";
 static const char version_rule[] = "this worker only knows \"hello\":1; update muster-worker";
@@ -27,6 +29,8 @@ static const char silence_rule[] = "\"max_silence\" is a duration from 1ms to 1h
 static const char max_silence_floor_rule[] =
     "\"max_silence_floor\" is a duration from 1ms to 1h, such as \"90s\"";
 static const char stop_rule[] = "\"stop_timeout\" is a duration from 1ms to 1h, such as \"30s\"";
+static const char marks_rule[] =
+    "\"start_marks\" is like {\"fd\":20,\"key\":KEY}, where KEY is a string of 32 bytes";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)
@@ -180,6 +184,19 @@ static const char *parse_timeouts(struct app_hello *h)
     return NULL;
 }
 
+static const char *parse_start_marks(struct app_hello *h)
+{
+    const json_t *marks = get_hello_field(h, "start_marks"), *fd = json_object_get(marks, "fd");
+
+    if (!marks)
+        return NULL;
+    if (!json_is_integer(fd) || json_integer_value(fd) < 0 || json_integer_value(fd) > INT_MAX)
+        return marks_rule;
+    h->marks_fd = (int)json_integer_value(fd);
+    h->marks_key = json_string_slice(json_object_get(marks, "key"));
+    return h->marks_key.len == MARK_KEY_BYTES ? NULL : marks_rule;
+}
+
 static const char *parse_fields(struct app_hello *h, const struct app_options *o)
 {
     const json_t *slots = get_hello_field(h, "slots");
@@ -195,6 +212,8 @@ static const char *parse_fields(struct app_hello *h, const struct app_options *o
         rule = parse_queue_slots(h, o);
     if (!rule)
         rule = parse_timeouts(h);
+    if (!rule)
+        rule = parse_start_marks(h);
     if (rule)
         return rule;
     h->wants_stored = json_is_true(get_hello_field(h, "stored"));

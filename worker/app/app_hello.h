@@ -23,7 +23,9 @@ struct app_hello {
     uint64_t stop_ms;         /* its default for --stop-timeout; 0: none */
     uint64_t max_silence_ms;  /* its default for --max-silence; 0: none */
     uint64_t max_silence_floor_ms; /* likewise, unless the broker's max-silence is longer */
-    uint64_t hash;                 /* equal for hellos with the same content */
+    struct slice marks_key; /* what its file of start marks begins with; empty: it has none */
+    int marks_fd;           /* its own descriptor for that file */
+    uint64_t hash;          /* equal for hellos with the same content */
 };
 
 /* Parses a hello; the worker's options override what it says. Returns NULL on success. Otherwise

@@ -120,6 +120,8 @@ static void on_hello(struct app_process *p, struct slice line)
         channel_close_for_bad_line(p, rule, line);
         return;
     }
+    if (!p->greeted)
+        withdraw_on_first_hello(p, &hello);
     p->stage = APP_SERVING;
     channel_mark_greeted_close_listener(p);
     p->due_us = NEVER;
@@ -268,6 +270,8 @@ static void on_line(struct app_process *p, struct slice line)
         on_hello_update(p, line);
     else if (p->app->parent && request.has_slots)
         parent_set_slots(p->app, request.slots, line);
+    if (request.pong)
+        withdraw_on_pong(p);
     if (request.quiet)
         quiet_on_request(p);
     if (request.draining) {

@@ -30,17 +30,18 @@
 #define RESULT_WAS_CUT "muster: the result was cut, since it exceeds the broker's max-payload\n"
 #define KEEP_BYTES     262144u
 
-/* The key includes the run, because two runs of one job can be in this worker at the same time. */
-static uint64_t run_key(uint64_t id, uint32_t run)
-{
-    return id + (uint64_t)(run - 1) * UINT64_C(0x9e3779b97f4a7c15);
-}
-
 /* Lets the muster_run_* functions refer to this job, until run_leave(). */
 static muster_run_t *set_current_run(const struct app_run *r)
 {
     run_enter(r->job);
     return run_of(r->job);
+}
+
+static const char *format_token(const struct app_run *r, char token[MUSTER_RUN_TOKEN_BYTES])
+{
+    muster_run_token(set_current_run(r), token);
+    run_leave();
+    return token;
 }
 
 /* ---- beginning and end ---- */
@@ -125,7 +126,11 @@ static void finish_run(struct app *a, struct app_run *r)
     if (job->decided && job->outcome != OUTCOME_COMPLETED)
         command_log_if_attempt_failed(&a->command, job);
     if (p) {
-        job->run_us = (uint32_t)min_u64(a->now_us - atomic_load(&job->started_us) + 1, UINT32_MAX);
+        uint64_t run_us = a->now_us - atomic_load(&job->started_us) + 1;
+        bool is_withdrawn = r->flagged && !r->cell;
+        /* Without a run time, the broker records no run in the job's history. */
+        job->run_us = is_withdrawn ? 0 : (uint32_t)min_u64(run_us, UINT32_MAX);
+        start_marks_return_cell(&p->marks, r->cell, r->flagged);
         idmap_remove(&a->runs, run_key(job->id, job->run));
         p->run_count--;
         if (r->stuck)
@@ -164,7 +169,8 @@ void run_release_unstarted(struct app *a, struct app_run *r)
 {
     muster_run_t *run = set_current_run(r);
 
-    remove_from_waiting(a, r);
+    if (!r->process)
+        remove_from_waiting(a, r);
     if (run_stop(run) == STOP_CANCEL)
         run_stopped(run, OUTCOME_CANCELLED, "cancelled", "");
     finish_run(a, r);
@@ -188,17 +194,21 @@ void run_start(struct app_run *r, struct app_process *p)
     uint64_t key = run_key(job->id, job->run);
     size_t before = p->out.len;
     muster_run_t *run = set_current_run(r);
-    bool begins = job_may_begin(job, a->boot_us) && !idmap_get(&a->runs, key);
+    bool is_token_in_use = idmap_get(&a->runs, key) || idmap_get(&p->withdrawn, key);
+    bool begins = job_may_begin(job, a->boot_us) && !is_token_in_use;
     int err;
 
     deduct_long_wait(a, r);
     err = begins ? serve_line_job(run, &p->out) : MUSTER_ESTATE;
+    if (!err)
+        err = token_add_cell_to_line(r, p);
     remove_from_waiting(a, r);
     if (err == MUSTER_EPROTO)
         muster_run_fail(run, "invalid_args", "the args could not be written as JSON", 0);
     if (err || idmap_put(&a->runs, key, r)) {
         p->out.len = before;
         p->out.error = 0;
+        start_marks_return_cell(&p->marks, r->cell, false);
         finish_run(a, r);
         return;
     }
@@ -226,9 +236,8 @@ static void queue_stop_line(const struct app_run *r, enum job_stop stop)
     char token[MUSTER_RUN_TOKEN_BYTES];
 
     (void)buf_printf(&r->process->out, "{\"stop\":\"%s\",\"token\":\"%s\"%s}\n", reasons[stop],
-                     muster_run_token(set_current_run(r), token),
+                     format_token(r, token),
                      r->process->stage == APP_INTERRUPTED ? ",\"interrupt\":true" : "");
-    run_leave();
 }
 
 void run_send_stop(struct app *a, struct app_run *r)
@@ -248,6 +257,16 @@ void run_send_stop(struct app *a, struct app_run *r)
         return; /* it cannot be killed, so the job keeps its slot until it answers */
     r->due_us = min_u64(r->due_us, a->now_us + command_stop_grace_ms(&a->command, stop) * 1000);
     a->deadline_us = min_u64(a->deadline_us, r->due_us);
+}
+
+void run_withdraw_if_unstarted(struct app_run *r)
+{
+    char token[MUSTER_RUN_TOKEN_BYTES];
+
+    if (!token_withdraw(r, format_token(r, token)))
+        return;
+    queue_stop_line(r, STOP_ABANDON);
+    run_release_unstarted(r->process->app, r);
 }
 
 void run_stop_if_checkpointed(struct app *a, struct app_run *r)
@@ -394,26 +413,6 @@ void runs_enforce_deadlines(struct app *a)
 
 /* ---- lines ---- */
 
-/* Returns the process's run with the token "ID.RUN", or NULL. */
-static struct app_run *find_run_by_token(const struct app_process *p, struct slice token)
-{
-    char text[MUSTER_RUN_TOKEN_BYTES], *end;
-    struct app_run *r;
-    unsigned long run;
-    uint64_t id;
-
-    if (token.len <= JOB_ID_TEXT_BYTES || token.len >= sizeof text ||
-        token.data[JOB_ID_TEXT_BYTES - 1] != '.')
-        return NULL;
-    memcpy(text, token.data, token.len);
-    text[JOB_ID_TEXT_BYTES - 1] = text[token.len] = '\0';
-    run = strtoul(text + JOB_ID_TEXT_BYTES, &end, 10);
-    if (*end || job_id_parse(text, &id))
-        return NULL;
-    r = idmap_get(&p->app->runs, run_key(id, (uint32_t)run));
-    return r && r->process == p && r->job->id == id && r->job->run == run ? r : NULL;
-}
-
 static void apply_log_progress_checkpoint(struct app_run *r, const struct serve_answer *answer)
 {
     if (!r->log.bytes) {
@@ -485,12 +484,13 @@ struct process_request runs_on_line(struct app_process *p, struct slice line)
     err = serve_line_channel(app_stringify_oversized_json_values(line, a->value_max, &copy),
                              &a->scratch, &answer, why, sizeof why);
     buf_fini(&copy);
-    r = err ? NULL : find_run_by_token(p, answer.id);
+    r = err ? NULL : token_find_run(p, answer.id);
     if (err)
         channel_close_for_bad_line(p, *why ? why : err_text(err), line);
     else if (r)
         apply_report_or_outcome(r, &answer, why);
-    else if (answer.verdict != SERVE_NOTHING) /* a report after the job's end is ignored */
+    /* A report after the job's end is ignored. */
+    else if (answer.verdict != SERVE_NOTHING && !token_forget_withdrawn(p, answer.id))
         channel_close_for_bad_line(p, "no running job has this token", line);
     buf_clear(&a->scratch, KEEP_BYTES);
     return err ? (struct process_request){0} : answer.request;
@@ -507,9 +507,22 @@ static void remember_job_as_suspect(struct app *a, const struct job *job, uintpt
     (void)idmap_put(&a->suspects, job->id, (void *)group_size);
 }
 
+/* If the process has marked its only job as started, it has left something else unread: a ping. */
+static bool is_sole_job_unread(const struct app_process *p)
+{
+    const struct app_run *r = run_at(p->runs.next);
+    char token[MUSTER_RUN_TOKEN_BYTES];
+
+    if (!p->unread || !r->cell)
+        return p->unread;
+    return !start_marks_is_started(&p->marks, r->cell, format_token(r, token));
+}
+
 /* Whether the only job of a process is blamed for its end. */
 static bool did_sole_job_end_process(const struct app_process *p)
 {
+    bool unread = is_sole_job_unread(p);
+
     if (p->cause != CAUSE_ITSELF && p->cause != CAUSE_BAD_LINE)
         return false;
     /* An earlier job may have caused the crash after its answer. Ruling that out takes another run,
@@ -517,9 +530,9 @@ static bool did_sole_job_end_process(const struct app_process *p)
     if (p->extra && !must_rerun_alone(p->app, run_at(p->runs.next)->job))
         return !p->has_answered;
     /* The process may have exited after a fixed number of jobs, without reading this one. */
-    if (p->unread && p->has_answered)
+    if (unread && p->has_answered)
         return false;
-    return p->group_size == 1 || (p->app->slots == 1 && !p->unread);
+    return p->group_size == 1 || (p->app->slots == 1 && !unread);
 }
 
 static void set_outcome_after_process_exit(struct app_run *r, muster_run_t *run, bool culprit)

@@ -1,6 +1,7 @@
 /* app_state.h: the types and functions that the files of this folder share. Each file calls only
  * those after it in this list: app.c, app_unresponsive.c, app_dispatch.c, app_processes.c,
- * app_signals.c, app_parent.c, app_run.c, app_channel.c. Times are monotonic microseconds. */
+ * app_withdraw.c, app_signals.c, app_parent.c, app_run.c, app_tokens.c, app_channel.c. Times are
+ * monotonic microseconds. */
 #ifndef WORKER_APP_APP_STATE_H
 #define WORKER_APP_APP_STATE_H
 
@@ -9,6 +10,7 @@
 #include "worker/app/app.h"
 #include "worker/app/app_hello.h"
 #include "worker/app/read_watch.h"
+#include "worker/app/start_marks.h"
 #include "worker/exec/report_lines.h"
 #include "worker/serve/serve_line.h"
 
@@ -78,6 +80,14 @@ struct app_process {
     struct read_watch read_watch;
     bool unresponsive; /* it has stopped reading its jobs, and gets no more until it resumes */
 
+    struct start_marks marks;
+    struct idmap withdrawn; /* withdrawn jobs that it has yet to answer: run_key() -> cell */
+    uint64_t ping_us;       /* when the unanswered ping was sent; 0: there is none */
+    bool frozen;            /* its pong is overdue, and it gets no jobs until that arrives */
+    bool just_withdrawn;    /* the last withdraw_check() has withdrawn jobs */
+    uint32_t slot_limit;    /* the most jobs that it gets after a withdrawal; 0: no limit */
+    uint32_t prompt_pongs;  /* how many pings in a row it has answered promptly */
+
     enum app_cause cause;
     char why[APP_WHY_BYTES]; /* what happened to the process: "ended by SIGKILL" */
     struct reaper_answer end;
@@ -94,6 +104,8 @@ struct app_run {
     /* For a waiting job, when to release it; for one that was told to stop, when to kill it. */
     uint64_t due_us;
     uint64_t claimed_us;
+    uint32_t cell; /* in the start marks of its process; 0: none */
+    bool flagged;  /* the worker has set the cell's flag */
     /* The job has ignored its stop, and its process is kept only for the other jobs. */
     bool stuck;
     /* After a timeout, a text that names the other jobs of the process; otherwise NULL. */
@@ -156,6 +168,17 @@ static inline struct app_process *process_at(struct list *link)
 static inline struct app_run *run_at(struct list *link)
 {
     return CONTAINER_OF(link, struct app_run, link);
+}
+
+/* The key includes the run, because two runs of one job can be in this worker at the same time. */
+static inline uint64_t run_key(uint64_t id, uint32_t run)
+{
+    return id + (uint64_t)(run - 1) * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+static inline uint64_t ping_age_us(const struct app_process *p)
+{
+    return p->ping_us ? p->app->now_us - p->ping_us : 0;
 }
 
 static inline bool is_hello_overdue(const struct app_process *p)
@@ -223,6 +246,18 @@ bool channel_read_exit_status(struct app_process *p);
 /* The resident memory of the process in bytes; 0 if it is not known. */
 uint64_t channel_resident_bytes(const struct app_process *p);
 
+/* ---- app_tokens.c: the jobs that a process has to answer ---- */
+
+/* Returns the process's run with this token, or NULL. */
+struct app_run *token_find_run(const struct app_process *p, struct slice token);
+/* If the process has start marks, gives the run a cell, and adds that to the job's line at the end
+ * of `out`. Returns 0 or the buffer's error. */
+int token_add_cell_to_line(struct app_run *r, struct app_process *p);
+/* Returns true if the process will never start the job. Its cell is then kept in `withdrawn`. */
+bool token_withdraw(struct app_run *r, const char *token);
+/* Handles the answer for a withdrawn job. Returns false if no such job has this token. */
+bool token_forget_withdrawn(struct app_process *p, struct slice token);
+
 /* ---- app_run.c: a job from its line to its outcome ---- */
 
 /* Adds the job to the finished ones, which the session collects. A job without an outcome is
@@ -238,11 +273,13 @@ bool run_can_await_extra_process(const struct app *a, const struct job *job);
 void run_queue_as_suspect(struct app *a, struct app_run *r, uint32_t group_size);
 /* Queues the job's line for the process. If the job cannot begin, its run is ended and freed. */
 void run_start(struct app_run *r, struct app_process *p);
-/* Returns a job that has not reached a process to the broker, and frees its run. */
+/* Returns a job that no process has started to the broker, and frees its run. */
 void run_release_unstarted(struct app *a, struct app_run *r);
 /* Tells the process to stop the job, whose `stop` must be set. A job that still waits for a process
  * is released instead. */
 void run_send_stop(struct app *a, struct app_run *r);
+/* Returns the job to the broker and frees its run, unless its process may have started it. */
+void run_withdraw_if_unstarted(struct app_run *r);
 /* Stops the job if it has a checkpoint, from which it can continue elsewhere. */
 void run_stop_if_checkpointed(struct app *a, struct app_run *r);
 /* Handles a line after the hello. Returns what the process asks for itself in it. */
@@ -284,6 +321,13 @@ void quiet_resume_suspended(struct app *a);
  * process_retire(), so that the handler of SIGTERM runs before any hook. */
 void shutdown_begin(struct app_process *p);
 void shutdown_stop_overdue_jobs(struct app_process *p);
+
+/* ---- app_withdraw.c: taking jobs back from a blocked process ---- */
+
+void withdraw_on_first_hello(struct app_process *p, const struct app_hello *hello);
+void withdraw_on_pong(struct app_process *p);
+/* Pings the process, or withdraws its jobs if its pong is overdue. Call this once a second. */
+void withdraw_check(struct app_process *p);
 
 /* ---- app_processes.c: starting and replacing processes ---- */
 

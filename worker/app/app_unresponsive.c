@@ -4,13 +4,27 @@
 
 #include "worker/app/app_state.h"
 
+#define SILENT_S 120u
+
+/* A frozen process gets no job that it could leave unread. A single-slot process of --app may block
+ * for as long as its job's time limit allows, but no time limit ends a parent. */
+static bool is_silent_for_too_long(const struct app_process *p)
+{
+    return (p->app->parent || p->app->slots > 1) && ping_age_us(p) >= SILENT_S * SECOND_US;
+}
+
 static void log_change(const struct app_process *p)
 {
     char name[32] = "a process";
 
     if (p->pid)
         (void)snprintf(name, sizeof name, "process %ld", (long)p->pid);
-    if (p->unresponsive)
+    if (is_silent_for_too_long(p))
+        command_log(&p->app->command, true,
+                    ": %s has not responded for %u s, and gets no more jobs until it does; check "
+                    "whether it is suspended, deadlocked or blocked by a job",
+                    name, SILENT_S);
+    else if (p->unresponsive)
         command_log(&p->app->command, true,
                     ": %s has left a job unread for %u s, and gets no more jobs until it reads "
                     "again; check whether it is suspended, deadlocked or blocked by another job",
@@ -21,7 +35,8 @@ static void log_change(const struct app_process *p)
 
 static void check_process(struct app_process *p)
 {
-    bool unresponsive = read_watch_check(&p->read_watch, p->channel, p->app->now_us);
+    bool unresponsive =
+        read_watch_check(&p->read_watch, p->channel, p->app->now_us) || is_silent_for_too_long(p);
 
     if (unresponsive == p->unresponsive)
         return;
@@ -40,6 +55,7 @@ void unresponsive_check(struct app *a)
         struct app_process *p = process_at(it);
         if (p->channel < 0)
             continue;
+        withdraw_check(p);
         check_process(p);
         if (p->unresponsive) {
             unresponsive.count++;
@@ -51,5 +67,10 @@ void unresponsive_check(struct app *a)
 
 uint64_t unresponsive_next_due_us(const struct app *a)
 {
-    return a->runs.count || a->unresponsive.count ? a->read_check_us : NEVER;
+    if (a->runs.count || a->unresponsive.count)
+        return a->read_check_us;
+    LIST_FOREACH (it, &a->processes)
+        if (process_at(it)->ping_us || process_at(it)->slot_limit)
+            return a->read_check_us;
+    return NEVER;
 }

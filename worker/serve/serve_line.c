@@ -373,6 +373,8 @@ static int read_pair(struct wire_reader *r, struct serve_answer *a, const struct
         return read_flag(r, &a->request.draining);
     if (c->channel && slice_is(key.bytes, "quiet"))
         return read_flag(r, &a->request.quiet);
+    if (c->channel && slice_is(key.bytes, "pong"))
+        a->request.pong = true;
     if (c->channel && slice_is(key.bytes, "hello"))
         a->request.is_hello = true;
     if (c->channel && slice_is(key.bytes, "slots"))

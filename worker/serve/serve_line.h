@@ -32,6 +32,7 @@ enum serve_verdict {
 struct process_request {
     bool draining; /* it wants no more jobs */
     bool quiet;    /* it has received SIGTSTP */
+    bool pong;     /* it answers a ping */
     bool is_hello;
     bool has_slots;
     uint32_t slots; /* above SLOTS_MAX: the value is not valid */
