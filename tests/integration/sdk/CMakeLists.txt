@@ -6,7 +6,7 @@ muster_integration(celery_access.Newest celery_access.Installed celery_cancels c
 muster_integration(celery_disturbed celery_pools.Newest celery_pools.Installed celery_sending.Newest
                    celery_sending.Installed celery_workers)
 muster_integration(bullmq bullmq_compared bullmq_disturbed bullmq_kills bullmq_offline
-                   bullmq_history bullmq_random bullmq_schedulers)
+                   bullmq_blocked bullmq_history bullmq_random bullmq_schedulers)
 muster_integration(sidekiq sidekiq_compared sidekiq_kills sidekiq_unchanged)
 muster_integration(sidekiq_crashes sidekiq_deletes sidekiq_deploys sidekiq_disturbed
                    sidekiq_fetchers sidekiq_redis.Installed sidekiq_redis.Newer sidekiq_retries

@@ -13,6 +13,7 @@ from lib.programs import bin_folder, let_time_pass, preloaded, wait_for
 
 APP = '--app=exec env -u LD_PRELOAD /usr/bin/python3 -IS "$HANDLERS/app.py"'
 HELLO = json.dumps({"hello": 1, "kinds": ["a"]})
+KEY = "k" * 32
 
 
 class UnresponsiveApp(Case):
@@ -30,11 +31,11 @@ class UnresponsiveApp(Case):
         (self.cluster.folder / "hello.json").write_text(HELLO)
         self.start_worker(self.cluster.worker_command(APP, name="w"))
 
-    def start_as_parent(self) -> socket.socket:
+    def start_as_parent(self, hello: str = HELLO) -> socket.socket:
         channel, theirs = socket.socketpair()
         self.addCleanup(channel.close)
         channel.settimeout(30)
-        channel.sendall(f"{HELLO}\n".encode())
+        channel.sendall(f"{hello}\n".encode())
         with theirs:
             self.start_worker(["sh", "-c", 'exec "$@" 7<&0 </dev/null', "sh",
                                *self.cluster.worker_command("--app-fd=7", name="w")], stdin=theirs)
@@ -102,6 +103,35 @@ class UnresponsiveApp(Case):
         self.skip_until_unresponsive(os.getpid())
         channel.recv(4096)
         wait_for(lambda: not self.warnings(), "the warning ends")
+
+    def start_with_marks(self, key: str) -> socket.socket:
+        self.marks = os.memfd_create("marks")
+        self.addCleanup(os.close, self.marks)
+        os.write(self.marks, KEY.encode())
+        return self.start_as_parent(json.dumps({"hello": 1, "kinds": ["a"],
+                                                "start_marks": {"fd": self.marks, "key": key}}))
+
+    def test_a_parent_that_ignores_a_ping_for_minutes_is_reported(self) -> None:
+        channel = self.start_with_marks(KEY)
+        job = self.submit("a")
+        line = json.loads(channel.recv(4096).splitlines()[0])
+        os.pwrite(self.marks, line["token"].encode(), line["mark_at"] + 1)
+
+        def skip_and_get_warnings() -> list[dict[str, str]]:
+            self.skip_31_seconds()
+            return self.warnings()
+        [warning] = wait_for(skip_and_get_warnings, "a warning")
+        self.assertEqual(warning["code"], "app_unresponsive")
+        self.assertIn("has not responded for 120 s", self.worker.log())
+        self.assertEqual(self.show(job)["state"], "running")
+        channel.sendall(b'{"pong":true}\n')
+        wait_for(lambda: not self.warnings(), "the warning ends")
+
+    def test_start_marks_with_another_key_are_not_used(self) -> None:
+        channel = self.start_with_marks(KEY.upper())
+        self.submit("a")
+        self.assertNotIn("mark_at", json.loads(channel.recv(4096)))
+        self.assertIn("also keeps the jobs that it has not started", self.worker.log())
 
 
 class WithKeys(KeyCase):

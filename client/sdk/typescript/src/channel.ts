@@ -1,6 +1,7 @@
 // The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
-import { fstatSync } from "node:fs";
+import { closeSync, fstatSync } from "node:fs";
 import net from "node:net";
+import { createStartMarks, markStarted, type StartMarks } from "./child/start-marks.js";
 import { invalidError } from "./errors.js";
 import { decodeWithReaderOrFalse } from "./json.js";
 import type { Answer, JobLine, Report, Reporter } from "./run.js";
@@ -13,6 +14,7 @@ export interface Message extends Partial<JobLine> {
   stored?: boolean;
   draining?: boolean;
   refused?: string;
+  ping?: boolean;
 }
 
 export type OnMessage = (message: Message, channel: Channel) => void;
@@ -61,19 +63,28 @@ export function connectToWorker(
   delete process.env.MUSTER_CHANNEL_SOCKET;
   const channel = new Channel(socket, onMessage, exitWithError);
   socket.on("end", onClose);
-  socket.on("error", (error) => exitWithError(`no connection to the worker: ${error.message}`));
+  socket.on("error", (error: NodeJS.ErrnoException) => {
+    // Before it closes the channel, the worker awaits neither pongs nor withdrawn jobs' answers.
+    const isClose = channel.usesMarks && (error.code === "EPIPE" || error.code === "ECONNRESET");
+    if (!isClose) exitWithError(`no connection to the worker: ${error.message}`);
+    if (!socket.readableEnded) onClose();
+  });
   process.on("exit", channel.flush);
   const isRemote = address.startsWith("tcp:");
   if (!isRemote) redirectSigtermToDrain(() => channel.send({ draining: true }));
-  channel.send(isRemote ? { ...hello, token: process.env.MUSTER_CHANNEL_TOKEN } : hello);
+  const token = process.env.MUSTER_CHANNEL_TOKEN;
+  channel.send(isRemote ? { ...hello, token } : channel.withStartMarks(hello));
   return channel;
 }
 
 export class Channel implements Reporter {
   draining = false;
+  /** Whether the worker has sent a job that it may withdraw. */
+  usesMarks = false;
 
   readonly #socket: net.Socket;
   #unsent = "";
+  #marks: StartMarks | undefined;
 
   constructor(socket: net.Socket, onMessage: OnMessage, onError: (message: string) => void) {
     this.#socket = socket;
@@ -89,9 +100,25 @@ export class Channel implements Reporter {
           return onError(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
         if (message.refused) return onError(`the worker refused this process: ${message.refused}`);
         if (message.draining) this.draining = true;
+        if (message.mark_at) this.usesMarks = true;
+        if (message.ping) this.bufferLine('{"pong":true}');
         onMessage(message, this);
       }
     });
+  }
+
+  /** Returns a hello that lets the worker withdraw any job until `tryStart()` is called for it. */
+  withStartMarks(hello: object): object {
+    const marks = createStartMarks();
+    if (marks) this.#socket.once("close", () => closeSync(marks.fd));
+    this.#marks = marks;
+    return { ...hello, start_marks: marks };
+  }
+
+  /** Call this right before a job starts. If it returns false, release the job instead. */
+  tryStart({ token, mark_at }: JobLine): boolean {
+    if (!mark_at || !this.#marks) return true;
+    return this.#socket.readable && markStarted(this.#marks, mark_at, token);
   }
 
   /** Whether output piles up, because the worker reads too slowly or the event loop is blocked. */

@@ -46,6 +46,8 @@ export interface JobLine {
   schedule?: string;
   nominal_time?: string;
   checkpoint?: unknown;
+  /** The offset of the job's cell in the start marks, if the worker may withdraw the job. */
+  mark_at?: number;
 }
 
 /** The key of a line to the worker, and its value as JSON. */

@@ -91,7 +91,16 @@ class Runs {
     return this.#running.size;
   }
 
+  /**
+   * Node.js settles promises between immediates, so a job gets through its hooks and its schema to
+   * its handler before the next one counts as started.
+   */
   readonly onMessage = (message: Message, channel: Channel): void => {
+    if (channel.usesMarks) setImmediate(this.#handle, message, channel);
+    else this.#handle(message, channel);
+  };
+
+  readonly #handle = (message: Message, channel: Channel): void => {
     const { token, stop, interrupt, kind } = message;
     if (token === undefined) return;
     const run = stop ? this.#running.get(token) : undefined;
@@ -101,6 +110,10 @@ class Runs {
   };
 
   #start(line: JobLine, channel: Channel): void {
+    if (!channel.tryStart(line)) {
+      channel.bufferAnswer(line.token, ["release", "true"]);
+      return;
+    }
     const run = new JobRun(line, channel);
     const job = run.kind === collector.kind ? collector : this.kinds.get(run.kind);
     this.#running.set(run.token, run);
@@ -164,7 +177,7 @@ function workUnderWorker(address: string, runs: Runs, hello: object): RunningWor
 /** Starts a worker as a child, and leaves signals and the exit to the application. */
 function workInsideApplication(runs: Runs, hello: object): RunningWorker {
   const child = new ChildWorker([], {
-    onStart: (channel) => channel.send(hello),
+    onStart: (channel) => channel.send(channel.withStartMarks(hello)),
     onMessage: runs.onMessage,
     onExit(error) {
       if (error) console.error(`muster: ${error.message}`);

@@ -87,6 +87,10 @@ export class Runner {
     this.worker.processJob = (job, ...rest) => {
       const key = keyOf(this.queue, job.id);
       const active = activeJobs.get(key);
+      if (!this.supply.tryStartClaimed(job.token ?? "")) {
+        if (active?.lock === job.token) activeJobs.delete(key);
+        return Promise.resolve();
+      }
       if (active) active.isInProcessor = true;
       return processJob(job, ...rest).finally(() => {
         if (activeJobs.get(key) === active) activeJobs.delete(key);
@@ -97,7 +101,7 @@ export class Runner {
 
   /** Returns the next job in the form of `moveToActive()`, or an empty array. */
   async claim(lock: string): Promise<unknown[]> {
-    const delivery = this.supply.claim();
+    const delivery = this.supply.claim(lock);
     if (!delivery) return [];
     this.#claims++;
     const job = new ActiveJob(this.supply, delivery, lock);

@@ -4,15 +4,19 @@ import { hostname } from "node:os";
 import type { Worker } from "bullmq";
 import type { Channel, Message } from "../channel.js";
 import { ChildWorker } from "../child/child-worker.js";
-import { type Line, toName } from "./format.js";
+import type { JobLine } from "../run.js";
+import { toName } from "./format.js";
+import { ManualFetches } from "./manual-fetches.js";
 
 /** One run of a job, from its arrival until its answer is stored. */
 export interface Delivery {
-  readonly line: Line;
+  readonly line: JobLine;
   readonly token: string;
   readonly channel: Channel;
-  /** The job runs elsewhere, or will: its child has died, or its lease has ended. */
+  /** The job runs elsewhere, or will: it was withdrawn, or its child or its lease has ended. */
   isLost: boolean;
+  /** BullMQ's token, once it has pulled the job for its processor. */
+  lock?: string;
   onStop?: (reason: string) => void;
   /** It is set once the job is answered. */
   onSettled?: (isStored: boolean) => void;
@@ -21,6 +25,8 @@ export interface Delivery {
 const SLOTS_MAX = 65_536;
 /** A job that BullMQ has not pulled in this time goes back, so that another worker can run it. */
 const UNCLAIMED_MS = 1000;
+/** This covers a network stall of a minute, and the time to reconnect after it. */
+const MAX_SILENCE_FLOOR = "90s";
 
 let workerCount = 0;
 
@@ -29,6 +35,9 @@ export class Supply {
   /** By fencing token. */
   readonly #deliveries = new Map<string, Delivery>();
   readonly #unclaimed: Delivery[] = [];
+  /** The jobs that BullMQ has pulled, but not yet passed to its processor, by its token. */
+  readonly #unstarted = new Map<string, Delivery>();
+  readonly #manualFetches: ManualFetches;
   readonly #wakers = new Set<() => void>();
   /** How many jobs BullMQ has pulled, and not yet answered. */
   #claimed = 0;
@@ -42,9 +51,11 @@ export class Supply {
     private readonly worker: Worker,
   ) {
     const name = `${toName(worker.opts.name ?? hostname())}-${process.pid}-${++workerCount}`;
+    const hello = { hello: 1, kinds: [queue], stored: true, max_silence_floor: MAX_SILENCE_FLOOR };
+    this.#manualFetches = new ManualFetches(worker);
     this.child = new ChildWorker([`--queue=${queue}`, `--name=${name}`], {
       onStart: (channel) => {
-        channel.bufferLine(JSON.stringify({ hello: 1, kinds: [queue], stored: true }));
+        channel.bufferLine(JSON.stringify(channel.withStartMarks(hello)));
         this.#slots = -1;
         this.adjust();
       },
@@ -95,7 +106,7 @@ export class Supply {
   #onMessage(message: Message, channel: Channel): void {
     const { token = "", stop } = message;
     if (message.kind) {
-      this.#receive({ line: message as Line, token, channel, isLost: false });
+      this.#receive({ line: message as JobLine, token, channel, isLost: false });
       return;
     }
     const delivery = this.#deliveries.get(token);
@@ -114,7 +125,9 @@ export class Supply {
     this.#deliveries.set(delivery.token, delivery);
     this.#unclaimed.push(delivery);
     if (this.#slots === 0) this.adjust();
-    this.#wake();
+    // Slots whose results were just stored pull first. BullMQ takes longer to pass their jobs to
+    // the processor, so a waiter that was woken at once would overtake them with a later job.
+    if (this.#wakers.size) setImmediate(() => this.hasJob && this.#wake());
     this.#watchUnclaimed();
   }
 
@@ -164,17 +177,35 @@ export class Supply {
     if (!this.hasJob) this.adjust();
   }
 
-  claim(): Delivery | undefined {
+  claim(lock: string): Delivery | undefined {
     const delivery = this.isStopped ? undefined : this.#unclaimed.shift();
     if (delivery) this.#claimed++;
     this.#isBusy = false;
     this.adjust();
+    if (!delivery) return undefined;
+    if (this.#manualFetches.includes(lock)) return this.#tryStart(delivery) ? delivery : undefined;
+    delivery.lock = lock;
+    this.#unstarted.set(lock, delivery);
     return delivery;
+  }
+
+  /** Call this right before the processor. If it returns false, the job must be dropped. */
+  tryStartClaimed(lock: string): boolean {
+    const delivery = this.#unstarted.get(lock);
+    this.#unstarted.delete(lock);
+    return !delivery || this.#tryStart(delivery);
+  }
+
+  #tryStart(delivery: Delivery): boolean {
+    if (!delivery.isLost && !delivery.channel.tryStart(delivery.line)) this.#lose(delivery);
+    return !delivery.isLost;
   }
 
   /** Sends a job's last line, without its token. Resolves with whether the broker has stored it. */
   answer(delivery: Delivery, fields: string): Promise<boolean> {
     if (delivery.isLost || delivery.onSettled) return Promise.resolve(false);
+    const { lock = "" } = delivery;
+    if (this.#unstarted.get(lock) === delivery) this.#unstarted.delete(lock);
     this.#claimed--;
     this.adjust(); // the answer frees a slot, which may no longer be wanted
     delivery.channel.bufferLine(`{"token":"${delivery.token}","handled":true,${fields}}`);

@@ -20,7 +20,9 @@ test("a process keeps its jobs apart", { timeout: 60_000 }, async (t) => {
   const start = (token: string, kind: string, args = "{}") =>
     channel.write(`{"id":"1","token":"${token}","kind":"${kind}","args":${args}}\n`);
   const kinds = ["talk", "wait", "forget", "leave", "flood", "late", "muster.collect"];
-  assert.deepEqual(await read(), { hello: 1, slots: 10, kinds, queues: ["q", "default"] });
+  const { start_marks, ...hello } = await read();
+  assert.deepEqual(Object.keys(start_marks ?? {}), ["fd", "key"]);
+  assert.deepEqual(hello, { hello: 1, slots: 10, kinds, queues: ["q", "default"] });
 
   start("late", "late");
   assert.deepEqual(await read(), { token: "late", ok: null });
