@@ -143,13 +143,15 @@ class Run {
     this.record("returned", await CALLS[name](this).catch(withoutId));
   }
 
-  async process(job, token, beforeEnd) {
+  async process(job, token, closeIfDone) {
     this.record("ran", job.name, job.data.number, job.attemptsMade, job.attemptsStarted);
     if (this.chance.below(4) === 0) await this.call(this.chance.pick(Object.keys(SINGLE_CALLS)));
     if (this.chance.below(4) === 0) await job.updateProgress(job.attemptsStarted);
     await nextMillisecond();
-    await beforeEnd();
     const outcome = this.pick(OUTCOMES);
+    // On muster, the next job takes the slot before one that returns to the front is stored.
+    const mayReturnToFront = outcome === "wait" || (outcome === "throw" && this.priorities[0]);
+    await closeIfDone(mayReturnToFront);
     if (outcome === "return") return job.data.number;
     if (outcome === "throw") throw new Error(`attempt ${job.attemptsMade}`);
     if (outcome === "give up") throw new UnrecoverableError("never");
@@ -168,9 +170,10 @@ class Run {
     const goesOn = async () => left > 0 && (await this.hasWork());
     while (await goesOn())
       await new Promise((resolve) => {
-        const closeIfDone = async () => {
+        const closeIfDone = async (mustClose) => {
           left--;
-          if (this.counts.length || !(await goesOn())) resolve(aMinuteLater(() => worker.close()));
+          const isDone = mustClose || this.counts.length || !(await goesOn());
+          if (isDone) resolve(aMinuteLater(() => worker.close()));
         };
         const processor = (job, token) => this.process(job, token, closeIfDone);
         const worker = new Worker(this.queue.name, processor, { connection, ...options });
