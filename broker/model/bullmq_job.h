@@ -25,7 +25,7 @@ static inline bool result_has_removed_mark(struct slice result)
     return len && memmem(result.data, len, BULLMQ_REMOVED_MARK, sizeof BULLMQ_REMOVED_MARK - 1);
 }
 
-/* Whether BullMQ counts a job that has finished in this way as removed. */
+/* Whether BullMQ treats this finished job as removed. */
 static inline bool job_is_removed(const struct job_spec *spec, uint8_t state, struct slice result)
 {
     if (!job_is_bullmq(spec))

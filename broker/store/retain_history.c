@@ -10,14 +10,14 @@
 #define TRIM_ROWS    64 /* deleted in one commit, besides those that keep pace with new ones */
 #define ROWS_PER_JOB 4  /* of retain_jobs, at most, where empty rows are not compacted */
 
-/* So much of the newest removed jobs stays even in a full history, for QueueEvents to read. */
+/* Even a full history keeps this many recently removed jobs, so that QueueEvents can read them. */
 #define REMOVED_JOBS  25000
 #define REMOVED_BYTES (64u << 20)
 
 /* A compaction may copy the whole history, so it waits until there are this many empty rows. */
 #define EMPTY_ROWS_PER_JOB 2            /* of retain_jobs */
 #define EMPTY_SHARE        16           /* retain_bytes is divided by it */
-#define COMPACT_BYTES      (256u << 10) /* a commit stops copying rows after so many */
+#define COMPACT_BYTES      (256u << 10) /* the most that one commit copies */
 
 /* Compacting rows and then deleting them has to outpace writing them, hence the factor. */
 static uint64_t rows_per_commit(const struct history *h)

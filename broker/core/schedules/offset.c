@@ -1,5 +1,5 @@
 /* offset.c: corrects schedulers up to 0.3.0, which ignore a schedule's offset. They would start its
- * runs at the wrong times, and double them beside a newer scheduler. */
+ * runs at the wrong times, and duplicate the runs of a newer scheduler. */
 #include "broker/core/schedules/inner.h"
 
 static bool ignores_offset(const struct schedule_def *def, const struct fire_item *item)

@@ -51,19 +51,14 @@ void history_fini(struct history *h)
     history_init(h);
 }
 
-static struct history_row *info_of(struct history *h, uint64_t row)
+struct history_row *history_row_at(struct history *h, uint64_t row)
 {
     return &h->infos[row & (h->info_cap - 1)];
 }
 
 struct history_row *history_row_of(struct store *s, const struct history_entry *entry)
 {
-    return info_of(&s->history, entry->row);
-}
-
-struct history_row *history_row_at(struct history *h, uint64_t row)
-{
-    return info_of(h, row);
+    return history_row_at(&s->history, entry->row);
 }
 
 /* Adds a row to the transaction's totals, or with a `sign` of -1, subtracts it. */
@@ -90,7 +85,7 @@ static void commit_totals(struct history *h)
 uint32_t history_row_bytes(struct store *s, uint64_t id)
 {
     struct history_entry entry;
-    return history_find(s, id, &entry) ? info_of(&s->history, entry.row)->bytes : 0;
+    return history_find(s, id, &entry) ? history_row_at(&s->history, entry.row)->bytes : 0;
 }
 
 bool history_is_new(const struct history *h, const struct history_entry *entry)
@@ -101,7 +96,7 @@ bool history_is_new(const struct history *h, const struct history_entry *entry)
 int history_check_kept(struct store *s, const struct history_entry *entry)
 {
     struct history_peek job;
-    if (info_of(&s->history, entry->row)->lapse_ms > s->now_ms)
+    if (history_row_at(&s->history, entry->row)->lapse_ms > s->now_ms)
         return 0;
     int error = history_peek(s, entry, &job);
     return !error && job.lapse_ms <= s->now_ms ? MUSTER_ENOTFOUND : error;
@@ -131,7 +126,7 @@ static int reserve_infos(struct store *s, uint64_t end)
     if (!infos)
         return store_nomem(s);
     for (uint64_t row = h->first; row < h->next; row++)
-        infos[row & (cap - 1)] = *info_of(h, row);
+        infos[row & (cap - 1)] = *history_row_at(h, row);
     free(h->infos);
     h->infos = infos;
     h->info_cap = cap;
@@ -147,7 +142,7 @@ int history_know_row(struct store *s, uint64_t number, struct history_row info)
     if (error)
         return error;
     info.lapse_ms = s->format < STORE_FORMAT_LIFETIME ? UINT64_MAX : 0;
-    *info_of(h, number) = info;
+    *history_row_at(h, number) = info;
     h->next = h->next_committed = h->next_before_commit = number + 1;
     count_row(h, &info, 1);
     commit_totals(h);
@@ -328,12 +323,12 @@ int history_flush(struct store *s)
     error = row_put(s, &e, TABLE_HISTORY, key_u64(&k, h->next), PUT_NEW);
     if (error)
         return error;
-    *info_of(h, h->next) = (struct history_row){.newest_ms = h->base_ms,
-                                                .lapse_ms = h->lapse_ms,
-                                                .jobs = jobs,
-                                                .removed = h->packs_removed,
-                                                .bytes = (uint32_t)s->scratch.len};
-    count_row(h, info_of(h, h->next), 1);
+    *history_row_at(h, h->next) = (struct history_row){.newest_ms = h->base_ms,
+                                                       .lapse_ms = h->lapse_ms,
+                                                       .jobs = jobs,
+                                                       .removed = h->packs_removed,
+                                                       .bytes = (uint32_t)s->scratch.len};
+    count_row(h, history_row_at(h, h->next), 1);
     h->next++;
     begin_row(h);
     return 0;
@@ -344,7 +339,7 @@ int history_flush(struct store *s)
 static int note_edit(struct store *s, uint64_t row, uint64_t erased)
 {
     struct history *h = &s->history;
-    struct history_row *info = info_of(h, row);
+    struct history_row *info = history_row_at(h, row);
     const struct edit edit = {.row = row, .erased = erased, .before = *info};
     if (buf_append(&h->edits, &edit, sizeof edit))
         return store_nomem(s);
@@ -438,9 +433,9 @@ int history_move_row(struct store *s, uint64_t from, uint64_t to)
         error = rewrite(s, &e, to, 0);
     if (error)
         return error;
-    count_row(h, info_of(h, to), -1);
-    *info_of(h, to) = *info_of(h, from);
-    count_row(h, info_of(h, to), 1);
+    count_row(h, history_row_at(h, to), -1);
+    *history_row_at(h, to) = *history_row_at(h, from);
+    count_row(h, history_row_at(h, to), 1);
     error = history_encode_emptied(s, from, &e);
     return error ? error : rewrite_without_gathered(s, &e, from, to);
 }
@@ -454,7 +449,7 @@ static int sweep_row(struct store *s, uint64_t row)
     if (!error && s->gather.len)
         error = rewrite_without_gathered(s, &e, row, h->first - 1);
     if (!error)
-        info_of(h, row)->lapse_ms = lapse_ms;
+        history_row_at(h, row)->lapse_ms = lapse_ms;
     return error;
 }
 
@@ -469,7 +464,8 @@ int history_sweep(struct store *s)
         h->sweep_at = h->first_new;
     uint64_t end = h->sweep_at + SWEEP_LOOKS + reads;
     for (; !error && reads && h->sweep_at < end && h->sweep_at < h->next_committed; h->sweep_at++) {
-        if (!info_of(h, h->sweep_at)->jobs || info_of(h, h->sweep_at)->lapse_ms > s->now_ms)
+        if (!history_row_at(h, h->sweep_at)->jobs ||
+            history_row_at(h, h->sweep_at)->lapse_ms > s->now_ms)
             continue;
         error = sweep_row(s, h->sweep_at);
         reads--;
@@ -481,7 +477,7 @@ int history_drop_oldest(struct store *s)
 {
     struct history *h = &s->history;
     struct key k;
-    count_row(h, info_of(h, h->first_new), -1);
+    count_row(h, history_row_at(h, h->first_new), -1);
     return row_drop(s, TABLE_HISTORY, key_u64(&k, h->first_new++));
 }
 
@@ -540,7 +536,7 @@ void history_aborted(struct store *s)
     for (struct edit edit; h->edits.len;) {
         h->edits.len -= sizeof edit;
         memcpy(&edit, h->edits.data + h->edits.len, sizeof edit);
-        *info_of(h, edit.row) = edit.before;
+        *history_row_at(h, edit.row) = edit.before;
         if (edit.erased)
             history_index_move(&h->index, edit.erased, (uint32_t)edit.row);
     }

@@ -134,6 +134,7 @@ class Blocked(BullmqCase):
         crashing.await_starts(1)
         draining = Variant(self, "app", [{"block": "gate"}, {}])
         draining.await_starts(1)
+        self.wait_state(draining.ids[1], "running")
         draining.first.signal(signal.SIGTERM)
         draining.await_withdrawal()
         (self.folder / "gate").touch()

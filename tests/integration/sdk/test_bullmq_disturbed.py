@@ -30,7 +30,8 @@ class Side:
         return self.start("shop.cjs", "work", json.dumps(options), **more)
 
     def evaluate(self, code):
-        program = self.start("shop.cjs", "eval", f"try {{ {code} }} finally {{ await queue.close() }}")
+        closing = f"try {{ {code} }} finally {{ await queue.close() }}"
+        program = self.start("shop.cjs", "eval", closing)
         self.case.assertEqual(program.wait(90), 0, program.log())
         return json.loads(program.out())
 

@@ -68,7 +68,8 @@ class Killed(Kills, BullmqCase):
         self.assertEqual(wait_for(is_parked, "it is parked", 120)[0]["error"]["code"], "lost")
         self.assertEqual(len(self.notes("started")), 3)
         failed = self.evaluate('const job = await queue.getJob("f");'
-                               "return [await job.getState(), job.stalledCounter, job.failedReason]")
+                               "return [await job.getState(),"
+                               "        job.stalledCounter, job.failedReason]")
         self.assertEqual(failed, ["failed", 3, "job stalled more than allowable limit"])
 
 

@@ -1,4 +1,6 @@
 """The limits of BullMQ's wait for muster. test_bullmq_disturbed.py compares the wait itself."""
+import os
+
 from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.main import main
 from lib.programs import wait_for
@@ -6,6 +8,8 @@ from lib.relay import Link
 
 
 class Offline(BullmqCase):
+    settings = {"restart-grace": "10m"}
+
     def test_close_ends_the_waiting_calls_and_lets_the_process_exit(self):
         self.web.kill()
         self.cluster.broker.kill()
@@ -41,19 +45,54 @@ class Offline(BullmqCase):
         [[confirmed, stored, is_in_order]] = self.notes("stored")
         self.assertEqual((confirmed // 1000, stored, is_in_order), (32, confirmed, True))
 
-    def test_a_job_whose_answer_is_lost_in_an_outage_is_stored_once(self):
+    def call_into_an_outage(self, call, request, condition):
+        """Returns the ID of a call's job. muster web dies before it can answer one request."""
         link = Link()
         self.addCleanup(link.close)
         url = link.to(f"tcp://127.0.0.1:{self.port}").replace("tcp", "http")
-        link.hang_connection(b"POST /v1/jobs", slice(None))
-        code = 'queue.on("error", () => note("outage")); note("added", (await queue.add("x")).id)'
+        link.hang_connection(request, slice(None))
+        code = f'queue.on("error", () => note("outage")); note("added", (await {call}).id)'
         self.start_node(*ON_MUSTER, "shop.cjs", "eval", code, MUSTER_URL=url)
-        wait_for(lambda: self.json("list"), "the job is stored")
+        wait_for(condition, "the request has taken effect")
         self.web.kill()
         link.drop_hung_connection()
         self.await_notes("outage")
         self.start_web(f"--listen=127.0.0.1:{self.port}")
-        self.assertEqual(self.await_notes("added"), [[job["id"] for job in self.json("list")]])
+        return self.await_notes("added")[0][0]
+
+    def test_a_job_whose_answer_is_lost_is_stored_once(self):
+        job = self.call_into_an_outage('queue.add("x")', b"POST /v1/", lambda: self.json("list"))
+        self.assertEqual([one["id"] for one in self.json("list")], [job])
+
+    def test_an_interrupted_upsert_still_adds_its_first_job(self):
+        self.call_into_an_outage('queue.upsertJobScheduler("s", { every: 86400000 })', b"PUT /v1/",
+                                 lambda: self.get("/v1/schedules"))
+        self.assertEqual(len(self.json("list")), 1)
+
+    def test_jobs_stay_active_until_their_worker_reaches_the_restarted_broker(self):
+        link = Link()
+        self.addCleanup(link.close)
+        (self.folder / "gate").touch()
+        keep_last = '{ deduplication: { id: "d", keepLastIfActive: true } }'
+        self.evaluate(f'await queue.add("gated", 0, {keep_last});'
+                      'await queue.add("gated", 1, { jobId: "a" })')
+        backend = link.to(self.cluster.endpoints["backend"])
+        self.start_worker({"concurrency": 2}, MUSTER_BACKEND=backend)
+        self.await_notes("started", 2)
+        link.stall()
+        self.cluster.restart_broker()
+        state = self.evaluate(f"""
+            const hasty = new Queue("shop", {{ connection: {{ enableOfflineQueue: false }} }});
+            note("drain", await hasty.drain().catch(String));
+            for (const data of [2, 3]) await queue.add("gated", data, {keep_last});
+            return queue.getJobState("a")""")
+        self.assertEqual(state, "active")
+        self.assertIn("not reconnected", self.notes("drain")[0][0])
+        link.resume()
+        os.truncate(self.folder / "gate", 9)
+        self.await_notes("completed", 3)
+        results = self.evaluate("return (await queue.getCompleted()).map((job) => job.returnvalue)")
+        self.assertCountEqual(results, [0, 1, 3])
 
 
 if __name__ == "__main__":

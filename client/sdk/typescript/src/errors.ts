@@ -22,6 +22,8 @@ export class MusterError extends Error {
   readonly code: string;
   /** @internal failure.ts sets this for an answer that is retried. Wrapping errors copy it. */
   declare temporary?: true;
+  /** @internal The HTTP status of a `bad_answer`. */
+  declare status?: number;
 
   constructor(code: string, message: string, options?: ErrorOptions) {
     super(message, options);

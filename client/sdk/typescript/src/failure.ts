@@ -66,6 +66,14 @@ export function isWorthWaiting({ code, temporary }: MusterError): boolean {
   return temporary ? !TOO_OLD_CODES.includes(code) : code === "unreachable";
 }
 
+/** Whether muster is up, and waiting long would only hold up other calls, such as those that could
+ * free its disk. */
+export function isTemporaryRefusal({ code, status = BAD_GATEWAY }: MusterError): boolean {
+  return code === "disk_reserve" || code === "disk_full" || isProxyRefusal(status);
+}
+
+const isProxyRefusal = (status: number) => status < BAD_GATEWAY && !TRY_LATER.includes(status);
+
 function markIfTemporary(failure: Failure): Failure {
   if (failure.temporary) failure.error.temporary = true;
   return failure;
@@ -96,10 +104,12 @@ export function badAnswerFailure(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
   const inDoubt = status < 300 || status >= 500;
   return markIfTemporary({
-    error: new MusterError("bad_answer", message),
+    error: Object.defineProperty(new MusterError("bad_answer", message), "status", {
+      value: status,
+    }),
     temporary: inDoubt || TRY_LATER.includes(status),
     inDoubt,
     maySpool: true,
-    isHeld: status < BAD_GATEWAY && !TRY_LATER.includes(status),
+    isHeld: isProxyRefusal(status),
   });
 }

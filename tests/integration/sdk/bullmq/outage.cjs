@@ -5,7 +5,11 @@ const { existsSync } = require("node:fs");
 const { Queue, QueueEvents, Worker } = require("bullmq");
 const { awaitFirstEvent, connection, note, until } = require("./common.cjs");
 
-const outcome = (call) => call.then(() => "returns", () => "throws");
+const outcome = (call) =>
+  call.then(
+    () => "returns",
+    () => "throws",
+  );
 const isDown = () => until(() => existsSync("down"));
 const quiet = (object) => object.on("error", () => {});
 const open = (name, more) => quiet(new Queue(name, { connection: { ...connection, ...more } }));
@@ -37,7 +41,7 @@ async function main() {
   };
   const { orders, mail, ordered, unqueued, fewRetries, timed } = queues;
   const events = quiet(new QueueEvents("orders", { connection }));
-  await Promise.all(Object.values(queues).map((queue) => queue.count()));
+  await Promise.all(Object.values(queues).map((queue) => queue.waitUntilReady()));
   await awaitFirstEvent(orders, events);
   const ship = async (job) => {
     note("ready");

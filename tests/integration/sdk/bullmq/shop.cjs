@@ -35,7 +35,13 @@ function work(options = "{}") {
 }
 
 async function evaluate(code) {
-  const names = { ...bullmq, connection, note, until, queue: new bullmq.Queue("shop", { connection }) };
+  const names = {
+    ...bullmq,
+    connection,
+    note,
+    until,
+    queue: new bullmq.Queue("shop", { connection }),
+  };
   const run = new evaluate.constructor(...Object.keys(names), code);
   console.log(JSON.stringify((await run(...Object.values(names))) ?? null));
 }

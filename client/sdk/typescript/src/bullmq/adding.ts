@@ -8,14 +8,14 @@ import { checkSupported, warnOnce } from "./errors.js";
 import { finishedOn, idOf, type Keep, LINGER_MS, type Meta, metaOf, pack } from "./format.js";
 import { type Row, toDuration, toKeep } from "./format.js";
 import { CALL_BYTES, type PendingCall } from "./offline-queue.js";
-import { type NewJob, send } from "./outbox.js";
+import { type NewJob, send } from "./ordered-adds.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import type { Trimmers } from "./retention.js";
 
 /** Adds the scheduler for a job with the option `repeat` of BullMQ 5, and returns the job's ID. */
 type AddRepeatable = (job: JobJson) => Promise<string>;
 
-/** The tag of an add that has not reached the outbox yet. Later adds must not overtake it. */
+/** The tag of an add that is not ready to be sent yet. Later adds must not overtake it. */
 const HELD_ADD = "held add";
 const META_MAX_BYTES = 1024;
 /** The highest of BullMQ's priorities at each of muster's. 0 stands for none. */

@@ -40,7 +40,7 @@ function schedulerChange(key: string): Rule {
   return { after: [QUEUE_CHANGE, `scheduler ${key}`], tags: [ANY_CHANGE, `scheduler ${key}`] };
 }
 
-/** The outbox keeps adds in order. Only one that must look up both of its IDs waits for others. */
+/** Adds are sent in order anyway. Only one that must look up both of its IDs waits for others. */
 export function jobAdd({ jobId, deduplication }: JobsOptions): Rule {
   const rule: Rule = { after: [QUEUE_CHANGE], tags: [] };
   if (jobId) {

@@ -63,7 +63,9 @@ export function checkSameDatabase(queue: string, options: RedisOptions): void {
   const address = addressOf(options);
   const first = addresses.get(queue) ?? address;
   if (addresses.size < ADDRESSES_MAX) addresses.set(queue, first);
-  const advice = "but muster has only one queue of that name; give each queue its own prefix";
+  const advice =
+    "but muster has only one queue of that name; give different queues a prefix each, " +
+    "and use the same connection options for the same queue";
   if (first.db !== address.db)
     throw invalidError(`"${queue}" uses the databases ${first.db} and ${address.db}, ${advice}`);
   if (first.server !== address.server)

@@ -1,7 +1,7 @@
 // A deduplication ID is a unique key. Two cases need a look at the queue before the job is sent.
 import type { JobJson, JobsOptions } from "bullmq";
-import { idOf, packReplacement, type Row, toDuration } from "./format.js";
-import type { NewJob } from "./outbox.js";
+import { idOf, mayBeRunning, packReplacement, type Row, toDuration } from "./format.js";
+import type { NewJob } from "./ordered-adds.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
 /** What an add does: the job that it sends, if any, and the ID that it returns, if it is known. */
@@ -11,23 +11,17 @@ export function needsLookUp({ jobId, deduplication }: JobsOptions): boolean {
   return Boolean(deduplication && (jobId || deduplication.keepLastIfActive));
 }
 
-async function findNewest(queue: RemoteQueue, key: string): Promise<Row | undefined> {
-  const [row] = await queue.lookUp({ unique_key: key });
-  return row?.state === "parked" ? undefined : row;
-}
-
-/** The jobs of a unique key form a group, in which only the first can run. */
-async function findActive(queue: RemoteQueue, key: string, newest: Row): Promise<Row | undefined> {
-  if (newest.state === "running") return newest;
-  if (newest.state === "ready") return undefined;
-  const [active] = await queue.lookUp({ state: "running", group_key: key });
-  return active;
-}
-
 /** Returns the job that holds a deduplication ID. */
 export async function findHolder(queue: RemoteQueue, key: string): Promise<Row | undefined> {
-  const newest = await findNewest(queue, key);
-  return newest && ((await findActive(queue, key, newest)) ?? newest);
+  const [newest] = await queue.lookUp({ unique_key: key });
+  if (newest?.state === "parked") return undefined;
+  if (newest?.state !== "scheduled") return newest;
+  // The jobs of a unique key form a group, so this one may be waiting behind the holder.
+  for (const state of ["ready", "running"]) {
+    const [first] = await queue.lookUp({ state, group_key: key });
+    if (first) return first;
+  }
+  return newest;
 }
 
 /**
@@ -41,7 +35,7 @@ export async function planKeepLast(
   job: NewJob,
 ): Promise<AddPlan> {
   const holder = await findHolder(queue, `${job.options.uniqueKey}`);
-  if (holder?.state !== "running") return { job };
+  if (!holder || !mayBeRunning(holder)) return { job };
   const { uniqueUntil: _, at: _at, ...options } = job.options;
   options.debounce = toDuration(Math.max(1, json.opts.delay ?? 0));
   return { job: { ...job, args: packReplacement(json), options, delayMs: 0 }, id: idOf(holder) };

@@ -59,6 +59,7 @@ export interface Row extends Line {
   queue: string;
   state: MusterState;
   blocked: boolean;
+  waits?: { reason: string } | null;
   result: unknown;
   error: { code: string; message: string | null } | null;
   failures: number;
@@ -207,6 +208,11 @@ export const ownKeepOf = (row: Row) => metaOf(row).opts[keepOptionOf(row)];
 export const keepOf = (row: Row): Keep => savedOf(row).keep ?? toKeep(ownKeepOf(row));
 
 const STATES: Record<string, JobState> = { ready: "waiting", running: "active", parked: "failed" };
+
+/** After a restart, the broker shows a running job as ready until its worker has reconnected. */
+export function mayBeRunning(row: Row | undefined): boolean {
+  return row?.state === "running" || row?.waits?.reason === "restart";
+}
 
 export function stateOf(row: Row | undefined): JobState | "unknown" {
   if (row?.state === "scheduled") return row.blocked ? "waiting" : "delayed";

@@ -16,6 +16,7 @@ interface Limit extends Rate {
   held_until: string | null;
 }
 
+const DEPLOY_MAX_MS = 3_600_000;
 const NO_RATE = { rate: null, burst: null };
 
 const readLimits = shared(() => read<Limit[]>("limits"));
@@ -36,7 +37,7 @@ const openLimiters = new Set<Limiter>();
 /** Keeps the queue's rate equal to a Worker's `limiter`, unless someone has set another rate. */
 export class Limiter {
   readonly rate: Rate | undefined;
-  #hasRemovedOne = false;
+  #removedAt: number | undefined;
 
   constructor(
     readonly queue: RemoteQueue,
@@ -51,16 +52,17 @@ export class Limiter {
     const wanted = this.rate ?? NO_RATE;
     if ((limit.rate && !isFromLimiter(limit)) || isSameRate(limit, wanted)) return;
     await changeLimit(this.queue, wanted);
-    if (this.rate) return;
-    this.#hasRemovedOne = true;
+    if (this.rate || this.#removedAt) return;
+    this.#removedAt = performance.now();
     console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${this.queue.name}`);
   }
 
   /** Puts back a limiter that has gone. During a deploy that removes the limiter, old Workers do so
-   * too, and so the new Worker keeps removing it. */
+   * too, and so the new Worker keeps removing it for a while. */
   async check(): Promise<void> {
     const isMissing = this.rate && !(await readLimit(this.queue)).rate;
-    if (isMissing || this.#hasRemovedOne) await this.apply();
+    const isDeploying = this.#removedAt && performance.now() - this.#removedAt < DEPLOY_MAX_MS;
+    if (isMissing || isDeploying) await this.apply();
   }
 
   open(): void {

@@ -1,11 +1,15 @@
 // Orders about a queue and its jobs: pause, remove, retry, promote and clean.
 import type { IQueueBackend } from "bullmq";
+import { failureFromError } from "../failure.js";
 import { ignoring, missingJob, notInState, refuse } from "./errors.js";
-import { idOf, type Row, rowToJson, stateOf, toMillis } from "./format.js";
+import { idOf, mayBeRunning, type Row, rowToJson, stateOf, toMillis } from "./format.js";
 import { resetLimit } from "./limits.js";
 import { orderJob, type RemoteQueue } from "./remote-queue.js";
 import { withQuery, write } from "./requests.js";
 import { deleteVerb, type Trimmers } from "./retention.js";
+
+/** How many of the oldest waiting jobs are checked before a drain. */
+const CHECKED_JOBS = 100;
 
 const musterIds = (rows: Row[]) => rows.map(({ id }) => id);
 const dueAt = (row: Row) => toMillis(row.run_at) ?? 0;
@@ -50,13 +54,20 @@ export function managingMethods(
     return Number(!now || (await queue.remove(now)));
   }
 
+  /** A drain cannot tell which jobs to spare, so its outage lasts until the workers are back. */
+  async function checkNoneMayBeRunning(): Promise<void> {
+    const oldest = await queue.list("waiting", { max: CHECKED_JOBS, oldestFirst: true });
+    const message = "the broker has restarted, and its workers have not reconnected yet";
+    if (oldest.some(mayBeRunning)) throw failureFromError("no_broker", message).error;
+  }
+
   async function drain(withDelayed: boolean): Promise<void> {
-    // The read comes first, so that a stalled link cannot deliver the order after later adds.
-    const { blocked } = await queue.totals();
+    await checkNoneMayBeRunning();
     // Scheduled jobs come first, since they may become ready. Those with `deduplication` may
     // count as scheduled while they only wait.
     if (withDelayed) await orderAll("cancel", { state: "scheduled" });
-    else if (blocked) await removeEach(await queue.list("waiting", { test: (row) => row.blocked }));
+    else if ((await queue.totals()).blocked)
+      await removeEach(await queue.list("waiting", { test: (row) => row.blocked }));
     await orderAll("cancel", { state: "ready" });
   }
 

@@ -11,7 +11,7 @@ interface Totals {
   cancelled: number;
   /** Attempts, and not jobs. */
   failed: number;
-  /** An older muster web does not tell it. */
+  /** Older versions of muster web omit this. */
   parked_ever?: number;
 }
 

@@ -1,6 +1,8 @@
 // Holds calls while muster is down, and repeats them when it is back, as ioredis does.
 import { setTimeout as pause } from "node:timers/promises";
 import { MusterError } from "../errors.js";
+import { isTemporaryRefusal } from "../failure.js";
+import { timeoutMs } from "../state.js";
 import { offlineWaitMs, type RedisOptions } from "./connection.js";
 import { isOutageError, isReady, shared } from "./requests.js";
 
@@ -80,7 +82,8 @@ export class PendingCall {
       const message = `too many calls are waiting for muster (128 MiB): ${outage.error.message}`;
       return new MusterError(outage.error.code, message);
     }
-    const isOverdue = this.ageMs >= this.waitMs || performance.now() >= closesAt;
+    const limitMs = isTemporaryRefusal(outage.error) ? timeoutMs() : Infinity;
+    const isOverdue = this.ageMs >= Math.min(this.waitMs, limitMs) || performance.now() >= closesAt;
     return isOverdue ? outage.error : undefined;
   }
 

@@ -5,7 +5,15 @@ import { jobRead } from "./call-order.js";
 import { countCompleted } from "./counting.js";
 import { findHolder } from "./deduplication.js";
 import { missingJob, refuse } from "./errors.js";
-import { hasFailed, idOf, type Row, rowToJson, STACK_HEADING, stateOf } from "./format.js";
+import {
+  hasFailed,
+  idOf,
+  mayBeRunning,
+  type Row,
+  rowToJson,
+  STACK_HEADING,
+  stateOf,
+} from "./format.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import { read, shared } from "./requests.js";
 
@@ -23,6 +31,11 @@ function logRowsOf({ attempts }: Row): string[] {
 export function readingMethods(queue: RemoteQueue) {
   /** `getJobs()` asks for a range of IDs, and then for each job. The first answer has them all. */
   let listed = new Map<string, Row>();
+
+  async function getState(id: string) {
+    const row = await queue.find(id);
+    return mayBeRunning(row) ? "active" : stateOf(row);
+  }
 
   async function readRange(type: JobType, start: number, end: number, oldestFirst: boolean) {
     const list = (max: number, oldestFirst: boolean) =>
@@ -43,8 +56,8 @@ export function readingMethods(queue: RemoteQueue) {
       if (error) throw error;
       return row && rowToJson(row);
     },
-    getState: async (id) => stateOf(await queue.find(id)),
-    isJobInState: async (state, id) => stateOf(await queue.find(id)) === state,
+    getState,
+    isJobInState: async (state, id) => (await getState(id)) === state,
 
     /** The status is 1 for completed, 2 for failed, -1 for missing, and otherwise 0. */
     async isFinished(id, withValue) {

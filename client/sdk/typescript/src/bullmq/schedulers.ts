@@ -39,6 +39,9 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
 
   const readSchedule = (key: string) => read<Schedule>(pathOf(key)).catch(ignoring("not_found"));
 
+  /** Waits out an outage. An upsert that started over instead would skip its first job. */
+  const persist: typeof write = (...request) => queue.offline.retry(() => write(...request));
+
   async function find(key: string): Promise<Record<string, string> | undefined> {
     const schedule = await readSchedule(key);
     return schedule && toHash(schedule);
@@ -66,7 +69,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
       `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
     const timing = toTiming(repeat);
     const putWith = (more: object) =>
-      write("PUT", pathOf(key), body({ ...timing, ...more })) as Promise<Schedule>;
+      persist("PUT", pathOf(key), body({ ...timing, ...more })) as Promise<Schedule>;
     // On Redis, a job adds its successor when it starts, so only a waiting job holds up the next.
     const store = (phase?: Phase) =>
       putWith({ ...phase, ignore_started: true }).catch((error) => {
@@ -80,7 +83,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     const occasion = `${key} ${repeat.every ?? Date.now()} ${schedule.through}`;
     const first = { idempotency_key: shortHash(occasion) };
     if (runsNow)
-      await write("POST", "jobs?temporary_key=true", body(first)).catch(ignoring("key_conflict"));
+      await persist("POST", "jobs?temporary_key=true", body(first)).catch(ignoring("key_conflict"));
     const { next } = toHash(schedule);
     return [`repeat:${key}:${next}`, runsNow ? 0 : Math.max(0, Number(next) - Date.now())];
   }

@@ -68,17 +68,20 @@ async function sendOnce(entry: Entry): Promise<MusterError | undefined> {
   } catch (error) {
     if (!(error instanceof SubmitError)) return void entry.reject(error);
     if (error.mayExist) entry.keyInDoubt = error.idempotencyKey;
-    if (isOutageError(error.reason)) return error.reason;
-    reject(entry, error.reason);
+    if (!isOutageError(error.reason)) return void reject(entry, error.reason);
+    entry.call.recordFailure(error.reason);
+    return error.reason;
   }
   return undefined;
 }
 
 async function waitForMuster(error: MusterError): Promise<void> {
-  do {
+  waiting = rejectOverdue(waiting);
+  // Jobs that have not been sent yet fail only if muster as a whole is down.
+  while (waiting.length && !(await probe())) {
     for (const { call } of waiting) call.recordFailure(error);
     waiting = rejectOverdue(waiting);
-  } while (waiting.length && !(await probe()));
+  }
 }
 
 /** Returns the entries that may still be sent. */
