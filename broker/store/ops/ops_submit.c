@@ -1,5 +1,6 @@
 /* ops_submit.c: stores new jobs. A plain ready job becomes one row in its lane; a job with a key,
  * group, time or batches to wait for gets a row by id and an index entry. */
+#include "broker/model/bullmq_job.h"
 #include "broker/store/flow/flow.h"
 #include "broker/store/ops/job_steps.h"
 
@@ -224,6 +225,8 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
     uint8_t admitted = admit(col, index, holder != 0);
     uint64_t id = holder ? holder : id_at(op, index);
     if (!error && key.len && admitted != SUBMIT_DUPLICATE) {
+        /* BullMQ's jobId names one job, so it stays free if that job is never stored. */
+        bool is_merged_job_id = holder && op->submit.key_until && job_is_bullmq(&spec);
         const struct claim c = {.queue = lane->queue_name,
                                 .key = key,
                                 .id = id,
@@ -232,7 +235,7 @@ static int submit_one(struct store *s, struct op *op, struct lane *lane, struct 
                                 .settled = op->submit.settled,
                                 .temporary = op->submit.temporary_keys,
                                 .until = op->submit.key_until,
-                                .only_asks = admitted != SUBMIT_NEW};
+                                .only_asks = admitted != SUBMIT_NEW || is_merged_job_id};
         error = key_claim(s, &c, &outcome, &id);
     }
     if (outcome == SUBMIT_NEW && admitted != SUBMIT_NEW) {

@@ -3,7 +3,7 @@ import type { IQueueBackend, JobJson } from "bullmq";
 import { invalidError } from "../errors.js";
 import type { CheckedOptions } from "../options.js";
 import { ANY_CHANGE, jobAdd, queueChange } from "./call-order.js";
-import { type AddPlan, findHolder, needsLookUp, planKeepLast } from "./deduplication.js";
+import { type AddPlan, planKeepLast } from "./deduplication.js";
 import { checkSupported, warnOnce } from "./errors.js";
 import { finishedOn, idOf, type Keep, LINGER_MS, type Meta, metaOf, pack } from "./format.js";
 import { type Row, toDuration, toKeep } from "./format.js";
@@ -77,9 +77,11 @@ function toNewJob(queue: string, { name, data = "{}", opts, timestamp }: JobJson
 
 const bytesOf = ({ data }: JobJson) => CALL_BYTES + (data?.length ?? 0);
 
-function sharesDeduplicationId(row: Row, { opts }: JobJson): boolean {
+/** Whether a job held this one's deduplication ID when it was added. */
+function hasAbsorbed(row: Row, { opts, timestamp }: JobJson): boolean {
   const id = opts.deduplication?.id;
-  return id !== undefined && !finishedOn(row) && metaOf(row).opts.deduplication?.id === id;
+  const hadFinished = (finishedOn(row) ?? Infinity) < timestamp;
+  return id !== undefined && !hadFinished && metaOf(row).opts.deduplication?.id === id;
 }
 
 export function addingMethods(
@@ -90,20 +92,9 @@ export function addingMethods(
   const { callOrder, offline } = queue;
 
   /** A finished job may only be waiting for its deletion. Then it is deleted now. */
-  async function keepsJobId(row: Row | undefined): Promise<boolean> {
-    if (row?.state !== "completed" && row?.state !== "parked") return row !== undefined;
+  async function keepsJobId(row: Row): Promise<boolean> {
+    if (row.state !== "completed" && row.state !== "parked") return true;
     return !(await trimmers[row.state].deleteIfSurplus(row));
-  }
-
-  /** A job with a `jobId` is not sent if it would be merged, because the broker would give that ID
-   * to the job that it is merged into. */
-  async function planAdd(json: JobJson, job: NewJob): Promise<AddPlan> {
-    const { jobId } = json.opts;
-    if (!jobId) return planKeepLast(queue, json, job);
-    const holder = await findHolder(queue, `${job.options.uniqueKey}`);
-    if (!holder) return { job };
-    const isDuplicate = await keepsJobId(await queue.find(jobId));
-    return { id: isDuplicate ? jobId : idOf(holder) };
   }
 
   /** Returns BullMQ's ID of the job that made an add a duplicate, or undefined to send it again. */
@@ -111,13 +102,12 @@ export function addingMethods(
     const { jobId } = json.opts;
     const row = await readJob(musterId);
     if (!jobId) return row ? idOf(row) : musterId;
-    if (row && sharesDeduplicationId(row, json)) return idOf(row);
-    const isKept = await keepsJobId(row);
-    return isKept && row && idOf(row) === jobId ? jobId : undefined;
+    if (!row) return undefined;
+    if (idOf(row) !== jobId) return hasAbsorbed(row, json) ? idOf(row) : undefined;
+    return (await keepsJobId(row)) ? jobId : undefined;
   }
 
   async function submit(json: JobJson, plan: AddPlan, call: PendingCall): Promise<string> {
-    if (!plan.job) return plan.id;
     const { jobId } = json.opts;
     for (let previousId = ""; ; ) {
       const { id, duplicate } = await send(plan.job, call);
@@ -134,13 +124,13 @@ export function addingMethods(
     const { after, tags } = jobAdd(json.opts);
     const earlierChanges = callOrder.after(after);
     const earlierAdds = callOrder.after([HELD_ADD]);
-    const looksUp = needsLookUp(json.opts);
+    const looksUp = json.opts.deduplication?.keepLastIfActive;
     if (!earlierChanges && !earlierAdds && !looksUp)
       return callOrder.track(submit(json, { job }, call), tags);
 
     async function awaitTurn(): Promise<AddPlan> {
       await earlierChanges;
-      const plan = looksUp ? await call.retry(() => planAdd(json, job)) : { job };
+      const plan = looksUp ? await call.retry(() => planKeepLast(queue, json, job)) : { job };
       await earlierAdds;
       return plan;
     }

@@ -40,7 +40,7 @@ function schedulerChange(key: string): Rule {
   return { after: [QUEUE_CHANGE, `scheduler ${key}`], tags: [ANY_CHANGE, `scheduler ${key}`] };
 }
 
-/** Adds are sent in order anyway. Only one that must look up both of its IDs waits for others. */
+/** Adds are sent in order anyway, so they do not wait for each other. */
 export function jobAdd({ jobId, deduplication }: JobsOptions): Rule {
   const rule: Rule = { after: [QUEUE_CHANGE], tags: [] };
   if (jobId) {
@@ -49,8 +49,7 @@ export function jobAdd({ jobId, deduplication }: JobsOptions): Rule {
   }
   if (deduplication) {
     rule.after.push(JOB_CHANGE);
-    rule.tags.push(DEDUPLICATED_ADD, `deduplicate ${deduplication.id}`);
-    if (jobId) rule.after.push(`add ${jobId}`, `deduplicate ${deduplication.id}`);
+    rule.tags.push(DEDUPLICATED_ADD);
   }
   return rule;
 }

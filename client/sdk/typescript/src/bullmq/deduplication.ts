@@ -1,14 +1,13 @@
-// A deduplication ID is a unique key. Two cases need a look at the queue before the job is sent.
-import type { JobJson, JobsOptions } from "bullmq";
+// A deduplication ID is a unique key. This finds its holder, and builds `keepLastIfActive` on it.
+import type { JobJson } from "bullmq";
 import { idOf, mayBeRunning, packReplacement, type Row, toDuration } from "./format.js";
 import type { NewJob } from "./ordered-adds.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
-/** What an add does: the job that it sends, if any, and the ID that it returns, if it is known. */
-export type AddPlan = { job: NewJob; id?: string } | { job?: never; id: string };
-
-export function needsLookUp({ jobId, deduplication }: JobsOptions): boolean {
-  return Boolean(deduplication && (jobId || deduplication.keepLastIfActive));
+export interface AddPlan {
+  job: NewJob;
+  /** What the add returns, if that is not the ID of this job. */
+  id?: string;
 }
 
 /** Returns the job that holds a deduplication ID. */
@@ -38,5 +37,6 @@ export async function planKeepLast(
   if (!holder || !mayBeRunning(holder)) return { job };
   const { uniqueUntil: _, at: _at, ...options } = job.options;
   options.debounce = toDuration(Math.max(1, json.opts.delay ?? 0));
+  options.debounceMax = toDuration(Infinity);
   return { job: { ...job, args: packReplacement(json), options, delayMs: 0 }, id: idOf(holder) };
 }
