@@ -45,6 +45,18 @@ class Offline(BullmqCase):
         [[confirmed, stored, is_in_order]] = self.notes("stored")
         self.assertEqual((confirmed // 1000, stored, is_in_order), (32, confirmed, True))
 
+    def test_a_blocked_event_loop_is_not_taken_for_an_outage(self):
+        count = self.evaluate("""await queue.count();
+            const { configure } = await import("muster-jobs");
+            const { subscribe } = await import("node:diagnostics_channel");
+            const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4000);
+            let requests = 0;
+            subscribe("http.client.request.start", () => requests++ || setImmediate(block));
+            configure({ timeout: "2s" });
+            await queue.add("x");
+            return requests""")
+        self.assertEqual((count, len(self.json("list"))), (1, 1))
+
     def call_into_an_outage(self, call, request, condition):
         """Returns the ID of a call's job. muster web dies before it can answer one request."""
         link = Link()

@@ -11,6 +11,7 @@ export * from "./index.js";
 
 const IDLE_MAX_MS = 2000;
 const BACKGROUND_CONNECT_MS = 1500;
+const LATE_GRACE_MAX_MS = 2000;
 const idleSince = new WeakMap<Socket, number>();
 
 /**
@@ -37,6 +38,20 @@ function unrefRequest(request: http.ClientRequest, giveUp: () => void): void {
   });
 }
 
+/**
+ * Returns a function that stops the timer. A timer that is late gets that much time again, since
+ * the event loop was blocked, and the answer may only be waiting to be read.
+ */
+function startTimer(giveUp: () => void, ms: number, background = false): () => void {
+  const dueAt = performance.now() + ms;
+  let timer = setTimeout(() => {
+    const lateMs = Math.max(1, performance.now() - dueAt);
+    timer = setTimeout(giveUp, Math.min(lateMs, LATE_GRACE_MAX_MS)).unref();
+  }, ms);
+  if (background) timer.unref();
+  return () => clearTimeout(timer);
+}
+
 // The global agents keep connections, and have the application's settings for proxies and TLS.
 const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, background, ...options }) =>
   new Promise((resolve) => {
@@ -45,14 +60,12 @@ const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, background,
     closeIdleSockets(client.globalAgent, IDLE_MAX_MS);
     const request = client.request(url, options);
     const giveUp = () => request.destroy(new Error("no answer in time"));
-    const timer = setTimeout(giveUp, request.reusedSocket ? keptTimeoutMs : timeoutMs);
-    if (background) {
-      timer.unref();
-      unrefRequest(request, giveUp);
-    }
+    const limitMs = request.reusedSocket ? keptTimeoutMs : timeoutMs;
+    const stopTimer = startTimer(giveUp, limitMs, background);
+    if (background) unrefRequest(request, giveUp);
     let sent = true;
     const fail = (error: Error) => {
-      clearTimeout(timer);
+      stopTimer();
       closeIdleSockets(client.globalAgent, 0); // what ended this connection may have ended them all
       resolve({ error, sent });
     };
@@ -71,7 +84,7 @@ const transport: Transport = ({ url, body, timeoutMs, keptTimeoutMs, background,
         text += part;
       });
       response.on("end", () => {
-        clearTimeout(timer);
+        stopTimer();
         idleSince.set(socket, Date.now());
         resolve({ status: response.statusCode ?? 0, text });
       });
