@@ -139,11 +139,13 @@ class Backend(BullmqCase):
         self.muster("limit", "set", "--queue=shop", "--rate=900/1d", "--burst=100")
         self.assertEqual(limit_after_start(50), [("900/1d", 100)])
 
-    def test_a_worker_restores_its_limiter_after_a_global_rate(self):
+    def test_a_worker_restores_its_limiter_after_a_global_rate_or_another_limiter(self):
         worker = self.start_worker({"limiter": {"max": 2, "duration": 1000}, "stalledInterval": 50})
         wait_for(lambda: self.children(worker), "it has joined")
         self.evaluate("await queue.setGlobalRateLimit(9, 1); await queue.removeGlobalRateLimit()")
         wait_for(lambda: [one["rate"] for one in self.get("/v1/limits")] == ["2/1s"], "it is back")
+        self.muster("limit", "set", "--queue=shop", "--rate=50/s", "--burst=1")
+        wait_for(lambda: self.get("/v1/limits")[0]["rate"] == "2/1s", "it is back again")
 
     def test_a_queue_in_two_databases_is_refused_and_on_two_hosts_warned_of(self):
         connections = ["{ db: 1 }", '{ url: "redis://localhost/2" }', "{ options: { db: 3 } }",

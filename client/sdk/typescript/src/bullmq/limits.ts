@@ -57,12 +57,11 @@ export class Limiter {
     console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${this.queue.name}`);
   }
 
-  /** Puts back a limiter that has gone. During a deploy that removes the limiter, old Workers do so
-   * too, and so the new Worker keeps removing it for a while. */
+  /** Undoes the changes of Workers that have gone. Old Workers put their limiter back during a
+   * deploy, so a new Worker that has removed it keeps doing so for a while. */
   async check(): Promise<void> {
-    const isMissing = this.rate && !(await readLimit(this.queue)).rate;
     const isDeploying = this.#removedAt && performance.now() - this.#removedAt < DEPLOY_MAX_MS;
-    if (isMissing || isDeploying) await this.apply();
+    if (this.rate || isDeploying) await this.apply();
   }
 
   open(): void {
