@@ -24,6 +24,19 @@ class Offline(BullmqCase):
             return (await ends).map(({ reason }) => [reason.code, reason.mayExist])""")
         self.assertEqual(errors, [["unreachable", stored] for stored in (False, None, None)] * 1000)
 
+    def test_queues_on_one_connection_share_their_order_but_close_separately(self):
+        self.web.kill()
+        self.start_node(*ON_MUSTER, "shop.cjs", "eval", """
+            const [other, idle] = [1, 2].map(() => new Queue("shop", { connection }));
+            const add = (one, name) => one.add(name, {}, { jobId: "a" });
+            const calls = [add(queue, "old"), queue.remove("a"), add(other, "new")];
+            note("closed", await idle.close());
+            await Promise.all(calls);
+            note("kept", (await queue.getJob("a"))?.name)""")
+        self.await_notes("closed")
+        self.start_web(f"--listen=127.0.0.1:{self.port}")
+        self.assertEqual(self.await_notes("kept"), [["new"]])
+
     def test_a_configured_timeout_ends_the_wait(self):
         self.cluster.broker.kill()
         wait_for(lambda: self.ask("GET", "/readyz").status == 503, "muster web has noticed")

@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import type { IQueueBackend, QueueEvents, QueueOptions, Worker } from "bullmq";
 import { addingMethods } from "./adding.js";
-import { RULES } from "./call-order.js";
+import { ANY_CHANGE, CallOrder, RULES, TRIM } from "./call-order.js";
 import { checkSameDatabase, redisOptionsOf } from "./connection.js";
 import { REFUSED_CALLS, refuse } from "./errors.js";
 import { EventReader } from "./events.js";
@@ -11,7 +11,7 @@ import { toQueueName } from "./format.js";
 import { limitMethods } from "./limits.js";
 import { managingMethods } from "./managing.js";
 import { metricsMethods } from "./metrics.js";
-import { OfflineQueue } from "./offline-queue.js";
+import { OfflineQueue, waitUnlessDown } from "./offline-queue.js";
 import { readingMethods } from "./reading.js";
 import { RemoteQueue } from "./remote-queue.js";
 import { Trimmer } from "./retention.js";
@@ -46,7 +46,8 @@ function openQueue(name: string, opts: Options, owner: Owner, onOutage: (error: 
   const options = redisOptionsOf(opts.connection);
   checkSameDatabase(name, options);
   if (owner.worker || owner.queueEvents) options.maxRetriesPerRequest = null; // as BullMQ does
-  return new RemoteQueue(name, new OfflineQueue(options, onOutage));
+  const callOrder = new CallOrder(name, Object(opts.connection));
+  return new RemoteQueue(name, new OfflineQueue(options, onOutage), callOrder);
 }
 
 export function createBackend(name: string, opts: Options, owner: Owner): IQueueBackend {
@@ -65,7 +66,7 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
   async function finishChanges(): Promise<void> {
     for (const trimmer of Object.values(trimmers)) trimmer.flush();
     await setImmediate(); // a call may still be on its way through BullMQ
-    await queue.callOrder.afterAll();
+    await waitUnlessDown(queue.callOrder.after([ANY_CHANGE, TRIM]));
   }
 
   function close(force = false): Promise<void> {

@@ -10,6 +10,8 @@ export interface Rule {
 }
 
 export const ANY_CHANGE = "change";
+/** Only `close()` waits for a trim. */
+export const TRIM = "trim";
 const QUEUE_CHANGE = "queue change";
 const CLEANING = "cleaning";
 const JOB_CHANGE = "job change";
@@ -94,26 +96,35 @@ export const RULES = {
 
 const ignore = (): void => {};
 
+/** By queue and tag, a promise that resolves when all such calls have ended. */
+type OpenCalls = Map<string, Promise<void>>;
+const openByConnection = new WeakMap<object, OpenCalls>();
+
+/** Objects that share a queue and a `connection` also share their order. */
 export class CallOrder {
-  /** By tag, a promise that resolves when all calls with that tag have ended. */
-  readonly #open = new Map<string, Promise<void>>();
+  readonly #open: OpenCalls;
+
+  constructor(
+    private readonly queue: string,
+    connection: object,
+  ) {
+    this.#open = openByConnection.get(connection) ?? new Map();
+    openByConnection.set(connection, this.#open);
+  }
 
   /** Returns undefined if no call with one of the tags is under way. */
   after(tags: readonly string[]): Promise<unknown> | undefined {
-    if (!tags.some((tag) => this.#open.has(tag))) return undefined;
-    return Promise.all(tags.map((tag) => this.#open.get(tag)));
-  }
-
-  afterAll(): Promise<unknown> {
-    return Promise.all(this.#open.values());
+    const calls = tags.map((tag) => this.#open.get(`${this.queue} ${tag}`));
+    return calls.some(Boolean) ? Promise.all(calls) : undefined;
   }
 
   track<T>(call: Promise<T>, tags: readonly string[]): Promise<T> {
     for (const tag of tags) {
+      const key = `${this.queue} ${tag}`;
       const ended = call.then(ignore, ignore);
-      const allEnded = this.#open.get(tag)?.then(() => ended) ?? ended;
-      this.#open.set(tag, allEnded);
-      void allEnded.then(() => this.#open.get(tag) === allEnded && this.#open.delete(tag));
+      const allEnded = this.#open.get(key)?.then(() => ended) ?? ended;
+      this.#open.set(key, allEnded);
+      void allEnded.then(() => this.#open.get(key) === allEnded && this.#open.delete(key));
     }
     return call;
   }

@@ -19,6 +19,20 @@ let heldBytes = 0;
 /** Pauses, and says whether muster is back. All waiting calls share one request. */
 export const probe = shared(() => pause(PROBE_PAUSE_MS).then(isReady));
 
+/** For `close()`, which may be waiting for the calls of an object that stays open. */
+export async function waitUnlessDown(calls: Promise<unknown> | undefined): Promise<void> {
+  if (!calls) return;
+  const ended = calls.then(() => true);
+  const cancel = new AbortController();
+  const isDownSoon = async () => {
+    await pause(CLOSE_WAIT_MS, undefined, { signal: cancel.signal });
+    return !(await isReady());
+  };
+  let isOver = false;
+  while (!isOver) isOver = await Promise.race([ended, isDownSoon()]);
+  cancel.abort();
+}
+
 /** The calls of one Queue, Worker or QueueEvents. Times are those of `performance.now()`. */
 export class OfflineQueue {
   /** After `close()`, the time at which all calls stop waiting. */
@@ -97,6 +111,9 @@ export class PendingCall {
 
   /** Repeats `attempt` until muster answers it, or the call must give up. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
+    // Without a broker, muster web would hold the request until it times out.
+    const known = this.queue.outage;
+    if (known && !this.finalError && !(await probe())) await this.#waitOut(known.error);
     while (true) {
       if (this.finalError) throw this.finalError;
       try {
@@ -105,10 +122,14 @@ export class PendingCall {
         return value;
       } catch (error) {
         if (!isOutageError(error)) throw error;
-        do this.recordFailure(error);
-        while (!this.finalError && !(await probe()));
+        await this.#waitOut(error);
       }
     }
+  }
+
+  async #waitOut(error: MusterError): Promise<void> {
+    do this.recordFailure(error);
+    while (!this.finalError && !(await probe()));
   }
 
   /** As with ioredis, a request that is under way at the timeout can still take effect. */

@@ -1,7 +1,7 @@
 // One queue, as seen through the HTTP API.
 import { sumQueueRows } from "../api.js";
 import type { QueueInfo } from "../info.js";
-import { CallOrder, type Rule } from "./call-order.js";
+import type { CallOrder, Rule } from "./call-order.js";
 import { ignoring } from "./errors.js";
 import { finishedOn, idOf, LINGER_MS, ownKeepOf, type Row, stateOf, toDuration } from "./format.js";
 import type { OfflineQueue } from "./offline-queue.js";
@@ -64,12 +64,11 @@ function mayLackKeep(row: Row): boolean {
 }
 
 export class RemoteQueue {
-  readonly callOrder = new CallOrder();
-
   /** `name` is muster's name of the queue, and also the kind of its jobs. */
   constructor(
     readonly name: string,
     readonly offline: OfflineQueue,
+    readonly callOrder: CallOrder,
   ) {}
 
   /** Runs a call of the application when its turn has come, and again after an outage. */

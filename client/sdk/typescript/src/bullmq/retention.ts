@@ -1,5 +1,6 @@
 // `removeOnComplete` and `removeOnFail`, where the broker cannot apply them: a count, an age of
 // failed jobs, and the options of a Worker, which are not known when a job is added.
+import { TRIM } from "./call-order.js";
 import {
   finishedOn,
   idOf,
@@ -93,7 +94,7 @@ export class Trimmer {
 
   /** Starts a scheduled trim now. */
   flush(): void {
-    if (this.#timer) void this.queue.callOrder.track(this.#trim(), ["trim"]);
+    if (this.#timer) void this.queue.callOrder.track(this.#trim(), [TRIM]);
     clearTimeout(this.#timer);
     this.#timer = undefined;
   }
