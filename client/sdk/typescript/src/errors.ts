@@ -22,8 +22,8 @@ export class MusterError extends Error {
   readonly code: string;
   /** @internal failure.ts sets this for an answer that is retried. Wrapping errors copy it. */
   declare temporary?: true;
-  /** @internal The HTTP status of a `bad_answer`. */
-  declare status?: number;
+  /** @internal The HTTP status of a `bad_answer`. Express would answer with a field `status`. */
+  declare proxyStatus?: number;
 
   constructor(code: string, message: string, options?: ErrorOptions) {
     super(message, options);
@@ -45,7 +45,7 @@ export class SubmitError extends MusterError {
     const fate = mayExist ? "the job may have been stored" : "the job was not stored";
     super(reason.code, `${fate}: ${reason.message}`, reason.cause ? { cause: reason.cause } : {});
     if (reason.temporary) this.temporary = true;
-    Object.defineProperty(this, "reason", { value: reason }); // not enumerable
+    Object.defineProperty(this, "reason", { value: reason, writable: true }); // not enumerable
     this.mayExist = mayExist;
     this.idempotencyKey = idempotencyKey;
   }

@@ -68,8 +68,8 @@ export function isWorthWaiting({ code, temporary }: MusterError): boolean {
 
 /** Whether muster is up, and waiting long would only hold up other calls, such as those that could
  * free its disk. */
-export function isTemporaryRefusal({ code, status = BAD_GATEWAY }: MusterError): boolean {
-  return code === "disk_reserve" || code === "disk_full" || isProxyRefusal(status);
+export function isTemporaryRefusal({ code, proxyStatus = BAD_GATEWAY }: MusterError): boolean {
+  return code === "disk_reserve" || code === "disk_full" || isProxyRefusal(proxyStatus);
 }
 
 const isProxyRefusal = (status: number) => status < BAD_GATEWAY && !TRY_LATER.includes(status);
@@ -104,7 +104,7 @@ export function badAnswerFailure(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
   const inDoubt = status < 300 || status >= 500;
   return markIfTemporary({
-    error: Object.defineProperty(new MusterError("bad_answer", message), "status", {
+    error: Object.defineProperty(new MusterError("bad_answer", message), "proxyStatus", {
       value: status,
     }),
     temporary: inDoubt || TRY_LATER.includes(status),
