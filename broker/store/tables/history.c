@@ -464,8 +464,8 @@ int history_sweep(struct store *s)
         h->sweep_at = h->first_new;
     uint64_t end = h->sweep_at + SWEEP_LOOKS + reads;
     for (; !error && reads && h->sweep_at < end && h->sweep_at < h->next_committed; h->sweep_at++) {
-        if (!history_row_at(h, h->sweep_at)->jobs ||
-            history_row_at(h, h->sweep_at)->lapse_ms > s->now_ms)
+        const struct history_row *info = history_row_at(h, h->sweep_at);
+        if (!info->jobs || info->lapse_ms > s->now_ms)
             continue;
         error = sweep_row(s, h->sweep_at);
         reads--;

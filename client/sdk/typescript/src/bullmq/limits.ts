@@ -73,18 +73,17 @@ export class Limiter {
   }
 }
 
-/** Returns the rate that remains without a global one. Workers of other processes restore theirs
- * at their next check. */
-function limiterRate({ name }: RemoteQueue, limit: Partial<Limit>): Partial<Rate> {
-  if (isFromLimiter(limit)) return { rate: limit.rate ?? null, burst: limit.burst ?? null };
+/** Returns the limiter of a Worker in this process. Other Workers restore theirs later. */
+function localLimiterRate({ name }: RemoteQueue): Rate {
   return [...openLimiters].findLast(({ queue }) => queue.name === name)?.rate ?? NO_RATE;
 }
 
 /** Removes all of a queue's limit except a Worker's limiter. */
 export async function resetLimit(queue: RemoteQueue): Promise<void> {
-  const kept = limiterRate(queue, await readLimit(queue));
+  const limit = await readLimit(queue);
+  const { rate, burst } = isFromLimiter(limit) ? limit : localLimiterRate(queue);
   await write("DELETE", `limits?queue=${queue.name}`).catch(ignoring("not_found"));
-  if (kept.rate) await changeLimit(queue, kept);
+  if (rate) await changeLimit(queue, { rate, burst });
 }
 
 export function limitMethods(queue: RemoteQueue) {
@@ -117,7 +116,7 @@ export function limitMethods(queue: RemoteQueue) {
     async removeQueueMetaFields(fields) {
       if (fields.includes("concurrency")) return changeLimit(queue, { concurrency: null });
       const limit = await readLimit(queue);
-      return isFromLimiter(limit) ? 0 : changeLimit(queue, limiterRate(queue, limit));
+      return isFromLimiter(limit) ? 0 : changeLimit(queue, localLimiterRate(queue));
     },
     async isMaxed() {
       const { used = 0, concurrency } = await readLimit(queue);
