@@ -70,7 +70,8 @@ static bool has_too_many_removed(const struct store *s)
     return (many && h->jobs_new > o->retain_jobs) || (large && h->bytes_new > o->retain_bytes);
 }
 
-/* One new row may outweigh thousands of old ones, so this goes on while the history has grown. */
+/* Evicts removed jobs, oldest first. One new row can be larger than thousands of old ones, so the
+ * limit of rows per commit applies only once the history is back to its size before this commit. */
 static int evict_removed_rows(struct store *s)
 {
     struct history *h = &s->history;

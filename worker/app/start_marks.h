@@ -25,7 +25,7 @@ void start_marks_fini(struct start_marks *m);
 /* Opens a descriptor of another process, which must be an unlinked file that begins with `key`.
  * Returns NULL, or why that has failed. */
 const char *start_marks_open(struct start_marks *m, pid_t pid, int fd, struct slice key);
-/* Returns an unused cell, or 0 if there is no file or no room. */
+/* Reserves a cell and returns its offset. Returns 0 if the file is not open or cannot grow. */
 uint32_t start_marks_take_cell(struct start_marks *m);
 /* Call this only after the process has answered the cell's job. `flagged` says whether
  * start_marks_withdraw() was called for it. */

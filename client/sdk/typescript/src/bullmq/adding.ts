@@ -91,7 +91,7 @@ export function addingMethods(
 ) {
   const { callOrder, offline } = queue;
 
-  /** A finished job may only be waiting for its deletion. Then it is deleted now. */
+  /** Whether a job still holds its `jobId`. A surplus job is deleted here, which frees the ID. */
   async function keepsJobId(row: Row): Promise<boolean> {
     if (row.state !== "completed" && row.state !== "parked") return true;
     return !(await trimmers[row.state].deleteIfSurplus(row));

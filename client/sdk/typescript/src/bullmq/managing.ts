@@ -54,7 +54,7 @@ export function managingMethods(
     return Number(!now || (await queue.remove(now)));
   }
 
-  /** A drain cannot tell which jobs to spare, so its outage lasts until the workers are back. */
+  /** After a broker restart, running jobs look ready. This makes a drain wait for their workers. */
   async function checkNoneMayBeRunning(): Promise<void> {
     const oldest = await queue.list("waiting", { max: CHECKED_JOBS, oldestFirst: true });
     const message = "the broker has restarted, and its workers have not reconnected yet";
