@@ -73,7 +73,7 @@ class Newest(CeleryCase):
 
     def test_a_group_retries_with_one_task_when_muster_goes_down(self):
         sizes = self.run_python(f"""
-            import kombu.exceptions, muster._outbox as outbox
+            import kombu.exceptions, muster._transport.outbox as outbox
             send_lines = outbox.send_lines
             def send_then_kill(call, lines, **options):
                 print(len(lines))
@@ -113,7 +113,7 @@ class Newest(CeleryCase):
                         "os._exit(0)  # without waiting for muster", **spool)
         self.restart_web()
         self.run_python("import muster; until(lambda: not muster.spool_status().files)\n"
-                        "until(muster._precheck.learn_max_payload)\n"
+                        "until(muster._transport.precheck.learn_max_payload)\n"
                         "mark.delay('x' * 200_000)\n"
                         "until(lambda: not muster.spool_status().files)", **spool)
         self.assertEqual(["body" in self.show(job["id"])["args"] for job in self.jobs("mark")],

@@ -72,7 +72,7 @@ class Spool(WebCase):
         program = self.start_python("-c", """if True:
             import muster
             muster.configure(spool_max_files=1)
-            folder = muster._spool.Folder("other")
+            folder = muster._transport.spool.Folder("other")
             folder.survey()
             folder.names = lambda: folder.add(b"during the listing", 0, False) and []
             folder.survey()
@@ -89,7 +89,7 @@ class Spool(WebCase):
                 timer.start()
             _thread.start_new_thread = start_late
             import muster
-            muster._spool.background._WAIT_MAX = 60""")
+            muster._transport.spool.background._WAIT_MAX = 60""")
         self.assertEqual((program.wait(), program.out().count("started")), (0, 2), program.log())
 
     def test_gathered_submits_keep_their_order(self):

@@ -15,17 +15,17 @@ from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo, StepInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
 from ._process import report_sources_to_dev
-from ._rows import Signalled, asend_signal, send_signal
-from ._run import Run, current
 from ._schedules import (
     Schedule, Synced, adelete_schedule, aput_schedule, delete_schedule, put_schedule,
     sync_schedules,
 )
-from ._spool import get_spool, spool_status
-from ._spool.folder import SpoolStatus
 from ._sql import asubmit_sql, submit_sql
-from ._steps import AsyncSteps, Steps
-from ._worker import work
+from ._steps.api import AsyncSteps, Steps
+from ._steps.rows import Signalled, asend_signal, send_signal
+from ._transport.spool import get_spool, spool_status
+from ._transport.spool.folder import SpoolStatus
+from ._worker.run import Run, current
+from ._worker.worker import work
 
 __all__ = [
     "AsyncJob", "AsyncSteps", "Attempt", "BatchInfo", "Discard", "Hold", "Hook", "InvalidError",

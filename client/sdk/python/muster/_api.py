@@ -8,10 +8,10 @@ from urllib.parse import quote, unquote, urlencode
 from ._client import make_async_twin
 from ._config import config
 from ._errors import InvalidError
-from ._http import request
 from ._info import JobInfo, QueueInfo, State, parse_job
 from ._job import Job
 from ._options import Key, normalize_options
+from ._transport.http import request
 from ._values import dump
 
 if TYPE_CHECKING:

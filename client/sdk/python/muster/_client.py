@@ -15,20 +15,20 @@ from urllib.parse import quote
 
 from ._config import config
 from ._errors import InvalidError, JobFailedError, MusterError, SubmitError, SubmitManyError
-from ._http import request
 from ._info import BatchInfo, JobInfo, parse_batch, parse_job
 from ._options import (
     LOCAL_OPTIONS, Duration, Options, check_name, normalize_options, to_milliseconds,
 )
-from ._outbox import Entry, get_outbox
-from ._run import running
-from ._spool import get_spool
+from ._transport.http import request
+from ._transport.outbox import Entry, get_outbox
+from ._transport.spool import get_spool
 from ._values import dump_lossless, load_result
+from ._worker.run import running
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-    from .testing import Fake, FakeJob
+    from .testing.fake import Fake, FakeJob
 
 P = ParamSpec("P")
 R = TypeVar("R", covariant=True)

@@ -16,8 +16,8 @@ from ._process import run_on_loop
 
 if TYPE_CHECKING:
     from ._client import Submission
-    from ._run import Run
-    from .testing import Fake
+    from ._worker.run import Run
+    from .testing.fake import Fake
 
 _awaiting_loop = ContextVar[asyncio.AbstractEventLoop]("muster.awaiting_loop")
 DJANGO_LOGGER = "django.tasks.muster"  # below `django`, which mails the admins
@@ -90,7 +90,7 @@ class Config:
         """The fake that takes the place of muster in a test, or None."""
         if self.entered_fake or not _is_offline_django_test():
             return self.entered_fake
-        from .testing import _sink
+        from .testing.fake import _sink
         return _sink
 
 
@@ -138,7 +138,7 @@ def _configure_spool(folder: object, mode: SpoolMode | None, **limits: int | Non
         if not isinstance(folder, (str, os.PathLike)) or "\0" in str(folder):
             raise InvalidError(f"spool_dir is {folder!r}; use the path of a folder")
         config.spool_dir = os.path.abspath(folder) if folder else ""
-        from ._spool import get_spool  # it imports this module
+        from ._transport.spool import get_spool  # it imports this module
         get_spool()
 
 

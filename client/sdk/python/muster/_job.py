@@ -13,7 +13,6 @@ from pathlib import Path
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from ._annotations import hints_of, signature_of
 from ._client import Submission, Submitted, evaluate_options
 from ._errors import ArgsError, InvalidError, Park
 from ._info import parse_failure_meta
@@ -21,8 +20,9 @@ from ._options import (
     ExceptionClasses, JobOptions, Options, check_name, normalize_options, normalize_retry_only,
     options_from_celery,
 )
-from ._run import current
 from ._values import dump_lossless, dump_result, load
+from ._values.annotations import hints_of, signature_of
+from ._worker.run import current
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

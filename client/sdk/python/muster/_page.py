@@ -5,8 +5,8 @@ from urllib.parse import parse_qsl, quote, urlencode
 
 from ._config import config
 from ._errors import MusterError
-from ._failure import Failure
-from ._http import Call
+from ._transport.failure import Failure
+from ._transport.http import Call
 from ._values import to_json
 
 Reply = tuple[int, dict[str, str], bytes]

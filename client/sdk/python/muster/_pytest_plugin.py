@@ -3,7 +3,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from .testing import Fake
+from .testing.fake import Fake
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@ from urllib.parse import quote
 from ._client import Submission, make_async_twin
 from ._config import config
 from ._errors import InvalidError, MusterError
-from ._http import request
 from ._job import Job
 from ._options import LOCAL_OPTIONS, Duration, JobOptions, check_name, normalize_options
+from ._transport.http import request
 
 _FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
 _DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",

@@ -168,7 +168,7 @@ def stub_answer(monkeypatch):
     """Sets what muster web answers to every request."""
     def stub_answer(status, headers, body=b""):
         response = SimpleNamespace(status=status, headers=headers)
-        monkeypatch.setattr("muster._http._exchange", lambda *_: (response, body))
+        monkeypatch.setattr("muster._transport.http._exchange", lambda *_: (response, body))
     return stub_answer
 
 

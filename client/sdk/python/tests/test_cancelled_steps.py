@@ -9,7 +9,7 @@ import pytest
 from test_steps import asteps, fail, in_task_group, run_to_end, slow_work
 
 import muster
-from muster import _step_cancels, _step_runner
+from muster._steps import async_runner, runner
 
 
 async def hang(key):
@@ -95,7 +95,7 @@ def test_a_cancel_that_does_not_come_again_parks_the_job(monkeypatch):
             await asyncio.wait_for(asteps().run("large", hang), limits.pop(0))
         await asteps().sleep("nap", "1d")
     limits = [0.01, None]
-    monkeypatch.setattr(_step_cancels, "_CANCEL_MARGIN", -1)
+    monkeypatch.setattr(async_runner, "_CANCEL_MARGIN", -1)
     error = run_to_end(job).error
     assert error["code"] == "invalid_step" and error["message"].startswith("step large: ")
 
@@ -117,8 +117,8 @@ def test_a_cancel_does_not_hide_a_stored_value(request_name, run, monkeypatch):
             return "fallback"
         await asteps().sleep("nap", "1d")
         return value
-    tasks, request = [], getattr(_step_runner, request_name)
-    monkeypatch.setattr(_step_runner, request_name, cancel_during_request)
+    tasks, request = [], getattr(runner, request_name)
+    monkeypatch.setattr(runner, request_name, cancel_during_request)
     assert run_to_end(job, max_attempts=run).result == 1
 
 
@@ -206,5 +206,5 @@ def test_the_fake_works_with_a_frozen_clock(cancels, state, monkeypatch):
         await asyncio.sleep(0)
     tasks = []
     monkeypatch.setattr(time, "monotonic", lambda: 1000.0)
-    monkeypatch.setattr(_step_cancels, "_CANCEL_MARGIN", -0.9)
+    monkeypatch.setattr(async_runner, "_CANCEL_MARGIN", -0.9)
     assert run_to_end(job).state == state

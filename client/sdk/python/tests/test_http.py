@@ -77,7 +77,7 @@ def test_certificates_are_read_again_only_when_they_fail(server, monkeypatch, tm
 
     create = mock.Mock(wraps=ssl.create_default_context)
     monkeypatch.setattr("ssl._create_default_https_context", create)
-    monkeypatch.setattr("muster._http._IDLE_MAX", -1)
+    monkeypatch.setattr("muster._transport.http._IDLE_MAX", -1)
     monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "trusted"))
     monkeypatch.setenv("MUSTER_URL", f"https://127.0.0.1:{server.server_port}")
     for reads in 1, 2:
@@ -86,4 +86,4 @@ def test_certificates_are_read_again_only_when_they_fail(server, monkeypatch, tm
         assert create.call_count == reads
     renew_certificate("unknown")
     with pytest.raises(muster.MusterError, match="CERTIFICATE_VERIFY_FAILED"):
-        muster._http.Call().exchange("POST", "/v1/jobs", b"{}", {})
+        muster._transport.http.Call().exchange("POST", "/v1/jobs", b"{}", {})

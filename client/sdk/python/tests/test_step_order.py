@@ -7,7 +7,7 @@ import pytest
 from test_steps import asteps, run_to_end, steps
 
 import muster
-from muster import _step_runner
+from muster._steps import runner
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -100,5 +100,5 @@ def test_a_sequential_handler_never_pauses(monkeypatch):
         for name in "abc":
             steps().run(name, str, attempts=2)
             steps().sleep(f"after {name}", "1d")
-    monkeypatch.delattr(_step_runner.StepRunner, "pause")
+    monkeypatch.delattr(runner.StepRunner, "pause")
     assert run_to_end(job, max_attempts=1).state == "completed"

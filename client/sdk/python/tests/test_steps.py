@@ -8,7 +8,7 @@ from datetime import date, datetime, timedelta
 import pytest
 
 import muster
-from muster import _calls
+from muster._steps import calls
 from muster._config import config
 from muster.testing import Fake
 
@@ -216,7 +216,7 @@ def test_a_child_that_is_retried_beside_the_collector(if_failed, completes, monk
     divisors = [0, 1]
     flaky = muster.Job(lambda: 7 // divisors.pop(0), "flaky")
     prepared = flaky.using(max_attempts=1, discard_failed=False).prepare()
-    monkeypatch.setattr(_calls, "batch_results", read_and_retry)
+    monkeypatch.setattr(calls, "batch_results", read_and_retry)
     caller = muster.Job(lambda: steps().call("x", prepared, if_failed=if_failed), "caller")
     with Fake([caller, flaky]) as fake:
         sent = caller.submit()

@@ -17,7 +17,7 @@ import pydantic
 import pytest
 
 import muster
-from muster import _values
+from muster._values import convert
 from muster.testing import Fake
 
 if TYPE_CHECKING:
@@ -191,19 +191,19 @@ def random_value(seeded: random.Random, depth: int = 0) -> Any:
 def test_the_quick_way_gives_what_the_careful_way_gives(monkeypatch):
     def dump_or_error(value: Any, hint: Any, depth: int) -> str:
         try:
-            return _values.to_json(_values.dump_lossless(value, hint, "args", depth))
+            return convert.to_json(convert.dump_lossless(value, hint, "args", depth))
         except muster.InvalidError as error:
             return str(error)
 
     def raise_needs_dump(*_: object) -> None:
-        raise _values._NeedsDump
+        raise convert._NeedsDump
 
     seeded = random.Random(1)
     hints = [Any, Any, Any, dict, dict[str, Any], list[Any], set[int], tuple[Any, ...], float,
              Optional[date], Color, Tree]
     cases = [(random_value(seeded), seeded.choice(hints), seeded.randrange(2)) for _ in range(5000)]
     quick = [dump_or_error(*case) for case in cases]
-    monkeypatch.setattr(_values, "_copy_plain_json", raise_needs_dump)
+    monkeypatch.setattr(convert, "_copy_plain_json", raise_needs_dump)
     assert quick == [dump_or_error(*case) for case in cases]
 
 

@@ -131,12 +131,12 @@ def gathered():
 
 
 def first_submits_race():
-    def create_together(path, create=muster._spool.Spool):
+    def create_together(path, create=muster._transport.spool.Spool):
         barrier.wait()
         return create(path)
-    barrier, muster._spool.Spool = threading.Barrier(2), create_together
+    barrier, muster._transport.spool.Spool = threading.Barrier(2), create_together
     muster._config.config.spool_dir += "-new"
-    first, second = ThreadPoolExecutor(2).map(lambda _: muster._spool.get_spool(), range(2))
+    first, second = ThreadPoolExecutor(2).map(lambda _: muster._transport.spool.get_spool(), range(2))
     assert first is second
 
 
@@ -187,7 +187,7 @@ def held_after_an_outage():
     with begin_outage():
         muster.submit_many(map(note.using(queue="full").prepare, "ab"))
     muster.configure(url=os.environ["MUSTER_URL"])
-    wait_for(lambda: not muster._spool.get_spool().background.is_spooling, "the outage's end")
+    wait_for(lambda: not muster._transport.spool.get_spool().background.is_spooling, "the outage's end")
 
 
 def failing_disk():

@@ -4,7 +4,7 @@ from typing import Any
 
 from celery.exceptions import Ignore, Reject, Retry
 
-from .._run import Line, _error_message
+from .._worker.run import Line, _error_message
 from ._jobs import Attempt
 from ._run import NextAttempt, Traced
 

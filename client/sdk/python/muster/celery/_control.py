@@ -14,9 +14,9 @@ from kombu import serialization
 from kombu.utils.json import dumps
 
 from .._errors import MusterError
-from .._http import request
-from .._outbox import Entry, get_outbox
-from .._run import Line
+from .._transport.http import request
+from .._transport.outbox import Entry, get_outbox
+from .._worker.run import Line
 from ._envelope import Message, pack, to_name, unpack
 from ._jobs import Job, ask, find_tasks
 from ._publish import LONGEST_RUN, key_for

@@ -9,7 +9,7 @@ from typing import Any
 from celery import signals
 from celery.utils.objects import FallbackContext
 
-from .._outbox import LINES_MAX
+from .._transport.outbox import LINES_MAX
 from ._jobs import as_kombu_errors
 from ._submit import Sender, Submit
 

@@ -11,7 +11,7 @@ from urllib.parse import quote, urlencode
 from kombu.exceptions import OperationalError
 
 from .._errors import MusterError
-from .._http import request
+from .._transport.http import request
 
 Job = dict[str, Any]  # in the JSON of muster's API, or a line of the channel
 Attempt = dict[str, Any]

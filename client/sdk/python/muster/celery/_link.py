@@ -6,8 +6,8 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 
-from .._channel import Channel
-from .._run import Line
+from .._worker.channel import Channel
+from .._worker.run import Line
 from ..cli import find_program
 from ._publish import LONGEST_RUN
 from ._run import REPORT_MAX

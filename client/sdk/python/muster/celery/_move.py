@@ -16,7 +16,7 @@ from kombu.utils.json import dumps, loads
 from redis import Redis
 
 from .._errors import MusterError
-from .._failure import REFUSED_CODES
+from .._transport.failure import REFUSED_CODES
 from ._envelope import JSON_CONTENT, Message, to_name, unpack
 from ._jobs import CANCEL_HANDLER, Job, ask, find_jobs, find_tasks, was_interrupted
 from ._publish import key_for, to_job

@@ -10,8 +10,9 @@ from ._envelope import Message, pack, to_name
 from ._groups import current_buffer
 from ._jobs import CANCEL_HANDLER, Job, find_jobs
 from ._run import Run, current_run
-from ._submit import (RETRY_FOREVER, RETRY_THROUGH_OUTAGES, Sender, Submit, random_key,
-                      retry_policy_of)
+from ._submit import (
+    RETRY_FOREVER, RETRY_THROUGH_OUTAGES, Sender, Submit, random_key, retry_policy_of,
+)
 
 LONGEST_RUN = f"{49 * 86_400_000}ms"  # 49 days
 # Celery decides about retries and time limits, so muster's are at their maximum.

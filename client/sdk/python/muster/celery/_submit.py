@@ -8,10 +8,10 @@ from kombu.utils.functional import retry_over_time
 
 from .._config import config
 from .._errors import MusterError
-from .._failure import PERMANENT_CODES
-from .._outbox import Entry, get_outbox
-from .._precheck import learn_max_payload
-from .._spool import get_spool
+from .._transport.failure import PERMANENT_CODES
+from .._transport.outbox import Entry, get_outbox
+from .._transport.precheck import learn_max_payload
+from .._transport.spool import get_spool
 from ._envelope import Message, pack
 from ._jobs import Job
 

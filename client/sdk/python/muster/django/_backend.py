@@ -12,11 +12,11 @@ from django.tasks.signals import task_enqueued
 from django.utils import timezone
 
 from .. import Options, Submission, prepare
-from .._annotations import signature_of
 from .._client import evaluate_options, submit_now
 from .._config import config
 from .._job import bind_arguments
 from .._options import ExceptionClasses, normalize_retry_only, options_from_celery
+from .._values.annotations import signature_of
 from . import _commit, _database, _placement, _results, _tasks
 from ._precheck import check_options_and_size
 

@@ -9,8 +9,8 @@ from django.db import connections
 
 from .. import MusterError, Submission, SubmitManyError, Submitted
 from .._client import submit_now
-from .._rows import list_atomic_blocks, send_signal_body
-from .._run import running
+from .._steps.rows import list_atomic_blocks, send_signal_body
+from .._worker.run import running
 from ._database import try_insert, wants_sql
 from ._precheck import check_options_and_size
 

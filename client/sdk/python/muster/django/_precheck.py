@@ -5,7 +5,7 @@ from .. import InvalidError, Submission
 from .._client import jobs_within_submit_hooks
 from .._config import config
 from .._option_rules import find_option_fault
-from .._precheck import check_settings_and_size
+from .._transport.precheck import check_settings_and_size
 
 
 def check_options_and_size(submission: Submission[Any]) -> None:

@@ -16,8 +16,8 @@ from django.utils.json import normalize_json
 
 from .. import JobInfo, MusterError, _client, list_jobs
 from .._config import config
-from .._http import Call, request
-from .._run import VALUE_MAX
+from .._transport.http import Call, request
+from .._worker.run import VALUE_MAX
 
 EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}(?= priority=|\Z)")
 _CLOCK_SKEW = 3600  # seconds

@@ -11,7 +11,7 @@ from django.utils.autoreload import get_child_arguments
 
 import muster
 from muster._config import DJANGO_LOGGER, config
-from muster._worker import total_slots
+from muster._worker.worker import total_slots
 from muster.cli import exec_muster_with_app
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
 from muster.django._discovery import find_and_import_task_modules

@@ -1,0 +1,1 @@
+"""Durable steps: stores their results, and replays them in later runs."""

@@ -1,0 +1,1 @@
+"""Carries calls to `muster web`: HTTP, retries, outages, batching and the spool."""

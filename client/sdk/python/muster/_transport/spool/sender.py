@@ -1,0 +1,58 @@
+"""Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame."""
+from ..failure import Failure
+from ..http import Call
+from ..outbox import BYTES_MAX, Answer, send_lines
+
+# No firewall objects to this line, and muster web refuses it without asking a broker.
+_HARMLESS_LINE = b'{"kind":"","idempotency_key":"probe","args":null}'
+
+
+def find_general_failure(answers: list[Answer]) -> Failure | None:
+    """Returns the first failure that any other job would get too."""
+    failures = (answer for answer in answers if isinstance(answer, Failure))
+    return next((failure for failure in failures if failure.concerns_all_jobs), None)
+
+
+def send_spooled(lines: list[bytes]) -> list[Answer]:
+    """Returns an answer for each line."""
+    call = Call(single_try=True)
+    answers = _send_to_one_url(call, lines)
+    while find_general_failure(answers) and call.fail_over():
+        answers = _send_to_one_url(call, lines)
+    return answers
+
+
+def _send_to_one_url(call: Call, lines: list[bytes]) -> list[Answer]:
+    answers = _post(call, lines)
+    if not isinstance(failure := answers[0], Failure):
+        return answers
+    if failure.is_from_proxy and failure.is_held:
+        if _lets_other_jobs_through(call):
+            return _send_halves(lines)  # a single line too, since the proxy may just have recovered
+        failure.is_held = False
+    elif len(lines) > 1 and failure.status in (400, 413):
+        return _send_halves(lines)
+    return answers
+
+
+def _lets_other_jobs_through(call: Call) -> bool:
+    [answer] = _post(call, [_HARMLESS_LINE])
+    return isinstance(answer, Failure) and answer.is_refused
+
+
+def _send_halves(lines: list[bytes]) -> list[Answer]:
+    middle = len(lines) // 2
+    answers: list[Answer] = []
+    for half in lines[:middle], lines[middle:]:
+        if failure := find_general_failure(answers):
+            answers += [failure] * len(half)
+        elif half:
+            send = _post if len(half) == 1 else _send_to_one_url
+            answers += send(Call(single_try=True), half)
+    return answers
+
+
+def _post(call: Call, lines: list[bytes]) -> list[Answer]:
+    # Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
+    is_bulk = len(lines) > 1 or len(lines[0]) > BYTES_MAX
+    return send_lines(call, lines, bulk=is_bulk, temporary_key=False)

@@ -1,0 +1,1 @@
+"""Receives jobs from muster-worker, runs their handlers and sends the answers."""

@@ -1,0 +1,106 @@
+"""Finds where a job hangs, and raises an exception there, just before its process is killed."""
+import signal
+import sys
+import threading
+import traceback
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from types import FrameType, TracebackType
+from typing import Any
+
+from .._errors import Stopped
+from .._process import get_thread
+from .run import POLL_PAUSE, Run, running
+
+with suppress(ImportError):  # some builds of Python lack it
+    import ctypes
+
+_LIBRARY = __name__.partition(".")[0]
+
+
+def run_in_tracked_thread(run_in_executor: Callable[..., Any], executor: object,
+                          func: Callable[..., Any], *args: object) -> Any:
+    """Wraps the loop's run_in_executor(), so that a run knows which threads work for it."""
+    if not (run := running.get(None)) or (executor and type(executor) is not ThreadPoolExecutor):
+        return run_in_executor(executor, func, *args)  # other executors may pickle the call
+    future: list[Any] = []
+    future.append(run_in_executor(executor, _call_for_run, run, future, func, *args))
+    return future[0]
+
+
+def _call_for_run(run: Run, future: list[Any], func: Callable[..., Any], *args: object) -> Any:
+    run._executor_threads[call := object()] = get_thread()
+    try:  # after a cancel, the run may have answered without having seen this thread
+        return None if future and future[0].cancelled() else func(*args)
+    finally:
+        del run._executor_threads[call]
+
+
+_HANDLER_CALLS = Run._call_handler.__code__, Run._await_handler.__code__, _call_for_run.__code__
+
+
+def list_awaiting_coroutines(task: Any) -> list[Any]:
+    """The stack of a suspended task, from the innermost coroutine."""
+    coroutines: list[Any] = []
+    awaited = task and task.get_coro()
+    while getattr(awaited, "cr_frame", None) and not awaited.cr_running:
+        coroutines.insert(0, awaited)
+        awaited = awaited.cr_await
+    return coroutines
+
+
+def _list_awaiting_frames(run: Run) -> list[FrameType]:
+    return [frame for one in list_awaiting_coroutines(run._task) if (frame := one.cr_frame)]
+
+
+def _list_thread_frames(thread: Any) -> list[FrameType]:
+    top = getattr(thread, "gr_frame", None) or sys._current_frames().get(thread)
+    return [frame for frame, _ in traceback.walk_stack(top)] if top else []
+
+
+def _is_in_application(frames: list[FrameType]) -> bool:
+    """Whether the stack is within a handler, and not in a call from there to this library."""
+    packages = (frame.f_globals.get("__name__", "").partition(".")[0] for frame in frames)
+    innermost = next((name for name in packages if name not in sys.stdlib_module_names), None)
+    return innermost != _LIBRARY and any(frame.f_code in _HANDLER_CALLS for frame in frames)
+
+
+def describe_hang(run: Run, reason: str) -> Stopped:
+    """Returns an error whose traceback is the job's present stack."""
+    trace = None
+    in_executor = next(map(_list_thread_frames, [*run._executor_threads.values()]), None)
+    for frame in in_executor or _list_awaiting_frames(run) or _list_thread_frames(run._thread):
+        trace = TracebackType(trace, frame, frame.f_lasti, frame.f_lineno or 0)
+        if frame.f_code in _HANDLER_CALLS:
+            break
+    return Stopped(f"the job did not stop, and was interrupted: {reason}").with_traceback(trace)
+
+
+def raise_in_handler(run: Run, reason: str, executor_calls: set[object]) -> None:
+    """Cancels the handler's waiting task, or raises Stopped as soon as its own code runs.
+
+    These executor calls get Stopped too. Later ones belong to the cleanup.
+    """
+    run._stop_reason = reason
+    while not run._answer:
+        if _list_awaiting_frames(run) or not _is_in_application(_list_thread_frames(run._thread)):
+            run._wake()
+        elif not run._is_unwinding:
+            run._is_unwinding = True
+            _raise_in_thread(run._thread)
+        for call, thread in run._executor_threads.copy().items():
+            if call in executor_calls and _is_in_application(_list_thread_frames(thread)):
+                executor_calls.remove(call)
+                _raise_in_thread(thread)
+        threading.Event().wait(POLL_PAUSE)
+
+
+def _raise_in_thread(thread: Any) -> None:
+    if not isinstance(thread, int):
+        sys.modules["gevent"].kill(thread, Stopped)
+        return
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(Stopped))
+    # Only the main thread can be woken from a system call: by a signal that has a handler.
+    if thread == threading.main_thread().ident and callable(signal.getsignal(signal.SIGTERM)):
+        signal.pthread_kill(thread, signal.SIGTERM)

@@ -1,0 +1,4 @@
+"""A fake for unit tests: jobs stay in memory, and run when the test says so."""
+from .fake import Fake, FakeJob
+
+__all__ = ["Fake", "FakeJob"]
