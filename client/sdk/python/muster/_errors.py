@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 class MusterError(Exception):
     """Something was refused or did not work. `code` is one of muster's error codes."""
 
-    _is_worth_waiting = False  # a Failure decides this, and the errors that wrap it copy it
+    is_worth_waiting = False  # a Failure decides this, and the errors that wrap it copy it
 
     def __init__(self, message: str, code: str = "invalid") -> None:
         super().__init__(message)
@@ -37,7 +37,7 @@ class SubmitError(MusterError):
     def __init__(self, reason: MusterError, may_exist: bool, idempotency_key: str | None) -> None:
         fate = "may have been" if may_exist else "was not"
         super().__init__(f"the job {fate} stored: {reason}", reason.code)
-        self._is_worth_waiting = reason._is_worth_waiting
+        self.is_worth_waiting = reason.is_worth_waiting
         self.may_exist = may_exist
         self.idempotency_key = idempotency_key
 
@@ -49,7 +49,7 @@ class SubmitManyError(MusterError):
         errors = [result for result in results if isinstance(result, SubmitError)]
         super().__init__(f"{len(errors)} of {len(results)} submits failed, the first at index "
                          f"{results.index(errors[0])}: {errors[0]}", errors[0].code)
-        self._is_worth_waiting = errors[0]._is_worth_waiting
+        self.is_worth_waiting = errors[0].is_worth_waiting
         self.results = results
 
 

@@ -126,7 +126,7 @@ def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission
         if error.code == "key_conflict":
             raise InvalidError("an earlier run has called other jobs; compute their args "
                                "in a step") from error
-        if not error._is_worth_waiting:
+        if not error.is_worth_waiting:
             raise
         return False
 

@@ -40,12 +40,12 @@ class Failure(MusterError):
         self.is_from_proxy = code == "bad_answer"
         self.ends_outage = code in _BROKER_CODES
         # A step's call retries without a time limit, so it must not wait for an upgrade.
-        self._is_worth_waiting = temporary and code not in _TOO_OLD_CODES
+        self.is_worth_waiting = temporary and code not in _TOO_OLD_CODES
 
     def to_error(self) -> MusterError:
         """Returns the error that the application sees."""
         error = MusterError(str(self), self.code)
-        error._is_worth_waiting = self._is_worth_waiting
+        error.is_worth_waiting = self.is_worth_waiting
         return error
 
     @property
