@@ -1,12 +1,12 @@
 """Define, submit and run jobs with muster. The manual is docs/python.md."""
 import typing
 
+from . import _config, _django_integration, _pickle_names
 from ._api import JobFilter, aapi, alist_jobs, alist_queues, api, list_jobs, list_queues
-from ._client import (
-    Submission, Submitted, abatch_results, acancel, aget_batch, aget_job, asubmit_many, await_for,
-    batch_results, cancel, get_batch, get_job, prepare, submit_many, wait_for,
-)
-from ._config import Hook, add_hook, configure
+from ._client import Submission, Submitted, asubmit_many, prepare, submit_many
+from ._config import Hook, add_hook
+from ._configure import configure
+from ._current import current
 from ._errors import (
     Discard, Hold, InvalidError, JobFailedError, MusterError, Park, Snooze, StepError, Stopped,
     SubmitError, SubmitManyError,
@@ -15,16 +15,20 @@ from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo, StepInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
 from ._process import report_sources_to_dev
+from ._queries import (
+    abatch_results, acancel, aget_batch, aget_job, await_for, batch_results, cancel, get_batch,
+    get_job, wait_for,
+)
 from ._schedules import (
     Schedule, Synced, adelete_schedule, aput_schedule, delete_schedule, put_schedule,
     sync_schedules,
 )
+from ._signals import Signalled, asend_signal, send_signal
 from ._sql import asubmit_sql, submit_sql
 from ._steps.api import AsyncSteps, Steps
-from ._steps.rows import Signalled, asend_signal, send_signal
 from ._transport.spool import get_spool, spool_status
 from ._transport.spool.folder import SpoolStatus
-from ._worker.run import Run, current
+from ._worker.run import Run
 from ._worker.worker import work
 
 __all__ = [
@@ -48,5 +52,7 @@ if not typing.TYPE_CHECKING:  # a type checker would accept any misspelled name
         from .celery import Transport
         return Transport
 
+_config.config.integration = _django_integration.DjangoIntegration()
+_pickle_names.restore()
 report_sources_to_dev()  # as early as possible, since loading the application may fail
 get_spool()  # delivers what earlier processes have left

@@ -1,25 +1,17 @@
 """Lists of jobs and queues, and one call for every other route of `muster web`."""
 from __future__ import annotations
 
-from copy import copy
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
-from urllib.parse import quote, unquote, urlencode
 
-from ._client import make_async_twin
-from ._config import config
+from ._backend import current_backend
 from ._errors import InvalidError
-from ._info import JobInfo, QueueInfo, State, parse_job
+from ._info import JobInfo, QueueInfo, State
 from ._job import Job
 from ._options import Key, normalize_options
-from ._transport.http import request
-from ._values import dump
+from ._transport.threads import make_async_twin
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-_PAGE_MAX = 1000
-_COUNTED_STATES = ("ready", "running", "scheduled", "blocked", "parked", "completed", "cancelled",
-                   "expired")
 
 
 class JobFilter(TypedDict, total=False):
@@ -44,13 +36,7 @@ def api(method: Literal["GET", "POST", "PUT", "DELETE"], path: str, body: object
 
     A POST that may have arrived is not repeated.
     """
-    if config.fake:
-        raise InvalidError(f"the fake cannot answer {method} {path}; mock muster.api in this test")
-    if ".." in unquote(path.partition("?")[0]).split("/"):
-        raise InvalidError(f"the path is {path!r}; a path cannot contain ..")
-    target = "/v1/" + quote(path.removeprefix("/").removeprefix("v1/"), safe="/?&=%+:,")
-    return request(method.upper(), target, copy, body=dump(body, "body"), token=token,
-                   once=method.upper() == "POST")
+    return current_backend().api(method, path, body, token)
 
 
 def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter]) -> list[JobInfo]:
@@ -67,35 +53,14 @@ def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter])
         query = {"kind": job.module_path, "queue": job.queue_name, **query}
     elif job is not None:
         raise InvalidError(f"list_jobs: {job!r} is not a job or a task; for a name, use kind=")
-    if config.fake:
-        return config.fake._list_jobs(query)[:limit]
-    jobs: list[JobInfo] = []
-    while len(jobs) < limit and query.get("before", "") is not None:  # a page may even be empty
-        query["limit"] = min(limit - len(jobs), _PAGE_MAX)
-        page, query["before"] = request(
-            "GET", f"/v1/jobs?{urlencode(query, quote_via=quote)}",
-            lambda answer: ([*map(parse_job, answer["jobs"])], answer["next"]))
-        jobs += page
-    return jobs
-
-
-def _sum_by_queue(rows: list[dict[str, Any]]) -> list[QueueInfo]:
-    parts: dict[str, list[dict[str, Any]]] = {}
-    for row in rows:
-        parts.setdefault(row["queue"], []).append(row)
-    return [QueueInfo(name, all(row.get("paused") for row in queue_rows),
-                      **{state: sum(row.get(state, 0) for row in queue_rows)
-                         for state in _COUNTED_STATES},
-                      oldest_waiting_s=max(row.get("oldest_waiting_s", 0.0) for row in queue_rows))
-            for name, queue_rows in sorted(parts.items())]
+    return current_backend().list_jobs(query, limit)
 
 
 def list_queues() -> list[QueueInfo]:
     """Returns one entry for each queue, summed over all brokers."""
-    if fake := config.fake:
-        return _sum_by_queue([{"queue": job.queue, fake._counted_as(job): 1} for job in fake.all])
-    return request("GET", "/v1/queues", _sum_by_queue)
+    return current_backend().list_queues()
 
 
 aapi = make_async_twin(api)
-alist_jobs, alist_queues = make_async_twin(list_jobs), make_async_twin(list_queues)
+alist_jobs = make_async_twin(list_jobs)
+alist_queues = make_async_twin(list_queues)

@@ -8,6 +8,8 @@ from ._errors import Park
 from ._values import load
 
 State = Literal["scheduled", "ready", "running", "completed", "cancelled", "expired", "parked"]
+_COUNTED_STATES = ("ready", "running", "scheduled", "blocked", "parked", "completed", "cancelled",
+                   "expired")
 
 
 @dataclass
@@ -138,3 +140,18 @@ def parse_job(answer: dict[str, Any]) -> JobInfo:
         known["steps"] = [_known_fields(StepInfo, step) for step in known["steps"]]
     job: JobInfo = load(known, JobInfo, "the job")
     return job
+
+
+def sum_by_queue(rows: list[dict[str, Any]]) -> list[QueueInfo]:
+    """Adds up the rows that several brokers have for the same queue."""
+    rows_by_queue: dict[str, list[dict[str, Any]]] = {}
+    for row in rows:
+        rows_by_queue.setdefault(row["queue"], []).append(row)
+    return [_sum_queue(name, rows_by_queue[name]) for name in sorted(rows_by_queue)]
+
+
+def _sum_queue(name: str, rows: list[dict[str, Any]]) -> QueueInfo:
+    paused = all(row.get("paused") for row in rows)
+    counts = {state: sum(row.get(state, 0) for row in rows) for state in _COUNTED_STATES}
+    oldest = max(row.get("oldest_waiting_s", 0.0) for row in rows)
+    return QueueInfo(name, paused, **counts, oldest_waiting_s=oldest)

@@ -11,9 +11,10 @@ from datetime import datetime
 from importlib.util import find_spec
 from pathlib import Path
 from types import GenericAlias
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
 from ._client import Submission, Submitted, evaluate_options
+from ._current import current
 from ._errors import ArgsError, InvalidError, Park
 from ._info import parse_failure_meta
 from ._options import (
@@ -22,7 +23,6 @@ from ._options import (
 )
 from ._values import dump_lossless, dump_result, load
 from ._values.annotations import hints_of, signature_of
-from ._worker.run import current
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -118,7 +118,7 @@ class Job(Generic[P, R]):
             return bound.arguments if bound else named
         options = (evaluate_options(self.kind, self.options, arguments_with_defaults)
                    if self.options else {})
-        return Submission(self.kind, data, self._add_on_failure_option(options),
+        return Submission(self.kind, data, add_on_failure_option(self, options),
                           self._annotations_by_name["return"], _after_commit=self._after_commit)
 
     def on_failure(self, handler: F) -> F:
@@ -132,9 +132,6 @@ class Job(Generic[P, R]):
         other._retry_only, other._failure_jobs = (BaseException,), []
         self._failure_jobs[:] = [other]
         return handler
-
-    def _add_on_failure_option(self, options: dict[str, Any]) -> dict[str, Any]:
-        return {"on_failure": job.kind for job in self._failure_jobs} | options
 
     def _dump_arguments(self, arguments: Mapping[str, Any]) -> Any:
         data: Any = {}
@@ -205,6 +202,25 @@ class Job(Generic[P, R]):
             raise ArgsError(f"the function has no parameter {', '.join(rest)}; use the keys of "
                             f"({', '.join(names)})", "invalid_args")
         return {**known, self._kwargs_name: rest} if self._kwargs_name else known
+
+
+class Handler(NamedTuple):
+    """What a worker needs to run the jobs of one kind."""
+
+    call: Callable[[Any], Any]  # takes the job's args as JSON
+    dump_result: Callable[[Any], Any]
+    is_async: bool
+    retry_only: ExceptionClasses
+    keep_unset: bool
+
+
+def handler_of(job: Job[..., Any]) -> Handler:
+    return Handler(job._call_with_args, job._dump_result, job.is_async, job._retry_only,
+                   job._keep_unset)
+
+
+def add_on_failure_option(job: Job[..., Any], options: dict[str, Any]) -> dict[str, Any]:
+    return {"on_failure": handler.kind for handler in job._failure_jobs} | options
 
 
 def refuse_generator(function: Callable[..., Any], kind: str) -> None:

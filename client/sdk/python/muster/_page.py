@@ -3,10 +3,8 @@ import re
 from collections.abc import Callable, Mapping
 from urllib.parse import parse_qsl, quote, urlencode
 
-from ._config import config
+from ._backend import current_backend
 from ._errors import MusterError
-from ._transport.failure import Failure
-from ._transport.http import Call
 from ._values import to_json
 
 Reply = tuple[int, dict[str, str], bytes]
@@ -82,17 +80,7 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
 
 def _send_to_muster_web(token: str | None, method: str, target: str, body: bytes,
                         headers: dict[str, str]) -> Reply:
-    """Sends the request to muster web. Each URL gets one try, since the page retries itself."""
-    if config.fake:
-        raise MusterError("the fake takes its place in this test")
-    call = Call(token=token)
-    while True:
-        try:
-            response, answer = call.exchange(method, target, body or None, headers)
-            break
-        except Failure as failure:
-            if not call.fail_over() or failure.in_doubt:
-                raise
+    response, answer = current_backend().forward(method, target, body, headers, token)
     if response.status in (401, 421):
         raise MusterError("it refused the request; give page() a valid token", "denied")
     kept = {name: response.headers[name] for name in _TO_BROWSER if name in response.headers}

@@ -23,6 +23,16 @@ def get_thread() -> Any:
     return sys.modules["greenlet"].getcurrent() if has_green_threads() else get_ident()
 
 
+def list_awaiting_coroutines(task: Any) -> list[Any]:
+    """The stack of a suspended task, from the innermost coroutine."""
+    coroutines: list[Any] = []
+    awaited = task and task.get_coro()
+    while getattr(awaited, "cr_frame", None) and not awaited.cr_running:
+        coroutines.insert(0, awaited)
+        awaited = awaited.cr_await
+    return coroutines
+
+
 def run_on_loop(coroutine: Coroutine[Any, Any, Any], loop: asyncio.AbstractEventLoop,
                 is_paused: bool = False) -> Any:
     """Blocks until the coroutine has run on a loop of another thread, or a paused one of this."""

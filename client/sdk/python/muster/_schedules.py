@@ -3,14 +3,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal
-from urllib.parse import quote
 
-from ._client import Submission, make_async_twin
+from ._backend import current_backend
+from ._client import Submission
 from ._config import config
-from ._errors import InvalidError, MusterError
+from ._errors import InvalidError
 from ._job import Job
 from ._options import LOCAL_OPTIONS, Duration, JobOptions, check_name, normalize_options
-from ._transport.http import request
+from ._transport.threads import make_async_twin
 
 _FORBIDDEN_OPTIONS = "group_key", "unique_key", "idempotency_key", "batch", "after"
 _DEPENDENT_OPTIONS = {"ordered", "skip_parked", "unique_until", "debounce", "debounce_max",
@@ -59,8 +59,8 @@ def _prepare_job(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> S
     try:
         if isinstance(job, Job):
             return job.prepare(*args, **kwargs)
-        if config.prepare_task and hasattr(job, "module_path"):
-            return config.prepare_task(job, args, kwargs)
+        if config.integration.prepare_task and hasattr(job, "module_path"):
+            return config.integration.prepare_task(job, args, kwargs)
     except (TypeError, InvalidError) as error:
         raise InvalidError(f"{what}: {error}") from None
     raise InvalidError(f"{what}: job is {job!r}; use a @muster.job or a task of Django")
@@ -80,31 +80,14 @@ def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     return {**entry, "kind": job.kind, "args": job.args}
 
 
-def _schedule_path(name: str) -> str:
-    return f"/v1/schedules/{quote(check_name(name, 'the schedule'), safe='')}"
-
-
 def put_schedule(name: str, schedule: Schedule) -> None:
     """Creates or replaces one schedule. If it was paused, it stays so."""
-    entry = _schedule_to_json(name, schedule)
-    if config.fake:
-        config.fake._put_and_delete_schedules("app", {name: entry})
-    else:
-        request("PUT", _schedule_path(name), lambda answer: str(answer["name"]), body=entry)
+    current_backend().put_schedule(name, _schedule_to_json(name, schedule))
 
 
 def delete_schedule(name: str) -> bool:
     """Deletes a schedule of put_schedule(). Returns whether it existed."""
-    if config.fake:
-        existed = name in config.fake.schedules
-        config.fake._put_and_delete_schedules("app", {}, deleted=[name] if existed else [])
-        return existed
-    try:
-        return request("DELETE", _schedule_path(name), lambda _: True)
-    except MusterError as error:
-        if error.code != "not_found":
-            raise
-        return False
+    return current_backend().delete_schedule(name)
 
 
 def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
@@ -112,11 +95,9 @@ def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
     """Replaces the schedules of the set `name`. If any schedule is invalid, nothing changes."""
     source = f"app/{check_name(name, 'the set of schedules')}"
     entries = {key: _schedule_to_json(key, schedule) for key, schedule in schedules.items()}
-    if config.fake:
-        return Synced([*entries], config.fake._sync_schedules(source, entries, allow_empty))
-    path = f"/v1/schedules?source={source}{'&allow_empty=true' if allow_empty else ''}"
-    return request("PUT", path, lambda answer: Synced(answer["schedules"], answer["deleted"]),
-                   body=entries)
+    names, deleted = current_backend().sync_schedules(source, entries, allow_empty)
+    return Synced(names, deleted)
 
 
-aput_schedule, adelete_schedule = make_async_twin(put_schedule), make_async_twin(delete_schedule)
+aput_schedule = make_async_twin(put_schedule)
+adelete_schedule = make_async_twin(delete_schedule)

@@ -6,7 +6,9 @@ from typing import Any
 from opentelemetry import trace
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
-from . import Hook, Run, Submission
+from ._client import Submission
+from ._config import Hook
+from ._worker.run import Run, state_of
 
 _tracer = trace.get_tracer("muster-jobs")
 _propagator = TraceContextTextMapPropagator()
@@ -56,5 +58,6 @@ class OpenTelemetry(Hook):
             "messaging.destination.name": run.queue, "messaging.message.id": run.id,
             "messaging.operation.name": "process", "muster.attempt": run.attempt}
         parent = _propagator.extract({"traceparent": run.traceparent or ""})
-        with _span(f"run {run.kind}", parent, trace.SpanKind.CONSUMER, attributes, run._is_failure):
+        is_failure = state_of(run).is_failure
+        with _span(f"run {run.kind}", parent, trace.SpanKind.CONSUMER, attributes, is_failure):
             yield

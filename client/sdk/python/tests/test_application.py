@@ -9,7 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 import muster
-from muster import _client, _page
+from muster import _page
+from muster._job import handler_of
+from muster._transport import waiting
+from muster._worker.perform import perform
 from muster.testing import Fake
 
 LATER = datetime(2090, 1, 31, 9, tzinfo=timezone.utc)
@@ -200,7 +203,7 @@ def test_a_list_goes_on_after_an_empty_page(monkeypatch):
         return read(pages.pop(0))
     job = {"id": "a", "kind": "k", "queue": "q", "state": "ready", "attempts": []}
     paths, pages = [], [{"jobs": [], "next": "c"}, {"jobs": [job], "next": None}]
-    monkeypatch.setattr("muster._api.request", request)
+    monkeypatch.setattr("muster._transport.backend.request", request)
     assert [each.id for each in muster.list_jobs(limit=5)] == ["a"]
     assert "before=c" in paths[1]
 
@@ -213,11 +216,11 @@ def test_a_handler_that_waits_for_a_slot_warns_once(monkeypatch, caplog, wait, s
         return muster.JobInfo(id, "child", "default", states.pop(0))
     now, states = [0], [state] * 7 + ["completed"]
     clock = type("Clock", (), {"monotonic": lambda: now[0], "time": time.time})
-    monkeypatch.setattr(_client, "time", clock)
-    monkeypatch.setattr(_client, "_poll_job", poll)
+    monkeypatch.setattr(waiting, "time", clock)
+    monkeypatch.setattr(waiting, "_poll_job", poll)
     line = {"id": "parent", "kind": "k", "queue": "q", "attempt": 1, "token": "t", "args": {}}
     with caplog.at_level(logging.WARNING):
-        muster.Run(line, muster.Job(lambda: wait("child").id, "k"), print)._perform()
+        perform(muster.Run(line, handler_of(muster.Job(lambda: wait("child").id, "k")), print))
     assert not states and caplog.text.count("--queue-slots") == warnings
 
 

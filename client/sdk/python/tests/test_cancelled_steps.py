@@ -9,7 +9,9 @@ import pytest
 from test_steps import asteps, fail, in_task_group, run_to_end, slow_work
 
 import muster
-from muster._steps import async_runner, runner
+from muster._steps import async_runner
+from muster._worker.run import state_of
+from muster.testing.backend import FakeBackend
 
 
 async def hang(key):
@@ -100,7 +102,7 @@ def test_a_cancel_that_does_not_come_again_parks_the_job(monkeypatch):
     assert error["code"] == "invalid_step" and error["message"].startswith("step large: ")
 
 
-@pytest.mark.parametrize("request_name, run", [("write_step_row", 1), ("read_step_rows", 2)])
+@pytest.mark.parametrize("request_name, run", [("write_step", 1), ("read_steps", 2)])
 def test_a_cancel_does_not_hide_a_stored_value(request_name, run, monkeypatch):
     def cancel_during_request(*args):
         if len(tasks) == run:
@@ -117,8 +119,8 @@ def test_a_cancel_does_not_hide_a_stored_value(request_name, run, monkeypatch):
             return "fallback"
         await asteps().sleep("nap", "1d")
         return value
-    tasks, request = [], getattr(runner, request_name)
-    monkeypatch.setattr(runner, request_name, cancel_during_request)
+    tasks, request = [], getattr(FakeBackend, request_name)
+    monkeypatch.setattr(FakeBackend, request_name, cancel_during_request)
     assert run_to_end(job, max_attempts=run).result == 1
 
 
@@ -176,7 +178,7 @@ def test_a_stop_gives_nothing_up_and_waits_for_the_function():
         try:
             await hang(key)
         finally:
-            answers.append(muster.current()._answer)
+            answers.append(state_of(muster.current()).answer)
 
     async def job():
         try:

@@ -7,9 +7,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
+from muster._current import running
 from muster._worker.channel import Channel
 from muster._worker.fair_lock import FairLock
-from muster._worker.run import running
 from muster._worker.worker import _JobLogHandler
 
 PATIENCE = 30  # seconds

@@ -8,8 +8,9 @@ from datetime import date, datetime, timedelta
 import pytest
 
 import muster
-from muster._steps import calls
 from muster._config import config
+from muster._steps import calls
+from muster._worker.run import state_of
 from muster.testing import Fake
 
 
@@ -76,7 +77,7 @@ def run_ends_seen_by_hook(monkeypatch):
             try:
                 yield
             except BaseException as error:
-                ends.append((run.kind, type(error), run._is_failure(error)))
+                ends.append((run.kind, type(error), state_of(run).is_failure(error)))
                 raise
             ends.append((run.kind, None, False))
     ends = []
@@ -209,7 +210,7 @@ def test_a_child_that_is_retried_beside_the_collector(if_failed, completes, monk
     def read_and_retry(batch):
         results = [*muster.batch_results(batch)]
         for parked in muster.list_jobs(state="parked"):
-            config.fake._find_job(parked.id).state = "ready"
+            config.fake.broker.find_job(parked.id).state = "ready"
             if completes:
                 muster.wait_for(parked.id)
         return results

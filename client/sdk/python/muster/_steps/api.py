@@ -7,7 +7,7 @@ from .._client import Submission
 from .._errors import StepError
 from .._job import Job
 from .._options import Duration
-from .._worker.run import Run
+from .._worker.state import RunState
 from .async_runner import AsyncStepRunner
 from .journal import Journal
 from .runner import Signal, StepRunner
@@ -32,7 +32,7 @@ class Steps:
     the run with an exception that `except Exception` does not catch.
     """
 
-    def __init__(self, run: Run, journal: Journal) -> None:
+    def __init__(self, run: RunState, journal: Journal) -> None:
         self._runner = StepRunner(run, journal)
 
     def run(self, name: str, work: Callable[[str], T], *, attempts: int | None = None) -> T:
@@ -83,7 +83,7 @@ class Steps:
 class AsyncSteps:
     """`muster.current().asteps`: the same for coroutines. A step's function may be async."""
 
-    def __init__(self, run: Run, journal: Journal) -> None:
+    def __init__(self, run: RunState, journal: Journal) -> None:
         self._runner = AsyncStepRunner(run, journal)
 
     @overload

@@ -7,17 +7,16 @@ that cancel, and a replay raises it again instead of calling the function.
 import asyncio
 import contextvars
 import re
-import threading
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any
 
-from .._config import config
+from .._backend import current_backend
 from .._errors import Snooze
 from .._transport.outbox import get_outbox
-from .._worker.run import POLL_PAUSE
+from .._worker.state import POLL_PAUSE
 from .journal import Abort, Row, StepTask, Task, current_task
 from .runner import Begin, Convert, StepRunner, T
 from .time_limits import TimeLimit, list_limits, list_owners
@@ -32,12 +31,6 @@ def _describe_cancel(seconds: int, limits: list[TimeLimit]) -> str:
     if expiring := [number for number, limit in enumerate(limits, 1) if limit.is_expiring]:
         return f"TimeoutError: cancelled within {seconds} s by time limit {expiring[-1]}"
     return f"CancelledError: cancelled within {seconds} s"
-
-
-def _sleep(seconds: float) -> Awaitable[object]:
-    if config.fake and seconds:  # a test may have frozen the event loop's clock
-        return asyncio.to_thread(threading.Event().wait, seconds)
-    return asyncio.sleep(seconds)
 
 
 async def _spin_loop() -> None:
@@ -100,7 +93,7 @@ class AsyncStepRunner(StepRunner):
         The cancelled task, the handler and tasks that start later may know. Once the cancelled
         task has ended, so may any task that was not in a step, since it could have awaited it.
         """
-        cancelled, handler = list_owners(current_task())[-1], self._run._task
+        cancelled, handler = list_owners(current_task())[-1], self._run.task
         existing = asyncio.all_tasks()
         in_steps = {list_owners(task)[-1] for task in list(self._journal.tasks)}
 
@@ -111,7 +104,7 @@ class AsyncStepRunner(StepRunner):
 
     async def _list_limits(self) -> list[TimeLimit]:
         """Looks from a new task, since only a suspended task shows what it awaits."""
-        return await self._defer_cancel(list_limits(current_task(), self._run._task))
+        return await self._defer_cancel(list_limits(current_task(), self._run.task))
 
     async def _replay_given_up_step(self, name: str, reason: str) -> None:
         if match := _CANCELLED.fullmatch(reason):
@@ -141,7 +134,7 @@ class AsyncStepRunner(StepRunner):
         while error and isinstance(error.__context__, asyncio.CancelledError):
             error = error.__context__  # asyncio wraps the step's cancel, such as in a TimeoutError
         name = journal.cancels.get(error) if isinstance(error, asyncio.CancelledError) else None
-        if name and name not in journal.aborts and not (journal.ending or self._run._stop_reason):
+        if name and name not in journal.aborts and not (journal.ending or self._run.stop_reason):
             await self._write_mark(name, "open", "CancelledError", "the handler tries it again")
 
     async def join_steps(self) -> None:
@@ -154,7 +147,7 @@ class AsyncStepRunner(StepRunner):
                     step.cancel = asyncio.CancelledError()
                     task.get_loop().call_soon_threadsafe(task.cancel)
             with suppress(asyncio.CancelledError):
-                await _sleep(POLL_PAUSE)
+                await current_backend().pause(POLL_PAUSE)
 
     async def _await_parallel_steps(self) -> None:
         """Waits for the other steps, which a TaskGroup would cancel as soon as this one raises."""
@@ -167,7 +160,7 @@ class AsyncStepRunner(StepRunner):
 
     async def pause(self, seconds: float) -> None:
         self._run.raise_if_stopped()
-        await self._defer_cancel(_sleep(seconds))
+        await self._defer_cancel(current_backend().pause(seconds))
 
     async def await_future(self, future: Future[None]) -> None:
         await self._defer_cancel(asyncio.wrap_future(future))
@@ -182,7 +175,7 @@ class AsyncStepRunner(StepRunner):
             try:
                 return await asyncio.shield(future)
             except asyncio.CancelledError as cancel:
-                if self._run._stop_reason or future.cancelled():
+                if self._run.stop_reason or future.cancelled():
                     future.cancel()
                     raise
                 self._journal.current_step_task().cancel = cancel

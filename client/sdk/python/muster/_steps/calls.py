@@ -8,21 +8,20 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 from .._api import list_jobs
-from .._client import (
-    Submission, _submit_to_fake, batch_results, cancel, get_batch, get_job, submit_many,
-)
-from .._config import config
+from .._backend import current_backend
+from .._client import Submission, store
+from .._current import current
 from .._errors import InvalidError, MusterError, Snooze, StepError
 from .._info import JobFailure
 from .._job import Job
-from .._transport.http import request
+from .._queries import batch_results, cancel, get_batch, get_job
 from .._values import load_result, to_json
-from .._worker.run import COLLECTOR_KIND, Run, current
+from .._worker.state import RunState
 from .journal import Row
-from .rows import send_signal_body
 
 T = TypeVar("T")
 
+COLLECTOR_KIND = "muster.collect"
 # A queue's default limits must not end a collector, or its caller would wait forever.
 _NO_LIMITS = {"expires_in": "3650d", "total_timeout": "3650d", "max_attempts": 1000}
 _NO_RESULTS = ("batch_failed", "child_failed", "hidden_result", "invalid", "invalid_result",
@@ -94,24 +93,18 @@ def check_child(child: object) -> Submission[Any]:
     return child
 
 
-def _refuse_own_ordered_group(run: Run, children: list[Submission[Any]]) -> None:
+def _refuse_own_ordered_group(run: RunState, children: list[Submission[Any]]) -> None:
     """Refuses a child in the caller's ordered group, where it would never start."""
     places = {(child.options.get("queue", "default"), child.options.get("group_key"))
               for child in children}
     if run.group_key is None or (run.queue, run.group_key) not in places:
         return
-    if _is_job_ordered(run.id):
+    if current_backend().is_ordered(run.id):
         raise InvalidError("its job would wait for the caller in the ordered group "
                            f"{run.group_key}; give it another group_key or queue")
 
 
-def _is_job_ordered(id: str) -> bool:
-    if config.fake:
-        return config.fake._find_job(id)._is_ordered
-    return request("GET", f"/v1/jobs/{id}", lambda job: bool(job.get("ordered")))
-
-
-def submit_call_jobs(run: Run, name: str, origin: str, children: list[Submission[Any]],
+def submit_call_jobs(run: RunState, name: str, origin: str, children: list[Submission[Any]],
                      if_failed: str) -> bool:
     """Submits the children and the collector, unless an earlier try has. False in an outage."""
     batch = f"{run.id}/{origin}"
@@ -138,23 +131,18 @@ def _submit_children(batch: str, children: list[Submission[Any]], if_failed: str
         "batch": batch, "keep_result": True, "idempotency_key": f"{batch}/{number}"})
         for number, child in enumerate(children, 1)]
     # An inline fake must not run them here, where their errors would become the caller's.
-    if config.fake:
-        sent, _ = _submit_to_fake(config.fake, members, alone=False)
-    else:
-        sent = submit_many(members)
+    sent = store(current_backend(), members)
     return [each.id for each in sent]
 
 
-def _submit_collector(run: Run, name: str, batch: str, ids: list[str], if_failed: str) -> None:
+def _submit_collector(run: RunState, name: str, batch: str, ids: list[str],
+                      if_failed: str) -> None:
     """Submits the collector without the application's hooks, which might change its queue."""
     mode = {} if if_failed == "wait" else {"if_failed": if_failed}
     job = {"kind": COLLECTOR_KIND, "args": {"id": run.id, "name": name, "ids": ids, **mode},
            "queue": run.queue, "after": [batch], "expect": len(ids), "run_if": "ended",
            "idempotency_key": batch, "priority": get_job(run.id).priority, **_NO_LIMITS}
-    if config.fake:
-        config.fake._store_jobs([job])
-    else:
-        request("POST", "/v1/jobs", dict, body=job)
+    current_backend().submit_internal(job)
 
 
 def _describe_failure(id: str) -> dict[str, str]:
@@ -192,7 +180,7 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
 
 def _signal_caller(id: str, name: str, **outcome: object) -> None:
     origin = current().after[0].removeprefix(f"{id}/")
-    _unless_obsolete(send_signal_body, id, dict(outcome, name=name, origin=origin))
+    _unless_obsolete(current_backend().send_signal, id, dict(outcome, name=name, origin=origin))
 
 
 def _is_caller_waiting(id: str, batch: str) -> bool:

@@ -10,21 +10,23 @@ from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
+from .._backend import current_backend
 from .._client import Submission
 from .._config import config
 from .._errors import (
     Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, unwrap_control_error,
 )
 from .._options import Duration, to_milliseconds
+from .._signals import check_step_name
 from .._values import load
 from .._values.annotations import return_hint_of
-from .._worker.run import POLL_PAUSE, _REASON_MAX, Run, error_code_and_message
+from .._worker.limits import REASON_MAX, error_code_and_message
+from .._worker.state import POLL_PAUSE, RunState
 from .calls import cancel_children, check_child, load_outcomes, submit_call_jobs, to_step_error
 from .journal import (
     GIVEN_UP, LAST_TRY, TRYING, UNSTORED, Abort, Journal, Row, current_task, run_error_code,
 )
 from .order import KEYS_ROW
-from .rows import check_step_name, list_atomic_blocks, read_step_rows, write_step_row
 from .values import Unstored, dump_step_value
 
 T = TypeVar("T")
@@ -81,7 +83,7 @@ class StepRunner:
 
     _is_async = False
 
-    def __init__(self, run: Run, journal: Journal) -> None:
+    def __init__(self, run: RunState, journal: Journal) -> None:
         self._run, self._journal = run, journal
 
     async def run(self, name: str, work: Callable[[str], object], attempts: int | None) -> Any:
@@ -150,7 +152,7 @@ class StepRunner:
 
     async def _perform_step(self, name: str, type: str, begin: Begin, convert: Convert) -> Any:
         """Returns the step's value, or raises StepError. Any other outcome ends the run."""
-        if self._journal.is_closed or self._run._answer:
+        if self._journal.is_closed or self._run.answer:
             logging.getLogger("muster").warning(
                 "job %s (%s): step %r was not run, because the run had ended; finish other work "
                 "before a wait, and before the handler returns",
@@ -202,14 +204,14 @@ class StepRunner:
         journal, outer = _current_step.get()
         if journal is self._journal:
             raise InvalidError(f"it is inside of step {outer}; put it before or after that step")
-        if list_atomic_blocks(self._run):
+        if self._run.own_transactions():
             raise InvalidError("it is inside of a transaction, whose rollback would not undo it; "
                                "put the transaction into the step")
 
     def _load_rows(self) -> dict[str, Row | None]:
         with self._journal.loading:
             if self._journal.rows is None:
-                rows = read_step_rows(self._run)
+                rows = current_backend().read_steps(self._run)
                 self._journal.order.load(rows)
                 self._journal.rows = {row["name"]: row for row in rows}
             return self._journal.rows
@@ -255,7 +257,7 @@ class StepRunner:
 
         The error must be due throughout a pause, since a branch may be between two steps.
         """
-        journal, is_handler = self._journal, self._run._is_in_handler()
+        journal, is_handler = self._journal, self._run.is_in_handler()
         journal.held_errors.add(name)
         while journal.ending is None and not self._would_block_loop():
             await journal.order.await_quiet(self)
@@ -271,7 +273,7 @@ class StepRunner:
     async def _await_other_threads(self, name: str) -> None:
         """The handler may have got one thread's StepError without joining the other threads."""
         journal, quiet = self._journal, 0.0
-        if not (journal.has_failed_in_thread and self._run._is_in_handler()):
+        if not (journal.has_failed_in_thread and self._run.is_in_handler()):
             return
         row = self._load_rows().get(name)
         if self._would_block_loop() or (row and row["type"] == "run" and row["state"] != "open"):
@@ -320,15 +322,15 @@ class StepRunner:
         took_ms = int(1000 * (time.monotonic() - began))
         if error is not None:
             is_last = attempts is not None and (
-                tries >= attempts or self._run._is_parked_by(unwrap_control_error(error)))
+                tries >= attempts or self._run.is_parked_by(unwrap_control_error(error)))
             return await self._fail_step_or_end_run(name, error, is_last, took_ms)
         return await self._store_value(name, value, hint, took_ms)
 
     async def _store_value(self, name: str, value: object, hint: object, took_ms: int) -> Row:
-        assert self._run._job
+        assert self._run.handler
         self._journal.has_worked = True
         try:
-            result = dump_step_value(value, hint, self._run._job._keep_unset)
+            result = dump_step_value(value, hint, self._run.handler.keep_unset)
             return await self._write_row(name, "run", "done", result=result, took_ms=took_ms)
         except MusterError as why:
             if why.code not in ("invalid", "too_big"):
@@ -348,15 +350,15 @@ class StepRunner:
             if inspect.isawaitable(value) and self._is_async:
                 value = await value
         except Exception as error:
-            self._run._exit_if_forked(error)
+            self._run.exit_if_forked(error)
             return None, error
         except BaseException as error:
-            if not self._run._stop_reason:
+            if not self._run.stop_reason:
                 await self._note_abort(name, error)
             raise
         finally:
             _current_step.reset(outside)
-        self._run._exit_if_forked(None)
+        self._run.exit_if_forked(None)
         if inspect.iscoroutine(value):
             value.close()
             raise InvalidError("its function returns a coroutine; use `await asteps.run(...)`")
@@ -366,7 +368,7 @@ class StepRunner:
                                     took_ms: int) -> Row:
         """Stores the error, and ends the run with it unless the step is now closed."""
         if not isinstance(unwrap_control_error(error),
-                          (Snooze, Discard)) and not self._run._stop_reason:
+                          (Snooze, Discard)) and not self._run.stop_reason:
             stored = error_code_and_message(unwrap_control_error(error))
             if stored["code"] in (TRYING, LAST_TRY, GIVEN_UP, UNSTORED):
                 stored["code"] = f"_{stored['code']}"  # it must not pass for the library's mark
@@ -388,10 +390,11 @@ class StepRunner:
         """Writes an error that is the library's own, and so is not logged as a failure."""
         return await self._call_blocking(self._send_change, {
             "name": name, "type": "run", "state": state, **more,
-            "error": {"code": code, "message": message[:_REASON_MAX]}})
+            "error": {"code": code, "message": message[:REASON_MAX]}})
 
     def _send_change(self, change: Row) -> Row:
-        return self._journal.order.track_write(partial(write_step_row, self._run, change))
+        write = partial(current_backend().write_step, self._run, change)
+        return self._journal.order.track_write(write)
 
     async def _call_blocking(self, function: Callable[..., T], *args: object) -> T:
         """Calls a function that waits for muster."""

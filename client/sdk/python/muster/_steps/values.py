@@ -1,13 +1,13 @@
 """What is stored of a step's value, and the placeholder for one that cannot be stored."""
-import sys
 from contextlib import suppress
 from typing import Any, NoReturn
 
 from .._client import Submitted
+from .._config import config
 from .._errors import InvalidError, Park
 from .._values import dump, dump_lossless, load
 from .._values.models import field_values_of, is_model
-from .._worker.run import _check_fits_channel, _error_message
+from .._worker.limits import check_fits_channel, error_message
 
 
 class Unstored:
@@ -40,17 +40,17 @@ def dump_step_value(value: object, hint: object, keep_unset: bool) -> object:
     where = "the value"
     try:
         with suppress(InvalidError):  # a value keeps its type if the annotation can restore it
-            return _check_fits_channel(dump_lossless(value, hint, where, 0, keep_unset), where)
-        data = _check_fits_channel(dump(_replace_records(value), where), where)
+            return check_fits_channel(dump_lossless(value, hint, where, 0, keep_unset), where)
+        data = check_fits_channel(dump(_replace_records(value), where), where)
         load(data, hint, where)  # what no replay could load must not be stored
         return data
     except Exception as error:  # a validator or a property may raise anything
-        raise InvalidError(_error_message(error, type(error).__name__)) from error
+        raise InvalidError(error_message(error, type(error).__name__)) from error
 
 
 def _replace_records(value: Any) -> Any:
-    """Reduces Django's records and submitted jobs to their IDs, since the rest may be secret."""
-    if isinstance(value, getattr(sys.modules.get("django.db.models"), "Model", ())):
+    """Reduces database records and submitted jobs to their IDs, since the rest may be secret."""
+    if config.integration.is_record(value):
         return value.pk
     if isinstance(value, Submitted):
         return {"id": value.id, "duplicate": value.duplicate}

@@ -6,12 +6,14 @@ import threading
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import Any
 from urllib.parse import urlsplit
 
 from .._errors import InvalidError, MusterError
 from .._values import to_json
 from .fair_lock import FairLock
-from .run import Line
+
+Line = dict[str, Any]
 
 _PROGRESS_PAUSE = 0.1  # seconds
 

@@ -9,9 +9,12 @@ from contextlib import suppress
 from types import FrameType, TracebackType
 from typing import Any
 
+from .._current import running
 from .._errors import Stopped
-from .._process import get_thread
-from .run import POLL_PAUSE, Run, running
+from .._process import get_thread, list_awaiting_coroutines
+from .perform import await_handler, call_handler
+from .run import state_of
+from .state import POLL_PAUSE, RunState
 
 with suppress(ImportError):  # some builds of Python lack it
     import ctypes
@@ -25,33 +28,23 @@ def run_in_tracked_thread(run_in_executor: Callable[..., Any], executor: object,
     if not (run := running.get(None)) or (executor and type(executor) is not ThreadPoolExecutor):
         return run_in_executor(executor, func, *args)  # other executors may pickle the call
     future: list[Any] = []
-    future.append(run_in_executor(executor, _call_for_run, run, future, func, *args))
+    future.append(run_in_executor(executor, _call_for_run, state_of(run), future, func, *args))
     return future[0]
 
 
-def _call_for_run(run: Run, future: list[Any], func: Callable[..., Any], *args: object) -> Any:
-    run._executor_threads[call := object()] = get_thread()
+def _call_for_run(run: RunState, future: list[Any], func: Callable[..., Any], *args: object) -> Any:
+    run.executor_threads[call := object()] = get_thread()
     try:  # after a cancel, the run may have answered without having seen this thread
         return None if future and future[0].cancelled() else func(*args)
     finally:
-        del run._executor_threads[call]
+        del run.executor_threads[call]
 
 
-_HANDLER_CALLS = Run._call_handler.__code__, Run._await_handler.__code__, _call_for_run.__code__
+_HANDLER_CALLS = call_handler.__code__, await_handler.__code__, _call_for_run.__code__
 
 
-def list_awaiting_coroutines(task: Any) -> list[Any]:
-    """The stack of a suspended task, from the innermost coroutine."""
-    coroutines: list[Any] = []
-    awaited = task and task.get_coro()
-    while getattr(awaited, "cr_frame", None) and not awaited.cr_running:
-        coroutines.insert(0, awaited)
-        awaited = awaited.cr_await
-    return coroutines
-
-
-def _list_awaiting_frames(run: Run) -> list[FrameType]:
-    return [frame for one in list_awaiting_coroutines(run._task) if (frame := one.cr_frame)]
+def _list_awaiting_frames(run: RunState) -> list[FrameType]:
+    return [frame for one in list_awaiting_coroutines(run.task) if (frame := one.cr_frame)]
 
 
 def _list_thread_frames(thread: Any) -> list[FrameType]:
@@ -66,30 +59,30 @@ def _is_in_application(frames: list[FrameType]) -> bool:
     return innermost != _LIBRARY and any(frame.f_code in _HANDLER_CALLS for frame in frames)
 
 
-def describe_hang(run: Run, reason: str) -> Stopped:
+def describe_hang(run: RunState, reason: str) -> Stopped:
     """Returns an error whose traceback is the job's present stack."""
     trace = None
-    in_executor = next(map(_list_thread_frames, [*run._executor_threads.values()]), None)
-    for frame in in_executor or _list_awaiting_frames(run) or _list_thread_frames(run._thread):
+    in_executor = next(map(_list_thread_frames, [*run.executor_threads.values()]), None)
+    for frame in in_executor or _list_awaiting_frames(run) or _list_thread_frames(run.thread):
         trace = TracebackType(trace, frame, frame.f_lasti, frame.f_lineno or 0)
         if frame.f_code in _HANDLER_CALLS:
             break
     return Stopped(f"the job did not stop, and was interrupted: {reason}").with_traceback(trace)
 
 
-def raise_in_handler(run: Run, reason: str, executor_calls: set[object]) -> None:
+def raise_in_handler(run: RunState, reason: str, executor_calls: set[object]) -> None:
     """Cancels the handler's waiting task, or raises Stopped as soon as its own code runs.
 
     These executor calls get Stopped too. Later ones belong to the cleanup.
     """
-    run._stop_reason = reason
-    while not run._answer:
-        if _list_awaiting_frames(run) or not _is_in_application(_list_thread_frames(run._thread)):
-            run._wake()
-        elif not run._is_unwinding:
-            run._is_unwinding = True
-            _raise_in_thread(run._thread)
-        for call, thread in run._executor_threads.copy().items():
+    run.stop_reason = reason
+    while not run.answer:
+        if _list_awaiting_frames(run) or not _is_in_application(_list_thread_frames(run.thread)):
+            run.wake()
+        elif not run.is_unwinding:
+            run.is_unwinding = True
+            _raise_in_thread(run.thread)
+        for call, thread in run.executor_threads.copy().items():
             if call in executor_calls and _is_in_application(_list_thread_frames(thread)):
                 executor_calls.remove(call)
                 _raise_in_thread(thread)

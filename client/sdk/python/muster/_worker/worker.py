@@ -15,14 +15,17 @@ from functools import partial
 from typing import Any
 
 from .._config import Hook, config
+from .._current import running
 from .._errors import InvalidError, MusterError
-from .._job import Job, index_by_kind, registered_jobs
+from .._job import Handler, Job, handler_of, index_by_kind, registered_jobs
 from .._options import check_name
 from .._process import install_sigterm_handler, open_event_loop, run_on_loop
 from .._steps.calls import collector
-from .channel import Channel
+from .answers import log_traceback
+from .channel import Channel, Line
 from .interrupt import describe_hang, raise_in_handler, run_in_tracked_thread
-from .run import Line, Run, running
+from .perform import aperform, perform
+from .run import Run, state_of
 from .sentry import copy_context_with_span, new_job_context
 
 SLOTS = 10
@@ -53,9 +56,12 @@ class _Worker:
     context variables of its own, which begin empty except for Sentry's scopes.
     """
 
-    def __init__(self, jobs: dict[str, Job[..., Any]], channel: Channel, slots: int,
+    def __init__(self, handlers: dict[str, Handler], channel: Channel, slots: int,
                  loop: asyncio.AbstractEventLoop) -> None:
-        self._jobs, self._channel, self._slots, self._loop = jobs, channel, slots, loop
+        self._handlers = handlers
+        self._channel = channel
+        self._slots = slots
+        self._loop = loop
         self._new_context = partial(new_job_context, contextvars.copy_context())
         self._runs: dict[str, Run] = {}
         self._interrupts: list[Callable[[], None]] = []
@@ -118,11 +124,11 @@ class _Worker:
             if (run := self._runs.get(line["token"])) and line.get("interrupt"):
                 self._prepare_interrupt(run, line["stop"])
             elif run:
-                run._request_stop(line["stop"])
+                state_of(run).request_stop(line["stop"])
         elif "kind" in line:
-            job = self._jobs.get(line["kind"])
-            run = self._runs[line["token"]] = Run(line, job, self._channel.send_report)
-            if job and job.is_async:
+            handler = self._handlers.get(line["kind"])
+            run = self._runs[line["token"]] = Run(line, handler, self._channel.send_report)
+            if handler and handler.is_async:
                 return run
             if self._slots == 1 and len(self._runs) == 1:
                 self._pass_to_main(run)
@@ -167,28 +173,31 @@ class _Worker:
             task.add_done_callback(self._forget_task_and_flush)
 
     def _perform(self, run: Run, is_loop_paused: bool = False) -> Line:
-        run._run_on_loop = partial(run_on_loop, loop=self._loop, is_paused=is_loop_paused)
+        state_of(run).run_on_loop = partial(run_on_loop, loop=self._loop, is_paused=is_loop_paused)
         context = self._new_context()
-        context.run(run._perform)
+        context.run(perform, run)
         return _log_failure_and_get_answer(run, context)
 
     def _prepare_interrupt(self, run: Run, reason: str) -> None:
         """Logs the hang from this thread, since the job's own may never wake up."""
-        if run._answer:
+        state = state_of(run)
+        if state.answer:
             return
-        run._is_interrupted = run._has_seen_stop = True
-        run._is_unwinding = False
-        error = describe_hang(run, reason)
-        context = (run._context or self._new_context()).run(copy_context_with_span)
-        run._log_traceback(error)
-        self._interrupts.append(partial(raise_in_handler, run, reason, {*run._executor_threads}))
+        state.is_interrupted = state.has_seen_stop = True
+        state.is_unwinding = False
+        error = describe_hang(state, reason)
+        context = (state.context or self._new_context()).run(copy_context_with_span)
+        log_traceback(state, error)
+        executor_calls = set(state.executor_threads)
+        self._interrupts.append(partial(raise_in_handler, state, reason, executor_calls))
         if reason == "timeout":
             self._interrupts.append(lambda: context.run(_log_failure, run, error))
 
     async def _aperform(self, run: Run) -> None:
-        answer = await run._aperform()
-        if run._failure is None:
-            run._context = None  # it refers to the run
+        answer = await aperform(run)
+        state = state_of(run)
+        if state.failure is None:
+            state.context = None  # it refers to the run
             self._finish_run(answer)
         else:  # a log handler may block, or use a database
             context = contextvars.copy_context()
@@ -204,10 +213,11 @@ class _Worker:
 
 
 def _log_failure_and_get_answer(run: Run, outside_of_hooks: contextvars.Context) -> Line:
-    if run._failure is not None:
-        (run._context or outside_of_hooks).run(_log_failure, run, run._failure)
-    run._failure = run._context = None  # they refer to the run
-    return run._answer
+    state = state_of(run)
+    if state.failure is not None:
+        (state.context or outside_of_hooks).run(_log_failure, run, state.failure)
+    state.failure = state.context = None  # they refer to the run
+    return state.answer
 
 
 def _log_failure(run: Run, error: BaseException) -> None:
@@ -215,7 +225,7 @@ def _log_failure(run: Run, error: BaseException) -> None:
     running.set(None)  # the job's log has the error already
     with suppress(Exception):  # the job needs its answer, whatever a log handler raises
         # A logger that exists before the application's dictConfig() would be disabled by it.
-        logging.getLogger(config.failure_logger).error(
+        logging.getLogger(config.integration.failure_logger).error(
             "job %s (%s) failed at attempt %d", run.id, run.kind, run.attempt,
             exc_info=(type(error), error, error.__traceback__))
 
@@ -265,16 +275,16 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     channel = Channel()
     config.is_worker = True
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up
-    handler = _JobLogHandler()
-    handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
-    logging.root.addHandler(handler)
+    log_handler = _JobLogHandler()
+    log_handler.setFormatter(logging.Formatter(logging.BASIC_FORMAT))
+    logging.root.addHandler(log_handler)
     with open_event_loop() as loop, ExitStack() as started:
         vars(loop)["run_in_executor"] = partial(run_in_tracked_thread, loop.run_in_executor)
         for hook in config.hooks:
             _call_start_or_stop(hook, "start", loop)
             started.callback(_call_stop_hook, hook, loop)
-        worker = _Worker(kinds | {collector.kind: collector}, channel,
-                         total_slots(slots, own.values()), loop)
+        handlers = {job.kind: handler_of(job) for job in (*kinds.values(), collector)}
+        worker = _Worker(handlers, channel, total_slots(slots, own.values()), loop)
         if channel.is_local:
             install_sigterm_handler(worker.request_drain)
         channel.send_hello(hello | {"queue_slots": own} if own else hello)

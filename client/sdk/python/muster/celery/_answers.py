@@ -4,7 +4,8 @@ from typing import Any
 
 from celery.exceptions import Ignore, Reject, Retry
 
-from .._worker.run import Line, _error_message
+from .._worker.channel import Line
+from .._worker.limits import error_message
 from ._jobs import Attempt
 from ._run import NextAttempt, Traced
 
@@ -26,7 +27,7 @@ def milliseconds(seconds: float) -> str:
 
 def describe(error: BaseException) -> dict[str, str]:
     code = getattr(error, "exc_cls_name", type(error).__name__)  # for one that cannot be pickled
-    return {"code": code, "message": _error_message(error, code)[:1024]}
+    return {"code": code, "message": error_message(error, code)[:1024]}
 
 
 def answer_for_retry(token: str, retry: NextAttempt, cause: BaseException | None) -> Line:

@@ -16,7 +16,7 @@ from kombu.utils.json import dumps
 from .._errors import MusterError
 from .._transport.http import request
 from .._transport.outbox import Entry, get_outbox
-from .._worker.run import Line
+from .._worker.channel import Line
 from ._envelope import Message, pack, to_name, unpack
 from ._jobs import Job, ask, find_tasks
 from ._publish import LONGEST_RUN, key_for

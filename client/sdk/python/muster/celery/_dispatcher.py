@@ -8,7 +8,7 @@ from celery.worker import state
 from celery.worker.pidbox import Pidbox
 
 from .._errors import InvalidError, MusterError
-from .._worker.run import Line
+from .._worker.channel import Line
 from . import _answers
 from ._control import control_kind, control_queue, run_command
 from ._envelope import Message, to_name, unpack

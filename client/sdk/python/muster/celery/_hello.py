@@ -2,7 +2,7 @@
 import os
 from typing import Any
 
-from .._worker.run import Line
+from .._worker.channel import Line
 from ._answers import milliseconds
 from ._control import CHANGES_QUEUES, control_kind, control_queue
 from ._envelope import to_name

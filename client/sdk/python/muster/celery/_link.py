@@ -6,8 +6,7 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 
-from .._worker.channel import Channel
-from .._worker.run import Line
+from .._worker.channel import Channel, Line
 from ..cli import find_program
 from ._publish import LONGEST_RUN
 from ._run import REPORT_MAX

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from .._worker.run import Line
+from .._worker.channel import Line
 from ._answers import describe
 from ._jobs import CANCEL_HANDLER, Attempt
 from ._link import Link

@@ -13,4 +13,5 @@ if django.VERSION >= (6,):  # an older one has no tasks, but can do the rest wit
     __all__ += ["Backend", "get_job", "on_failure", "options"]
 
 # asgiref's adapters keep the ORM on the caller's connections, such as in a TestCase's transaction.
-config.async_to_sync, config.sync_to_async = async_to_sync, sync_to_async
+config.integration.async_to_sync = async_to_sync
+config.integration.sync_to_async = sync_to_async

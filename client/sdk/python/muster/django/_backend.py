@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -11,11 +10,10 @@ from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
 
-from .. import Options, Submission, prepare
-from .._client import evaluate_options, submit_now
+from .._client import Submission, evaluate_options, prepare, submit_now, with_defaults
 from .._config import config
-from .._job import bind_arguments
-from .._options import ExceptionClasses, normalize_retry_only, options_from_celery
+from .._job import add_on_failure_option, bind_arguments
+from .._options import ExceptionClasses, Options, normalize_retry_only, options_from_celery
 from .._values.annotations import signature_of
 from . import _commit, _database, _placement, _results, _tasks
 from ._precheck import check_options_and_size
@@ -106,10 +104,10 @@ class Backend(BaseTaskBackend):
 
     def _submit_now(self, submission: Submission[Any], note: str | None,
                     result: TaskResult) -> None:
-        submission._defaults = {"meta": note} if note else {}
-        submission._early_id = _results.new_early_id()
-        [submitted] = submit_now([submission], alone=True)
-        _results.set_fields(result, id=submission._early_id if submitted.spooled else submitted.id)
+        early_id = _results.new_early_id()
+        defaults = {"meta": note} if note else {}
+        [submitted] = submit_now([with_defaults(submission, defaults, early_id)], alone=True)
+        _results.set_fields(result, id=early_id if submitted.spooled else submitted.id)
         self._send_enqueued_signal(result)
 
     def _submit_after_commit(self, transactions: list[Any], submission: Submission[Any],
@@ -134,11 +132,11 @@ class Backend(BaseTaskBackend):
 
 def _try_insert(transactions: list[Any], submission: Submission[Any], note: str | None) -> str:
     """Returns the substitute ID if the job went through SQL. Its meta outlasts its key."""
-    if not config.sql_database:
+    if not config.integration.sql_database:
         return ""
     id = _results.new_early_id()
     marks = {"idempotency_key": id, "meta": f"{id} {note}" if note else id}
-    return id if _database.try_insert([replace(submission, _defaults=marks)], transactions) else ""
+    return id if _database.try_insert([with_defaults(submission, marks)], transactions) else ""
 
 
 def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],
@@ -152,8 +150,10 @@ def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, An
     if bound:
         bound.apply_defaults()
     submission = prepare(task.module_path, _results.to_plain_json({"args": args, "kwargs": kwargs}))
-    submission.options = _tasks.job_of(task)._add_on_failure_option(
-        evaluate_options(task.module_path, chosen, lambda: bound.arguments if bound else kwargs))
+    definition = _tasks.job_of(task)
+    arguments = bound.arguments if bound else kwargs
+    evaluated = evaluate_options(task.module_path, chosen, lambda: arguments)
+    submission.options = add_on_failure_option(definition, evaluated)
     return submission
 
 
@@ -162,4 +162,4 @@ def _prepare_with_declared_options(task: Task, args: Sequence[Any],
     return _prepare_submission(task, args, kwargs, _tasks.declared_options(task), {})
 
 
-config.prepare_task = _prepare_with_declared_options
+config.integration.prepare_task = _prepare_with_declared_options

@@ -7,10 +7,11 @@ from typing import Any
 
 from django.db import connections
 
-from .. import MusterError, Submission, SubmitManyError, Submitted
-from .._client import submit_now
-from .._steps.rows import list_atomic_blocks, send_signal_body
-from .._worker.run import running
+from .._backend import current_backend
+from .._client import Submission, Submitted, submit_now, waits_for_commit
+from .._current import running
+from .._errors import MusterError, SubmitManyError
+from .._worker.run import state_of
 from ._database import try_insert, wants_sql
 from ._precheck import check_options_and_size
 
@@ -69,7 +70,7 @@ def _record_commit_and_send(callbacks: Iterable[_Callback], earlier: Sequence[An
             due.append(pending)
     with ExitStack() as afterwards:  # sends each signal, even if something before it is refused
         for signal in reversed([each.request for each in due if isinstance(each.request, _Signal)]):
-            afterwards.callback(send_signal_body, signal.job_id, signal.body)
+            afterwards.callback(current_backend().send_signal, signal.job_id, signal.body)
         _send_submits(due, earlier)
 
 
@@ -178,14 +179,14 @@ class _Deferred(Submitted[Any]):
 
 def join_transaction(submissions: list[Submission[Any]]) -> list[Submitted[Any]]:
     """Inserts the jobs or makes them wait. It returns an empty list if they are to be sent now."""
-    if not any(each._after_commit or wants_sql(each) for each in submissions):
+    if not any(waits_for_commit(each) or wants_sql(each) for each in submissions):
         return []
     return try_insert(submissions, connections_in_atomic()) or _defer_in_transaction(submissions)
 
 
 def _transactions_to_wait_for() -> list[Any]:
     run = running.get(None)  # a job ignores those of its test
-    return [] if run and not list_atomic_blocks(run) else connections_in_atomic()
+    return [] if run and not state_of(run).own_transactions() else connections_in_atomic()
 
 
 def defer_signal(job_id: str, body: dict[str, Any]) -> bool:

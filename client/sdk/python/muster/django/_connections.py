@@ -9,7 +9,8 @@ from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
 from django.core.cache import caches
 from django.db import close_old_connections, connections, reset_queries
 
-from .. import Hook, Run
+from .._config import Hook
+from .._worker.run import Run
 
 _POOL_SIZE = 4  # psycopg's default
 

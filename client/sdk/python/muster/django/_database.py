@@ -4,20 +4,22 @@ from typing import Any
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DatabaseError, connections
 
-from .. import InvalidError, Submission, Submitted
-from .._client import WithoutId, jobs_within_submit_hooks
+from .._backend import current_backend
+from .._client import Submission, Submitted, WithoutId, jobs_within_submit_hooks
 from .._config import config
+from .._errors import InvalidError
 from .._option_rules import find_option_fault
-from .._sql import insert_jobs
+from .._transport.sql import insert_jobs
 
 _NOT_SET_UP = "3F000", "42883", "42501"  # SQLSTATE: no schema, no such function, no right
 
 
 def wants_sql(submission: Submission[Any]) -> bool:
     """Whether the setting applies. It does not in a TestCase, which never commits."""
-    return bool(config.sql_database) and submission.options.get("sql") is not False and not any(
-        block._from_testcase for one in connections.all(initialized_only=True)
-        for block in one.atomic_blocks)
+    if not config.integration.sql_database or submission.options.get("sql") is False:
+        return False
+    return not any(block._from_testcase for one in connections.all(initialized_only=True)
+                   for block in one.atomic_blocks)
 
 
 def _needs_broker(options: dict[str, Any]) -> bool:
@@ -27,9 +29,11 @@ def _needs_broker(options: dict[str, Any]) -> bool:
 
 def try_insert(submissions: list[Submission[Any]], transactions: list[Any]) -> list[Submitted[Any]]:
     """Inserts the jobs, unless one cannot go this way, or all must wait for another database."""
-    if config.fake or any(not wants_sql(one) or _needs_broker(one.options) for one in submissions):
+    if not current_backend().supports_sql:
         return []
-    alias = config.sql_database
+    if any(not wants_sql(one) or _needs_broker(one.options) for one in submissions):
+        return []
+    alias = config.integration.sql_database
     if alias not in connections or connections[alias].vendor != "postgresql":
         raise ImproperlyConfigured(f"MUSTER_SQL_DATABASE is {alias!r}; use the alias in DATABASES "
                                    "of the PostgreSQL database in which muster keeps its jobs")

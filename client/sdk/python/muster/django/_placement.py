@@ -9,7 +9,7 @@ from django.conf import settings
 from django.tasks import Task
 from django.utils import timezone
 
-from .. import JobInfo
+from .._info import JobInfo
 
 _NOTE = re.compile(r"(?:\S+ )?priority=(-?\d+)(?: run_after=(\d{4}-\d\d-\d\dT\S+))?")
 

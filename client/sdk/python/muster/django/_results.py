@@ -14,10 +14,14 @@ from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .. import JobInfo, MusterError, _client, list_jobs
+from .. import _queries
+from .._api import list_jobs
+from .._backend import current_backend
 from .._config import config
-from .._transport.http import Call, request
-from .._worker.run import VALUE_MAX
+from .._errors import MusterError
+from .._info import JobInfo
+from .._transport.http import Call
+from .._worker.limits import VALUE_MAX
 
 EARLY_ID = re.compile(r"([0-9a-f]{8})-[0-9a-f]{24}(?= priority=|\Z)")
 _CLOCK_SKEW = 3600  # seconds
@@ -30,7 +34,7 @@ class _Result(TaskResult):
 
     @property
     def return_value(self) -> Any:
-        return _client.check_result_stored(self.id, super().return_value)
+        return _queries.check_result_stored(self.id, super().return_value)
 
 
 def to_plain_json(value: Any) -> Any:
@@ -50,26 +54,11 @@ def new_early_id() -> str:
     return f"{int(time.time()):08x}-{secrets.token_hex(12)}"
 
 
-def _has_early_id(meta: str | None, early_id: str) -> bool:
-    return (meta or "").startswith(early_id)
-
-
 def _resolve_early_id(early: re.Match[str]) -> str:
-    if config.fake:
-        return next((job.id for job in config.fake.all if _has_early_id(job.meta, early[0])), "")
-    if config.sql_database and (id := _find_by_key(early[0])):  # faster than the search
+    if config.integration.sql_database and (id := _find_by_key(early[0])):  # faster than the search
         return id
-    earliest = time.gmtime(max(0, int(early[1], 16) - _CLOCK_SKEW))
-    since = time.strftime("%Y-%m-%dT%H:%M:%SZ", earliest)
-    before = ""
-    while before is not None:
-        path = f"/v1/jobs?text={early[0]}&since={since}"
-        path += f"&before={before}" if before else ""
-        jobs, before = request("GET", path, lambda page: (page["jobs"], page["next"]))
-        for job in jobs:
-            if _has_early_id(job["meta"], early[0]):  # another job may have it in its args
-                return str(job["id"])
-    return _find_by_key(early[0])
+    since = max(0, int(early[1], 16) - _CLOCK_SKEW)
+    return current_backend().find_by_meta(early[0], since) or _find_by_key(early[0])
 
 
 def _find_by_key(early_id: str) -> str:
@@ -80,7 +69,8 @@ def _find_by_key(early_id: str) -> str:
 def _wait_for_intake(early: re.Match[str]) -> str:
     """Resolves the ID. The broker gets a second to take a recent job from SQL."""
     is_recent = time.time() - int(early[1], 16) < _RECENT
-    retries = Call(limit=1) if config.sql_database and is_recent and not config.fake else None
+    uses_sql = config.integration.sql_database and current_backend().supports_sql
+    retries = Call(limit=1) if uses_sql and is_recent else None
     while True:
         if (id := _resolve_early_id(early)) or not retries or not retries.fail_over_and_pause():
             return id
@@ -90,7 +80,7 @@ def get_job(result_id: str) -> JobInfo:
     """The job behind the ID of a TaskResult. Raises TaskResultDoesNotExist."""
     early = EARLY_ID.fullmatch(str(result_id))
     try:
-        return _client.get_job(_wait_for_intake(early) if early else result_id)
+        return _queries.get_job(_wait_for_intake(early) if early else result_id)
     except MusterError as error:
         if error.code in ("invalid", "not_found", "gone"):
             raise TaskResultDoesNotExist(result_id) from None

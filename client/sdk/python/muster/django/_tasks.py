@@ -14,11 +14,16 @@ from django.tasks.exceptions import TaskResultDoesNotExist
 from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 
-from .. import Job, JobFailure, Snooze, current, job
-from .._config import DJANGO_LOGGER, config
-from .._errors import unwrap_control_error
-from .._job import F, refuse_generator, registry
+from .._config import config
+from .._current import current
+from .._errors import Snooze, unwrap_control_error
+from .._info import JobFailure
+from .._integration import DJANGO_LOGGER
+from .._job import F, Job, job, refuse_generator, registry
 from .._options import normalize_retry_only
+from .._worker.answers import note_result_not_stored
+from .._worker.perform import run_if_coroutine
+from .._worker.run import state_of
 from . import _placement, _results
 from ._connections import dedicated_sync_thread
 from ._discovery import find_and_import_task_modules
@@ -29,7 +34,7 @@ _tasks: dict[str, Task] = {}
 # record goes to the same handlers, such as that for the mail to the admins.
 _is_muted = ContextVar("muster.django.is_muted", default=False)
 logging.getLogger("django.tasks").addFilter(lambda record: not _is_muted.get())
-config.failure_logger = DJANGO_LOGGER
+config.integration.failure_logger = DJANGO_LOGGER
 
 
 def find_task(kind: str) -> Task:
@@ -48,8 +53,8 @@ def declared_options(task: Task) -> dict[str, Any]:
 def _record_task_start(task: Task, args: list[Any] | None,
                        kwargs: dict[str, Any] | None) -> TaskResult:
     run, now = current(), timezone.now()
-    run._retry_only = normalize_retry_only(task.module_path,
-                                           declared_options(task).get("retry_only"))
+    retry_only = declared_options(task).get("retry_only")
+    state_of(run).retry_only = normalize_retry_only(task.module_path, retry_only)
     early = _results.EARLY_ID.match(run.meta or "")
     task = _placement.task_as_enqueued(task, run.queue, run.meta)
     result = _results.new_result(task, early[0] if early else run.id, args or [], kwargs or {})
@@ -67,10 +72,10 @@ def _call_task(result: TaskResult) -> Any:
 
 def _record_task_end(result: TaskResult, value: Any = None,
                      error: BaseException | None = None) -> Any:
-    run = current()
-    run._exit_if_forked(error)
-    if run._journal and run._journal.ending is not None:
-        value, error = None, run._journal.ending
+    state = state_of(current())
+    state.exit_if_forked(error)
+    if state.journal and state.journal.ending is not None:
+        value, error = None, state.journal.ending
     if error is not None and isinstance(unwrap_control_error(error), Snooze):
         return None
     failed = error is not None  # an exception with __len__ may be false
@@ -92,7 +97,7 @@ def _result_json_or_note(value: Any) -> Any:
     try:
         return _results.to_plain_json(value)
     except BaseException as error:  # the work is done, and must not be repeated for this
-        return current()._note_result_not_stored(error)
+        return note_result_not_stored(state_of(current()), error)
 
 
 def register(task: Task) -> None:
@@ -104,7 +109,7 @@ def register(task: Task) -> None:
     def run(args: list[Any] | None = None, kwargs: dict[str, Any] | None = None) -> Any:
         result = _record_task_start(task, args, kwargs)
         try:
-            value = current()._run_if_coroutine(_call_task(result))
+            value = run_if_coroutine(state_of(current()), _call_task(result))
         except BaseException as error:
             _record_task_end(result, error=error)
             raise

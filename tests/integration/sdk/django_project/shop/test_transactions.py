@@ -11,7 +11,7 @@ from django.db import DatabaseError, connections, transaction
 from django.test import TestCase, TransactionTestCase
 
 import muster
-from muster._steps.rows import _warn_once_of_transaction
+from muster._django_integration import _warn_once_of_transaction
 from muster.testing import Fake
 from shop import tasks
 from shop.models import Order

@@ -5,14 +5,13 @@ import math
 import os
 import re
 import stat
-import sys
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 
-from ..._config import DJANGO_LOGGER, config
+from ..._config import config
 
 _FILE_BYTES_MAX = 64 << 20
 _FILE_LINES_MAX = 10_000
@@ -42,12 +41,12 @@ def age_of(name: str) -> float:
 
 def log(level: int, message: str) -> None:
     """Errors also go to Django's logger, which by default mails the admins but prints nothing."""
-    is_for_admins = level == logging.ERROR and "django.utils.log" in sys.modules
+    admin_logger = config.integration.admin_logger() if level == logging.ERROR else None
     with suppress(Exception):  # a broken handler must not end a submit or the delivery
-        if not (is_for_admins and logging.root.handlers):  # those would get it twice
+        if not (admin_logger and logging.root.handlers):  # those would get it twice
             logging.getLogger("muster").log(level, "muster: %s", message)
-        if is_for_admins:
-            logging.getLogger(DJANGO_LOGGER).error("muster: %s", message)
+        if admin_logger:
+            logging.getLogger(admin_logger).error("muster: %s", message)
 
 
 def _list_folder(path: str) -> Iterator[str]:

@@ -10,7 +10,8 @@ from django.core.management import BaseCommand, CommandError
 from django.utils.autoreload import get_child_arguments
 
 import muster
-from muster._config import DJANGO_LOGGER, config
+from muster._config import config
+from muster._integration import DJANGO_LOGGER
 from muster._worker.worker import total_slots
 from muster.cli import exec_muster_with_app
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
@@ -88,8 +89,8 @@ class Command(BaseCommand):
             logging.basicConfig(level=logging.INFO, handlers=[console])
         warn_of_small_pools(total_slots())
         muster.add_hook(Connections())
-        config.failure_logger = DJANGO_LOGGER
-        config.around_coroutine = dedicated_sync_thread
+        config.integration.failure_logger = DJANGO_LOGGER
+        config.integration.around_coroutine = dedicated_sync_thread
         queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
         try:
             muster.work(queues=queues.union(*(backend.queues for backend in backends)))

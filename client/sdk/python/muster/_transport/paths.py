@@ -1,0 +1,33 @@
+"""Builds the paths of routes. An ID or name from an end user must not lead to another route."""
+import re
+from urllib.parse import quote, unquote
+
+from .._errors import InvalidError
+from .._options import check_name
+
+
+def check_job_id(id: str) -> str:
+    if isinstance(id, str) and re.fullmatch("[0-9a-zA-Z]{13}", id):
+        return id
+    raise InvalidError(f"{id!r} is not the ID of a job, which has 13 letters and digits")
+
+
+def job_path(id: str) -> str:
+    return f"/v1/jobs/{check_job_id(id)}"
+
+
+def batch_path(name: str) -> str:
+    return "/v1/batches/" + quote(check_name(name, "the batch"), safe="")
+
+
+def schedule_path(name: str) -> str:
+    return "/v1/schedules/" + quote(check_name(name, "the schedule"), safe="")
+
+
+def api_path(path: str) -> str:
+    """`path` may have a query, and may omit /v1/."""
+    route, _, _ = path.partition("?")
+    if ".." in unquote(route).split("/"):
+        raise InvalidError(f"the path is {path!r}; a path cannot contain ..")
+    relative = path.removeprefix("/").removeprefix("v1/")
+    return "/v1/" + quote(relative, safe="/?&=%+:,")
