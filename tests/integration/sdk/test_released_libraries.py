@@ -1,9 +1,12 @@
 """Tests jobs that are under way when an application changes between a release's libraries and the
 current ones. The applications are those of the release's tests, from the git history."""
+import ast
 import json
 import pathlib
 import shlex
 import shutil
+import subprocess
+import sys
 import unittest
 from typing import Any
 
@@ -206,6 +209,36 @@ class UpgradeFromFifth(Upgrade):
 
 class DowngradeToFifth(Downgrade):
     commit = FIFTH
+
+
+class Pickles(unittest.TestCase):
+    """Applications keep the library's values in caches and sessions, which outlast a deploy."""
+
+    DUMP = """
+import pickle, muster, muster.testing
+values = [muster.SpoolStatus(1), muster.prepare("kind", 1), muster.Park("no"),
+          muster.JobInfo("id", "kind", "queue", "ready")]
+
+@muster.job("waiting")
+def waiting():
+    values.append(muster.current().steps.wait_any("answer", ["yes"]))
+
+with muster.testing.Fake() as fake:
+    sent = waiting.submit()
+    values += [sent, muster.send_signal(sent.id, "yes"), muster.sync_schedules("set", {})]
+    sent.result()
+    values += [*muster.list_queues(), *sent.get().steps]
+print([(pickle.dumps(value), repr(value)) for value in values])"""
+
+    def run_python(self, version: str, script: str) -> str:
+        library = copy_library_tests(FIFTH, version == NEW) / "client/sdk/python"
+        return subprocess.check_output([sys.executable, "-B", "-c", script], cwd=library, text=True)
+
+    def test_each_version_reads_the_pickles_of_the_other(self) -> None:
+        for writer, reader in (OLD, NEW), (NEW, OLD):
+            pickles, texts = zip(*ast.literal_eval(self.run_python(writer, self.DUMP)))
+            load = f"import pickle\nfor data in {pickles}: print(repr(pickle.loads(data)))"
+            self.assertEqual(self.run_python(reader, load).splitlines(), list(texts))
 
 
 if __name__ == "__main__":
