@@ -28,7 +28,9 @@ def field_values_of(value: Any) -> dict[str, Any] | None:
         return {**(getattr(value, "model_extra", None) or {}), **declared}
     if dataclasses.is_dataclass(cls):
         return {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if f.init}
-    return value if isinstance(value, dict) else vars(value) if is_model(cls) else None
+    if isinstance(value, dict):
+        return value
+    return vars(value) if is_model(cls) else None
 
 
 def output_key(cls: Any, name: str) -> str:

@@ -9,10 +9,11 @@ from django.conf import settings
 from django.core.management import BaseCommand, CommandError
 from django.utils.autoreload import get_child_arguments
 
-import muster
-from muster._config import config
+from muster._config import add_hook, config
+from muster._errors import InvalidError, MusterError
 from muster._integration import DJANGO_LOGGER
-from muster._worker.worker import total_slots
+from muster._job import registered_jobs
+from muster._worker.worker import total_slots, work
 from muster.cli import exec_muster_with_app
 from muster.django._connections import Connections, dedicated_sync_thread, warn_of_small_pools
 from muster.django._discovery import find_and_import_task_modules
@@ -32,7 +33,7 @@ def _find_backends() -> list["Backend"]:
     backends = [backend for backend in task_backends.all() if isinstance(backend, Backend)]
     if not backends:
         find_and_import_task_modules()
-        if not muster.registered_jobs():
+        if not registered_jobs():
             raise CommandError('no entry of TASKS has "BACKEND": "muster.django.Backend"')
     return backends
 
@@ -46,7 +47,7 @@ def _load_tasks(backends: list["Backend"]) -> None:
              if backends and issubclass(type(value), Task)]  # isinstance() evaluates lazy objects
     for task in tasks:
         for backend in backends:
-            with suppress(InvalidTask, muster.InvalidError):
+            with suppress(InvalidTask, InvalidError):
                 task.using(backend=backend.alias)
 
 
@@ -88,11 +89,11 @@ class Command(BaseCommand):
             console.addFilter(lambda record: record.name.partition(".")[0] != "django")
             logging.basicConfig(level=logging.INFO, handlers=[console])
         warn_of_small_pools(total_slots())
-        muster.add_hook(Connections())
+        add_hook(Connections())
         config.integration.failure_logger = DJANGO_LOGGER
         config.integration.around_coroutine = dedicated_sync_thread
-        queues = {job.options.get("queue", "default") for job in muster.registered_jobs()}
+        queues = {job.options.get("queue", "default") for job in registered_jobs()}
         try:
-            muster.work(queues=queues.union(*(backend.queues for backend in backends)))
-        except muster.MusterError as error:
+            work(queues=queues.union(*(backend.queues for backend in backends)))
+        except MusterError as error:
             raise CommandError(error) from None
