@@ -113,7 +113,7 @@ class Bullmq(BullmqCase):
         self.assertEqual(len(seen), 4)
         for job, progress, error in seen:
             self.assertEqual(progress, MASKED)
-            self.assertIn("was cut", error)
+            self.assertIn("was truncated", error)
             self.assert_no_secret(job)
 
     def test_values_that_are_stored_as_text_lose_only_their_secrets(self) -> None:

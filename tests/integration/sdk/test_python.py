@@ -310,11 +310,12 @@ class Installed(Case):
 
     def test_mistakes(self):
         for words, environment, told in (
-                (["muster", "work", "--slots=2"], {}, "name the module with your jobs"),
-                (["muster", "dev", "jobs"], {"MUSTER_BIN": str(self.full)}, "no compiled program"),
+                (["muster", "work", "--slots=2"], {}, "the module that defines your jobs"),
+                (["muster", "dev", "jobs"], {"MUSTER_BIN": str(self.full)}, "not found in "
+                 "MUSTER_BIN"),
                 (["muster", "list"], {"MUSTER_BIN": "", "PATH": str(self.full)}, "not installed"),
                 (["python", "-m", "muster", "none"], {}, "cannot import none"),
-                (["python", "-m", "muster", "json"], {}, "there is no job to run"),
+                (["python", "-m", "muster", "json"], {}, "no jobs are defined"),
                 (["python", "submit.py"], {"MUSTER_URL": "host:1"}, "use one such as http://")):
             with self.subTest(told):
                 program = self.start_in_project(self.full / words[0], *words[1:], **environment)

@@ -44,15 +44,17 @@ def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter])
     query = normalize_options("list_jobs", filter, JobFilter.__annotations__)
     # A filter that is None by mistake must not select every job.
     if unset := filter.keys() - query.keys() - {"kind", "queue", "state", "before"}:
-        raise InvalidError(f"list_jobs: {min(unset)} is None; leave it out to list all")
+        raise InvalidError(f"list_jobs: {min(unset)} must not be None; omit the filter to list "
+                           "all jobs")
     if limit < 1:
-        raise InvalidError(f"list_jobs: limit is {limit}; use a whole number from 1")
+        raise InvalidError(f"list_jobs: limit must be a positive integer, got {limit}")
     if isinstance(job, Job):
         query = {"kind": job.kind, "queue": job.options.get("queue", "default"), **query}
     elif hasattr(job, "module_path"):
         query = {"kind": job.module_path, "queue": job.queue_name, **query}
     elif job is not None:
-        raise InvalidError(f"list_jobs: {job!r} is not a job or a task; for a name, use kind=")
+        raise InvalidError(f"list_jobs: {job!r} is not a job or a task; use kind= to "
+                           "filter by name")
     return current_backend().list_jobs(query, limit)
 
 

@@ -94,10 +94,10 @@ class WithoutId(_KeyFields, Submitted[R]):
         if name not in ("id", "watch_token", "batch_watch_token"):
             raise AttributeError(name)
         if not self.spooled:
-            raise MusterError(f"a job that is submitted through SQL has no {name}; submit it with "
-                              "sql=False if you need that", "wrong_state")
-        raise MusterError(f"the job is safe in the spool, and has no {name} yet; submit it with "
-                          "spool=False where you need its ID or result", "spooled")
+            raise MusterError(f"a job submitted through SQL has no {name}; submit it with "
+                              "sql=False if you need one", "wrong_state")
+        raise MusterError(f"the job was saved to the spool and has no {name} yet; submit it with "
+                          "spool=False if you need its ID or result", "spooled")
 
 
 def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[Any]:

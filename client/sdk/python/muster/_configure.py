@@ -17,11 +17,11 @@ def configure(*, url: str | None = None, token: str | None = None,
     if timeout is not None:
         seconds = to_milliseconds(timeout, "timeout") / 1000
         if not 0 < seconds <= 300:  # the broker forgets a generated key after ten minutes
-            raise InvalidError(f"timeout is {timeout}; use 1ms to 5m")
+            raise InvalidError(f"timeout must be between 1ms and 5m, got {timeout}")
         config.timeout = seconds
     if fail_fast is not None:
         if not isinstance(fail_fast, bool):
-            raise InvalidError(f"fail_fast is {fail_fast!r}; use True or False")
+            raise InvalidError(f"fail_fast must be True or False, got {fail_fast!r}")
         config.fail_fast = fail_fast
     config.url = url or config.url
     config.token = token or config.token
@@ -33,10 +33,10 @@ def _configure_spool(folder: object, mode: SpoolMode | None, **limits: int | Non
     config.spool = normalize_options("configure", {"spool": mode}).get("spool", config.spool)
     for name, limit in limits.items():
         if limit is not None and (type(limit) is not int or limit < 1):
-            raise InvalidError(f"{name} is {limit!r}; use a whole number from 1")
+            raise InvalidError(f"{name} must be a positive integer, got {limit!r}")
         setattr(config, name, limit or getattr(config, name))
     if folder is not None:
         if not isinstance(folder, (str, os.PathLike)) or "\0" in str(folder):
-            raise InvalidError(f"spool_dir is {folder!r}; use the path of a folder")
+            raise InvalidError(f"spool_dir must be a directory path, got {folder!r}")
         config.spool_dir = os.path.abspath(folder) if folder else ""
         get_spool()

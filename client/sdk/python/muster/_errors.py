@@ -103,7 +103,7 @@ class Hold(Snooze):
 
     def __init__(self, delay: Duration, scope: Literal["group", "kind", "queue"] = "group") -> None:
         if scope not in ("group", "kind", "queue"):
-            raise InvalidError(f"the scope of Hold is {scope!r}; use 'group', 'kind' or 'queue'")
+            raise InvalidError(f"the Hold scope must be 'group', 'kind' or 'queue', got {scope!r}")
         super().__init__(delay)
         self.scope = scope
 

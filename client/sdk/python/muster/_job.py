@@ -50,7 +50,8 @@ class Job(Generic[P, R]):
                  after_commit: bool = False) -> None:
         refuse_generator(function, kind)
         if after_commit and not find_spec("django"):
-            raise InvalidError(f"{kind}: after_commit needs Django; without it, use submit_sql()")
+            raise InvalidError(f"{kind}: after_commit requires Django; without it, use "
+                               "submit_sql()")
         functools.update_wrapper(self, function, updated=())
         self.function = function
         self.kind = check_name(kind, f"the kind of {function!r}")
@@ -191,15 +192,17 @@ class Job(Generic[P, R]):
         if data is None:
             data = {}
         if not isinstance(data, dict):
-            raise Park(f"the args must be an object with the keys of ({', '.join(names)})",
+            raise Park("the args must be an object whose keys match the function's parameters "
+                       f"({', '.join(names)})",
                        "invalid_args")
         if missing := self._required - data.keys():
-            raise ArgsError(f"the args lack {', '.join(sorted(missing))}", "invalid_args")
+            raise ArgsError(f"missing required arguments: {', '.join(sorted(missing))}",
+                            "invalid_args")
         known = {key: value for key, value in data.items()
                  if key in names and key != self._kwargs_name}
         rest = {key: value for key, value in data.items() if key not in known}
         if rest and not self._kwargs_name:
-            raise ArgsError(f"the function has no parameter {', '.join(rest)}; use the keys of "
+            raise ArgsError(f"unexpected arguments: {', '.join(rest)}; the function accepts "
                             f"({', '.join(names)})", "invalid_args")
         return {**known, self._kwargs_name: rest} if self._kwargs_name else known
 
@@ -225,7 +228,8 @@ def add_on_failure_option(job: Job[..., Any], options: dict[str, Any]) -> dict[s
 
 def refuse_generator(function: Callable[..., Any], kind: str) -> None:
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-        raise InvalidError(f"{kind} has a yield, so a call would not run it; return a list instead")
+        raise InvalidError(f"{kind} is a generator function, so calling it would not run its body; "
+                           "return a list instead")
 
 
 def bind_arguments(function: Callable[..., Any], signature: inspect.Signature, args: Sequence[Any],
@@ -296,8 +300,10 @@ def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None,
         # The same function may be registered again, when its module is reloaded.
         if old and _describe_wrapper_chain(old.function) != _describe_wrapper_chain(function):
             raise InvalidError(
-                f"{new.kind} is already the kind of {_describe_wrapper_chain(old.function)}; "
-                f'give {_describe_wrapper_chain(function)} another with @muster.job("KIND")')
+                f"job kind {new.kind} is already registered by "
+                f"{_describe_wrapper_chain(old.function)}; "
+                f'give {_describe_wrapper_chain(function)} a different kind with '
+                '@muster.job("KIND")')
         registry[new.kind] = new
         return new
     return register
@@ -325,7 +331,7 @@ def _describe_wrapper_chain(function: Callable[..., Any]) -> str:
                     found.append(inner)
     names = (f"{_module_name(one)}.{one.__qualname__.rpartition('<locals>.')[2]}" for one in found
              if one is function or "<locals>" not in one.__qualname__)
-    return " around ".join(dict.fromkeys(names))
+    return " wrapping ".join(dict.fromkeys(names))
 
 
 def registered_jobs() -> list[Job[..., Any]]:

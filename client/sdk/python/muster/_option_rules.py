@@ -43,22 +43,23 @@ def _find_wrong_value(name: str, value: Any) -> str | None:
     if name in ("batch", "after"):
         return _find_wrong_batch(name, [value] if name == "batch" else value)
     if name in _MAX_BYTES and (len(text.encode()) > _MAX_BYTES[name] or "\0" in text):
-        return f"{name} is too long or has a NUL; use up to {_MAX_BYTES[name]} bytes of text"
+        return (f"{name} must be at most {_MAX_BYTES[name]} bytes long and must not contain NUL "
+                "characters")
     if name in _PATTERNS and text != "none" and not _is_well_formed(name, text):
-        return f"{name} is {value!r}; see `muster submit --help` for its values"
+        return f"invalid value {value!r} for {name}; see `muster submit --help` for valid values"
     if name in _RANGES and text != "none":
         (least, most), unit = _RANGES[name], "ms" if name in DURATIONS else ""
         number = re.fullmatch("([0-9]{1,19})" + unit, text)
         if not number or not least <= int(number[1]) <= most:
-            return f"{name} is {value}; use {least} to {most}{unit}"
+            return f"{name} must be between {least} and {most}{unit}, got {value}"
     return None
 
 
 def _find_wrong_batch(option: str, names: list[str]) -> str | None:
     if any(map(_JOB_ID.fullmatch, names)):
-        return f"{option} has the ID of a job; use the name of a batch, such as order-17/pay"
+        return f"{option} must be a batch name such as order-17/pay, not a job ID"
     if len(names) > min(len(set(names)), _AFTER_MAX):
-        return f"{option} has too many names; name up to {_AFTER_MAX} batches, each once"
+        return f"{option} must list at most {_AFTER_MAX} batches, with no duplicates"
     return None
 
 

@@ -104,22 +104,23 @@ def to_milliseconds(duration: object, what: str) -> int:
         return -(-duration // timedelta(milliseconds=1))  # rounds up
     if isinstance(duration, str) and (match := _DURATION.fullmatch(duration)):
         return sum(int(count) * unit for count, unit in zip(match.groups("0"), _UNITS_MS))
-    raise InvalidError(f"{what} is {duration!r}; use a timedelta that is not negative, or whole "
-                       "numbers with units, such as '1500ms' or '1h30m'")
+    raise InvalidError(f"{what} must be a non-negative timedelta or a duration in whole units such "
+                       f"as '1500ms' or '1h30m', got {duration!r}")
 
 
 def check_name(name: object, what: str) -> str:
     if isinstance(name, str) and NAME.fullmatch(name):
         return name
-    raise InvalidError(f"{what} is {name!r}; use up to 128 letters, digits and ._:/-, beginning "
-                       "with a letter or digit")
+    raise InvalidError(f"{what} must be a name of up to 128 characters (letters, digits and ._:/-) "
+                       f"that starts with a letter or digit, got {name!r}")
 
 
 def normalize_options(kind: str, options: Mapping[str, Any],
                       known: Mapping[str, object] = Options.__annotations__) -> dict[str, Any]:
     """Returns the options that are set, in the API's JSON form. Functions are left uncalled."""
     if unknown := options.keys() - known.keys():
-        raise TypeError(f"{kind}: {min(unknown)} is not an option here; use {', '.join(known)}")
+        raise TypeError(f"{kind}: unsupported option {min(unknown)}; valid options are "
+                        f"{', '.join(known)}")
     return {name: _normalize_option(name, value, f"{kind}: {name}")
             for name, value in options.items() if value is not None}
 
@@ -128,7 +129,7 @@ def _normalize_option(name: str, value: Any, what: str) -> Any:
     if name in ("group_key", "unique_key", "batch", "after") and callable(value):
         return value
     if name == "spool" and not isinstance(value, bool) and value != "always":
-        raise InvalidError(f"{what} is {value!r}; use True, False or 'always'")
+        raise InvalidError(f"{what} must be True, False or 'always', got {value!r}")
     if name in DURATIONS or isinstance(value, timedelta):
         return f"{to_milliseconds(value, what)}ms"
     if name in ("queue", "batch"):
@@ -137,10 +138,10 @@ def _normalize_option(name: str, value: Any, what: str) -> Any:
         return [check_name(one, what) for one in ([value] if isinstance(value, str) else value)]
     if name.endswith("_key"):
         if value == "" or not isinstance(value, (str, int, UUID)):
-            raise InvalidError(f"{what} is {value!r}; use text, an integer or a UUID")
+            raise InvalidError(f"{what} must be a string, an integer or a UUID, got {value!r}")
         return str(dump(value, what))
     if isinstance(value, datetime) and value.utcoffset() is None:
-        raise InvalidError(f"{what} has no time zone; give the datetime a tzinfo")
+        raise InvalidError(f"{what} must be a timezone-aware datetime; set its tzinfo")
     return dump(value, what)
 
 
@@ -150,7 +151,8 @@ def normalize_retry_only(kind: str, given: ExceptionClasses | None) -> tuple[typ
         return (BaseException,)
     classes = tuple(given) if isinstance(given, Sequence) else (given,)
     if not all(isinstance(one, type) and issubclass(one, BaseException) for one in classes):
-        raise InvalidError(f"{kind}: retry_only is {given!r}; use a tuple of exception classes")
+        raise InvalidError(f"{kind}: retry_only must be a tuple of exception classes, got "
+                           f"{given!r}")
     return classes
 
 
@@ -158,7 +160,7 @@ def options_from_celery(countdown: float | None, eta: datetime | None,
                         expires: float | datetime | None) -> dict[str, Any]:
     """Converts the times of Celery's apply_async() to options. Numbers are seconds."""
     if countdown is not None and eta is not None:
-        raise InvalidError("apply_async() has both countdown and eta; use one of them")
+        raise InvalidError("apply_async() accepts either countdown or eta, not both")
     options: dict[str, Any] = {"at": eta} if eta else {}
     if countdown is not None:
         options["delay"] = timedelta(seconds=max(countdown, 0))
@@ -166,6 +168,6 @@ def options_from_celery(countdown: float | None, eta: datetime | None,
         expires = expires.timestamp() - time.time()
     if expires is not None:
         if expires <= 0:
-            raise InvalidError("apply_async() has an expires that has already passed")
+            raise InvalidError("apply_async(): the expires time has already passed")
         options["expires_in"] = timedelta(seconds=expires)
     return options

@@ -45,27 +45,30 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
     if not user:
         return _problem_reply(404, "not_found", "not found")
     if not isinstance(user, str):  # such as True, or Django's AnonymousUser
-        raise TypeError(f"the page's user() returned {type(user).__name__}; return a name or None")
+        raise TypeError("the user callback must return a username or None, got "
+                        f"{type(user).__name__}")
     if method not in _READ_METHODS and not _is_same_origin(headers):
         return _problem_reply(403, "denied", "pages of other sites cannot change anything here")
     # A proxy may normalize the path, and muster web also takes a route after its own --base-path.
     route = "".join(f"/{part}" for part in re.split(r"[/\\]", path) if part not in ("", "."))
     if re.search("/v1/jobs/[^/]+/(replay|steps)$", route):  # these show what --hide hides
-        return _problem_reply(403, "denied", "handlers must send their steps to muster web itself")
+        return _problem_reply(403, "denied", "step requests must be sent directly to muster web")
     if method not in _READ_METHODS and route.endswith("/v1/session"):
-        return _problem_reply(403, "denied", "sign in and out through the application")
+        return _problem_reply(403, "denied", "sign-in and sign-out are handled by the host "
+                              "application")
     if ".." in route.split("/"):
-        return _problem_reply(400, "invalid", "a path cannot contain ..")
+        return _problem_reply(400, "invalid", "the path must not contain '..'")
     parameters = [pair for pair in parse_qsl(query, keep_blank_values=True) if pair[0] != "brief"]
     if "wait" in dict(parameters) or route.endswith("/v1/jobs/bulk"):
-        return _problem_reply(400, "invalid", "waits and bulk submits must go to muster web itself")
+        return _problem_reply(400, "invalid", "wait and bulk submit requests must be sent directly "
+                              "to muster web")
     if route.endswith("/v1/events"):  # without a stream of events, the page polls
         return 204, {"cache-control": "no-store"}, b""
     if view := _VIEW_WITH_SLASH.fullmatch(path):  # the page's relative links would fail from there
         return 302, {"location": f"../?{urlencode([('view', view[1]), *parameters])}"}, b""
     body = read(_BODY_MAX + 1)
     if len(body) > _BODY_MAX:
-        return _problem_reply(413, "too_big", "the body is larger than 16 MiB")
+        return _problem_reply(413, "too_big", "the request body is larger than 16 MiB")
     if re.search("/v1/jobs/[^/]+/events$", route):
         parameters.append(("brief", "true"))
     path = path.removesuffix("/") or "/"
@@ -75,14 +78,15 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
         return _send_to_muster_web(token, method, target, body,
                                    {**passed, "Muster-User": quote(user, safe="")})
     except MusterError as error:
-        return _problem_reply(502, error.code, f"the application cannot use muster web: {error}")
+        return _problem_reply(502, error.code, f"the request to muster web failed: {error}")
 
 
 def _send_to_muster_web(token: str | None, method: str, target: str, body: bytes,
                         headers: dict[str, str]) -> Reply:
     response, answer = current_backend().forward(method, target, body, headers, token)
     if response.status in (401, 421):
-        raise MusterError("it refused the request; give page() a valid token", "denied")
+        raise MusterError("the application's token was rejected; pass a valid token to page()",
+                          "denied")
     kept = {name: response.headers[name] for name in _TO_BROWSER if name in response.headers}
     if "cache-control" in kept:  # a shared cache would serve the page's files without the login
         kept["cache-control"] = kept["cache-control"].replace("public", "private")

@@ -55,7 +55,8 @@ class Synced:
 
 def _prepare_job(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submission[Any]:
     if not isinstance(args, (list, tuple)):
-        raise InvalidError(f"{what}: args must be a list or a tuple; put names into kwargs")
+        raise InvalidError(f"{what}: args must be a list or a tuple; pass keyword arguments "
+                           "in kwargs")
     try:
         if isinstance(job, Job):
             return job.prepare(*args, **kwargs)
@@ -63,7 +64,7 @@ def _prepare_job(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> S
             return config.integration.prepare_task(job, args, kwargs)
     except (TypeError, InvalidError) as error:
         raise InvalidError(f"{what}: {error}") from None
-    raise InvalidError(f"{what}: job is {job!r}; use a @muster.job or a task of Django")
+    raise InvalidError(f"{what}: job must be a @muster.job function or a Django task, got {job!r}")
 
 
 def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
@@ -74,9 +75,9 @@ def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     entry |= normalize_options(what, own, Schedule.__annotations__)
     entry = {key: value for key, value in entry.items() if key not in LOCAL_OPTIONS}
     if key := next((key for key in _FORBIDDEN_OPTIONS if key in entry), None):
-        raise InvalidError(f"{what} cannot have a {key}; set it to None in the schedule")
+        raise InvalidError(f"{what} cannot use the {key} option; set it to None in the schedule")
     if ("cron" in entry) == ("every" in entry):
-        raise InvalidError(f"{what} needs either cron or every")
+        raise InvalidError(f"{what} must specify exactly one of 'cron' and 'every'")
     return {**entry, "kind": job.kind, "args": job.args}
 
 
@@ -93,7 +94,7 @@ def delete_schedule(name: str) -> bool:
 def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
                    allow_empty: bool = False) -> Synced:
     """Replaces the schedules of the set `name`. If any schedule is invalid, nothing changes."""
-    source = f"app/{check_name(name, 'the set of schedules')}"
+    source = f"app/{check_name(name, 'the schedule set')}"
     entries = {key: _schedule_to_json(key, schedule) for key, schedule in schedules.items()}
     names, deleted = current_backend().sync_schedules(source, entries, allow_empty)
     return Synced(names, deleted)

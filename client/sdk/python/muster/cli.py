@@ -33,7 +33,8 @@ def main() -> NoReturn:
         try:
             from .celery._move import main as move_tasks
         except ImportError as error:
-            sys.exit(f"muster: {error}; run this with your application's Celery and redis")
+            sys.exit(f"muster: {error}; run this command in your application's environment, with "
+                     "the celery and redis packages installed")
         sys.exit(move_tasks(words))
     modules = list(itertools.takewhile(lambda word: not word.startswith("-"), words))
     if command in ("dev", "up", "work") and modules:
@@ -44,7 +45,8 @@ def main() -> NoReturn:
             command in ("dev", "up", "work") and "--help" in words):
         print(_USAGE, flush=True)
     elif command == "work":
-        sys.exit("muster: name the module with your jobs first: muster work MODULE [options]")
+        sys.exit("muster: the first argument must be the module that defines your jobs; usage: "
+                 "muster work MODULE [options]")
     if command == "work":
         _exec_program("muster-worker", words)
     _exec_program("muster", sys.argv[1:])
@@ -57,7 +59,8 @@ def exec_muster_with_app(command: str, options: Sequence[str], app: Sequence[str
     """
     if command == "dev" and os.environ.get("MUSTER_CHANNEL", "").startswith("tcp://"):
         if options:
-            sys.exit(f"muster: with MUSTER_CHANNEL, give {options[0]} to the server instead")
+            sys.exit(f"muster: {options[0]} cannot be used when MUSTER_CHANNEL is set; pass it to "
+                     "the server instead")
         _run_handlers_with_reload(app)
     if command == "work":
         _exec_program("muster-worker", [*options, "--app", f"exec {shlex.join(app)}"])
@@ -77,11 +80,13 @@ def find_program(name: str) -> str:
     folders = [chosen] if chosen else [str(_BUNDLE / "bin"), *os.get_exec_path()]
     path = next(filter(_is_elf_executable, (Path(folder, name) for folder in folders)), None)
     if not path and chosen:
-        sys.exit(f"muster: MUSTER_BIN is {chosen}, which has no compiled program {name}")
+        sys.exit(f"muster: binary {name} not found in MUSTER_BIN ({chosen})")
     if not path:
-        sys.exit("muster: the programs are not installed. On Linux, install the manylinux wheel "
-                 "that `./run release` builds in muster's source, or set MUSTER_BIN to their "
-                 'folder. Elsewhere, see "macOS and Windows" in muster\'s docs/python.md')
+        sys.exit("muster: the muster binaries are not installed. On Linux, install the "
+                 "manylinux wheel "
+                 "that `./run release` builds in the muster source tree, or set MUSTER_BIN to the "
+                 'directory that contains the binaries. On other platforms, see "macOS and '
+                 'Windows" in muster\'s docs/python.md')
     return str(path)
 
 

@@ -78,7 +78,7 @@ def test_a_discarded_job_without_a_handler_names_its_error(fake):
 def test_a_handler_without_a_failure_is_parked(fake, meta):
     muster.prepare("bill:failed", {"day": "2026-01-31"}, meta=meta).submit()
     [job] = fake.run()
-    assert job.state == "parked" and "names no failure" in job.error["message"]
+    assert job.state == "parked" and "no failure details" in job.error["message"]
 
 
 def test_celerys_calls(fake):
@@ -133,9 +133,10 @@ def test_a_schedule_has_the_arguments_of_a_submit(fake):
 
 @pytest.mark.parametrize("fields, why", [
     ({"args": ["one"]}, "number"), ({"args": []}, "number"), ({"args": {"number": 1}}, "kwargs"),
-    ({"job": "double"}, "job is"), ({"crontab": "*"}, "crontab"),
-    ({"job": double.using(batch="b")}, "batch"), ({"every": None}, "cron or every"),
-    ({"cron": "@daily"}, "cron or every")])
+    ({"job": "double"}, "job must be"), ({"crontab": "*"}, "crontab"),
+    ({"job": double.using(batch="b")}, "batch"), ({"every": None}, "exactly one of 'cron' "
+                                                  "and 'every'"),
+    ({"cron": "@daily"}, "exactly one of 'cron' and 'every'")])
 def test_a_wrong_schedule_is_named_and_changes_nothing(fake, fields, why):
     good = {"job": double, "args": [1], "every": "1h"}
     with pytest.raises((TypeError, muster.InvalidError), match=f"schedule wrong.*{why}"):
@@ -158,11 +159,11 @@ def test_a_paging_loop_begins_with_none(fake):
 def test_a_wrong_filter_selects_no_jobs(fake):
     with pytest.raises(muster.InvalidError, match="use kind="):
         muster.list_jobs("double")
-    with pytest.raises(muster.InvalidError, match="unique_key is None"):
+    with pytest.raises(muster.InvalidError, match="unique_key must not be None"):
         muster.list_jobs(double, unique_key=None)
-    with pytest.raises(muster.InvalidError, match="batch is None"):
+    with pytest.raises(muster.InvalidError, match="batch must not be None"):
         muster.list_jobs(batch=None)
-    with pytest.raises(muster.InvalidError, match="limit is 0"):
+    with pytest.raises(muster.InvalidError, match="limit must be a positive integer, got 0"):
         muster.list_jobs(limit=0)
 
 
@@ -184,7 +185,7 @@ def test_api_reads_lines_of_json(stub_answer, count):
 @pytest.mark.parametrize("path", ["../metrics", "queues/%2E%2e/pause", "jobs/..?a=b"])
 def test_api_refuses_dots(stub_answer, path):
     stub_answer(200, {}, b"7")
-    with pytest.raises(muster.InvalidError, match="cannot contain"):
+    with pytest.raises(muster.InvalidError, match="must not contain"):
         muster.api("GET", path)
     assert muster.api("GET", "jobs?group_key=a/../b") == 7
 
@@ -248,5 +249,5 @@ def test_the_page_refuses_dots(fake, path):
 
 def test_the_page_needs_a_name(fake):
     assert [get_page(user, "/")[0] for user in (False, "ada")] == [404, 502]
-    with pytest.raises(TypeError, match="return a name"):
+    with pytest.raises(TypeError, match="must return a username"):
         get_page(object(), "/")

@@ -199,7 +199,7 @@ def test_a_factory_that_gives_the_worker_another_value(first):
 def test_a_field_that_would_be_lost_is_refused():
     class Login(BaseModel):
         code: str = Field("", exclude=True)
-    with pytest.raises(muster.InvalidError, match="code would arrive changed"):
+    with pytest.raises(muster.InvalidError, match="code would not survive a JSON round trip"):
         make_job(Login, keep_unset=True)[0].prepare(Login(code="1234"))
 
 

@@ -120,7 +120,7 @@ def test_async_jobs_run_on_the_loop_of_the_test():
 
 def test_a_kind_has_one_function():
     muster.job("taken")(throw)
-    with pytest.raises(muster.InvalidError, match="already the kind of test_runs.throw"):
+    with pytest.raises(muster.InvalidError, match="already registered by test_runs.throw"):
         muster.job("taken")(run_job_once)
 
 
@@ -148,13 +148,13 @@ def test_a_decorator_without_wraps_cannot_mix_up_jobs(first, second, decorate, m
     monkeypatch.setattr("muster._job.registry", {})
     for _ in "loaded", "loaded again":
         muster.job(decorate(first))
-    with pytest.raises(muster.InvalidError, match=f"already the kind .*{first.__qualname__}"):
+    with pytest.raises(muster.InvalidError, match=f"already registered by .*{first.__qualname__}"):
         muster.job(decorate(second))
 
 
 def test_methods_of_one_name_cannot_be_mixed_up():
     muster.job(Invoices.sync)
-    with pytest.raises(muster.InvalidError, match="already the kind of test_runs.Invoices.sync"):
+    with pytest.raises(muster.InvalidError, match="already registered by test_runs.Invoices.sync"):
         muster.job(Users.sync)
 
 
@@ -179,7 +179,7 @@ def test_a_generator_is_refused_since_it_would_not_run():
     async def arows():
         yield
     for function in rows, arows:
-        with pytest.raises(muster.InvalidError, match="rows has a yield"):
+        with pytest.raises(muster.InvalidError, match="rows is a generator function"):
             muster.job(function)
 
 

@@ -108,21 +108,22 @@ def test_every_run_gets_the_same_values():
     (lambda: steps().run("x", lambda key: b"a") == b"a", "was not stored"),
     (lambda: str(steps().run("x", lambda key: b"a")), "was not stored"),
     (lambda: format(steps().run("x", lambda key: b"a"), ">9"), "was not stored"),
-    (lambda: steps().sleep("x", datetime(2030, 1, 1)), "no time zone"),
-    (lambda: steps().wait_any("x", "approved"), "list 1 to 16"),
-    (lambda: steps().call("x", child.prepare(1), if_failed="raise"), "if_failed is"),
+    (lambda: steps().sleep("x", datetime(2030, 1, 1)), "must be timezone-aware"),
+    (lambda: steps().wait_any("x", "approved"), "a list of 1 to 16"),
+    (lambda: steps().call("x", child.prepare(1), if_failed="raise"), "if_failed must be"),
     (lambda: steps().run("x", slow_work), "use `await asteps.run"),
     (lambda: steps().run("x", 7), "not a function"),
-    (lambda: steps().run("x", str, attempts=0), "attempts is 0"),
-    (lambda: steps().sleep("x", 5), "use a timedelta"),
-    (lambda: steps().sleep("x", None), "use a timedelta"),
+    (lambda: steps().run("x", str, attempts=0), "attempts must be a positive integer, got 0"),
+    (lambda: steps().sleep("x", 5), "must be a non-negative timedelta"),
+    (lambda: steps().sleep("x", None), "must be a non-negative timedelta"),
     (lambda: steps().call("x", child), "missing a required argument"),
     (lambda: steps().call("x", "child"), "cannot be called"),
-    (lambda: steps().call("x", child.using(batch="b"), 1), "cannot have the option batch"),
+    (lambda: steps().call("x", child.using(batch="b"), 1), "the batch option is not allowed"),
     (lambda: steps().call_many("x", [child]), "not a prepared job"),
-    (lambda: asteps().run("outer", lambda key: in_task_group(asteps().run("x", str))), "inside of"),
+    (lambda: asteps().run("outer", lambda key: in_task_group(asteps().run("x", str))),
+     "cannot be nested"),
     (lambda: in_task_group(asteps().run("slow", slow_work), asteps().wait("x")),
-     "overlaps step slow"),
+     "concurrently with step slow"),
 ])
 def test_a_mistake_parks_the_job(function, why):
     job = run_to_end(lambda: function())
@@ -242,7 +243,7 @@ def test_a_step_after_its_run_only_warns(caplog):
     run_to_end(lambda: kept.append(steps()))
     with pytest.raises(BaseException, match="late"):
         kept[0].run("late", pytest.fail)
-    assert "step 'late' was not run" in caplog.text
+    assert "step 'late' was skipped" in caplog.text
 
 
 def test_calls_restore_results_and_hooks_skip_the_collector(run_ends_seen_by_hook):
@@ -267,7 +268,7 @@ def test_the_fake_says_when_a_job_would_wait_forever():
         raise muster.Park("no")
     parked = muster.Job(park, "parked")
     for function in lambda: steps().wait("never"), lambda: steps().call("x", parked):
-        with pytest.raises(RuntimeError, match="waits for a parked"):
+        with pytest.raises(RuntimeError, match="for a parked or running job"):
             run_to_end(function, parked)
 
 

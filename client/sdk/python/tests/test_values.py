@@ -81,9 +81,10 @@ def test_arrives_as_it_was_sent(hint, value):
 
 @pytest.mark.parametrize("hint, value, told", [
     (Any, {"a": [float("nan")]}, "value.a[0] is nan"), (Any, 2**64, "value exceeds 64 bits"),
-    (Any, ["\ud83d"], "value[0] has a lone surrogate"), (Any, {1: 2}, "value has the key 1"),
-    (bytes, b"", "value is of type bytes"), (Any, CIRCLE, "is circular"),
-    (Any, [NOON], "value[0] is of type datetime, and would arrive changed, as str"),
+    (Any, ["\ud83d"], "value[0] contains a lone surrogate"), (Any, {1: 2}, "value has an "
+                                                              "invalid key 1"),
+    (bytes, b"", "value is of type bytes"), (Any, CIRCLE, "contains a circular reference"),
+    (Any, [NOON], "value[0] is of type datetime but would be deserialized as str"),
     (Any, {1}, "value is of type set"), (Any, Order(Number=1), "value is of type Order"),
     (str | UUID, UUID(int=1), "value is of type UUID"), (Tree, Oak(date.min), "of type Oak"),
     (Pair, Pair(1), "value is of type Pair"), (int, "1", "value is not a valid int"),
@@ -112,7 +113,8 @@ def test_every_sort_of_parameter():
 
 
 @pytest.mark.parametrize("hint, args, told", [
-    (int, {}, "lack value"), (int, {"value": 1, "x": 1}, "no parameter x"),
+    (int, {}, "missing required arguments: value"), (int, {"value": 1, "x": 1}, "unexpected "
+                                                     "arguments: x"),
     (int, {"value": None}, "not a valid int"), (Color, {"value": "blue"}, "not a valid Color"),
     (Tree, {"value": {"planted": "2030-01-31", "height": 1}}, "not a valid Tree"),
     (Order, {"value": {"Number": 0}}, "not a valid Order"),
@@ -212,7 +214,7 @@ def test_options():
     assert job.using(at=NOON, stall=timedelta(microseconds=1), queue=None).prepare(1).options == {
         "at": "2030-01-31T12:00:00+00:00", "stall": "1ms", "group_key": "2"}
     assert job.prepare(1, 3).options == {"delay": "60000ms", "group_key": "3"}
-    with pytest.raises(TypeError, match="batch is not an option"):
+    with pytest.raises(TypeError, match="unsupported option batch"):
         muster.job(batch="b")(repr_all_parameter_kinds)
 
 

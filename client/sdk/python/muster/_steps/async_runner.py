@@ -72,7 +72,7 @@ class AsyncStepRunner(StepRunner):
         if own.cancel and (has_lost_race or not was_cancelled) and not await self._is_timing_out():
             raise own.cancel
         if was_cancelled:  # this may recur, so it uses an attempt
-            raise TimeoutError(f"step {name}: it was cancelled before its stored outcome was read")
+            raise TimeoutError(f"step {name}: cancelled before its stored outcome was read")
         # Only the wait for its turn has made the step late, so it returns its value.
 
     async def _is_timing_out(self) -> bool:

@@ -40,7 +40,7 @@ def to_step_error(name: str, error: dict[str, str]) -> StepError:
 def load_outcomes(children: list[Submission[Any]], if_failed: str, row: Row) -> list[object]:
     """Returns each child's result or StepError from the row of their call."""
     if not isinstance(results := row["result"], list):
-        raise InvalidError("a signal has closed it with a value that is not a list")
+        raise InvalidError("the step was completed by a signal whose value is not a list")
 
     def load_outcome(index: int, data: object) -> object:
         if if_failed == "return" and isinstance(data, dict) and _ERROR_KEY in data:
@@ -89,7 +89,7 @@ def check_child(child: object) -> Submission[Any]:
         raise InvalidError(f"{child!r} is not a prepared job; use JOB.prepare(...)")
     if taken := child.options.keys() & {"batch", "idempotency_key", "idempotency_until",
                                         "unique_key"}:
-        raise InvalidError(f"a job that is called cannot have the option {min(taken)}")
+        raise InvalidError(f"the {min(taken)} option is not allowed on a child job")
     return child
 
 
@@ -100,8 +100,8 @@ def _refuse_own_ordered_group(run: RunState, children: list[Submission[Any]]) ->
     if run.group_key is None or (run.queue, run.group_key) not in places:
         return
     if current_backend().is_ordered(run.id):
-        raise InvalidError("its job would wait for the caller in the ordered group "
-                           f"{run.group_key}; give it another group_key or queue")
+        raise InvalidError("the child job would deadlock with its parent in ordered group "
+                           f"{run.group_key}; use a different group or queue")
 
 
 def submit_call_jobs(run: RunState, name: str, origin: str, children: list[Submission[Any]],
@@ -117,8 +117,8 @@ def submit_call_jobs(run: RunState, name: str, origin: str, children: list[Submi
         return True
     except MusterError as error:
         if error.code == "key_conflict":
-            raise InvalidError("an earlier run has called other jobs; compute their args "
-                               "in a step") from error
+            raise InvalidError("an earlier run called different jobs; compute their args in a step "
+                               "so that they stay the same") from error
         if not error.is_worth_waiting:
             raise
         return False
@@ -158,7 +158,7 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
     """Returns the children's results in the order of `ids`. Snoozes while one is parked."""
     info = get_batch(batch)
     if if_failed == "wait" and (info.lost or info.state == "failed"):
-        raise MusterError(f"a job of batch {batch} was cancelled, expired or deleted",
+        raise MusterError(f"a job in batch {batch} expired, or was cancelled or deleted",
                           "batch_failed")
     if info.pending or if_failed == "wait" and info.state != "completed":
         raise Snooze("1m")  # somebody may retry the parked job

@@ -101,13 +101,14 @@ class Journal:
         """Counts the step as running. Raises InvalidError if it must not begin."""
         with self._lock:
             if name in self._names:
-                raise InvalidError("the name is used twice; in a loop, put a number into it")
+                raise InvalidError("duplicate step name; in a loop, include the index in the name")
             other, other_type = next(iter(self._running.items()), (None, None))
             if other is None:
                 self.idle = Future()
                 self.idle.set_running_or_notify_cancel()  # a waiter cannot cancel it now
             elif type != "run" or other_type != "run":
-                raise InvalidError(f"it overlaps step {other}; only run() may overlap run()")
+                raise InvalidError(f"cannot run concurrently with step {other}; a sleep, wait or "
+                                   "call must run alone")
             self._names.add(name)
             self._unrelated_threads.discard(threading.current_thread())
             self._running[name] = type

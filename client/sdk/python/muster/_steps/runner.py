@@ -36,7 +36,7 @@ Convert = Callable[[Row], object]  # turns a row that is done into the handler's
 _STEPS_MAX, _SIGNALS_MAX = 1000, 16
 _THREAD_PATIENCE = 1  # seconds without a step, after which a thread counts as idle, as in a pool
 _RETRY_PAUSE = 0.5  # seconds between the submits of a call, which fail fast during an outage
-_CALL_TIMEOUT = {"code": "timeout", "message": "its jobs have not ended in time"}
+_CALL_TIMEOUT = {"code": "timeout", "message": "timed out waiting for child jobs"}
 _current_step = contextvars.ContextVar[tuple[Journal | None, str]](
     "muster.step", default=(None, ""))
 
@@ -49,7 +49,7 @@ class Signal(NamedTuple):
 def _timeout_field(duration: Duration | datetime) -> Row:
     if isinstance(duration, datetime):
         if duration.utcoffset() is None:
-            raise InvalidError("the time has no time zone; give the datetime a tzinfo")
+            raise InvalidError("the datetime must be timezone-aware; set its tzinfo")
         duration = duration - datetime.now(timezone.utc)
     # The time until a deadline is negative when a run computes it again after the wait.
     left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
@@ -111,7 +111,8 @@ class StepRunner:
             more = {} if timeout is None else _timeout_field(timeout)
             if signals is not None:
                 if isinstance(signals, str) or not 1 <= len(signals) <= _SIGNALS_MAX:
-                    raise InvalidError(f"signals is {signals!r}; list 1 to {_SIGNALS_MAX} names")
+                    raise InvalidError(f"signals must be a list of 1 to {_SIGNALS_MAX} names, got "
+                                       f"{signals!r}")
                 more["signals"] = [*map(check_step_name, signals)]
             return await self._write_row(name, "wait", "open", **more)
 
@@ -137,7 +138,8 @@ class StepRunner:
 
         async def open_row_and_submit_jobs(row: Row | None) -> Row:
             if if_failed not in ("wait", "throw", "return"):
-                raise InvalidError(f"if_failed is {if_failed!r}; use 'wait', 'throw' or 'return'")
+                raise InvalidError("if_failed must be 'wait', 'throw' or 'return', got "
+                                   f"{if_failed!r}")
             if not row and not children:
                 return await self._write_row(name, "call", "done", result=[])
             more = {} if timeout is None else _timeout_field(timeout)
@@ -154,8 +156,8 @@ class StepRunner:
         """Returns the step's value, or raises StepError. Any other outcome ends the run."""
         if self._journal.is_closed or self._run.answer:
             logging.getLogger("muster").warning(
-                "job %s (%s): step %r was not run, because the run had ended; finish other work "
-                "before a wait, and before the handler returns",
+                "job %s (%s): step %r was skipped because the run had already ended; finish all "
+                "other work before waiting and before the handler returns",
                 self._run.id, self._run.kind, name)
             raise EndOfRun(name)
         row = await self._reach_outcome(name, type, begin, convert)
@@ -203,10 +205,10 @@ class StepRunner:
         check_step_name(name)
         journal, outer = _current_step.get()
         if journal is self._journal:
-            raise InvalidError(f"it is inside of step {outer}; put it before or after that step")
+            raise InvalidError(f"steps cannot be nested; move this step out of step {outer}")
         if self._run.own_transactions():
-            raise InvalidError("it is inside of a transaction, whose rollback would not undo it; "
-                               "put the transaction into the step")
+            raise InvalidError("cannot run inside a transaction, because a rollback would not undo "
+                               "the step; move the transaction inside the step")
 
     def _load_rows(self) -> dict[str, Row | None]:
         with self._journal.loading:
@@ -221,10 +223,12 @@ class StepRunner:
             rows = await self._call_blocking(self._load_rows)
         row = rows.setdefault(name, None)
         if not row and len(rows) > _STEPS_MAX:
-            raise InvalidError(f"a job can have {_STEPS_MAX} steps; go on in another job")
+            raise InvalidError(f"a job can have at most {_STEPS_MAX} steps; split the work across "
+                               "several jobs")
         is_skipped = row and (type, row["type"]) == ("sleep", "wait") and row["state"] != "open"
         if row and row["type"] != type and not is_skipped:
-            raise InvalidError(f"it was stored as {row['type']}, and is now {type}; rename it")
+            raise InvalidError(f"the step type changed from {row['type']} to {type}; rename "
+                               "the step")
         await self._give_up_aborted_steps(type)
         if row and (row["state"] != "open" or run_error_code(row) == GIVEN_UP):
             return row
@@ -299,8 +303,8 @@ class StepRunner:
     async def _replay_given_up_step(self, name: str, reason: str) -> None:
         """Parks the job, since only a cancel by asyncio can be raised again."""
         self._journal.set_ending_exception(Park(
-            f"step {name}: an earlier run gave up on it ({reason}), which this run cannot "
-            "repeat; rename the step to run it again", "invalid_step"))
+            f"step {name}: an earlier run abandoned this step ({reason}), and that outcome cannot "
+            "be replayed; rename the step to run it again", "invalid_step"))
         await self._end_run(name)
 
     async def _try_work(self, name: str, work: Callable[[str], object], attempts: int | None,
@@ -309,7 +313,7 @@ class StepRunner:
         if not callable(work):
             raise InvalidError(f"{work!r} is not a function; use `lambda key: ...`")
         if attempts is not None and (type(attempts) is not int or attempts < 1):
-            raise InvalidError(f"attempts is {attempts!r}; use a whole number from 1")
+            raise InvalidError(f"attempts must be a positive integer, got {attempts!r}")
         if config.is_draining and self._journal.has_worked:  # each run gets one step further
             raise Release
         tries = row["tries"] if row else 0
@@ -361,7 +365,8 @@ class StepRunner:
         self._run.exit_if_forked(None)
         if inspect.iscoroutine(value):
             value.close()
-            raise InvalidError("its function returns a coroutine; use `await asteps.run(...)`")
+            raise InvalidError("the step function returned a coroutine; "
+                               "use `await asteps.run(...)`")
         return value, None
 
     async def _fail_step_or_end_run(self, name: str, error: Exception, is_last: bool,

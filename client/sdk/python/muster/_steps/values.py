@@ -14,7 +14,7 @@ class Unstored:
     """Stands for a value that was not stored. Reading it parks the job."""
 
     def __init__(self, step: str, reason: str) -> None:
-        self._message = f"step {step}: its value was not stored: {reason}"
+        self._message = f"step {step}: the return value was not stored: {reason}"
 
     def __repr__(self) -> str:
         return f"<{self._message}>"

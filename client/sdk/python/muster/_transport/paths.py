@@ -9,7 +9,7 @@ from .._options import check_name
 def check_job_id(id: str) -> str:
     if isinstance(id, str) and re.fullmatch("[0-9a-zA-Z]{13}", id):
         return id
-    raise InvalidError(f"{id!r} is not the ID of a job, which has 13 letters and digits")
+    raise InvalidError(f"invalid job ID {id!r}: expected 13 letters and digits")
 
 
 def job_path(id: str) -> str:
@@ -28,6 +28,6 @@ def api_path(path: str) -> str:
     """`path` may have a query, and may omit /v1/."""
     route, _, _ = path.partition("?")
     if ".." in unquote(route).split("/"):
-        raise InvalidError(f"the path is {path!r}; a path cannot contain ..")
+        raise InvalidError(f"invalid path {path!r}: must not contain '..'")
     relative = path.removeprefix("/").removeprefix("v1/")
     return "/v1/" + quote(relative, safe="/?&=%+:,")

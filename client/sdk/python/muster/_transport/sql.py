@@ -47,7 +47,8 @@ def _build_statements(package: str, jobs: list[dict[str, Any]]) -> list[tuple[An
         while part := list(islice(alike, _JOBS_PER_STATEMENT)):
             data = to_json(part)
             if _NUL.search(data):
-                raise InvalidError(f"{kind}: the job has a NUL, which PostgreSQL cannot store")
+                raise InvalidError(f"{kind}: the job contains a NUL character, which PostgreSQL "
+                                   "cannot store")
             if package == "sqlalchemy":
                 statements.append((sys.modules[package].text(text), {"jobs": data}))
             else:

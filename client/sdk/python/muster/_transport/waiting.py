@@ -24,7 +24,7 @@ def _yield_seconds_left(id: str, timeout: Duration) -> Iterator[float]:
     while (left := end - time.monotonic()) > 0:
         yield left
     yield 0
-    raise MusterError(f"job {id} has not ended after {timeout}", "timeout")
+    raise MusterError(f"job {id} did not finish within {timeout}", "timeout")
 
 
 def _poll_job(id: str, wait: float, left: float) -> JobInfo:
@@ -49,9 +49,9 @@ class _SlotWarning:
         if run and time.monotonic() - self._ready_since >= _SLOT_WARNING_AFTER:
             self._ready_since = math.inf
             logging.getLogger("muster").warning(
-                "job %s (%s) waits for job %s (%s), which has been ready in the queue %s for %d s. "
-                "If waiting jobs hold all slots, give those that they wait for another queue with "
-                "slots of its own: --queue-slots QUEUE=N, or queue_slots",
+                "job %s (%s) is waiting for job %s (%s), which has been ready in queue %s for %d "
+                "s. Waiting jobs can deadlock if they occupy every slot; move the awaited job to a "
+                "queue with dedicated slots (queue_slots or --queue-slots QUEUE=N)",
                 run.id, run.kind, job.id, job.kind, job.queue, _SLOT_WARNING_AFTER)
 
 

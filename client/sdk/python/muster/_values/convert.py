@@ -38,17 +38,18 @@ def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) ->
     if isinstance(value, Enum):
         return dump(value.value, where, depth)
     if isinstance(value, str) and not value.isascii() and _SURROGATE.search(value):
-        raise InvalidError(f"{where} has a lone surrogate, which UTF-8 lacks")
+        raise InvalidError(f"{where} contains a lone surrogate, which cannot be encoded as UTF-8")
     if isinstance(value, int) and not -2**63 <= value < 2**64:
         raise InvalidError(f"{where} exceeds 64 bits; use a string")
     if isinstance(value, float) and not math.isfinite(value):
-        raise InvalidError(f"{where} is {value}, which JSON lacks")
+        raise InvalidError(f"{where} is {value}, which is not JSON serializable")
     if value is None or isinstance(value, (str, int, float)):
         return value
     if isinstance(value, (date, time, *_AS_TEXT)):
         return dump(value.isoformat() if isinstance(value, (date, time)) else str(value), where)
     if depth >= _DEPTH_MAX:
-        raise InvalidError(f"{where} is circular, or nested more than {_DEPTH_MAX} deep")
+        raise InvalidError(f"{where} contains a circular reference or is nested more than "
+                           f"{_DEPTH_MAX} levels deep")
     if isinstance(value, _SEQUENCES):
         items = [dump(item, f"{where}[{i}]", depth + 1, write) for i, item in enumerate(value)]
         # Sets are sorted, since an idempotency key needs the same args in every process.
@@ -56,10 +57,12 @@ def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) ->
     if is_model(type(value)):
         return dump(_dump_model(value, where, write), where, depth)
     if (fields := field_values_of(value)) is None:
-        raise InvalidError(f"{where} is of type {type(value).__name__}, which JSON lacks")
+        raise InvalidError(f"{where} is of type {type(value).__name__}, which is not JSON "
+                           "serializable")
     for key in fields:
         if not isinstance(key, str) or "\0" in key:
-            raise InvalidError(f"{where} has the key {key!r}; use text without NUL")
+            raise InvalidError(f"{where} has an invalid key {key!r}; keys must be strings without "
+                               "NUL characters")
     return {dump(key, where): dump(item, f"{where}.{key}", depth + 1, write)
             for key, item in fields.items()}
 
@@ -98,7 +101,7 @@ def load(data: Any, hint: Any, where: str) -> Any:
 
 def _check_type(data: Any, *types: type) -> Any:
     if not isinstance(data, types):
-        raise TypeError(f"it is of type {type(data).__name__}")
+        raise TypeError(f"unexpected type {type(data).__name__}")
     return data
 
 
@@ -210,8 +213,8 @@ def _check_round_trip(sent: Any, arrived: Any, where: str, keep_unset: bool,
     if sent is arrived or type(sent) in (str, int, float) and (not exact or sent == arrived):
         return
     if exact and _outline(sent) != _outline(arrived) and sent != arrived:
-        raise InvalidError(f"{where} would arrive changed; its model must read what it writes, so "
-                           "check the field's aliases, `exclude`, serializers and validators")
+        raise InvalidError(f"{where} would not survive a JSON round trip through its model; check "
+                           "the field's aliases, `exclude`, serializers and validators")
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
             _check_round_trip(item, other, f"{where}[{i}]", keep_unset, exact)
@@ -238,5 +241,5 @@ def _outline(value: Any) -> Any:
 
 
 def _round_trip_error(sent: object, arrived: object, where: str) -> InvalidError:
-    return InvalidError(f"{where} is of type {type(sent).__name__}, and would arrive changed, as "
-                        f"{type(arrived).__name__}; annotate it with its type, or convert it")
+    return InvalidError(f"{where} is of type {type(sent).__name__} but would be deserialized as "
+                        f"{type(arrived).__name__}; add a type annotation or convert it")

@@ -54,7 +54,7 @@ def _answer_for_snooze(snooze: Snooze) -> Line:
         return {"release": True}
     if not isinstance(snooze, Hold) and snooze.delay is None:
         return {"snooze": True}
-    delay = f"{to_milliseconds(snooze.delay, f'the delay of {type(snooze).__name__}')}ms"
+    delay = f"{to_milliseconds(snooze.delay, f'the {type(snooze).__name__} delay')}ms"
     if not isinstance(snooze, Hold):
         return {"snooze": delay}
     return {"hold": delay} if snooze.scope == "group" else {"hold": delay, "scope": snooze.scope}

@@ -67,7 +67,8 @@ def describe_hang(run: RunState, reason: str) -> Stopped:
         trace = TracebackType(trace, frame, frame.f_lasti, frame.f_lineno or 0)
         if frame.f_code in _HANDLER_CALLS:
             break
-    return Stopped(f"the job did not stop, and was interrupted: {reason}").with_traceback(trace)
+    error = Stopped(f"the job did not stop in time and was interrupted: {reason}")
+    return error.with_traceback(trace)
 
 
 def raise_in_handler(run: RunState, reason: str, executor_calls: set[object]) -> None:

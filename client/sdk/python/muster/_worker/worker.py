@@ -226,7 +226,7 @@ def _log_failure(run: Run, error: BaseException) -> None:
     with suppress(Exception):  # the job needs its answer, whatever a log handler raises
         # A logger that exists before the application's dictConfig() would be disabled by it.
         logging.getLogger(config.integration.failure_logger).error(
-            "job %s (%s) failed at attempt %d", run.id, run.kind, run.attempt,
+            "job %s (%s) failed on attempt %d", run.id, run.kind, run.attempt,
             exc_info=(type(error), error, error.__traceback__))
 
 
@@ -262,12 +262,12 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     """
     kinds = index_by_kind(registered_jobs() if jobs is None else jobs)
     if not kinds:
-        raise InvalidError("there is no job to run; decorate a function with @muster.job and "
-                           "make sure that the worker imports the module it is in")
+        raise InvalidError("no jobs are defined; decorate a function with @muster.job and make "
+                           "sure that the worker imports its module")
     own = dict(queue_slots or {})
     for name, count in own.items():
         if type(count) is not int or count < 1:
-            raise InvalidError(f"queue_slots has {count!r} for {name}; use a whole number from 1")
+            raise InvalidError(f"queue_slots for {name} must be a positive integer, got {count!r}")
     queues = [queues] if isinstance(queues, str) else queues
     queues = queues or (job.options.get("queue", "default") for job in kinds.values())
     hello = {"hello": 1, "slots": slots, "kinds": [*kinds, collector.kind],

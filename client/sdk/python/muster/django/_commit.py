@@ -170,8 +170,8 @@ class _Deferred(Submitted[Any]):
             raise AttributeError(name)
         if sent := vars(self).get("_sent"):  # a job from the spool or SQL says why it has no ID
             return getattr(sent, name)
-        raise MusterError(f"a job with after_commit has no {name} until it is stored at the "
-                          "commit; read it in transaction.on_commit()", "wrong_state")
+        raise MusterError(f"a job submitted with after_commit has no {name} until the transaction "
+                          "commits; read it in transaction.on_commit()", "wrong_state")
 
     def _fill(self, sent: Submitted[Any]) -> None:
         vars(self).update(vars(sent), _sent=sent)

@@ -35,8 +35,8 @@ def try_insert(submissions: list[Submission[Any]], transactions: list[Any]) -> l
         return []
     alias = config.integration.sql_database
     if alias not in connections or connections[alias].vendor != "postgresql":
-        raise ImproperlyConfigured(f"MUSTER_SQL_DATABASE is {alias!r}; use the alias in DATABASES "
-                                   "of the PostgreSQL database in which muster keeps its jobs")
+        raise ImproperlyConfigured("MUSTER_SQL_DATABASE must be the DATABASES alias of the "
+                                   f"PostgreSQL database that stores muster's jobs, got {alias!r}")
     if transactions and connections[alias].get_autocommit():
         return []
     with jobs_within_submit_hooks(submissions) as jobs, connections[alias].cursor() as cursor:
@@ -52,5 +52,6 @@ def try_insert(submissions: list[Submission[Any]], transactions: list[Any]) -> l
             if not report or report.sqlstate not in _NOT_SET_UP:
                 raise
             raise ImproperlyConfigured(
-                f"MUSTER_SQL_DATABASE is {alias!r}, but {report.message_primary}; run `musterd "
-                "--migrate` for that database, and GRANT USAGE ON SCHEMA muster") from error
+                f"cannot submit to MUSTER_SQL_DATABASE {alias!r}: {report.message_primary}; run "
+                "`musterd --migrate` for that database, and GRANT USAGE ON SCHEMA muster"
+            ) from error

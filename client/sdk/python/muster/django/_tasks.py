@@ -41,7 +41,7 @@ def find_task(kind: str) -> Task:
     if kind not in _tasks:
         find_and_import_task_modules()
     if kind not in _tasks:
-        raise TaskResultDoesNotExist(f"{kind} is not a task of this application")
+        raise TaskResultDoesNotExist(f"{kind} is not a known task in this application")
     return _tasks[kind]
 
 

@@ -69,7 +69,8 @@ class FakeBroker:
             stored = self._add_or_merge(job)
             self._keys[key] = stored, (kind, args), get("idempotency_until")
         elif request != (kind, args) and not until:
-            raise MusterError("the idempotency key was used for another job", "key_conflict")
+            raise MusterError("the idempotency key was already used with a different kind or "
+                              "different args", "key_conflict")
         return stored
 
     def _add_or_merge(self, job: FakeJob) -> FakeJob:
@@ -78,7 +79,7 @@ class FakeBroker:
             raise MusterError(f"batch {job.batch} has ended", "batch_ended")
         for name in job.after or ():
             if len(self._members[name]) < job.options.get("expect", 1):
-                raise MusterError(f"batch {name} has had too few members", "too_few_members")
+                raise MusterError(f"batch {name} has too few members", "too_few_members")
         if job.unique_key is not None:
             place = job.queue, job.kind, job.unique_key
             other = self._unique.get(place)
@@ -176,7 +177,7 @@ class FakeBroker:
 
     def find_job(self, id: str) -> FakeJob:
         if id not in self.jobs:
-            raise MusterError(f"there is no job {id}", "not_found")
+            raise MusterError(f"job {id} not found", "not_found")
         return self.jobs[id]
 
     def copy_job(self, id: str) -> JobInfo:
@@ -185,7 +186,7 @@ class FakeBroker:
     def cancel(self, id: str) -> JobInfo:
         job = self.find_job(id)
         if job.state == "completed":
-            raise MusterError(f"job {id} is completed", "wrong_state")
+            raise MusterError(f"job {id} has already completed", "wrong_state")
         if id in self.runs:
             self.runs[id].request_stop("cancel")
         else:
@@ -209,7 +210,7 @@ class FakeBroker:
 
     def get_batch(self, name: str) -> BatchInfo:
         if not self._members[name] and name not in self._sealed:
-            raise MusterError(f"there is no batch {name}", "not_found")
+            raise MusterError(f"batch {name} not found", "not_found")
         return describe_batch(name, self._members[name], is_sealed=name in self._sealed)
 
     def batch_results(self, name: str) -> list[tuple[str, Any]]:

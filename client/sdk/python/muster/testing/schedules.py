@@ -22,7 +22,8 @@ class FakeSchedules:
     def sync(self, source: str, entries: dict[str, Any], allow_empty: bool) -> list[str]:
         rest = [name for name, of in self._sources.items() if of == source and name not in entries]
         if rest and not entries and not allow_empty:
-            raise MusterError(f"this would delete all schedules of {source}; use allow_empty=True")
+            raise MusterError(f"an empty set would delete all schedules from source {source}; pass "
+                              "allow_empty=True to confirm")
         self._update(source, entries, rest)
         return rest
 

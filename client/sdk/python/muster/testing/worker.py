@@ -54,7 +54,7 @@ class FakeWorker:
                       and self._broker.runnable_job_or_blocker(job) is job]:
             for job in due:
                 if len(ran) == limit:
-                    raise RuntimeError("the jobs submit more jobs without end")
+                    raise RuntimeError("possible infinite loop: jobs keep submitting more jobs")
                 ran.add(job.id)
                 if not job.ended:
                     yield job
@@ -73,9 +73,9 @@ class FakeWorker:
                 yield from self.runnable_jobs(skipped=unhandled)
             if not (goal.ended or self._broker.runnable_job_or_blocker(goal)
                     or self._broker.steps.time_out_first_wait()):
-                raise RuntimeError(f"job {goal.id} ({goal.kind}) waits for a parked or running "
-                                   "job, or for a signal")
-        raise RuntimeError(f"job {goal.id} ({goal.kind}) has not ended after {_RUNS_MAX} runs")
+                raise RuntimeError(f"job {goal.id} ({goal.kind}) is blocked waiting for a signal, "
+                                   "or for a parked or running job")
+        raise RuntimeError(f"job {goal.id} ({goal.kind}) did not finish after {_RUNS_MAX} runs")
 
     def _handlers_by_kind(self) -> dict[str, Job[..., Any]]:
         return index_by_kind([collector, *registry.values(), *self._handlers])

@@ -132,7 +132,8 @@ class Transactions(TransactionTestCase):
     def test_signals_wait_for_the_commit_if_they_ask_to(self):
         with Fake() as fake, self.assertLogs("muster") as logs:
             id = tasks.echo.enqueue(1).id
-            with self.assertRaisesRegex(muster.MusterError, "another value"), transaction.atomic():
+            with self.assertRaisesRegex(muster.MusterError, "different value"), \
+                    transaction.atomic():
                 muster.send_signal(id, "now", after_commit=False)
                 self.assertEqual(logs.output, [])
                 for _ in range(2):

@@ -342,7 +342,8 @@ class Tasks(TransactionTestCase):
                 transaction.set_rollback(True)
 
     def test_a_generator_is_refused(self):
-        self.assertRaisesRegex(muster.InvalidError, "rows has a yield", tasks.task, rows)
+        self.assertRaisesRegex(muster.InvalidError, "rows is a generator function",
+                               tasks.task, rows)
 
     def test_unknown_results(self):
         foreign = muster.prepare("os.getcwd", {}).submit().id
@@ -382,7 +383,7 @@ class WithTheFake(TestCase):
             with self.captureOnCommitCallbacks(execute=True):
                 results = [tasks.fulfil.enqueue("tea"), tasks.afulfil.enqueue("milk")]
                 tasks.reserve.enqueue("in a transaction")
-            self.assertIn("step reserve: it is inside of a transaction",
+            self.assertIn("step reserve: cannot run inside a transaction",
                           jobs.run()[2].error["message"])
             for result in results:
                 muster.send_signal(get_job(result.id).id, "approved")

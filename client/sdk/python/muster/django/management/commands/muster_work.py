@@ -34,7 +34,7 @@ def _find_backends() -> list["Backend"]:
     if not backends:
         find_and_import_task_modules()
         if not registered_jobs():
-            raise CommandError('no entry of TASKS has "BACKEND": "muster.django.Backend"')
+            raise CommandError('no entry in TASKS has "BACKEND": "muster.django.Backend"')
     return backends
 
 
@@ -53,7 +53,7 @@ def _load_tasks(backends: list["Backend"]) -> None:
 
 class Command(BaseCommand):
     help = ("Runs the tasks of the installed apps. Other options, such as --slots and --queue, "
-            "are those of muster-worker, or of `muster dev` and `muster up`.")
+            "are passed to muster-worker, `muster dev` or `muster up`.")
 
     def create_parser(self, prog_name: str, subcommand: str, **kwargs: Any) -> Any:
         """Replaces parse_args(), which Django calls, so that unknown options are passed on."""
@@ -69,9 +69,10 @@ class Command(BaseCommand):
     def add_arguments(self, parser: argparse.ArgumentParser) -> None:
         mode = parser.add_mutually_exclusive_group()
         mode.add_argument("--dev", dest="mode", action="store_const", const="dev",
-                          help="Also run broker, scheduler and web page, and reload saved code.")
+                          help="Also run the broker, scheduler and web page, and reload on code "
+                          "changes.")
         mode.add_argument("--up", dest="mode", action="store_const", const="up",
-                          help="Also run broker, scheduler and web page, in production.")
+                          help="Also run the broker, scheduler and web page, for production use.")
         parser.add_argument("--handlers", action="store_true", help=argparse.SUPPRESS)
 
     def handle(self, *args: str, **options: Any) -> None:
