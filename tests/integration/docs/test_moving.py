@@ -27,7 +27,7 @@ class Moving(unittest.TestCase):
         return json.loads(self.reader.run_in_shell(f"muster --json show {job}"))
 
     def test_bullmq(self):
-        self.load_guide_blocks("bullmq")
+        self.load_guide_blocks("removing-bullmq")
         self.reader.save_file("jobs.ts", self.code_block("ts", "job(") +
                               "const sendWelcome = async (user: number) => `welcome ${user}`;"
                               'export const dailyReport = job("report.daily");')
@@ -44,7 +44,7 @@ class Moving(unittest.TestCase):
 
     def test_celery(self):
         """The guide's part about Django is tested in sdk/test_django.py."""
-        self.load_guide_blocks("celery")
+        self.load_guide_blocks("removing-celery")
         self.reader.save_file("jobs.py", self.code_block("python", "# jobs.py") +
                               "resize_image = lambda *args: args")
         self.reader.save_file("submit.py",

@@ -9,7 +9,7 @@ from lib.web import WebCase
 
 def table_row(guide, name):
     """Returns muster's side of the row whose other side has this name."""
-    text = (TOP / f"docs/moving/{guide}.md").read_text(encoding="utf-8")
+    text = (TOP / f"docs/moving/removing-{guide}.md").read_text(encoding="utf-8")
     row, = re.findall(rf"(?m)^\|[^|\n]*{re.escape(name)}[^|\n]*\|(.*)", text)
     return row
 

@@ -178,7 +178,7 @@ LOGGING = {{"version": 1}}  # disables the loggers that exist""")
         self.assertTrue(all(event["exception"]["values"] for event in events))
 
     def test_pages(self):
-        blocks = [text for page in ("moving/celery", "python")
+        blocks = [text for page in ("moving/removing-celery", "python")
                   for _, text in FENCED.findall((TOP / f"docs/{page}.md").read_text())]
 
         def find_block(part):

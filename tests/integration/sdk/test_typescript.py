@@ -145,7 +145,7 @@ class Library(WebCase):
         self.assertEqual([self.wait_for_end(job)["state"] for job in jobs], ["completed"] * 2)
 
     def test_the_guides_keys_for_job_ids(self):
-        guide = (sdk.TOP / "docs/moving/bullmq.md").read_text(encoding="utf-8")
+        guide = (sdk.TOP / "docs/moving/removing-bullmq.md").read_text(encoding="utf-8")
         advice = re.findall(r"(?m)^\| `jobId`.*?\| `(\w+)`(.*)", guide)
         self.assertEqual([(key, '`"ended"` for `removeOnComplete' in how) for key, how in advice],
                          [("idempotencyKey", True), ("idempotencyKey", False)])
