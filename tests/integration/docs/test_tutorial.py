@@ -18,7 +18,8 @@ PAGES = ("docs/tutorial.md", "docs/exec.md", "docs/scheduler.md", "docs/security
          "docs/operations.md", "docs/http.md", "docs/web.md", "docs/channel.md", "docs/limits.md",
          "docs/batches.md", "docs/import.md", "docs/install.md", "docs/scaling.md",
          "docs/retries.md", "docs/progress.md", "docs/backups.md", "docs/troubleshooting.md",
-         "docs/man/muster.1.md", "docs/man/muster-worker.1.md", "docs/man/musterd.8.md")
+         "docs/pipeline.md", "docs/man/muster.1.md", "docs/man/muster-worker.1.md",
+         "docs/man/musterd.8.md")
 
 
 def yield_page_command_outputs(page):

@@ -4,15 +4,18 @@ it shows and what it hides; its headers, its manual and its examples."""
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import tempfile
+import textwrap
 import unittest
 import zlib
 
 from lib.cluster import LARGEST_TEXT, Case
 from lib.main import main
+from lib.pages import FENCED, Reader, matches_page
 from lib.programs import bin_folder
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
@@ -212,6 +215,41 @@ class Installed(Case):
         self.assertEqual(done.returncode, 1)
         program.signal(signal.SIGTERM)
         self.assertEqual(program.wait(), 0)
+
+
+class Guide(unittest.TestCase):
+    """Tests docs/c.md. It shares this file with Installed because two installations from one build
+    folder must not run at the same time."""
+
+    page = SOURCE / "docs/c.md"
+
+    def make_reader(self):
+        """Returns a reader in a folder that looks like the repository after a build."""
+        reader = Reader()
+        self.addCleanup(lambda: self.assertFalse(reader.close()))
+
+        for name in ("client", "docs"):
+            (reader.folder / name).symlink_to(SOURCE / name)
+        (reader.folder / "build").mkdir()
+        for name in ("libmuster.so", "libmuster.so.0", "cmake_install.cmake"):
+            (reader.folder / "build" / name).symlink_to(build_folder() / name)
+
+        compile_command = shlex.join([compiler(), *flags()])
+        reader.run_or_start(f'cc() {{ command {compile_command} "$@"; }}')
+        reader.run_or_start("export HOME=$PWD")
+        return reader
+
+    def test_commands(self):
+        results = list(self.make_reader().run_page(self.page))
+        self.assertTrue(results)
+        for command, expected, output in results:
+            self.assertTrue(matches_page(expected, output), f"{command}:\n{output}")
+
+    def test_excerpts_match_the_examples(self):
+        sources = "".join(path.read_text() for path in EXAMPLES.glob("*/*.c"))
+        for language, code in FENCED.findall(self.page.read_text()):
+            if language == "c":
+                self.assertIn(textwrap.indent(code, "    "), sources)
 
 
 class Symbols(unittest.TestCase):

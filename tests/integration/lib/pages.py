@@ -28,7 +28,7 @@ PART = re.compile(r"^<!-- (?P<how>file|append): (?P<file>\S+) -->\n```\w+\n(?P<t
                   r"^<!-- log: (?P<log>[^\n]+) -->\n```\n(?P<lines>.*?)^```$|"
                   r"^```console\n(?P<console>.*?)^```$", re.M | re.S)
 FENCED = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
-STAYS = re.compile(r"(musterd(?! --(check|verify|compact|restore))|muster-worker|"
+STAYS = re.compile(r"(musterd(?! --(check|verify|compact|restore))|muster-worker|build/file_facts|"
                    r"muster[ -](dev|scheduler|monitor|web)(?! token))(?= |$)")
 LINE = re.compile(r"^(?:.*\\\n)*.+$", re.M)  # one command of a script, with its continuation lines
 COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.M)
