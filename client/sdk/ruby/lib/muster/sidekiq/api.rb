@@ -10,6 +10,7 @@ module Muster
   module Sidekiq
     # The common calls of Sidekiq's API, on muster's jobs. Sizes count all jobs, but only those of
     # Sidekiq are listed. The other calls raise, since Redis would answer "no jobs".
+    # @api private
     module API
       PAGE = 500 # jobs
       FIRST_ID = "0" * 13 # a list that begins after this ID has the oldest job first

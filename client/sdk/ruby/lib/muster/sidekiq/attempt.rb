@@ -7,6 +7,7 @@ require_relative "retry"
 module Muster
   module Sidekiq
     # One run of a Sidekiq job. What Sidekiq decides after an error becomes the worker's answer.
+    # @api private
     class Attempt
       CONSTANT = /\A(::)?[A-Z]\w*(::[A-Z]\w*)*\z/
 

@@ -3,6 +3,7 @@
 module Muster
   module Sidekiq
     # Refuses what would seem to work on muster, and would not.
+    # @api private
     module Checks
       VERSIONS = Gem::Requirement.new(">= 6.4", "< 9.a")
       UPDATE_ADVICE = "update the gem muster-jobs, or remove `require \"muster/sidekiq\"`"

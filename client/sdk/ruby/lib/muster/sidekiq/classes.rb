@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     # Finds the class of a job when that job comes, as Sidekiq does. Its applications may have files
     # that cannot be loaded.
+    # @api private
     module Classes
       @found = {}
 

@@ -5,6 +5,7 @@ module Muster
     # Converts between Sidekiq's hash of a job, the payload, and a muster job whose kind is the
     # class. Its args are {"args": ARGUMENTS, "sidekiq": THE REST}, since middleware can add more
     # than `meta` holds. For an Active Job, class and arguments are those of the wrapped job.
+    # @api private
     module Envelope
       DEFAULT_RETRIES = 25
       MAX_ATTEMPTS = 1_000_000 # muster's limit

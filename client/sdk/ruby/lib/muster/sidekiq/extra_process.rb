@@ -7,6 +7,7 @@ module Muster
     # After a crash, muster reruns jobs in extra processes beside the main one. Only those load this
     # file. Their jobs may depend on what :startup sets up and :shutdown flushes, so both events
     # fire. But the same hooks often manage the host's liveness check, which must stay intact.
+    # @api private
     module ExtraProcess
       STARTED_AT = Time.now
       SPARE_ADDRESS = ["127.0.0.1", 0].freeze

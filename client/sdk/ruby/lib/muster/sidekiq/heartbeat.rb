@@ -6,6 +6,7 @@ module Muster
   module Sidekiq
     # Keeps Sidekiq's heartbeat for exporters and memory limiters. It always sets the process title
     # and fires its events. While Redis answers, it also registers the process and writes metrics.
+    # @api private
     module Heartbeat
       # Sidekiq's heartbeat thread outlives the launcher. Without this lock, a last beat could put
       # the process back into the list.

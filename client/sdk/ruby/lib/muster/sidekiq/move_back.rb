@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     # Moves Sidekiq's jobs from muster to Redis. Their queue is paused meanwhile. Redis gets each
     # job with a marker before muster drops it, so this can be interrupted and repeated.
+    # @api private
     class MoveBack
       STATES = %w[scheduled ready parked].freeze # in the order in which a job passes them
       UNFINISHED = %i[blocked scheduled ready running parked].freeze

@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     # Adapts or refuses the plugins that look for jobs in Redis. An application may load a plugin
     # before or after muster, so nothing here depends on that order.
+    # @api private
     module Plugins
       autoload :UniqueJobs, "#{__dir__}/plugins/unique_jobs"
 

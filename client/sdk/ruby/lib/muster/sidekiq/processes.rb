@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     # Sidekiq's process list in Redis includes the processes that run under muster. A label tells
     # them from the plain ones, which fetch from Redis. muster-from-sidekiq loads this file alone.
+    # @api private
     module Processes
       LABEL = "muster"
 

@@ -6,6 +6,7 @@ require "sidekiq/processor"
 module Muster
   module Sidekiq
     # Sidekiq's rules for retries. What they would write to Redis is kept as their decision.
+    # @api private
     class Retrier < ::Sidekiq::JobRetry
       Checks.check_methods(superclass, :local, :send_to_morgue,
                            *(BEFORE_6_5 ? %i[attempt_retry delay_for] : :redis))
@@ -42,6 +43,7 @@ module Muster
 
     # Sidekiq's processor, for a single job and without a thread. It is also that job's unit of
     # work, which a fetch from Redis would return.
+    # @api private
     class Processor < ::Sidekiq::Processor
       Checks.check_methods(superclass, :process, :execute_job, :handle_exception)
 

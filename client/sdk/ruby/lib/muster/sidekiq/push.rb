@@ -4,6 +4,7 @@ module Muster
   # The submitting side of muster/sidekiq.
   module Sidekiq
     # Replaces Sidekiq::Client's write to Redis, which comes after its middleware and checks.
+    # @api private
     module Push
       class << self
         # Submits the jobs, and returns those that have to go to Redis instead.
@@ -69,6 +70,7 @@ module Muster
     end
 
     # Lets schedules and steps take the class of a Sidekiq job. Client middleware does not run.
+    # @api private
     module ClassMethods
       def muster_payload(args) = { **get_sidekiq_options, "class" => name, "args" => args }
 

@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     # Keeps a job's arguments as text on their way from the worker to Sidekiq, which takes only
     # JSON. Parsing and writing them in between would take a third of a short job's time.
+    # @api private
     module RawArguments
       START = '"args":{"args":['
       FINISH = '],"sidekiq":{'

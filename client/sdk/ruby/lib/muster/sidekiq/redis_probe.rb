@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     # Finds out whether the application has a working Redis. Jobs do not need one, so a Redis that
     # hangs is given half a second once, and then only a single turn until it answers again.
+    # @api private
     module RedisProbe
       # The wait has many short turns, since busy threads can keep the probe from running at all
       # during a single long one.

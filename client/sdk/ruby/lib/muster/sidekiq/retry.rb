@@ -6,6 +6,7 @@ module Muster
   module Sidekiq
     # Stores a failed job as Sidekiq's retry code has left it. muster retries a job exactly as it
     # was submitted, so a new job takes over if the queue or the arguments have changed.
+    # @api private
     class Retry
       FAILED_AT = "sidekiq_failed_at" # the key of a checkpoint
       # Sidekiq sets these keys at each failure. Other changes come from the application.

@@ -6,6 +6,7 @@ module Muster
   # The running side of muster/sidekiq.
   module Sidekiq
     # What a Run needs to follow Sidekiq's rules.
+    # @api private
     module RunMethods
       def sidekiq_job?
         @sidekiq_job.nil? ? @sidekiq_job = Classes.for_sidekiq?(kind, envelope) : @sidekiq_job

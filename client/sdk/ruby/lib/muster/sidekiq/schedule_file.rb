@@ -7,6 +7,7 @@ require "yaml"
 module Muster
   module Sidekiq
     # Finds the schedules in a file of sidekiq-cron or sidekiq-scheduler, or in sidekiq.yml.
+    # @api private
     class ScheduleFile
       # In sidekiq.yml, a section only overrides the keys that it has.
       INHERITED = %w[scheduler schedule enabled].freeze

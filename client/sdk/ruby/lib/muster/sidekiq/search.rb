@@ -5,6 +5,7 @@ module Muster
     # Lets the broker skip the jobs that cannot match a pattern. The broker searches a job as it is
     # stored, while a pattern applies to the payload, to which Envelope adds keys, numbers, the
     # queue and the job's ID. So only words that cannot come from those are searched for.
+    # @api private
     module Search
       WORDS_MAX = 16
       BYTES_MAX = 255

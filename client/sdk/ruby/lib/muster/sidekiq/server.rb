@@ -9,6 +9,7 @@ module Muster
   module Sidekiq
     # The `sidekiq` command under muster. Sidekiq's launcher still runs, because it fires the events
     # and plugins hook into it, but it neither fetches nor polls.
+    # @api private
     class Server < Worker
       MAX_SILENCE_FLOOR = "90s" # a stall of a minute, and the time to reconnect after it
       # Sidekiq sets no limit on its shutdown hooks. They get at least the 90 s that systemd allows.

@@ -5,6 +5,7 @@ module Muster
     # Passes signals between this process and its worker, so that it does not matter which of the
     # two receives one. Sidekiq's traps stay in place. They call the application's own handlers, and
     # then write the signal's name to a pipe.
+    # @api private
     class Signals
       SUPPORTED = ENV.key?("MUSTER_CHANNEL_SIGNALS") # not by old workers, nor over TCP
 

@@ -3,6 +3,7 @@
 module Muster
   module Sidekiq
     # A new job that takes over from a running one, which cannot change its queue or arguments.
+    # @api private
     module Successor
       RETRY_PAUSE = 1 # seconds; submits fail fast during an outage
 

@@ -3,6 +3,7 @@
 module Muster
   module Sidekiq
     # Serves muster's page at the route of Sidekiq::Web, whose own page would show no jobs.
+    # @api private
     module Web
       autoload :Router, "#{__dir__}/web/router"
 

@@ -5,6 +5,7 @@ module Muster
     module API
       # Finds and replaces Sidekiq's own methods beneath whatever plugins have prepended or chained
       # with aliases. The plugins' code then runs as it does on Redis, in any order of `require`.
+      # @api private
       module Originals
         FILE, = ::Sidekiq.const_source_location(:SortedSet)
         ALIASES = { clear: :💣, delete_by_jid: :delete }.freeze # Sidekiq's own

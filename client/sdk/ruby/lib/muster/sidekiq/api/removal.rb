@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     module API
       # Removes listed jobs from muster. As on Redis, a job that has started since keeps running.
+      # @api private
       module Removal
         TOO_LATE = %w[not_found gone wrong_state].freeze
 

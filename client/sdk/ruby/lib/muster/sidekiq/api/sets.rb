@@ -6,6 +6,7 @@ module Muster
     # with all that plugins have added. Those calls end in the methods named *_in_muster.
     module API
       # A job in a queue.
+      # @api private
       class JobRecord < ::Sidekiq::JobRecord
         def initialize(job)
           super(API.dump(job))
@@ -16,6 +17,7 @@ module Muster
       end
 
       # A job in a set. Sidekiq's `delete` passes its value to the set.
+      # @api private
       class SortedEntry < ::Sidekiq::SortedEntry
         attr_reader :job
 
@@ -28,6 +30,7 @@ module Muster
       end
 
       # What queues and sets share. Each has `jobs`, their usual `state`, and `build_entry`.
+      # @api private
       module Listing
         def each = block_given? ? jobs.each { yield build_entry(_1) } : to_enum
         def find_job(jid) = entries_by_jid(jid).first
@@ -45,6 +48,7 @@ module Muster
       end
 
       # A job that waits for its group or its batches is scheduled without a time, and counts here.
+      # @api private
       class Queue < ::Sidekiq::Queue
         include Listing
 
@@ -76,6 +80,7 @@ module Muster
       end
 
       # What the three sets have in common.
+      # @api private
       module JobSet
         include Listing
 
@@ -111,6 +116,7 @@ module Muster
       end
 
       # The jobs that wait for their time.
+      # @api private
       class ScheduledSet < ::Sidekiq::ScheduledSet
         include JobSet
 
@@ -124,6 +130,7 @@ module Muster
       end
 
       # The jobs that wait for their next attempt.
+      # @api private
       class RetrySet < ::Sidekiq::RetrySet
         include JobSet
 
@@ -139,6 +146,7 @@ module Muster
       end
 
       # The parked jobs.
+      # @api private
       class DeadSet < ::Sidekiq::DeadSet
         include JobSet
 

@@ -4,6 +4,7 @@ module Muster
   module Sidekiq
     module API
       # The running jobs. A job's ID stands for its process and thread until a heartbeat names them.
+      # @api private
       class WorkSet
         include Enumerable
 
@@ -38,6 +39,7 @@ module Muster
       end
 
       # The workers that take any kind of job, as `sidekiq` does.
+      # @api private
       class ProcessSet
         include Enumerable
 

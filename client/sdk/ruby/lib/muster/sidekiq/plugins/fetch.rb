@@ -5,6 +5,7 @@ module Muster
     module Plugins
       # Handles the plugins that change how Sidekiq fetches jobs, in a process that fetches none.
       # A reliable fetch is ignored, since muster does its work. Others would silently do nothing.
+      # @api private
       module Fetch
         RELIABLE = /ReliableFetch(er)?\z/ # the name of the class
         KNOWN_FILES = %r{/sidekiq/(fetch|throttled/patches/\w+)\.rb\z}

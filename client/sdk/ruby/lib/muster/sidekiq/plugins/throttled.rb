@@ -12,6 +12,7 @@ module Muster
     module Plugins
       # Adapts sidekiq-throttled, which checks its limits when Sidekiq fetches a job. The gem still
       # counts in Redis and decides whether a job may start; muster holds back the others.
+      # @api private
       module Throttled
         VERSIONS = Gem::Requirement.new(">= 1.4", "< 3.a")
 

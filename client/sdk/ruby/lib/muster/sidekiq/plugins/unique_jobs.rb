@@ -11,6 +11,7 @@ module Muster
     module Plugins
       # sidekiq-unique-jobs keeps its locks in Redis. Wherever it would look there for a lock's job,
       # these patches ask muster.
+      # @api private
       module UniqueJobs
         # By the name of the gem's class.
         PATCHES = { "Locksmith" => Locksmith, "Middleware::Server" => ServerMiddleware,

@@ -5,6 +5,7 @@ module Muster
     module Web
       # A Rack application that serves muster's page, and keeps Sidekiq's addresses working for
       # bookmarks and monitoring.
+      # @api private
       module Router
         PAGE = Page.new(user: ->(env) { env["REMOTE_USER"].to_s.b[/.+/] || "Sidekiq::Web" })
         STATES = { "busy" => "running", "retries" => "failing", "scheduled" => "scheduled",

@@ -5,6 +5,7 @@ module Muster
     module Plugins
       module Throttled
         # Lets a job start, or ends its run with an outcome that uses up no attempt.
+        # @api private
         class Admission
           CONNECTION_ERRORS = %w[RedisClient::ConnectionError Redis::BaseConnectionError
                                  ConnectionPool::TimeoutError].freeze

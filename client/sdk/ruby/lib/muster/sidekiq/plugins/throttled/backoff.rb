@@ -9,6 +9,7 @@ module Muster
         #
         # A waiter is a class or a snoozed job. The time at which it began to wait is kept in
         # Redis, since any worker may end the wait.
+        # @api private
         class Backoff
           # The bounds grow with the number of waiters, which limits the checks per second.
           MIN_DELAY_PER_WAITER = 0.004 # seconds

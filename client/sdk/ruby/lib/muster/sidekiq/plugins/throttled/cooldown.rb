@@ -9,6 +9,7 @@ module Muster
         # Paces the checks of a class whose limits depend on a job's arguments. The next job may be
         # free to start, so the class is only put on hold after a streak of throttled jobs. As in
         # the gem, each process counts for itself.
+        # @api private
         class Cooldown
           QUEUE_SHARE = 0.05 # of a hold's length
           STALLED_SHARE = 0.1 # of the threshold, until a job starts; this keeps a long wait cheap

@@ -6,6 +6,7 @@ module Muster
       module Throttled
         # On Redis, a queue's latency includes the time that a job has been throttled. muster's own
         # figure leaves out holds, and starts again whenever a job is requeued.
+        # @api private
         module Latency
           class << self
             # Returns the age of the oldest job in a row of GET /v1/queues, if it has a throttle.

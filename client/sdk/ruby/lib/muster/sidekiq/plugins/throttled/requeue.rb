@@ -6,6 +6,7 @@ module Muster
       module Throttled
         # Sends a job to the back of its queue, as the gem does on Redis. `hold` is for how many
         # seconds no job of the scope starts.
+        # @api private
         class Requeue < Snooze
           MIN_HOLD = 0.001 # seconds
 

@@ -5,6 +5,7 @@ module Muster
     module Plugins
       module Throttled
         # The gem's strategy, applied to one job.
+        # @api private
         class Throttle
           Work = Struct.new(:queue, :job) # what the gem expects from a fetch
 

@@ -5,6 +5,7 @@ module Muster
     module Plugins
       module UniqueJobs
         # Refuses the values of on_conflict that cannot work, without waiting for a conflict.
+        # @api private
         module Strategies
           class << self
             def check_loaded_classes
@@ -52,6 +53,7 @@ module Muster
         end
 
         # Checks each new job before it takes its lock.
+        # @api private
         module ClientMiddleware
           def lock
             Strategies.check(item) if API.enabled? && !UniqueJobs.run_of(item)
@@ -60,6 +62,7 @@ module Muster
         end
 
         # on_conflict: :reject, which calls no death handlers.
+        # @api private
         module Reject
           def call
             return super unless UniqueJobs.run_of(item)
@@ -69,6 +72,7 @@ module Muster
         end
 
         # on_conflict: :replace
+        # @api private
         module Replace
           # The block takes the lock. If a concurrent push wins it, the gem calls this once more.
           def call

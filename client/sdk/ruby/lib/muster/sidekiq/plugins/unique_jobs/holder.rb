@@ -7,6 +7,7 @@ module Muster
         # A job that holds a lock. The gem keeps a hash for each lock, from jid to time, and reads
         # that time with to_f. muster appends the job's location: its ID, "pushing" or "spooled".
         # So the job is found without a search, and the link disappears with the lock.
+        # @api private
         class Holder
           # For how many seconds a lock is kept while its job has not arrived in muster.
           GRACE = { "pushing" => 600, "spooled" => 7 * 86_400 }.freeze

@@ -6,6 +6,7 @@ module Muster
       module UniqueJobs
         # None of the gem's code runs when a job is cancelled on muster's page, or parked after a
         # crash or a timeout. Its lock is freed when another job asks for it.
+        # @api private
         module AbandonedLocks
           TIMEOUT = 1 # seconds that a push waits to learn about a lock's job
           PAUSE = 10 # seconds without such lookups after one has failed
@@ -46,6 +47,7 @@ module Muster
         end
 
         # The gem takes and frees all locks here.
+        # @api private
         module Locksmith
           def lock(...)
             token = super(...) || (super(...) if AbandonedLocks.release(item))
@@ -80,6 +82,7 @@ module Muster
 
         # On Redis, a scheduled job or a retry passes the client middleware again when it is due,
         # and takes its lock if it has none. On muster, this happens when the job starts.
+        # @api private
         module ServerMiddleware
           FREED_AT_START = %i[until_executing until_and_while_executing].freeze
 

@@ -6,6 +6,7 @@ module Muster
       module UniqueJobs
         # Keeps the reaper from freeing the locks of jobs in muster. If muster cannot be reached,
         # the error ends the reaper's round before it has freed any orphan.
+        # @api private
         module RubyReaper
           # A job may move at any moment, so muster is checked both before and after Redis.
           def belongs_to_job?(digest)
@@ -35,6 +36,7 @@ module Muster
         end
 
         # A script in Redis cannot ask muster.
+        # @api private
         module LuaReaper
           def call
             UniqueJobs.active? ? ::SidekiqUniqueJobs::Orphans::RubyReaper.new(conn).call : super

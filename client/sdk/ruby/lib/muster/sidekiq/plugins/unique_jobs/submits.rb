@@ -5,6 +5,7 @@ module Muster
     module Plugins
       module UniqueJobs
         # Links each lock to its job when that is pushed, moved from Redis, or retried as a new job.
+        # @api private
         module Submits
           class << self
             # Sidekiq's fields of a submission that has a lock, or nil.
@@ -56,6 +57,7 @@ module Muster
         end
 
         # Frees the locks of a push that raises.
+        # @api private
         module FailedPush
           def submit(payloads, *)
             super
