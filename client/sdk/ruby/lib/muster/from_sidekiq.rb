@@ -29,12 +29,15 @@ module Muster
         raise Error, "Sidekiq is running on Redis, so jobs could run twice; stop it first " \
                      "(Redis remembers a killed process for a minute)"
       end
-      dead = export_dead_jobs_to_file(dead_file)
+
+      dead_count = export_dead_jobs_to_file(dead_file)
+
       # The sets go first, since a queued job starts at once and may cancel a scheduled one.
-      %w[retry schedule].each { move_sorted_set(_1) }
-      ::Sidekiq::Queue.all.each { move_queue("queue:#{_1.name}") }
-      @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
-      puts "#{@moved.values.sum} moved, #{dead} dead in #{dead_file}, #{@left} could not be moved"
+      move_sorted_set("retry")
+      move_sorted_set("schedule")
+      ::Sidekiq::Queue.all.each { |queue| move_queue("queue:#{queue.name}") }
+
+      print_summary(dead_count, dead_file)
       @left.zero?
     end
 
@@ -42,35 +45,64 @@ module Muster
 
     def redis(&block) = ::Sidekiq.redis(&block)
 
+    def print_summary(dead_count, dead_file)
+      @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
+
+      total = @moved.values.sum
+      puts "#{total} moved, #{dead_count} dead in #{dead_file}, #{@left} could not be moved"
+    end
+
     # Moves a queue's jobs, oldest first. The oldest is at the end of the Redis list.
     def move_queue(key)
-      page = ->(skip) { redis { _1.lrange(key, -skip - PAGE, -skip - 1) }.reverse }
-      move_jobs_by_page(page) { |payload| redis { _1.lrem(key, -1, payload) } }
+      read_page = lambda do |skip|
+        redis { |connection| connection.lrange(key, -skip - PAGE, -skip - 1) }.reverse
+      end
+      move_jobs_by_page(read_page) do |payload|
+        redis { |connection| connection.lrem(key, -1, payload) }
+      end
     end
 
     def move_sorted_set(key)
-      page = ->(skip) { redis { _1.zrange(key, skip, skip + PAGE - 1, withscores: true) } }
-      move_jobs_by_page(page) { |payload| redis { _1.zrem(key, payload) } }
+      read_page = lambda do |skip|
+        redis { |connection| connection.zrange(key, skip, skip + PAGE - 1, withscores: true) }
+      end
+      move_jobs_by_page(read_page) do |payload|
+        redis { |connection| connection.zrem(key, payload) }
+      end
     end
 
-    # Submits jobs page by page, and yields each stored payload so that it is removed. `page`
+    # Submits jobs page by page, and yields each stored payload so that it is removed. `read_page`
     # returns payloads with their times, after skipping those that stay in Redis.
-    def move_jobs_by_page(page)
-      before = @left
-      until (entries = page.call(@left - before)).empty?
-        jobs = entries.to_h { |payload, at| [payload_to_submission(payload, at), payload] }
-                      .except(nil)
-        jobs.zip(Muster.submit_all(jobs.keys)) do |(job, payload), outcome|
-          next skip_job_or_raise(payload, outcome) if outcome.is_a?(SubmitError)
+    def move_jobs_by_page(read_page, &remove)
+      left_before = @left
+      loop do
+        entries = read_page.call(@left - left_before)
+        break if entries.empty?
 
-          yield payload
-          @moved[[job.kind, job.options[:queue]]] += 1
-        end
+        move_page(entries, &remove)
+      end
+    end
+
+    def move_page(entries)
+      payloads_by_job = {}
+      entries.each do |payload, at|
+        job = payload_to_submission(payload, at)
+        payloads_by_job[job] = payload if job
+      end
+
+      outcomes = Muster.submit_all(payloads_by_job.keys)
+      payloads_by_job.zip(outcomes) do |(job, payload), outcome|
+        next skip_job_or_raise(payload, outcome) if outcome.is_a?(SubmitError)
+
+        yield payload
+        @moved[[job.kind, job.options[:queue]]] += 1
       end
     end
 
     def skip_job_or_raise(payload, error)
-      JOB_ERRORS.include?(error.code) ? report_unmoved_job(payload, error) : raise(error)
+      raise error unless JOB_ERRORS.include?(error.code)
+
+      report_unmoved_job(payload, error)
     end
 
     def report_unmoved_job(payload, error)
@@ -81,13 +113,23 @@ module Muster
 
     # Adds Sidekiq's dead jobs to the file, which is replaced atomically. They also stay in Redis.
     def export_dead_jobs_to_file(path)
-      dead = redis { _1.zrange("dead", 0, -1) }
-             .filter_map { payload_to_submission(_1, nil, dead: true) }
-      lines = File.exist?(path) ? File.readlines(path, chomp: true, encoding: "UTF-8") : []
-      lines |= dead.each(&:finalize_options).map { _1.to_json_line({}) }
-      File.write("#{path}.new", lines.map { "#{_1}\n" }.join, perm: 0o600)
+      payloads = redis { |connection| connection.zrange("dead", 0, -1) }
+      jobs = payloads.filter_map { |payload| payload_to_submission(payload, nil, dead: true) }
+
+      lines = read_lines(path)
+      jobs.each(&:finalize_options)
+      lines |= jobs.map { |job| job.to_json_line({}) }
+
+      text = lines.map { |line| "#{line}\n" }.join
+      File.write("#{path}.new", text, perm: 0o600)
       File.rename("#{path}.new", path)
       lines.size
+    end
+
+    def read_lines(path)
+      return [] unless File.exist?(path)
+
+      File.readlines(path, chomp: true, encoding: "UTF-8")
     end
 
     def payload_to_submission(payload, at, dead: false)
@@ -97,15 +139,17 @@ module Muster
       options = Options.normalize(queue: job["queue"], spool: false, at: at&.to_f)
       return build_sidekiq_submission(job, payload, **options) if Muster.sidekiq
 
-      build_submission(job, **options, idempotency_key: "sidekiq/#{job["jid"]}",
-                                       max_attempts: (attempts_left(job) unless dead))
+      max_attempts = attempts_left(job) unless dead
+      build_submission(job, **options, idempotency_key: "sidekiq/#{job["jid"]}", max_attempts:)
     rescue Error, JSON::ParserError => e
       report_unmoved_job(payload, e)
     end
 
     def sidekiq_job?(job)
-      job.is_a?(Hash) && job["jid"] && job["args"].is_a?(Array) &&
-        (!WRAPPERS.include?(job["class"]) || job["args"].first.is_a?(Hash))
+      return false unless job.is_a?(Hash) && job["jid"] && job["args"].is_a?(Array)
+      return true unless WRAPPERS.include?(job["class"])
+
+      job["args"].first.is_a?(Hash)
     end
 
     # For muster/sidekiq. The key is not the jid, which may have moved before and come back.
@@ -129,7 +173,8 @@ module Muster
       return 1 if job["retry"] == false
 
       retries = job["retry"].is_a?(Integer) ? job["retry"] : SIDEKIQ_RETRIES
-      [retries - (job["retry_count"] || -1), 1].max
+      retry_count = job["retry_count"] || -1
+      [retries - retry_count, 1].max
     end
   end
 end

@@ -49,7 +49,12 @@ module Muster
       def launcher = ::Sidekiq.server? && ::Sidekiq::CLI.instance.launcher
 
       def settings = BEFORE_6_5 ? ::Sidekiq.options : CONFIG
-      def capsules = MAJOR >= 7 ? [CONFIG.default_capsule] | CONFIG.capsules.values : []
+
+      def capsules
+        return [] if MAJOR < 7
+
+        [CONFIG.default_capsule] | CONFIG.capsules.values
+      end
 
       def environment
         return ::Rails.env.to_s if defined?(::Rails.env)
@@ -65,7 +70,8 @@ module Muster
     require_relative "sidekiq/web"
     require_relative "sidekiq/server" if UNDER_MUSTER
     require_relative "sidekiq/extra_process" if UNDER_MUSTER && ENV.key?("MUSTER_EXTRA_PROCESS")
-    Plugins.on_load("Sidekiq::Scheduled::Poller") { _1.prepend(Processes::Poller) }
+
+    Plugins.on_load("Sidekiq::Scheduled::Poller") { |poller| poller.prepend(Processes::Poller) }
     Plugins.on_load("SidekiqUniqueJobs::Server") { Plugins::UniqueJobs.install } # its last class
     Muster.sidekiq = self
     Plugins.check if enabled?

@@ -21,13 +21,15 @@ module Muster
         def refuse(call) = Checks.refuse("Sidekiq::#{call}", "Muster.api, or muster's page")
 
         def refuse_methods(owner, label, names)
-          names.each { |name| owner.define_method(name) { |*| API.refuse("#{label}##{name}") } }
+          names.each do |name|
+            owner.define_method(name) { |*| API.refuse("#{label}##{name}") }
+          end
         end
 
         # A lazy enumerator of those jobs in a state that are Sidekiq's.
         def list(state, **filter)
-          jobs = Enumerator.new { each_job({ state:, **filter }, &_1) }
-          jobs.lazy.select { Job.from_sidekiq?(_1.args) }
+          jobs = Enumerator.new { |yielder| each_job({ state:, **filter }, &yielder) }
+          jobs.lazy.select { |job| Job.from_sidekiq?(job.args) }
         end
 
         def dump(job) = JSON.generate(Envelope.build_stored_payload(job))
@@ -57,25 +59,46 @@ module Muster
         FIGURES = COUNTS.keys + %i[retry_size scheduled_size processes_size default_queue_latency]
 
         def initialize(queue = nil, rows = Muster.api("GET", "queues"))
-          @rows = queue ? rows.select { _1["queue"] == queue } : rows
+          @rows = rows
+          @rows = rows.select { |row| row["queue"] == queue } if queue
         end
 
-        COUNTS.each { |name, keys| define_method(name) { @rows.sum { _1.values_at(*keys).sum } } }
+        COUNTS.each do |name, keys|
+          define_method(name) do
+            @rows.sum { |row| row.values_at(*keys).sum }
+          end
+        end
+
         # muster's count of failing jobs includes those whose retry is due, so this may be too high.
-        def retry_size = @rows.sum { _1.values_at("failing", "scheduled").min }
-        def scheduled_size = @rows.sum { _1["scheduled"] } - retry_size
+        def retry_size
+          @rows.sum { |row| [row["failing"], row["scheduled"]].min }
+        end
+
+        def scheduled_size
+          @rows.sum { |row| row["scheduled"] } - retry_size
+        end
+
         def processes_size = ProcessSet.new.size
         def default_queue_latency = Stats.new("default", @rows).latency
-        def as_json(*) = { "stats" => FIGURES.to_h { [_1.name, send(_1)] } }
-        def paused? = @rows.any? { _1["paused"] }
-        def blocked? = @rows.any? { _1["blocked"].positive? }
+
+        def as_json(*)
+          figures = FIGURES.to_h { |figure| [figure.name, send(figure)] }
+          { "stats" => figures }
+        end
+
+        def paused? = @rows.any? { |row| row["paused"] }
+        def blocked? = @rows.any? { |row| row["blocked"].positive? }
 
         def latency
-          @rows.flat_map { [_1["oldest_waiting_s"], Plugins::Throttled::Latency.of(_1)] }.max || 0
+          latencies = @rows.flat_map do |row|
+            [row["oldest_waiting_s"], Plugins::Throttled::Latency.of(row)]
+          end
+          latencies.max || 0
         end
 
         def queues
-          sizes = @rows.group_by { _1["queue"] }.transform_values { Stats.new(nil, _1).enqueued }
+          rows_by_queue = @rows.group_by { |row| row["queue"] }
+          sizes = rows_by_queue.transform_values { |rows| Stats.new(nil, rows).enqueued }
           sizes.sort_by { |_queue, size| -size }.to_h
         end
       end
@@ -89,14 +112,24 @@ module Muster
         def new(...)
           return super(...) if include?(Listing) || !redirected?
 
-          REPLACEMENTS.fetch(self) { refuse }.new(...)
+          replacement = REPLACEMENTS.fetch(self) { refuse }
+          replacement.new(...)
         end
 
-        def [](identity) = redirected? ? refuse("[]") : super
+        def [](identity)
+          return super unless redirected?
+
+          refuse("[]")
+        end
 
         private
 
-        def redirected? = API.enabled? && !(FROM_HEARTBEAT.include?(name) && RedisProbe.reachable?)
+        def redirected?
+          return false unless API.enabled?
+
+          works_on_redis = FROM_HEARTBEAT.include?(name) && RedisProbe.reachable?
+          !works_on_redis
+        end
 
         def refuse(suffix = "")
           call = "#{name}#{suffix}"
@@ -108,29 +141,37 @@ module Muster
 
       # Sidekiq::Queue.all
       module AllQueues
-        def all = API.enabled? ? Stats.new.queues.keys.sort.map { new(_1) } : super
+        def all
+          return super unless API.enabled?
+
+          names = Stats.new.queues.keys.sort
+          names.map { |name| new(name) }
+        end
       end
 
       # sidekiq-status would look for the job to cancel in Redis.
       module Status
         def delete_and_unschedule(*)
-          API.enabled? ? Checks.refuse("Sidekiq::Status.cancel", "find_job(jid).delete") : super
+          return super unless API.enabled?
+
+          Checks.refuse("Sidekiq::Status.cancel", "find_job(jid).delete")
         end
       end
 
       REPLACEMENTS = %i[Stats Queue ScheduledSet RetrySet DeadSet WorkSet ProcessSet].to_h do |name|
         original = ::Sidekiq.const_get(name)
-        own = const_get(name)
-        refuse_methods(own, name, original.instance_methods - own.instance_methods)
-        [original, own]
+        replacement = const_get(name)
+        unsupported = original.instance_methods - replacement.instance_methods
+        refuse_methods(replacement, name, unsupported)
+        [original, replacement]
       end.freeze
 
       refused = %w[Stats::History Stats::Queues Metrics::Query].filter_map do |name|
         ::Sidekiq.const_get(name, false) if ::Sidekiq.const_defined?(name, false)
       end
-      [*REPLACEMENTS.keys, *refused].each { _1.singleton_class.prepend(Redirect) }
+      [*REPLACEMENTS.keys, *refused].each { |original| original.singleton_class.prepend(Redirect) }
       ::Sidekiq::Queue.singleton_class.prepend(AllQueues)
-      Plugins.on_load("Sidekiq::Status") { _1.singleton_class.prepend(Status) }
+      Plugins.on_load("Sidekiq::Status") { |status| status.singleton_class.prepend(Status) }
     end
   end
 end

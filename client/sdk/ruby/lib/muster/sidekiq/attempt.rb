@@ -13,8 +13,7 @@ module Muster
 
       def initialize(run)
         @run = run
-        capsules = Sidekiq.capsules
-        capsule = capsules.find { |one| one.queues.any? { _1.to_s == run.queue } } || capsules.first
+        capsule = find_capsule(run.queue)
         Thread.current[:sidekiq_capsule] = capsule
         @processor = Processor.new(run, capsule || Sidekiq.settings)
       end
@@ -23,6 +22,7 @@ module Muster
       def perform
         json = RawArguments.generate(build_payload, @run)
         Plugins::Throttled.admit(@run, json)
+
         error = @processor.call(json)
         unless @processor.acknowledged?
           raise error || Stopped.new("the job was stopped: #{@run.stop_reason}")
@@ -34,13 +34,26 @@ module Muster
 
       private
 
+      def find_capsule(queue)
+        capsules = Sidekiq.capsules
+        serving = capsules.find do |capsule|
+          capsule.queues.any? { |name| name.to_s == queue }
+        end
+        serving || capsules.first
+      end
+
       def build_payload
-        payload = Envelope.build_payload(@run, @run.envelope, @run.attempt - 1) { class_options }
-        find_class(payload["class"])
-        is_retry = @run.attempt > 1
+        failures = @run.attempt - 1
+        payload = Envelope.build_payload(@run, @run.envelope, failures) { class_options }
+        find_class(payload["class"]) # raises if the class is not a Sidekiq job
+
         payload["created_at"] ||= Envelope.timestamp
-        payload["failed_at"] ||= Retry.saved_failed_at(@run) || payload["created_at"] if is_retry
-        payload["enqueued_at"] = Envelope.timestamp if is_retry || !payload["enqueued_at"]
+        if failures.positive?
+          payload["failed_at"] ||= Retry.saved_failed_at(@run) || payload["created_at"]
+          payload["enqueued_at"] = Envelope.timestamp
+        else
+          payload["enqueued_at"] ||= Envelope.timestamp
+        end
         payload
       end
 
@@ -53,7 +66,8 @@ module Muster
       # to Sidekiq, which retries the job, since the next deploy may bring it.
       def find_class(name)
         found = Classes.find(name)
-        return found if found ? found.is_a?(ClassMethods) : CONSTANT.match?(name)
+        return found if found.is_a?(ClassMethods)
+        return found if !found && CONSTANT.match?(name)
 
         raise Park.new("#{name} is not a Sidekiq job; give it a queue that `sidekiq` does not " \
                        "serve", code: "unknown_kind")

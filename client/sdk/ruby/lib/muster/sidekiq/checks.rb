@@ -10,7 +10,9 @@ module Muster
       COMMAND = "`muster up -- bundle exec sidekiq`"
 
       class << self
-        def refuse(what, instead) = raise(Error, "#{what} does not work on muster; use #{instead}")
+        def refuse(what, instead)
+          raise Error, "#{what} does not work on muster; use #{instead}"
+        end
 
         def check_version
           return if VERSIONS.satisfied_by?(Gem::Version.new(::Sidekiq::VERSION))
@@ -31,11 +33,15 @@ module Muster
         # Plugins are checked before the :startup hooks, in which they begin their work, and again
         # afterwards, since a hook may load one.
         def check_at_startup
-          Sidekiq.settings[:lifecycle_events][:startup].unshift(-> { check_server })
-          Muster.before_work do
-            next Plugins.check if UNDER_MUSTER
+          startup_hooks = Sidekiq.settings[:lifecycle_events][:startup]
+          startup_hooks.unshift(-> { check_server })
 
-            warn "muster: this worker does not run Sidekiq; use #{COMMAND}"
+          Muster.before_work do
+            if UNDER_MUSTER
+              Plugins.check
+            else
+              warn "muster: this worker does not run Sidekiq; use #{COMMAND}"
+            end
           end
         end
 
@@ -45,8 +51,8 @@ module Muster
           Plugins.check if Sidekiq.enabled? || UNDER_MUSTER
           return if Sidekiq.enabled? == UNDER_MUSTER
 
-          warn "muster: this process gets no new jobs; for those, run " \
-               "#{UNDER_MUSTER ? "plain `sidekiq`, or unset MUSTER_SIDEKIQ" : COMMAND}"
+          command = UNDER_MUSTER ? "plain `sidekiq`, or unset MUSTER_SIDEKIQ" : COMMAND
+          warn "muster: this process gets no new jobs; for those, run #{command}"
         end
       end
     end

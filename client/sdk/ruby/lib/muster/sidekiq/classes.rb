@@ -14,11 +14,7 @@ module Muster
 
         # Returns the constant, or nil if it cannot be loaded.
         def find(name)
-          @found[name] || Sidekiq.settings[:reloader].call do
-            Object.const_get(name).tap { @found[name] = _1 unless reloading? }
-          rescue StandardError, ScriptError
-            nil
-          end
+          @found[name] || Sidekiq.settings[:reloader].call { load_constant(name) }
         end
 
         # Sidekiq gets all jobs except those of classes that use muster's own API.
@@ -28,11 +24,20 @@ module Muster
           found = find(kind)
           return true if found.is_a?(ClassMethods)
 
-          register_muster_jobs if Sidekiq.server? && (found || !Job.from_sidekiq?(args))
+          may_be_muster_job = found || !Job.from_sidekiq?(args)
+          register_muster_jobs if Sidekiq.server? && may_be_muster_job
           !Muster.handlers.key?(kind)
         end
 
         private
+
+        def load_constant(name)
+          constant = Object.const_get(name)
+          @found[name] = constant unless reloading?
+          constant
+        rescue StandardError, ScriptError
+          nil
+        end
 
         def reloading? = defined?(Railtie) && !::Rails.application.config.cache_classes
 

@@ -24,12 +24,19 @@ module Muster
         end
 
         # The jid is not the idempotency key: middleware and iterable jobs push the same jid again.
-        def build_submission(payload, **options)
-          own = muster_options(payload)
-          job, args = convert(with_kept_options(payload, own))
-          Submission.new(kind_of(job), args,
-                         { **DEFAULTS, queue: job["queue"], at: payload["at"]&.to_f&.clamp(1..),
-                                       max_attempts: attempts_left(job), **own, **options })
+        def build_submission(payload, **overrides)
+          job_options = muster_options(payload)
+          job, args = convert(with_kept_options(payload, job_options))
+
+          options = {
+            **DEFAULTS,
+            queue: job["queue"],
+            at: payload["at"]&.to_f&.clamp(1..),
+            max_attempts: attempts_left(job),
+            **job_options,
+            **overrides
+          }
+          Submission.new(kind_of(job), args, options)
         end
 
         # A retry that becomes a new job has no failures in muster. RetrySet finds it by a mark in
@@ -44,20 +51,22 @@ module Muster
         def with_kept_options(payload, options = muster_options(payload))
           return payload unless payload.key?("muster")
 
-          payload.merge("muster" => Options.normalize(options.slice(*KEPT_IN_PAYLOAD)))
+          kept = options.slice(*KEPT_IN_PAYLOAD)
+          payload.merge("muster" => Options.normalize(kept))
         end
 
         # Rebuilds the payload of a Run or a JobInfo. Other programs and failure handlers send only
         # arguments; the block then returns the options of the class.
         def build_payload(job, args, failures)
           fields = args["sidekiq"] if Job.from_sidekiq?(args)
-          fields = { **yield, "class" => job.kind } unless fields && kind_of(fields) == job.kind
-          payload = { "args" => Job.arguments_of(args) }.update(fields, "queue" => job.queue)
+          has_own_fields = fields && kind_of(fields) == job.kind
+          fields = { **yield, "class" => job.kind } unless has_own_fields
+
+          payload = { "args" => Job.arguments_of(args) }
+          payload.update(fields, "queue" => job.queue)
           payload["jid"] ||= job.id
-          if (data = payload.delete("active_job"))
-            payload["args"] = [{ "job_id" => job.id, **data, "arguments" => payload["args"] }]
-          end
-          payload["retry_count"] = (fields["retry_count"] || -1) + failures if failures.positive?
+          restore_active_job(payload, job.id)
+          payload["retry_count"] = retry_count(fields) + failures if failures.positive?
           payload
         end
 
@@ -66,13 +75,20 @@ module Muster
           payload = build_payload(job, job.args, job.failures) { { "retry" => true } }
           payload["created_at"] ||= timestamp(job.created_at)
           payload["enqueued_at"] ||= timestamp(job.run_at) if job.state == "ready"
-          job.error && job.failures.positive? ? with_failures(payload, job) : payload
+          return payload unless job.error && job.failures.positive?
+
+          with_failures(payload, job)
         end
 
         # Returns a payload as it would come back from Redis.
         def round_trip(payload) = JSON.parse(::Sidekiq.dump_json(payload))
 
-        def timestamp(time = Time.now) = MAJOR >= 8 ? (time.to_f * 1000).to_i : time.to_f
+        # Sidekiq 8 stores times in milliseconds, and earlier versions in seconds.
+        def timestamp(time = Time.now)
+          return time.to_f if MAJOR < 8
+
+          (time.to_f * 1000).to_i
+        end
 
         private
 
@@ -82,46 +98,80 @@ module Muster
           { "args" => arguments_of(job), "sidekiq" => fields }
         end
 
+        # Puts the arguments back into the serialized Active Job that build_args took apart.
+        def restore_active_job(payload, job_id)
+          serialized = payload.delete("active_job")
+          return unless serialized
+
+          payload["args"] = [{ "job_id" => job_id, **serialized, "arguments" => payload["args"] }]
+        end
+
         # Returns the payload as JSON would leave it, and the job's args. Plain arguments skip the
         # round trip and a second check. They are encoded now, since the caller may change them.
         def convert(payload)
-          is_plain = Values.plain_json?(payload["args"], 1, false)
-          return round_trip(payload).then { [_1, build_args(_1)] } unless is_plain
+          unless Values.plain_json?(payload["args"], 1, false)
+            job = round_trip(payload)
+            return [job, build_args(job)]
+          end
 
-          job = round_trip(payload.except("args")).update(payload.slice("args"))
+          job = round_trip(payload.except("args"))
+          job.update(payload.slice("args"))
           args = build_args(job)
           Values.check(args.except("args"), "#{kind_of(job)}: args")
           [job, Submission::Encoded.new(JSON.generate(args))]
         end
 
-        def kind_of(payload) = (payload["wrapped"] || payload["class"]).to_s.delete_prefix("::")
-        def arguments_of(job) = active_job?(job) ? job["args"].first["arguments"] : job["args"]
+        def kind_of(payload)
+          job_class = payload["wrapped"] || payload["class"]
+          job_class.to_s.delete_prefix("::")
+        end
+
+        def arguments_of(job)
+          return job["args"] unless active_job?(job)
+
+          job["args"].first["arguments"]
+        end
 
         def active_job?(payload)
-          payload["wrapped"] && (payload["args"] in [Hash => data]) && (data["arguments"] in Array)
+          return false unless payload["wrapped"]
+          return false unless payload["args"] in [Hash => serialized]
+
+          serialized["arguments"].is_a?(Array)
         end
 
         def muster_options(payload)
-          payload["muster"].to_h.transform_keys(&:to_sym).to_h do |name, value|
-            EQUIVALENTS[name]&.then { Checks.refuse("#{name} in the option muster", _1) }
-            is_lambda = Options.key_option?(name) && value.respond_to?(:call)
-            [name, is_lambda ? value.call(*Values.copy(arguments_of(payload))) : value]
-          end
+          options = payload["muster"].to_h.transform_keys(&:to_sym)
+          options.to_h { |name, value| [name, resolve_option(name, value, payload)] }
         end
 
-        # Sidekiq's retry_count is 0 after the first failure. From version 8 on, retry_for replaces
-        # the number of retries.
+        def resolve_option(name, value, payload)
+          equivalent = EQUIVALENTS[name]
+          Checks.refuse("#{name} in the option muster", equivalent) if equivalent
+          return value unless Options.key_option?(name) && value.respond_to?(:call)
+
+          arguments = Values.copy(arguments_of(payload))
+          value.call(*arguments)
+        end
+
+        # Sidekiq's retry_count is 0 after the first failure.
+        def retry_count(payload) = payload["retry_count"] || -1
+
+        def default_retries = Sidekiq.settings[:max_retries] || DEFAULT_RETRIES
+
+        # From Sidekiq 8 on, retry_for replaces the number of retries.
         def attempts_left(payload)
           retries = payload["retry"]
           return 1 if retries == false
           return MAX_ATTEMPTS if payload["retry_for"] && MAJOR >= 8
 
-          retries = Sidekiq.settings[:max_retries] || DEFAULT_RETRIES unless retries in Integer
-          (retries - (payload["retry_count"] || -1)).clamp(1, MAX_ATTEMPTS)
+          retries = default_retries unless retries.is_a?(Integer)
+          (retries - retry_count(payload)).clamp(1, MAX_ATTEMPTS)
         end
 
         def with_failures(payload, job)
-          times = job.attempts.select { _1[:code] }.map { timestamp(Time.iso8601(_1[:ended_at])) }
+          failed_attempts = job.attempts.select { |attempt| attempt[:code] }
+          times = failed_attempts.map { |attempt| timestamp(Time.iso8601(attempt[:ended_at])) }
+
           payload["failed_at"] ||= times.first || timestamp
           payload["retried_at"] = times.last if payload["retry_count"].positive?
           payload.merge("error_class" => job.error[:code], "error_message" => job.error[:message])

@@ -16,7 +16,11 @@ module Muster
       # asks for. The main process either holds that port or will need it after the next crash.
       module SpareTCPPort
         def initialize(*address)
-          ExtraProcess.needs_spare_port?(address.last) ? super(*SPARE_ADDRESS) : super
+          if ExtraProcess.needs_spare_port?(address.last)
+            super(*SPARE_ADDRESS)
+          else
+            super
+          end
         end
       end
 
@@ -26,14 +30,19 @@ module Muster
           address = sockaddr.is_a?(Addrinfo) ? sockaddr : Addrinfo.new(sockaddr)
           return super unless address.ip? && ExtraProcess.needs_spare_port?(address.ip_port)
 
-          super(Addrinfo.ip(address.ipv6? ? "::1" : "127.0.0.1"))
+          loopback = address.ipv6? ? "::1" : "127.0.0.1"
+          super(Addrinfo.ip(loopback))
         end
       end
 
       # Keeps hooks from deleting the file that a probe looks for. FileUtils and Pathname also
       # call these methods.
       module KeepHostFiles
-        def delete(*paths) = super(*paths.reject { ExtraProcess.host_file?(_1) })
+        def delete(*paths)
+          own_files = paths.reject { |path| ExtraProcess.host_file?(path) }
+          super(*own_files)
+        end
+
         def unlink(*paths) = delete(*paths)
       end
 
@@ -60,13 +69,19 @@ module Muster
         def protect_host(idle:)
           events = Sidekiq.settings[:lifecycle_events]
           events[:quiet].clear if idle
-          %i[quiet shutdown].each { |event| events[event].reject! { unregisters_host?(_1) } }
+          %i[quiet shutdown].each do |event|
+            events[event].reject! { |hook| unregisters_host?(hook) }
+          end
+
           File.singleton_class.prepend(KeepHostFiles)
         end
 
         private
 
-        def unregisters_host?(hook) = hook.source_location&.first&.end_with?("/sidekiq_alive.rb")
+        def unregisters_host?(hook)
+          file, _line = hook.source_location
+          file&.end_with?("/sidekiq_alive.rb")
+        end
       end
 
       TCPServer.prepend(SpareTCPPort)

@@ -21,10 +21,12 @@ module Muster
 
         # This is Sidekiq's name for the part of a beat that writes to Redis.
         define_method(:❤) do
-          return BEAT.synchronize { super() unless @muster_unregistered } if Heartbeat.check_redis
-
-          fire_event(:heartbeat)
-          fire_event(:beat, oneshot: false) if Sidekiq.settings[:lifecycle_events][:beat]
+          if Heartbeat.check_redis
+            BEAT.synchronize { super() unless @muster_unregistered }
+          else
+            fire_event(:heartbeat)
+            fire_event(:beat, oneshot: false) if Sidekiq.settings[:lifecycle_events][:beat]
+          end
         end
 
         def clear_heartbeat
@@ -82,7 +84,7 @@ module Muster
 
       Checks.check_methods(::Sidekiq::Launcher, *Launcher.instance_methods)
       ::Sidekiq::Launcher.prepend(Launcher)
-      Plugins.on_load("Sidekiq::Metrics::ExecutionTracker") { _1.prepend(Metrics) }
+      Plugins.on_load("Sidekiq::Metrics::ExecutionTracker") { |tracker| tracker.prepend(Metrics) }
     end
   end
 end

@@ -20,15 +20,14 @@ module Muster
         redis.call("expire", moved, 30 * 86400)
       LUA
 
+      # Where a job goes in Redis: a sorted set if there is a time, and otherwise a list.
+      Target = Struct.new(:key, :time)
+
       # Moves all jobs and prints a summary. Returns whether none is left in muster.
       def call
-        moved = Muster.list_queues.sum { move_queue(_1) }
-        left = ["running", *STATES].sum { API.list(_1).count }
-        puts "#{moved} moved to Redis, #{left} still in muster"
-        puts "Keep muster's workers running for these, and run this again later." if left.positive?
-        others = Muster.list_queues.sum { _1.to_h.values_at(*UNFINISHED).sum } - left
-        puts "Jobs in muster that are not Sidekiq's: #{others}" if others.positive?
-        puts "muster's schedules keep running." if Muster.api("GET", "schedules").any?
+        moved = Muster.list_queues.sum { |info| move_queue(info) }
+        left = ["running", *STATES].sum { |state| API.list(state).count }
+        print_summary(moved, left)
         left.zero?
       end
 
@@ -37,25 +36,42 @@ module Muster
       def redis(&block) = ::Sidekiq.redis(&block)
       def jobs(queue, state) = API.list(state, queue:, after: API::FIRST_ID)
       def route(queue) = "queues/#{queue.gsub("/", "%2F")}"
-      def paused_for_move?(queue) = redis { _1.hget(PAUSED, queue) }
       def steps?(job) = job.attempts.any? && Muster.find(job.id).steps.any?
+
+      def paused_for_move?(queue)
+        redis { |connection| connection.hget(PAUSED, queue) }
+      end
+
+      def print_summary(moved, left)
+        puts "#{moved} moved to Redis, #{left} still in muster"
+        puts "Keep muster's workers running for these, and run this again later." if left.positive?
+
+        unfinished = Muster.list_queues.sum { |info| info.to_h.values_at(*UNFINISHED).sum }
+        others = unfinished - left
+        puts "Jobs in muster that are not Sidekiq's: #{others}" if others.positive?
+        puts "muster's schedules keep running." if Muster.api("GET", "schedules").any?
+      end
 
       def move_queue(info)
         queue = info.queue
-        has_jobs = STATES.any? { jobs(queue, _1).any? }
-        pause(queue) if has_jobs && !info.paused
-        warn_if_paused_by_user(queue) if has_jobs
-        moved = has_jobs ? STATES.sum { move_jobs(queue, _1) } : 0
+        moved = 0
+
+        if STATES.any? { |state| jobs(queue, state).any? }
+          pause(queue) unless info.paused
+          warn_if_paused_by_user(queue)
+          moved = STATES.sum { |state| move_jobs(queue, state) }
+        end
+
         resume(queue) if paused_for_move?(queue)
         moved
       end
 
       def pause(queue)
-        redis { _1.hset(PAUSED, queue, 1) }
+        redis { |connection| connection.hset(PAUSED, queue, 1) }
         Muster.api("POST", "#{route(queue)}/pause")
         warn "the queue #{queue} is paused until its jobs have moved; if this stops, run it again"
       rescue Error => e
-        redis { _1.hdel(PAUSED, queue) } if e.code == "denied"
+        redis { |connection| connection.hdel(PAUSED, queue) } if e.code == "denied"
         raise
       end
 
@@ -67,12 +83,13 @@ module Muster
 
       def resume(queue)
         Muster.api("POST", "#{route(queue)}/resume")
-        redis { _1.hdel(PAUSED, queue) }
+        redis { |connection| connection.hdel(PAUSED, queue) }
       end
 
       def move_jobs(queue, state)
         jobs(queue, state).each_slice(API::PAGE).sum do |page|
-          movable = page.select { movable?(_1) }.each { push_once(_1) }
+          movable = page.select { |job| movable?(job) }
+          movable.each { |job| push_once(job) }
           remove(movable, state) if movable.any?
           movable.size
         end
@@ -85,35 +102,47 @@ module Muster
       end
 
       def movable?(job)
-        reason = if JSON.generate(job.args).include?('":"[hidden]"')
-                   "its args are masked; use a `muster web` without --hide"
-                 elsif job.batch || job.after || steps?(job)
-                   "Sidekiq has neither its batch nor its steps"
-                 elsif job.args["sidekiq"].dig("muster", "handle_cancelled")
-                   "with handle_cancelled, a move would run its failure handler"
-                 end
-        warn "stays in muster: job #{job.id} (#{job.kind}): #{reason}" if reason
-        !reason
+        reason = reason_to_stay(job)
+        return true unless reason
+
+        warn "stays in muster: job #{job.id} (#{job.kind}): #{reason}"
+        false
+      end
+
+      def reason_to_stay(job)
+        if JSON.generate(job.args).include?('":"[hidden]"')
+          "its args are masked; use a `muster web` without --hide"
+        elsif job.batch || job.after || steps?(job)
+          "Sidekiq has neither its batch nor its steps"
+        elsif job.args["sidekiq"].dig("muster", "handle_cancelled")
+          "with handle_cancelled, a move would run its failure handler"
+        end
       end
 
       # `muster_id` changes the payload, so that a later move to muster is not taken for a repeat.
       def push_once(job)
         payload = Envelope.build_stored_payload(job).merge("muster_id" => job.id)
-        target, time = find_target(job, payload)
-        keys = [MOVED, "queues", target]
-        values = [job.id, job.queue, JSON.generate(payload), *time&.to_f&.to_s]
-        redis do |connection|
-          next connection.eval(PUSH_ONCE, keys, values) if MAJOR < 7 # it may have a namespace
+        target = find_target(job, payload)
 
-          connection.call("EVAL", PUSH_ONCE, keys.size, *keys, *values)
+        keys = [MOVED, "queues", target.key]
+        values = [job.id, job.queue, JSON.generate(payload)]
+        values << target.time.to_f.to_s if target.time
+
+        redis do |connection|
+          if MAJOR < 7 # the connection may have a namespace
+            connection.eval(PUSH_ONCE, keys, values)
+          else
+            connection.call("EVAL", PUSH_ONCE, keys.size, *keys, *values)
+          end
         end
       end
 
       def find_target(job, payload)
-        return ["dead", job.finished_at || Time.now] if job.state == "parked"
-        return ["queue:#{job.queue}"] if job.state == "ready" || !job.run_at
+        return Target.new("dead", job.finished_at || Time.now) if job.state == "parked"
+        return Target.new("queue:#{job.queue}") if job.state == "ready" || !job.run_at
 
-        [payload["retry_count"] ? "retry" : "schedule", job.run_at]
+        key = payload["retry_count"] ? "retry" : "schedule"
+        Target.new(key, job.run_at)
       end
     end
   end

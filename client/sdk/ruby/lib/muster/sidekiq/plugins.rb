@@ -24,7 +24,9 @@ module Muster
 
       @awaited = {}
       @tracer = TracePoint.new(:class) do |event|
-        @awaited.delete(MODULE_NAME.bind_call(event.self))&.each { _1.call(event.self) }
+        name = MODULE_NAME.bind_call(event.self)
+        callbacks = @awaited.delete(name)
+        callbacks&.each { |callback| callback.call(event.self) }
       end
 
       class << self
@@ -41,7 +43,8 @@ module Muster
         def on_load(constant, &block)
           return yield Object.const_get(constant) if loaded?(constant)
 
-          (@awaited[constant] ||= []) << block
+          @awaited[constant] ||= []
+          @awaited[constant] << block
           @tracer.enable unless @tracer.enabled?
         end
       end

@@ -8,12 +8,18 @@ module Muster
     module Processes
       LABEL = "muster"
 
-      def self.count_plain = ::Sidekiq::ProcessSet.new.count { !_1.labels.include?(LABEL) }
+      def self.count_plain
+        ::Sidekiq::ProcessSet.new.count { |process| !process.labels.include?(LABEL) }
+      end
 
       # The more processes share the polling for due jobs, the less often each one polls. Only the
       # plain ones take part.
       module Poller
-        def process_count = Sidekiq.plain_server? ? [Processes.count_plain, 1].max : super
+        def process_count
+          return super unless Sidekiq.plain_server?
+
+          [Processes.count_plain, 1].max
+        end
       end
     end
   end

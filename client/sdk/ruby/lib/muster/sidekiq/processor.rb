@@ -8,8 +8,8 @@ module Muster
     # Sidekiq's rules for retries. What they would write to Redis is kept as their decision.
     # @api private
     class Retrier < ::Sidekiq::JobRetry
-      Checks.check_methods(superclass, :local, :send_to_morgue,
-                           *(BEFORE_6_5 ? %i[attempt_retry delay_for] : :redis))
+      version_specific = BEFORE_6_5 ? %i[attempt_retry delay_for] : %i[redis]
+      Checks.check_methods(superclass, :local, :send_to_morgue, *version_specific)
 
       # { retry: PAYLOAD }, with its time; { dead: PAYLOAD }; an Outcome of the job's own; or nil.
       attr_reader :decision
@@ -25,11 +25,17 @@ module Muster
 
       # This object stands in for the connection to Redis.
       def redis = yield(self)
-      def zadd(_set, time, json) = @decision = { retry: JSON.parse(json).merge("at" => time.to_f) }
+
+      def zadd(_set, time, json)
+        payload = JSON.parse(json).merge("at" => time.to_f)
+        @decision = { retry: payload }
+      end
 
       private
 
-      def send_to_morgue(payload) = @decision = { dead: Envelope.round_trip(payload) }
+      def send_to_morgue(payload)
+        @decision = { dead: Envelope.round_trip(payload) }
+      end
 
       if BEFORE_6_5 # it asks for the delay, and then writes through Sidekiq.redis
         def delay_for(*) = throw(:delay, super)
@@ -50,7 +56,11 @@ module Muster
       attr_reader :result
 
       def initialize(run, capsule)
-        BEFORE_6_5 ? super(nil, capsule) : super(capsule)
+        if BEFORE_6_5
+          super(nil, capsule)
+        else
+          super(capsule)
+        end
         @run = run
         @retrier = Retrier.new(capsule)
       end
@@ -72,8 +82,11 @@ module Muster
       def decision = @retrier.decision
       def stopping? = @run.draining?
       def queue_name = @run.queue
-      def acknowledge = @acknowledged = true
       def acknowledged? = @acknowledged
+
+      def acknowledge
+        @acknowledged = true
+      end
 
       private
 

@@ -10,8 +10,8 @@ module Muster
         # Submits the jobs, and returns those that have to go to Redis instead.
         def submit(payloads, pool)
           check_pool(pool)
-          now = Envelope.timestamp
-          payloads.each { _1["at"] ? _1.delete("enqueued_at") : _1.store("enqueued_at", now) }
+          update_enqueued_at(payloads)
+
           outcomes = submit_all(payloads)
           raise outcomes.first if outcomes in [SubmitError]
 
@@ -22,16 +22,36 @@ module Muster
 
           # Sidekiq's poller has already taken a due job out of Redis, and would lose it.
           ::Sidekiq.logger.warn("muster: #{e.message}; the job goes to Redis")
-          payloads.zip(outcomes.to_a).filter_map { |job, outcome| job unless outcome in Submitted }
+          unstored(payloads, outcomes.to_a)
         end
 
         private
 
+        # As in Sidekiq, a scheduled job has no enqueued_at until it is due.
+        def update_enqueued_at(payloads)
+          now = Envelope.timestamp
+          payloads.each do |payload|
+            if payload["at"]
+              payload.delete("enqueued_at")
+            else
+              payload["enqueued_at"] = now
+            end
+          end
+        end
+
+        def unstored(payloads, outcomes)
+          payloads.zip(outcomes).filter_map do |payload, outcome|
+            payload unless outcome.is_a?(Submitted)
+          end
+        end
+
         # A poller pushes a due job only once, so outside of jobs a server waits out an outage.
         def submit_all(payloads, **options)
           loop do
-            outcomes = Muster.submit_all(payloads.map { Envelope.build_submission(_1, **options) })
-            return outcomes unless (outcomes in [SubmitError => error]) && should_retry?(error)
+            submissions = payloads.map { |payload| Envelope.build_submission(payload, **options) }
+            outcomes = Muster.submit_all(submissions)
+            return outcomes unless outcomes in [SubmitError => error]
+            return outcomes unless should_retry?(error)
 
             options[:idempotency_key] = error.idempotency_key
             ::Sidekiq.logger.warn("muster: #{error.message}; trying again")
@@ -40,19 +60,30 @@ module Muster
         end
 
         def should_retry?(error)
-          Sidekiq.launcher && !Sidekiq.launcher.stopping? && !::Sidekiq::Context.current[:jid] &&
-            !Muster.current_run && !HTTP::Failure::PERMANENT.include?(error.code)
+          launcher = Sidekiq.launcher
+          return false if !launcher || launcher.stopping?
+
+          within_job = ::Sidekiq::Context.current[:jid] || Muster.current_run
+          !within_job && !HTTP::Failure::PERMANENT.include?(error.code)
         end
 
         def check_pool(pool)
-          return if !Thread.current[:sidekiq_redis_pool] && pool.equal?(::Sidekiq.redis_pool)
-          return if MAJOR >= 7 && [CONFIG, *CONFIG.capsules.values].any? { own_pool?(_1, pool) }
+          return if default_pool?(pool) || configured_pool?(pool)
 
           Checks.refuse("a push to another Redis, by `pool:` or Sidekiq::Client.via,",
                         "a queue of its own, or push within Muster::Sidekiq.on_redis { }")
         end
 
-        def own_pool?(owner, pool) = pool.equal?(owner.send(:local_redis_pool))
+        def default_pool?(pool)
+          !Thread.current[:sidekiq_redis_pool] && pool.equal?(::Sidekiq.redis_pool)
+        end
+
+        def configured_pool?(pool)
+          return false if MAJOR < 7
+
+          owners = [CONFIG, *CONFIG.capsules.values]
+          owners.any? { |owner| pool.equal?(owner.send(:local_redis_pool)) }
+        end
       end
 
       # Each push begins here, before a plugin's middleware can act.
@@ -65,7 +96,9 @@ module Muster
 
       def raw_push(payloads)
         payloads = Push.submit(payloads, redis_pool) if Sidekiq.enabled?
-        payloads.empty? || super(payloads.map { Envelope.with_kept_options(_1) })
+        return true if payloads.empty?
+
+        super(payloads.map { |payload| Envelope.with_kept_options(payload) })
       end
     end
 
@@ -75,7 +108,8 @@ module Muster
       def muster_payload(args) = { **get_sidekiq_options, "class" => name, "args" => args }
 
       def muster_submission(args, **options)
-        Envelope.build_submission(muster_payload(Job.arguments_of(args)), **options)
+        payload = muster_payload(Job.arguments_of(args))
+        Envelope.build_submission(payload, **options)
       end
     end
 

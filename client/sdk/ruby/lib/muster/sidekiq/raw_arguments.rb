@@ -20,13 +20,20 @@ module Muster
         return if tail.empty? || head.include?('"args":')
 
         line = JSON.parse("#{head}#{START}#{MARK}#{FINISH}#{tail}")
-        line.default_proc = ->(_, key) { line[key] = JSON.parse(text)[key] if key == "args" }
-        line.update(envelope: line.delete("args"), arguments:)
+        line.default_proc = lambda do |_line, key|
+          line[key] = JSON.parse(text)[key] if key == "args"
+        end
+
+        envelope = line.delete("args")
+        line.update(envelope:, arguments:)
       rescue JSON::ParserError
         nil # FINISH was within the arguments
       end
 
-      def self.generate(payload, run) = JSON.generate(payload).sub(MARK) { run.raw_arguments }
+      # Returns the payload as JSON, with the run's arguments instead of the placeholder.
+      def self.generate(payload, run)
+        JSON.generate(payload).sub(MARK) { run.raw_arguments }
+      end
     end
   end
 end

@@ -15,7 +15,10 @@ module Muster
         def reachable?
           @probe = Thread.new { ping } unless @probe&.alive?
           probe = @probe
-          return probe.value if (@hanging ? 1 : TURNS).times.any? { probe.join(TURN) }
+
+          turns = @hanging ? 1 : TURNS
+          finished = turns.times.any? { probe.join(TURN) }
+          return probe.value if finished
 
           @hanging = true
           false

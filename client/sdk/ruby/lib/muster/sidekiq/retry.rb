@@ -13,23 +13,29 @@ module Muster
       OWN_KEYS = %w[at queue failed_at retried_at discarded_at error_class error_message
                     error_backtrace].freeze
 
-      def self.saved_failed_at(run) = run.last_checkpoint.then { _1[FAILED_AT] if _1.is_a?(Hash) }
+      def self.saved_failed_at(run)
+        checkpoint = run.last_checkpoint
+        checkpoint[FAILED_AT] if checkpoint.is_a?(Hash)
+      end
 
       # `json` is the job that has run, and `payload` is what Sidekiq would write to Redis.
       def initialize(run, json, payload)
         @run = run
         @payload = payload
-        usual = unchanged_payload(json)
-        @changed = ((usual.keys | payload.keys) - OWN_KEYS).reject { usual[_1].eql?(payload[_1]) }
+        @changed = changed_keys(unchanged_payload(json))
       end
 
       def schedule(error)
-        end_as_replaced(error) if (needs_other_options? || @changed.any?) && continue_as_new_job
+        if needs_other_options? || @changed.any?
+          replaced = continue_as_new_job
+          end_as_replaced(error) if replaced
+        end
 
         # This is saved only once, since each new checkpoint resets muster's count of failures.
         if @payload["retry_for"] && !@run.last_checkpoint
           @run.save_checkpoint({ FAILED_AT => @payload["failed_at"] })
         end
+
         delay = [@payload["at"] - Time.now.to_f, 0.001].max
         @run.fail_with(error, :error, retry_after: Options.to_ms_text(delay, "the delay"))
       end
@@ -44,11 +50,17 @@ module Muster
       def from_sidekiq? = Job.from_sidekiq?(@run.envelope)
       def changes = @changed.join(", ")
 
+      def changed_keys(unchanged)
+        keys = (unchanged.keys | @payload.keys) - OWN_KEYS
+        keys.reject { |key| unchanged[key].eql?(@payload[key]) }
+      end
+
       # What Sidekiq would store if the application changed nothing, apart from OWN_KEYS.
       def unchanged_payload(json)
         job = Envelope.round_trip(::Sidekiq.load_json(json))
         job["retry"] ||= @payload["retry"] # the option of the class
-        job.merge("retry_count" => (job["retry_count"] || -1) + 1)
+        previous_count = job["retry_count"] || -1
+        job.merge("retry_count" => previous_count + 1)
       end
 
       # Another queue for retry_queue, or more attempts for a max_retries that only the server
@@ -60,8 +72,10 @@ module Muster
       # Returns whether a new job has taken over.
       def continue_as_new_job
         check_replaceable
-        Successor.submit(@run, Envelope.build_retry(@payload.except("enqueued_at")),
-                         "#{@payload["error_class"]}: #{@payload["error_message"]}; retried")
+
+        submission = Envelope.build_retry(@payload.except("enqueued_at"))
+        reason = "#{@payload["error_class"]}: #{@payload["error_message"]}; retried"
+        Successor.submit(@run, submission, reason)
         true
       rescue Error => e
         loss = ", so the changes to its #{changes} are lost" if @changed.any?
@@ -72,7 +86,9 @@ module Muster
 
       # The failure counts in the statistics. After a stop, though, it would make the job run again.
       def end_as_replaced(error)
-        @run.stop_reason ? raise(Discard) : @run.fail_with(error, :discard, handled: true)
+        raise Discard if @run.stop_reason
+
+        @run.fail_with(error, :discard, handled: true)
       end
 
       def check_replaceable

@@ -9,7 +9,8 @@ module Muster
     # @api private
     module RunMethods
       def sidekiq_job?
-        @sidekiq_job.nil? ? @sidekiq_job = Classes.for_sidekiq?(kind, envelope) : @sidekiq_job
+        @sidekiq_job = Classes.for_sidekiq?(kind, envelope) if @sidekiq_job.nil?
+        @sidekiq_job
       end
 
       # The args, in which a placeholder may stand for Sidekiq's arguments, and those as JSON text.
@@ -17,21 +18,35 @@ module Muster
       def raw_arguments = @line[:arguments]
 
       def last_checkpoint = @saved_checkpoint || checkpoint
-      def save_checkpoint(value) = super.tap { @saved_checkpoint = value }
+
+      def save_checkpoint(value)
+        result = super
+        @saved_checkpoint = value
+        result
+      end
 
       # Raises the error, and makes the answer for it :error, :park or :discard.
       # With `handled`, the job's failure handler does not run.
       def fail_with(error, type, handled: nil, **details)
-        @failure_answer = ->(failure) { { type => { **failure, **details }, handled: }.compact }
+        @failure_answer = lambda do |failure|
+          answer = { type => failure.merge(details), handled: }
+          answer.compact
+        end
         raise error
       end
 
       # muster keeps only the end of an earlier attempt's log, which a backtrace can fill.
-      def log_after_backtrace(line) = @last_log_line = line
+      def log_after_backtrace(line)
+        @last_log_line = line
+      end
 
       # Within the block, a stop raises Sidekiq::Shutdown, instead of only setting a flag.
       def raising_on_stop
-        @lock.synchronize { stop_reason ? raise(::Sidekiq::Shutdown) : @raises_on_stop = true }
+        @lock.synchronize do
+          raise ::Sidekiq::Shutdown if stop_reason
+
+          @raises_on_stop = true
+        end
         yield
       ensure
         @lock.synchronize { @raises_on_stop = false }
@@ -47,12 +62,18 @@ module Muster
 
       private
 
-      def dispatch = sidekiq_job? ? Attempt.new(self).perform : super
+      def dispatch
+        return super unless sidekiq_job?
+
+        Attempt.new(self).perform
+      end
 
       def answer_for_error(error)
         answer = super
         log(@last_log_line) if @last_log_line
-        answer.key?(:error) && @failure_answer ? @failure_answer.call(answer[:error]) : answer
+        return answer unless answer.key?(:error) && @failure_answer
+
+        @failure_answer.call(answer[:error])
       end
     end
 

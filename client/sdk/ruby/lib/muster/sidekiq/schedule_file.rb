@@ -19,14 +19,19 @@ module Muster
       end
 
       # sidekiq-scheduler's switch for the whole file. An empty value turns it off too.
-      def enabled? = !@content.is_a?(Hash) || @content.fetch("enabled", true)
+      def enabled?
+        return true unless @content.is_a?(Hash)
+
+        @content.fetch("enabled", true)
+      end
 
       # Returns pairs of name and entry. If the file is switched off, so is each entry.
       def entries
         found = find_entries
         return found.to_a.map { |name, entry| [name, switch_off(entry)] } unless enabled?
+        return found if found
 
-        found or raise Error, "found no schedules; write each as NAME: {cron: ..., class: ...}"
+        raise Error, "found no schedules; write each as NAME: {cron: ..., class: ...}"
       end
 
       private
@@ -34,7 +39,8 @@ module Muster
       def parse(path)
         text = File.read(path, mode: "rb:BOM|UTF-8").encode("UTF-8")
         text = ERB.new(text, trim_mode: "-").result
-        Values.copy(YAML.safe_load(text, permitted_classes: [Symbol, Date], aliases: true))
+        content = YAML.safe_load(text, permitted_classes: [Symbol, Date], aliases: true)
+        Values.copy(content)
       end
 
       def section?(content, key) = content.is_a?(Hash) && content[key].is_a?(Hash)
@@ -43,13 +49,17 @@ module Muster
       def enter(content, key)
         return content unless section?(content, key)
 
-        content.slice(*INHERITED).except(key).merge(content[key])
+        inherited = content.slice(*INHERITED).except(key)
+        inherited.merge(content[key])
       end
 
       def find_entries
-        case (all = section?(@content, "schedule") ? @content["schedule"] : @content)
-        when Array then all.map { [_1["name"].to_s, _1] } if all.all?(Hash)
-        when Hash then all.to_a if all.values.all?(Hash)
+        schedules = section?(@content, "schedule") ? @content["schedule"] : @content
+
+        if schedules.is_a?(Array) && schedules.all?(Hash)
+          schedules.map { |entry| [entry["name"].to_s, entry] }
+        elsif schedules.is_a?(Hash) && schedules.values.all?(Hash)
+          schedules.to_a
         end
       end
     end

@@ -21,15 +21,16 @@ module Muster
         # name none. If an entry is wrong, nothing changes.
         def sync(path, timezone:, set: File.basename(path), allow_empty: false)
           GEMS.each { |constant, gem| refuse_gem(gem) if Plugins.loaded?(constant) }
+
           file = ScheduleFile.new(path)
           entries = file.entries.map { |name, entry| convert(name, entry, timezone) }
-          twice, = entries.map(&:first).tally.find { |_name, count| count > 1 }
-          raise Error, "two schedules have the name #{twice}; rename one" if twice
+          check_unique_names(entries.map(&:first))
 
           GEMS.each { |constant, gem| Plugins.on_load(constant) { refuse_gem(gem) } }
           Muster.sync_schedules(set, entries.to_h, allow_empty: allow_empty || !file.enabled?)
         rescue StandardError, ScriptError => e
-          raise Error.new("#{path}: #{e.message}", code: e.is_a?(Error) ? e.code : "invalid")
+          code = e.is_a?(Error) ? e.code : "invalid"
+          raise Error.new("#{path}: #{e.message}", code:)
         end
 
         private
@@ -39,55 +40,123 @@ module Muster
                        "each job runs twice"
         end
 
-        # As with those gems, a run that waits for its retry does not hold back the next ones.
-        def convert(name, entry, timezone)
-          (entry.keys - KEYS).each { Checks.refuse("the key #{_1}", "only #{KEYS.join(", ")}") }
-          job = build_submission(Object.const_get(entry["class"] || entry["klass"] || name), entry)
-          [name.tr(" ", "-"),
-           { kind: job.kind, args: job.args, **job.options, **timing(entry, timezone),
-             overlap: "allow", paused: paused?(entry), description: entry["description"] }]
-        rescue Error, NameError, TypeError => e
-          raise Error, "schedule #{name}: #{e.message[/.*/]}"
+        def check_unique_names(names)
+          duplicate, _count = names.tally.find { |_name, count| count > 1 }
+          raise Error, "two schedules have the name #{duplicate}; rename one" if duplicate
         end
 
-        def timing(entry, timezone)
-          cron, every, interval = entry.values_at("cron", "every", "interval").map do |value|
-            time, *options = Array(value)
-            Checks.refuse("the option #{options.first}", "only a time") if options.any?
-            time&.to_s
+        def check_keys(entry)
+          unknown = entry.keys - KEYS
+          Checks.refuse("the key #{unknown.first}", "only #{KEYS.join(", ")}") unless unknown.empty?
+        end
+
+        # As with those gems, a run that waits for its retry does not hold back the next ones.
+        def convert(name, entry, timezone)
+          check_keys(entry)
+          job_class = Object.const_get(entry["class"] || entry["klass"] || name)
+          job = build_submission(job_class, entry)
+
+          schedule = {
+            kind: job.kind,
+            args: job.args,
+            **job.options,
+            **timing(entry, timezone),
+            overlap: "allow",
+            paused: paused?(entry),
+            description: entry["description"]
+          }
+          [name.tr(" ", "-"), schedule]
+        rescue Error, NameError, TypeError => e
+          first_line = e.message[/.*/]
+          raise Error, "schedule #{name}: #{first_line}"
+        end
+
+        def timing(entry, default_timezone)
+          cron_line = read_time(entry["cron"])
+          every = read_time(entry["every"])
+          interval = read_time(entry["interval"])
+
+          cron, timezone = cron_line&.split(BEFORE_ZONE)
+          if cron
+            cron = cron.sub(ALL_DAYS, "*")
+            timezone ||= default_timezone
           end
-          cron, zone = cron&.split(BEFORE_ZONE)
-          every = (every || interval)&.gsub(UNIT, '\1')&.sub(/\d\z/, '\0s')
-          { cron: cron&.sub(ALL_DAYS, "*"), timezone: cron && (zone || timezone), every: }
+          { cron:, timezone:, every: to_duration(every || interval) }
+        end
+
+        # sidekiq-scheduler also accepts a list, in which options follow the time.
+        def read_time(value)
+          time, *options = Array(value)
+          Checks.refuse("the option #{options.first}", "only a time") if options.any?
+          time&.to_s
+        end
+
+        def to_duration(text)
+          return unless text
+
+          abbreviated = text.gsub(UNIT, '\1')
+          abbreviated.sub(/\d\z/, '\0s') # a number without a unit is in seconds
         end
 
         def paused?(entry)
-          environments = entry["rails_env"]&.to_s&.scan(/[\w-]+/) || [Sidekiq.environment]
-          (entry["status"] || "enabled") != "enabled" || !entry.fetch("enabled", true) ||
-            !environments.include?(Sidekiq.environment)
+          status = entry["status"] || "enabled"
+          enabled = status == "enabled" && entry.fetch("enabled", true)
+          !enabled || !for_this_environment?(entry)
         end
 
-        def build_submission(job, entry)
-          args = entry["args"].is_a?(Array) ? entry["args"] : [entry["args"]].compact
-          Checks.refuse("args as JSON in a string", "a list") if entry["args"] in JSON_TEXT
-          payload = if job.respond_to?(:queue_adapter_name) && job.queue_adapter_name == "sidekiq"
-                      wrap_active_job(job.new(*args), entry["queue"])
-                    elsif job.is_a?(ClassMethods)
-                      job.muster_payload(args).merge(entry.slice("queue").compact)
-                    end
-          return Envelope.build_submission(payload.merge(entry.slice("retry"))) if payload
-          raise Error, "#{job} is not a job" unless job.respond_to?(:muster_submission)
+        def for_this_environment?(entry)
+          return true if entry["rails_env"].nil?
 
-          Checks.refuse("retry for #{job}", "its muster_options") if entry.key?("retry")
-          job.muster_submission(args, **{ queue: entry["queue"] }.compact)
+          environments = entry["rails_env"].to_s.scan(/[\w-]+/)
+          environments.include?(Sidekiq.environment)
+        end
+
+        def build_submission(job_class, entry)
+          args = read_args(entry["args"])
+          payload = build_payload(job_class, args, entry)
+          return build_muster_submission(job_class, args, entry) unless payload
+
+          Envelope.build_submission(payload.merge(entry.slice("retry")))
+        end
+
+        def read_args(value)
+          return value if value.is_a?(Array)
+
+          Checks.refuse("args as JSON in a string", "a list") if value in JSON_TEXT
+          [value].compact
+        end
+
+        # Returns nil if Sidekiq does not run the class.
+        def build_payload(job_class, args, entry)
+          adapter = job_class.queue_adapter_name if job_class.respond_to?(:queue_adapter_name)
+
+          if adapter == "sidekiq"
+            wrap_active_job(job_class.new(*args), entry["queue"])
+          elsif job_class.is_a?(ClassMethods)
+            job_class.muster_payload(args).merge(entry.slice("queue").compact)
+          end
+        end
+
+        def build_muster_submission(job_class, args, entry)
+          raise Error, "#{job_class} is not a job" unless job_class.respond_to?(:muster_submission)
+
+          Checks.refuse("retry for #{job_class}", "its muster_options") if entry.key?("retry")
+          options = { queue: entry["queue"] }.compact
+          job_class.muster_submission(args, **options)
         end
 
         def wrap_active_job(job, queue)
           job.queue_name = job.class.queue_name_from_part(queue) if queue
           wrapper = job.class.queue_adapter.class::JobWrapper
-          { **wrapper.get_sidekiq_options, **job.class.try(:get_sidekiq_options).to_h,
-            "class" => wrapper.name, "wrapped" => job.class.name, "queue" => job.queue_name,
-            "args" => [job.serialize.except(*ActiveJob::Envelope::PER_SUBMIT_FIELDS)] }
+
+          {
+            **wrapper.get_sidekiq_options,
+            **job.class.try(:get_sidekiq_options).to_h,
+            "class" => wrapper.name,
+            "wrapped" => job.class.name,
+            "queue" => job.queue_name,
+            "args" => [job.serialize.except(*ActiveJob::Envelope::PER_SUBMIT_FIELDS)]
+          }
         end
       end
     end

@@ -9,6 +9,7 @@ module Muster
     module Search
       WORDS_MAX = 16
       BYTES_MAX = 255
+      VISIBLE_ASCII = /\A[!-~]+\z/
       # This also covers true, false, null and the keys without an underscore.
       PART_OF_ID_OR_NUMBER = /\A([\da-z]{,13}|[\d.e-]{,23})\z/
       # After a wildcard, a pattern may begin inside a JSON escape such as \n or \u001b.
@@ -20,12 +21,15 @@ module Muster
         # Returns the jobs of a JobSet that may match a glob pattern.
         def candidates(set, pattern)
           words = stored_words(pattern).first(WORDS_MAX)
-          words.any? && sees_args?(set) ? set.jobs(text: words.join(" ")[0, BYTES_MAX]) : set.jobs
+          return set.jobs unless words.any? && sees_args?(set)
+
+          text = words.join(" ")[0, BYTES_MAX]
+          set.jobs(text:)
         end
 
         # Lazily lists the jobs of a JobSet with this jid. A job that is pushed again keeps its jid.
         def by_jid(set, jid)
-          candidates_for_jid(set, jid.to_s).lazy.select { jid_of(_1) == jid }
+          candidates_for_jid(set, jid.to_s).lazy.select { |job| jid_of(job) == jid }
         end
 
         private
@@ -39,9 +43,11 @@ module Muster
         end
 
         def candidates_for_jid(set, jid)
-          return candidates(set, jid) unless searchable?(jid) && stored_words(jid) == [jid]
+          is_single_word = searchable?(jid) && stored_words(jid) == [jid]
+          return candidates(set, jid) unless is_single_word
+          return set.jobs unless sees_args?(set) || sees_jids?(set)
 
-          sees_args?(set) || sees_jids?(set) ? set.jobs(text: jid) : set.jobs
+          set.jobs(text: jid)
         end
 
         # Under --hide, older programs find no jid, so this tries the search on the newest job.
@@ -53,20 +59,27 @@ module Muster
           searchable?(probe) && newest(set, text: probe)&.id == job.id
         end
 
-        def searchable?(word) = word.bytesize <= BYTES_MAX && word.b.match?(/\A[!-~]+\z/)
+        def searchable?(word)
+          word.bytesize <= BYTES_MAX && word.b.match?(VISIBLE_ASCII)
+        end
 
         def stored_words(pattern)
           before_sets_and_escapes = pattern.scrub[/\A[^\[\\]*/]
           plain = before_sets_and_escapes.gsub(REST_OF_ESCAPE, "")
           words = plain.scan(/[\w@.-]+/).grep_v(PART_OF_ID_OR_NUMBER)
-          added = ADDED_KEYS + Muster.list_queues.map(&:queue)
-          words.reject { |word| added.any? { _1.include?(word) } }
+
+          added_words = ADDED_KEYS + Muster.list_queues.map(&:queue)
+          words.reject do |word|
+            added_words.any? { |added| added.include?(word) }
+          end
         end
 
         # The search skips all args if `muster web` hides any, and then no job seems to have a jid.
         def sees_args?(set) = !newest(set, text: "jid:*").nil?
 
-        def newest(set, **filter) = Muster.list_jobs(state: set.state, limit: 1, **filter).first
+        def newest(set, **filter)
+          Muster.list_jobs(state: set.state, limit: 1, **filter).first
+        end
       end
     end
   end

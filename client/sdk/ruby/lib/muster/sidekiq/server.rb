@@ -29,7 +29,8 @@ module Muster
       # Passes the command's check of Redis's version.
       module RedisInfo
         def redis_info
-          return super unless caller_locations(1, 1).first.path.end_with?("/sidekiq/cli.rb")
+          caller_path = caller_locations(1, 1).first.path
+          return super unless caller_path.end_with?("/sidekiq/cli.rb")
 
           { "redis_version" => "99", "maxmemory_policy" => "noeviction" }
         end
@@ -47,8 +48,12 @@ module Muster
         end
       end
 
-      { ::Sidekiq::CLI => CLI, CONFIG.singleton_class => RedisInfo,
-        ::Sidekiq::Manager => Manager }.each do |owner, patch|
+      patches = {
+        ::Sidekiq::CLI => CLI,
+        CONFIG.singleton_class => RedisInfo,
+        ::Sidekiq::Manager => Manager
+      }
+      patches.each do |owner, patch|
         Checks.check_methods(owner, *patch.instance_methods)
         owner.prepend(patch)
       end
@@ -58,9 +63,15 @@ module Muster
         @cli = cli
         @signal_pipe = signal_pipe
         @launcher_calls = Queue.new
+
         Plugins::Fetch.check
         check_worker_version if ENV.key?("MUSTER_STOP_TIMEOUT_MS") # unset with a remote worker
-        MAJOR >= 7 ? adopt_capsules(*Sidekiq.capsules) : adopt_settings(Sidekiq.settings)
+
+        if MAJOR >= 7
+          adopt_capsules(*Sidekiq.capsules)
+        else
+          adopt_settings(Sidekiq.settings)
+        end
         Muster.config.queues = @weights.keys
       end
 
@@ -68,6 +79,7 @@ module Muster
         @cli.launcher = ::Sidekiq::Launcher.new(Sidekiq.settings)
         @cli.launcher.poller.define_singleton_method(:start) { nil }
         @cli.launcher.run
+
         stopper = Thread.new { stop_launcher_when_asked }
         super
         return unless idle? # the worker is gone, and the jobs run again elsewhere
@@ -84,12 +96,21 @@ module Muster
       def parse_line(text) = RawArguments.parse_line(text) || super
 
       def build_hello
-        { **super, weights: @weights, strict: @strict, max_silence_floor: MAX_SILENCE_FLOOR,
-                   rerun_alone: true, signals: true, drain_timeout: timeout_within(DRAIN_SECONDS),
-                   stop_timeout: timeout_within(HOOK_SECONDS) }
+        super.merge(
+          weights: @weights,
+          strict: @strict,
+          max_silence_floor: MAX_SILENCE_FLOOR,
+          rerun_alone: true,
+          signals: true,
+          drain_timeout: timeout_within(DRAIN_SECONDS),
+          stop_timeout: timeout_within(HOOK_SECONDS)
+        )
       end
 
-      def timeout_within(range) = "#{(Sidekiq.settings[:timeout].to_f.clamp(range) * 1000).ceil}ms"
+      def timeout_within(range)
+        seconds = Sidekiq.settings[:timeout].to_f.clamp(range)
+        "#{(seconds * 1000).ceil}ms"
+      end
 
       # An application may also call Launcher#quiet itself.
       def handle_signals
@@ -97,7 +118,11 @@ module Muster
         CONFIG.on(:quiet) { SIGNALS.request_quiet unless draining? }
       end
 
-      def on_message(message) = message["signal"] ? on_signal(message["signal"]) : super
+      def on_message(message)
+        return super unless message["signal"]
+
+        on_signal(message["signal"])
+      end
 
       # After TERM, :shutdown fires at once, as on Redis. A reload has no timeout, so it leaves that
       # event until the jobs have ended.
@@ -106,7 +131,7 @@ module Muster
         return if name == "TTIN"
 
         drain
-        @terminating ||= name == "TERM"
+        @terminating = true if name == "TERM"
         @launcher_calls << :stop if @terminating
       end
 
@@ -129,7 +154,8 @@ module Muster
 
       # As in Sidekiq, an error ends its thread, and with it what the job has left in thread-locals.
       def perform_and_answer(run)
-        return if super in { ok: _ } | { requeue: true }
+        answer = super
+        return if answer in { ok: _ } | { requeue: true }
 
         start_thread
         Thread.exit
@@ -143,9 +169,16 @@ module Muster
       end
 
       def adopt_capsules(main, *others)
-        strict = main.respond_to?(:mode) ? main.mode == :strict : main.queues == main.queues.uniq
-        adopt_settings(queues: main.queues, strict:, concurrency: main.concurrency)
-        Muster.config.queue_slots = others.to_h { [claim_queue(_1), _1.concurrency] }
+        adopt_settings(queues: main.queues, strict: strict?(main), concurrency: main.concurrency)
+        Muster.config.queue_slots = others.to_h do |capsule|
+          [claim_queue(capsule), capsule.concurrency]
+        end
+      end
+
+      def strict?(capsule)
+        return capsule.mode == :strict if capsule.respond_to?(:mode)
+
+        capsule.queues == capsule.queues.uniq
       end
 
       def claim_queue(capsule)

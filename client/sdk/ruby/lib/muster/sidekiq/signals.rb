@@ -23,9 +23,18 @@ module Muster
 
       def forward(pipe, channel)
         @channel = channel
-        %w[INT TERM].each { channel.remote? ? trap(_1, "DEFAULT") : trap_once(_1) }
+        %w[INT TERM].each do |name|
+          if channel.remote?
+            trap(name, "DEFAULT")
+          else
+            trap_once(name)
+          end
+        end
         request_quiet if @received["TSTP"]
-        Thread.new { pipe.each_line(chomp: true) { handle(_1) } }
+
+        Thread.new do
+          pipe.each_line(chomp: true) { |name| handle(name) }
+        end
       end
 
       # Runs the handlers for a signal that the worker has received, unless they have already run.

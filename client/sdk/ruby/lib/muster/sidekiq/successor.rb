@@ -10,7 +10,8 @@ module Muster
       class << self
         # Raises if the job has something that its successor would lose.
         def check(run, job, payload)
-          has_progress = job.steps.any? || (run.last_checkpoint && !Retry.saved_failed_at(run))
+          has_checkpoint = run.last_checkpoint && !Retry.saved_failed_at(run)
+          has_progress = job.steps.any? || has_checkpoint
           handles_cancel = payload.dig("muster", "handle_cancelled")
           return unless has_progress || job.group_key || handles_cancel || job.batch
 

@@ -26,7 +26,8 @@ module Muster
           return refusal(SWITCHED_OFF) unless switched_on?
           return refusal(HAS_HOOKS) if before_hooks?
 
-          @stacks[middlewares.map(&:object_id)] ||= build_stack(middlewares)
+          key = middlewares.map(&:object_id)
+          @stacks[key] ||= build_stack(middlewares)
         end
 
         private
@@ -37,8 +38,14 @@ module Muster
           builder.to_app
         end
 
-        def refusal(text) = ->(_env) { Router.text_response(501, text) }
-        def switched_on? = Muster.config.read_env_flag("MUSTER_SIDEKIQ_WEB", default: development?)
+        def refusal(text)
+          ->(_env) { Router.text_response(501, text) }
+        end
+
+        def switched_on?
+          Muster.config.read_env_flag("MUSTER_SIDEKIQ_WEB", default: development?)
+        end
+
         def before_hooks? = MAJOR < 8 && ::Sidekiq::WebApplication.befores.any?
 
         # Rails.env and Puma's RACK_ENV also say "development" on a server where nothing is set, so
@@ -54,10 +61,11 @@ module Muster
       def app
         return super unless Sidekiq.enabled?
 
-        Web.build_app(MAJOR >= 8 ? self.class.middlewares : middlewares)
+        stack = MAJOR >= 8 ? self.class.middlewares : middlewares
+        Web.build_app(stack)
       end
 
-      Plugins.on_load("Sidekiq::Web") { _1.prepend(self) }
+      Plugins.on_load("Sidekiq::Web") { |web| web.prepend(self) }
     end
   end
 end

@@ -13,7 +13,8 @@ module Muster
         class << self
           # The public methods that a class has from Sidekiq's API, by their original names.
           def names(api_class)
-            methods = api_class.ancestors.grep(Class).flat_map { defined_in(_1).values }
+            classes = api_class.ancestors.grep(Class)
+            methods = classes.flat_map { |owner| defined_in(owner).values }
             methods.map(&:original_name) & api_class.instance_methods
           end
 
@@ -23,7 +24,10 @@ module Muster
               originals = defined_in(owner).select { |_, method| method.original_name == name }
               originals.map { |current_name, method| replace(owner, current_name, method) }
             end
-            owners.each { bypass_plugin(_1, name) } if (diverted - [*ALIASES[name]]).empty?
+
+            # If only Sidekiq's own alias was found, a plugin has overwritten the method.
+            overwritten = (diverted - Array(ALIASES[name])).empty?
+            owners.each { |owner| bypass_plugin(owner, name) } if overwritten
           end
 
           private
@@ -31,12 +35,12 @@ module Muster
           # Sidekiq's methods in the class itself, by their current names.
           def defined_in(owner)
             names = owner.instance_methods(false) + owner.private_instance_methods(false)
-            methods = names.to_h { [_1, innermost(owner, _1)] }.compact
+            methods = names.to_h { |name| [name, innermost(owner, name)] }.compact
             methods.select { |_, method| method.source_location&.first == FILE }
           end
 
           def innermost(owner, name)
-            prepended = owner.ancestors.take_while { _1 != owner }
+            prepended = owner.ancestors.take_while { |ancestor| ancestor != owner }
             method = owner.instance_method(name)
             method = method.super_method while prepended.include?(method&.owner)
             method
@@ -46,7 +50,11 @@ module Muster
             replacement = :"#{original.original_name}_in_muster"
             owner.remove_method(name)
             owner.define_method(name) do |*args|
-              respond_to?(replacement) ? send(replacement, *args) : original.bind_call(self, *args)
+              if respond_to?(replacement)
+                send(replacement, *args)
+              else
+                original.bind_call(self, *args)
+              end
             end
           end
 

@@ -18,12 +18,14 @@ module Muster
             end
             true
           rescue Error => e
-            TOO_LATE.include?(e.code) ? false : raise
+            raise unless TOO_LATE.include?(e.code)
+
+            false
           end
 
           # The jobs must have been listed in the same state.
           def remove_all(jobs)
-            jobs.each_slice(PAGE) { remove_page(_1) }
+            jobs.each_slice(PAGE) { |page| remove_page(page) }
             true
           end
 
@@ -32,7 +34,9 @@ module Muster
           def cancel(job)
             Muster.api("POST", "jobs/#{job.id}/cancel?unless_running=true")
           rescue Error => e
-            TOO_OLD.include?(e.code) ? Muster.cancel(job.id) : raise
+            raise unless TOO_OLD.include?(e.code)
+
+            Muster.cancel(job.id)
           end
 
           # An older muster web accepts unless_running only for a single job.
@@ -40,7 +44,9 @@ module Muster
             action = jobs.first.state == "parked" ? "delete" : "cancel?unless_running=true"
             Muster.api("POST", "jobs/#{action}", { ids: jobs.map(&:id) })
           rescue Error => e
-            TOO_OLD.include?(e.code) ? jobs.each { remove(_1) } : raise
+            raise unless TOO_OLD.include?(e.code)
+
+            jobs.each { |job| remove(job) }
           end
         end
       end

@@ -22,7 +22,8 @@ module Muster
         attr_reader :job
 
         def initialize(set, job)
-          super(set, (job.run_at || job.finished_at).to_f, API.dump(job))
+          time = job.run_at || job.finished_at
+          super(set, time.to_f, API.dump(job))
           @job = job
         end
 
@@ -32,19 +33,27 @@ module Muster
       # What queues and sets share. Each has `jobs`, their usual `state`, and `build_entry`.
       # @api private
       module Listing
-        def each = block_given? ? jobs.each { yield build_entry(_1) } : to_enum
+        def each
+          return to_enum unless block_given?
+
+          jobs.each { |job| yield build_entry(job) }
+        end
+
         def find_job(jid) = entries_by_jid(jid).first
         def as_json(*) = { name: }
 
         def scan(pattern, _count = nil, &block)
           pattern = "*#{pattern}*" unless pattern.include?("*")
-          entries = Search.candidates(self, pattern).map { build_entry(_1) }
-          entries.select { File.fnmatch?(pattern, _1.value) }.to_a.each(&block)
+          entries = Search.candidates(self, pattern).map { |job| build_entry(job) }
+          matches = entries.select { |entry| File.fnmatch?(pattern, entry.value) }
+          matches.to_a.each(&block)
         end
 
         private
 
-        def entries_by_jid(jid) = Search.by_jid(self, jid).map { build_entry(_1) }
+        def entries_by_jid(jid)
+          Search.by_jid(self, jid).map { |job| build_entry(job) }
+        end
       end
 
       # A job that waits for its group or its batches is scheduled without a time, and counts here.
@@ -70,7 +79,12 @@ module Muster
 
         # A queue whose name muster would refuse has no jobs.
         def valid? = Options::NAME.match?(name)
-        def list(state, **filter) = valid? ? API.list(state, queue: name, **filter) : []
+
+        def list(state, **filter)
+          return [] unless valid?
+
+          API.list(state, queue: name, **filter)
+        end
 
         def blocked(**filter)
           return [].lazy unless Stats.new(name).blocked?
@@ -85,25 +99,36 @@ module Muster
         include Listing
 
         # The set remembers its entries by their values, so that a delete needs no search.
-        def initialize = @entries = ObjectSpace::WeakMap.new
+        def initialize
+          @entries = ObjectSpace::WeakMap.new
+        end
 
         def clear_in_muster = Removal.remove_all(jobs)
 
         def delete_by_value_in_muster(_name, value)
           entry = @entries[value]
-          entry ||= entries_by_jid(JSON.parse(value)["jid"]).find { _1.value == value }
+          return remove(entry) if entry
+
+          candidates = entries_by_jid(JSON.parse(value)["jid"])
+          entry = candidates.find { |candidate| candidate.value == value }
           remove(entry)
         end
 
         # muster keeps times in milliseconds. Without a match, Sidekiq returns an array.
         def delete_by_jid_in_muster(score, jid)
-          entry = entries_by_jid(jid).find { (_1.score - score.to_f).abs <= 0.001 }
+          candidates = entries_by_jid(jid)
+          entry = candidates.find { |candidate| (candidate.score - score.to_f).abs <= 0.001 }
           entry ? remove(entry) : []
         end
 
         private
 
-        def build_entry(job) = SortedEntry.new(self, job).tap { @entries[_1.value] = _1 }
+        def build_entry(job)
+          entry = SortedEntry.new(self, job)
+          @entries[entry.value] = entry
+          entry
+        end
+
         def retry?(job) = job.failures.positive? || job.meta == Envelope::RETRY_MARK
 
         # From Sidekiq 7 on, a set returns the number of jobs that it has deleted.
@@ -125,7 +150,8 @@ module Muster
         def state = "scheduled"
 
         def jobs(**filter)
-          API.list(state, blocked: false, **filter).select { _1.run_at && !retry?(_1) }
+          scheduled = API.list(state, blocked: false, **filter)
+          scheduled.select { |job| job.run_at && !retry?(job) }
         end
       end
 
@@ -140,8 +166,10 @@ module Muster
 
         # A caller's `text` replaces the search for the mark, which `retry?` checks anyway.
         def jobs(**filter)
-          marked = API.list(state, text: Envelope::RETRY_MARK, **filter).select { _1.failures < 1 }
-          (API.list(state, failing: true, **filter) + marked).select { _1.run_at && retry?(_1) }
+          marked = API.list(state, text: Envelope::RETRY_MARK, **filter)
+          successors = marked.select { |job| job.failures < 1 }
+          failing = API.list(state, failing: true, **filter)
+          (failing + successors).select { |job| job.run_at && retry?(job) }
         end
       end
 
@@ -159,13 +187,14 @@ module Muster
       sets = [ScheduledSet, RetrySet, DeadSet]
       owners = [::Sidekiq::SortedSet, ::Sidekiq::JobSet, *sets.map(&:superclass)]
       deletes = %i[clear delete_by_value delete_by_jid]
-      deletes.each { Originals.divert(_1, *owners) }
+      deletes.each { |name| Originals.divert(name, *owners) }
       Originals.divert(:clear, ::Sidekiq::Queue)
       Originals.divert(:delete, ::Sidekiq::JobRecord)
 
-      [Queue, *sets].each do |own|
-        supported = [:name, *own.instance_methods(false), *Listing.instance_methods]
-        refuse_methods(own, own.name[/\w+\z/], Originals.names(own) - supported)
+      [Queue, *sets].each do |replacement|
+        label = replacement.name.split("::").last
+        supported = [:name, *replacement.instance_methods(false), *Listing.instance_methods]
+        refuse_methods(replacement, label, Originals.names(replacement) - supported)
       end
     end
   end

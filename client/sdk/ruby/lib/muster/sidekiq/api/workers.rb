@@ -12,9 +12,10 @@ module Muster
 
         # The caller's own job is left out, as in Redis until the next heartbeat.
         def each(&block)
-          others = API.list("running").reject { _1.id == Muster.current_run&.id }
+          others = API.list("running").reject { |job| job.id == Muster.current_run&.id }
           threads = threads_by_jid
-          others.to_a.reverse.map { build_row(_1, threads) }.each(&block)
+          rows = others.to_a.reverse.map { |job| build_row(job, threads) }
+          rows.each(&block)
         end
 
         private
@@ -22,19 +23,22 @@ module Muster
         def threads_by_jid
           return {} unless RedisProbe.reachable?
 
-          Sidekiq.on_redis { ::Sidekiq::WorkSet.new.to_a }.to_h do |*thread, work|
+          rows = Sidekiq.on_redis { ::Sidekiq::WorkSet.new.to_a }
+          rows.to_h do |process_id, thread_id, work|
             payload = work.is_a?(Hash) ? work["payload"] : work.payload
-            [::Sidekiq::JobRecord.new(payload).jid, thread]
+            jid = ::Sidekiq::JobRecord.new(payload).jid
+            [jid, [process_id, thread_id]]
           end
         end
 
         def build_row(job, threads)
           payload = Envelope.build_stored_payload(job)
-          thread = threads.fetch(payload["jid"], [job.id, job.id])
-          work = { "queue" => job.queue, "run_at" => job.started_at.to_i,
-                   "payload" => MAJOR >= 7 ? JSON.generate(payload) : payload }
-          work = ::Sidekiq::Work.new(*thread, work) if defined?(::Sidekiq::Work)
-          [*thread, work]
+          process_id, thread_id = threads.fetch(payload["jid"], [job.id, job.id])
+
+          payload = JSON.generate(payload) if MAJOR >= 7
+          work = { "queue" => job.queue, "run_at" => job.started_at.to_i, "payload" => payload }
+          work = ::Sidekiq::Work.new(process_id, thread_id, work) if defined?(::Sidekiq::Work)
+          [process_id, thread_id, work]
         end
       end
 
@@ -52,9 +56,14 @@ module Muster
         def size = count
 
         def each(&block)
-          workers = Muster.api("GET", "workers").select { _1["kinds"].include?("*") }
-          fields = workers.uniq { _1["name"] }.map { _1.slice(*KEYS.keys).transform_keys(KEYS) }
-          fields.map { ::Sidekiq::Process.new(OTHER_KEYS.merge(_1)) }.each(&block)
+          workers = Muster.api("GET", "workers").select { |worker| worker["kinds"].include?("*") }
+          workers = workers.uniq { |worker| worker["name"] }
+
+          processes = workers.map do |worker|
+            fields = worker.slice(*KEYS.keys).transform_keys(KEYS)
+            ::Sidekiq::Process.new(OTHER_KEYS.merge(fields))
+          end
+          processes.each(&block)
         end
       end
     end

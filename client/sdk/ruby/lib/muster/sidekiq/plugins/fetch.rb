@@ -20,15 +20,18 @@ module Muster
         class << self
           # A plugin either sets a class of its own, or patches that of Sidekiq.
           def check
-            %i[fetch fetch_class scheduled_enq].each { check_setting(_1) }
+            %i[fetch fetch_class scheduled_enq].each { |key| check_setting(key) }
             check_patches(::Sidekiq::BasicFetch.instance_method(:retrieve_work))
           end
 
           private
 
           def check_setting(key)
-            value = Sidekiq.settings[key] or return
-            name = (value.is_a?(Module) ? value : value.class).to_s
+            value = Sidekiq.settings[key]
+            return unless value
+
+            plugin_class = value.is_a?(Module) ? value : value.class
+            name = plugin_class.to_s
             Checks.refuse("Sidekiq's setting #{key} (#{name})", ADVICE) unless RELIABLE.match?(name)
 
             Sidekiq.settings[key] = nil # or Sidekiq would call the fetcher at shutdown
@@ -44,7 +47,9 @@ module Muster
           end
         end
 
-        Plugins.on_load("Sidekiq::BaseReliableFetch") { _1.singleton_class.prepend(NoHeartbeat) }
+        Plugins.on_load("Sidekiq::BaseReliableFetch") do |fetcher|
+          fetcher.singleton_class.prepend(NoHeartbeat)
+        end
       end
     end
   end

@@ -27,7 +27,9 @@ module Muster
           def loaded? = defined?(::Sidekiq::Throttled::Registry)
 
           # Returns nil if the class has no throttle.
-          def strategy_for(kind) = (::Sidekiq::Throttled::Registry.get(kind) if loaded?)
+          def strategy_for(kind)
+            ::Sidekiq::Throttled::Registry.get(kind) if loaded?
+          end
 
           # Version 1.4 has no reader for its settings.
           def config = ::Sidekiq::Throttled.instance_variable_get(:@config)
@@ -35,7 +37,10 @@ module Muster
           # Returns if the job may start, and raises an Outcome if not.
           def admit(run, json)
             strategy = strategy_for(run.kind)
-            Admission.new(run, Throttle.new(strategy, json)).call if strategy
+            return unless strategy
+
+            throttle = Throttle.new(strategy, json)
+            Admission.new(run, throttle).call
           end
         end
       end

@@ -14,10 +14,15 @@ module Muster
       # @api private
       module UniqueJobs
         # By the name of the gem's class.
-        PATCHES = { "Locksmith" => Locksmith, "Middleware::Server" => ServerMiddleware,
-                    "Middleware::Client" => ClientMiddleware, "OnConflict::Reject" => Reject,
-                    "OnConflict::Replace" => Replace, "Orphans::RubyReaper" => RubyReaper,
-                    "Orphans::LuaReaper" => LuaReaper }.freeze
+        PATCHES = {
+          "Locksmith" => Locksmith,
+          "Middleware::Server" => ServerMiddleware,
+          "Middleware::Client" => ClientMiddleware,
+          "OnConflict::Reject" => Reject,
+          "OnConflict::Replace" => Replace,
+          "Orphans::RubyReaper" => RubyReaper,
+          "Orphans::LuaReaper" => LuaReaper
+        }.freeze
         # The gem's other names for the lock types that these patches treat specially.
         ALIASES = { while_enqueued: :until_executing, around_perform: :while_executing,
                     while_busy: :while_executing, while_working: :while_executing }.freeze
@@ -43,22 +48,36 @@ module Muster
           end
 
           def active? = (Sidekiq.enabled? || Sidekiq.server?) && !Muster.fake?
-          def type_of(payload) = payload["lock"].to_s.to_sym.then { ALIASES.fetch(_1, _1) }
+
+          def type_of(payload)
+            type = payload["lock"].to_s.to_sym
+            ALIASES.fetch(type, type)
+          end
 
           # Returns this thread's Run if it belongs to the payload, rather than to a job that pushes
           # the payload or performs it inline.
           def run_of(payload)
             run = Muster.current_run
-            run if run && active? && payload["jid"] == stored_fields(run).fetch("jid", run.id)
+            return unless run && active?
+
+            running_jid = stored_fields(run).fetch("jid", run.id)
+            run if payload["jid"] == running_jid
           end
 
-          def stored_fields(run) = Job.from_sidekiq?(run.envelope) ? run.envelope["sidekiq"] : {}
+          def stored_fields(run)
+            return {} unless Job.from_sidekiq?(run.envelope)
+
+            run.envelope["sidekiq"]
+          end
 
           # How the job's last run ended, or nil if this is its first. If muster cannot tell, the
           # answer is the one that lets the job run.
           def previous_outcome(run)
-            attempt = Muster.find(run.id).attempts.last or return
-            attempt[:code] == "process_died" ? "lost" : attempt[:outcome]
+            attempt = Muster.find(run.id).attempts.last
+            return unless attempt
+            return "lost" if attempt[:code] == "process_died"
+
+            attempt[:outcome]
           rescue Error
             "lost"
           end
@@ -66,7 +85,10 @@ module Muster
           private
 
           def supported? = version.to_i == 8
-          def version = defined?(::SidekiqUniqueJobs::VERSION) && ::SidekiqUniqueJobs::VERSION
+
+          def version
+            ::SidekiqUniqueJobs::VERSION if defined?(::SidekiqUniqueJobs::VERSION)
+          end
         end
       end
     end

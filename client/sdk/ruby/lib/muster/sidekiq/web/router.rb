@@ -20,10 +20,11 @@ module Muster
         class << self
           def call(env)
             path = env["PATH_INFO"].to_s.b.split("/").drop(1)
-            return check_health if path.empty? && env["REQUEST_METHOD"] == "HEAD"
+            method = env["REQUEST_METHOD"]
+            return check_health if path.empty? && method == "HEAD"
+            return serve_page(env, path) unless %w[GET HEAD].include?(method)
 
-            reads = %w[GET HEAD].include?(env["REQUEST_METHOD"])
-            (reads && (serve_stats(path) || redirect(env, path))) || serve_page(env, path)
+            serve_stats(path) || redirect(env, path) || serve_page(env, path)
           end
 
           def text_response(status, text)
@@ -36,13 +37,19 @@ module Muster
             # Page never saves the session, but middleware may have stored a login for this view.
             env = env.except("rack.session.options") unless path in ["v1" | "page", *]
             response = PAGE.call(env)
+
             is_missing_tab = response.first == 404 && ::Sidekiq::Web.tabs.value?(path.first)
-            is_missing_tab ? text_response(501, NO_TABS) : response
+            return text_response(501, NO_TABS) if is_missing_tab
+
+            response
           end
 
           def redirect(env, path)
-            view = view_for(path.map { ::Rack::Utils.unescape_path(_1).b })
-            Page.build_response(302, "Location" => "#{env["SCRIPT_NAME"]}/#{view}") if view
+            segments = path.map { |segment| ::Rack::Utils.unescape_path(segment).b }
+            view = view_for(segments)
+            return unless view
+
+            Page.build_response(302, "Location" => "#{env["SCRIPT_NAME"]}/#{view}")
           end
 
           # Sidekiq's address of a single job ends in SCORE-JID.
@@ -68,12 +75,15 @@ module Muster
           end
 
           # Monitors expect this request to fail while jobs cannot be stored.
-          def check_health = [serve_stats(%w[stats queues]).first, {}, []]
+          def check_health
+            status = serve_stats(%w[stats queues]).first
+            [status, {}, []]
+          end
 
           def overview
             stats = API::Stats.new
-            { sidekiq: FIGURES.transform_values { stats.public_send(_1) }, redis: NO_REDIS,
-              server_utc_time: Time.now.utc.strftime("%T UTC") }
+            figures = FIGURES.transform_values { |name| stats.public_send(name) }
+            { sidekiq: figures, redis: NO_REDIS, server_utc_time: Time.now.utc.strftime("%T UTC") }
           end
 
           def json_response(value)

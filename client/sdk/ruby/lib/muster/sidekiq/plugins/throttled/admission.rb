@@ -35,7 +35,9 @@ module Muster
 
             queue, delay = requeue_target
             move(queue, delay) unless queue == @run.queue
-            raise delay ? snooze(delay) : requeue
+            raise snooze(delay) if delay
+
+            raise requeue
           rescue StandardError => e
             report(e, "waits for Redis")
             raise Requeue.new(hold: ERROR_DELAY)
@@ -61,8 +63,8 @@ module Muster
           end
 
           def outage?(error)
-            error.class.ancestors.map(&:name).intersect?(CONNECTION_ERRORS) ||
-              UNAVAILABLE.match?(error.message.scrub)
+            class_names = error.class.ancestors.map(&:name)
+            class_names.intersect?(CONNECTION_ERRORS) || UNAVAILABLE.match?(error.message.scrub)
           end
 
           def end_wait
@@ -77,16 +79,21 @@ module Muster
             Cooldown.for(@run).requeue(@run.id) { class_delay }
           end
 
-          def class_delay = [@backoff.next_delay(@run.kind), *Throttled.config.cooldown_period].min
+          def class_delay
+            delay = @backoff.next_delay(@run.kind)
+            [delay, Throttled.config.cooldown_period].compact.min
+          end
 
           def snooze(delay = 0)
             @run.log("throttled by sidekiq-throttled")
-            Snooze.new([delay, @backoff.next_delay(@run.id), MIN_SNOOZE].max)
+            backoff_delay = @backoff.next_delay(@run.id)
+            Snooze.new([delay, backoff_delay, MIN_SNOOZE].max)
           end
 
           def move(queue, delay)
             payload = @throttle.payload.merge("queue" => queue)
             payload["at"] = Time.now.to_f + delay if delay
+
             Successor.check(@run, Muster.find(@run.id), payload)
             Successor.submit(@run, Envelope.build_submission(payload), "throttled; requeued")
             raise Discard

@@ -25,18 +25,24 @@ module Muster
             ::Sidekiq.redis do |redis|
               now = Time.now.to_f
               since = redis.zscore(@key, waiter) || add(redis, waiter, now)
-              (now - since.to_f).clamp(bounds(redis.zcard(@key))) * rand(SHARE_OF_WAIT)
+              waited = now - since.to_f
+
+              waiter_count = redis.zcard(@key)
+              waited.clamp(bounds(waiter_count)) * rand(SHARE_OF_WAIT)
             end
           end
 
-          def reset(waiters) = ::Sidekiq.redis { _1.zrem(@key, waiters) }
+          def reset(waiters)
+            ::Sidekiq.redis { |redis| redis.zrem(@key, waiters) }
+          end
 
           private
 
-          def bounds(waiters)
-            count = [waiters, 1].max
-            longest = [count * MAX_DELAY_PER_WAITER, *Throttled.config.cooldown_period].max
-            (count * MIN_DELAY_PER_WAITER)..longest
+          def bounds(waiter_count)
+            count = [waiter_count, 1].max
+            shortest = count * MIN_DELAY_PER_WAITER
+            longest = [count * MAX_DELAY_PER_WAITER, Throttled.config.cooldown_period].compact.max
+            shortest..longest
           end
 
           def add(redis, waiter, now)

@@ -17,7 +17,10 @@ module Muster
 
           @all = {}
 
-          def self.for(run) = LOCK.synchronize { @all[[run.queue, run.kind]] ||= new }
+          def self.for(run)
+            key = [run.queue, run.kind]
+            LOCK.synchronize { @all[key] ||= new }
+          end
 
           def initialize
             @lock = Mutex.new
@@ -40,13 +43,19 @@ module Muster
               next Requeue.new if @hold # the job was handed out before the hold
 
               # If a job comes round again, the whole queue has been checked.
-              @streak.add?(id) && @streak.size < threshold ? Requeue.new : start_hold(yield)
+              first_check = @streak.add?(id)
+              next Requeue.new if first_check && @streak.size < threshold
+
+              start_hold(yield)
             end
           end
 
           private
 
-          def threshold = Throttled.config.cooldown_threshold * (@stalled ? STALLED_SHARE : 1)
+          def threshold
+            share = @stalled ? STALLED_SHARE : 1
+            Throttled.config.cooldown_threshold * share
+          end
 
           def start_hold(seconds)
             @streak.clear

@@ -15,7 +15,9 @@ module Muster
 
               filter = { queue: row["queue"], state: "ready", after: API::FIRST_ID }
               job = Muster.backend.to_enum(:each_job, filter, 1).first
-              job && Throttled.strategy_for(job.kind) ? Time.now - enqueued_at(job) : 0
+              return 0 unless job && Throttled.strategy_for(job.kind)
+
+              Time.now - enqueued_at(job)
             end
 
             private
@@ -23,7 +25,9 @@ module Muster
             # Nothing records when a scheduled job or a retry first became due.
             def enqueued_at(job)
               was_due = Job.from_sidekiq?(job.args) && job.args["sidekiq"]["enqueued_at"]
-              was_due && job.attempts.empty? ? job.created_at : job.run_at
+              return job.created_at if was_due && job.attempts.empty?
+
+              job.run_at
             end
           end
         end

@@ -12,7 +12,10 @@ module Muster
 
           def initialize(hold: nil, scope: :kind)
             super()
-            @answer = Hold.new([hold, MIN_HOLD].max, scope:).answer if hold
+            if hold
+              seconds = [hold, MIN_HOLD].max
+              @answer = Hold.new(seconds, scope:).answer
+            end
             @answer[:requeue] = true
           end
         end

@@ -14,7 +14,9 @@ module Muster
             @json = json
           end
 
-          def payload = @payload ||= JSON.parse(@json)
+          def payload
+            @payload ||= JSON.parse(@json)
+          end
 
           # Counts the job as started, unless a limit has been reached. The gem's own
           # Throttled.throttled? is of no use here, since it admits every job while Redis is down.
@@ -30,7 +32,8 @@ module Muster
 
             work = Work.new(payload["queue"], @json)
             queue = @strategy.send(:calc_target_queue, work).delete_prefix("queue:")
-            [queue, (retry_in(work) if schedule?)]
+            delay = retry_in(work) if schedule?
+            [queue, delay]
           end
 
           private
@@ -38,12 +41,16 @@ module Muster
           def arguments = ::Sidekiq::Throttled::Message.new(payload).job_args
 
           def schedule?
-            with = @strategy.requeue_with
-            (with.respond_to?(:call) ? with.call(*payload["args"]) : with) == :schedule
+            mode = @strategy.requeue_with
+            mode = mode.call(*payload["args"]) if mode.respond_to?(:call)
+            mode == :schedule
           end
 
           # The gem divides by the limit, which may be 0.
-          def retry_in(work) = @strategy.send(:retry_in, work).then { _1.finite? ? _1 : 0 }
+          def retry_in(work)
+            seconds = @strategy.send(:retry_in, work)
+            seconds.finite? ? seconds : 0
+          end
         end
       end
     end

@@ -79,10 +79,11 @@ module Muster
             return super unless UniqueJobs.active? && !lock_digest.end_with?(":RUN")
             return if @replaced
 
-            @replaced = Holder.all(lock_digest).find { remove_job(_1) }
+            @replaced = Holder.all(lock_digest).find { |holder| remove_job(holder) }
             return super unless @replaced
 
-            Holder.all(lock_digest).find { _1.jid == @replaced.jid }&.release
+            current = Holder.all(lock_digest).find { |holder| holder.jid == @replaced.jid }
+            current&.release
             yield
           end
 
@@ -91,8 +92,11 @@ module Muster
           # A job in a spool is out of reach, so it only loses its lock. As on Redis, a job that
           # is running, or ready in another queue, is not replaced.
           def remove_job(holder)
-            job = holder.unfinished_job or return holder.spooled?
-            return unless job.state == "scheduled" || (job.state == "ready" && job.queue == queue)
+            job = holder.unfinished_job
+            return holder.spooled? unless job
+
+            ready_in_same_queue = job.state == "ready" && job.queue == queue
+            return unless job.state == "scheduled" || ready_in_same_queue
 
             Muster.api("POST", "jobs/#{job.id}/cancel?unless_running=true")
           rescue Error => e

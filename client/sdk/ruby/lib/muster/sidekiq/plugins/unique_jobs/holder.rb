@@ -35,18 +35,22 @@ module Muster
           LUA
 
           # The jobs in one state, as a set for Search.
-          InState = Struct.new(:state) { def jobs(**filter) = API.list(state, **filter) }
+          InState = Struct.new(:state) do
+            def jobs(**filter) = API.list(state, **filter)
+          end
 
           class << self
             def all(digest)
-              values = ::Sidekiq.redis { _1.call("HGETALL", "#{digest}:LOCKED") }
+              values = ::Sidekiq.redis { |redis| redis.call("HGETALL", "#{digest}:LOCKED") }
               values.map { |jid, value| new(digest, jid, value) }
             end
 
             # Returns nil if the job does not hold its lock.
             def of(payload)
-              digest = payload["lock_digest"] or return
-              all(digest).find { _1.jid == payload["jid"] }
+              digest = payload["lock_digest"]
+              return unless digest
+
+              all(digest).find { |holder| holder.jid == payload["jid"] }
             end
 
             # The job may be stored already, so a failure here must not fail its push.
@@ -57,9 +61,9 @@ module Muster
             end
 
             def run_script(script, digest, *args)
-              keys = [::SidekiqUniqueJobs::DIGESTS, digest,
-                      *%w[LOCKED QUEUED PRIMED INFO].map { "#{digest}:#{_1}" }]
-              ::Sidekiq.redis { _1.call("EVAL", script, keys.size, *keys, *args) }
+              lock_keys = %w[LOCKED QUEUED PRIMED INFO].map { |suffix| "#{digest}:#{suffix}" }
+              keys = [::SidekiqUniqueJobs::DIGESTS, digest, *lock_keys]
+              ::Sidekiq.redis { |redis| redis.call("EVAL", script, keys.size, *keys, *args) }
             end
           end
 
@@ -73,11 +77,25 @@ module Muster
           end
 
           def locked_at = Time.at(@value.to_f)
-          def id = (@location unless GRACE.key?(@location))
           def spooled? = @location == "spooled"
-          def on_its_way? = GRACE.key?(@location) && Time.now < locked_at + GRACE[@location]
-          def current? = ::Sidekiq.redis { _1.call("HGET", "#{@digest}:LOCKED", jid) } == @value
-          def moved_back? = ::Sidekiq.redis { _1.call("SISMEMBER", MoveBack::MOVED, id) } == 1
+
+          def id
+            @location unless GRACE.key?(@location)
+          end
+
+          def on_its_way?
+            GRACE.key?(@location) && Time.now < locked_at + GRACE[@location]
+          end
+
+          def current?
+            stored = ::Sidekiq.redis { |redis| redis.call("HGET", "#{@digest}:LOCKED", jid) }
+            stored == @value
+          end
+
+          def moved_back?
+            reply = ::Sidekiq.redis { |redis| redis.call("SISMEMBER", MoveBack::MOVED, id) }
+            reply == 1
+          end
 
           # The job that the lock is linked to, in any state, or nil.
           def linked_job(**options)
@@ -88,15 +106,22 @@ module Muster
 
           def unfinished_job
             job = linked_job
-            job && !job.ended? ? job : search
+            return job if job && !job.ended?
+
+            search
           end
 
           # A job records its ID when it starts. Until then, it passes the states in this order, so
           # it cannot slip through the search.
           def search
-            states = %w[scheduled ready running].lazy
-            job = states.filter_map { Search.by_jid(InState.new(_1), jid).first }.first
-            job&.tap { Holder.link(@digest, jid, job.id) }
+            %w[scheduled ready running].each do |state|
+              job = Search.by_jid(InState.new(state), jid).first
+              next unless job
+
+              Holder.link(@digest, jid, job.id)
+              return job
+            end
+            nil
           end
 
           # Frees this job's share of the lock, unless its link has changed in the meantime.

@@ -14,10 +14,12 @@ module Muster
           class << self
             # Returns whether any lock was freed.
             def release(payload)
-              return false if !UniqueJobs.active? || (@pause && !@pause.over?)
+              return false if !UniqueJobs.active? || paused?
 
-              others = Holder.all(payload["lock_digest"]).reject { _1.jid == payload["jid"] }
-              others.select { abandoned?(_1, payload) }.map(&:release).any?
+              holders = Holder.all(payload["lock_digest"])
+              others = holders.reject { |holder| holder.jid == payload["jid"] }
+              abandoned = others.select { |holder| abandoned?(holder, payload) }
+              abandoned.map(&:release).any?
             rescue Error => e
               @pause = HTTP::Deadline.new(PAUSE)
               ::Sidekiq.logger.warn("muster: cannot check the lock #{payload["lock_digest"]}: #{e}")
@@ -26,12 +28,17 @@ module Muster
 
             private
 
+            def paused? = @pause && !@pause.over?
+
             def abandoned?(holder, payload)
               return false unless holder.id
 
               job = holder.linked_job(limit: TIMEOUT)
-              return false if job ? !job.ended? : spans_queues?(payload)
-              return false if (!job || job.state == "completed") && may_outlast_job?(payload)
+              return false if job && !job.ended?
+              return false if !job && spans_queues?(payload)
+
+              may_have_completed = !job || job.state == "completed"
+              return false if may_have_completed && may_outlast_job?(payload)
 
               holder.current? && !holder.moved_back? && !holder.search
             end
@@ -50,7 +57,12 @@ module Muster
         # @api private
         module Locksmith
           def lock(...)
-            token = super(...) || (super(...) if AbandonedLocks.release(item))
+            token = super(...)
+            unless token
+              released = AbandonedLocks.release(item)
+              token = super(...) if released
+            end
+
             link_to_run if token
             token
           end
@@ -67,12 +79,18 @@ module Muster
           # runs again after an interruption has already done so.
           def unlock(*)
             has_two_locks = UniqueJobs.type_of(item) == :until_and_while_executing
-            super || (item["jid"] if has_two_locks && rerun?)
+            token = super
+            return token if token
+
+            item["jid"] if has_two_locks && rerun?
           end
 
           private
 
-          def rerun? = UniqueJobs.run_of(item)&.then { UniqueJobs.previous_outcome(_1) }
+          def rerun?
+            run = UniqueJobs.run_of(item)
+            UniqueJobs.previous_outcome(run) if run
+          end
 
           def link_to_run
             run = UniqueJobs.run_of(item)
@@ -87,11 +105,12 @@ module Muster
           FREED_AT_START = %i[until_executing until_and_while_executing].freeze
 
           def call(job, payload, queue, *)
-            run = payload["lock"] && UniqueJobs.run_of(payload)
+            run = UniqueJobs.run_of(payload) if payload["lock"]
             return super unless run && needs_lock?(run, payload)
 
             client = ::SidekiqUniqueJobs::Middleware::Client.new
-            super if client.call(job.class, payload.dup, queue) { true }
+            locked = client.call(job.class, payload.dup, queue) { true }
+            super if locked
           end
 
           private
@@ -102,8 +121,10 @@ module Muster
           end
 
           def interrupted?(run, payload)
-            FREED_AT_START.include?(UniqueJobs.type_of(payload)) &&
-              ![nil, "failed"].include?(UniqueJobs.previous_outcome(run))
+            return false unless FREED_AT_START.include?(UniqueJobs.type_of(payload))
+
+            outcome = UniqueJobs.previous_outcome(run)
+            !outcome.nil? && outcome != "failed"
           end
         end
       end

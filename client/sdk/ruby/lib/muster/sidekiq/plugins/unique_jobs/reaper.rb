@@ -13,20 +13,26 @@ module Muster
             return super unless UniqueJobs.active?
 
             holders = holders_of(digest)
-            return true if holders.filter_map(&:linked_job).any? { !_1.ended? }
+            linked_jobs = holders.filter_map(&:linked_job)
+            return true unless linked_jobs.all?(&:ended?)
+            return true if super
 
-            super || holders.any? { _1.search || _1.on_its_way? || !_1.current? }
+            holders.any? { |holder| holder.search || holder.on_its_way? || !holder.current? }
           end
 
           # A new job may have taken a lock since the reaper looked at it.
           def orphans
             return super unless UniqueJobs.active?
 
-            if Muster.api("GET", "session")["queues"].any?
+            token_queues = Muster.api("GET", "session")["queues"]
+            if token_queues.any?
               raise Error, "the reaper of sidekiq-unique-jobs cannot see all jobs; set " \
                            "MUSTER_API_TOKEN to a token for all queues"
             end
-            super.reject { |digest| holders_of(digest).any? { _1.locked_at > start_time } }
+
+            super.reject do |digest|
+              holders_of(digest).any? { |holder| holder.locked_at > start_time }
+            end
           end
 
           private
@@ -39,7 +45,9 @@ module Muster
         # @api private
         module LuaReaper
           def call
-            UniqueJobs.active? ? ::SidekiqUniqueJobs::Orphans::RubyReaper.new(conn).call : super
+            return super unless UniqueJobs.active?
+
+            ::SidekiqUniqueJobs::Orphans::RubyReaper.new(conn).call
           end
         end
       end

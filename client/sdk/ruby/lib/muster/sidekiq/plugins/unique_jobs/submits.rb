@@ -20,6 +20,7 @@ module Muster
               if submission.options[:after_commit] || submission.options[:sql]
                 Checks.refuse("sidekiq-unique-jobs with muster's after_commit or sql", UNIQUE)
               end
+
               Holder.link(digest, jid, "pushing")
               callback = submission.on_stored
               submission.on_stored = lambda do |stored|
@@ -31,7 +32,9 @@ module Muster
             # The lock of a job that was not stored would swallow the application's next try. In
             # case of doubt, the lock is freed too, since a duplicate is better than a loss.
             def release_unstored(payloads)
-              payloads.filter_map { Holder.of(_1) }.each { _1.release unless _1.id || _1.spooled? }
+              holders = payloads.filter_map { |payload| Holder.of(payload) }
+              unstored = holders.reject { |holder| holder.id || holder.spooled? }
+              unstored.each(&:release)
             end
           end
 
@@ -51,7 +54,8 @@ module Muster
               collected.concat(current_bulk.to_a)
             end
           rescue Exception # rubocop:disable Lint/RescueException
-            Submits.release_unstored(collected.filter_map { Submits.fields_of(_1) })
+            payloads = collected.filter_map { |submission| Submits.fields_of(submission) }
+            Submits.release_unstored(payloads)
             raise
           end
         end
