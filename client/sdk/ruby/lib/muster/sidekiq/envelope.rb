@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "payload"
+
 module Muster
   module Sidekiq
     # Converts between Sidekiq's hash of a job, the payload, and a muster job whose kind is the
@@ -7,8 +9,6 @@ module Muster
     # than `meta` holds. For an Active Job, class and arguments are those of the wrapped job.
     # @api private
     module Envelope
-      DEFAULT_RETRIES = 25
-      MAX_ATTEMPTS = 1_000_000 # muster's limit
       RETRY_MARK = "sidekiq-retry"
       # Sidekiq has no time limit, and does not wait for a commit.
       DEFAULTS = { run_timeout: "49d", after_commit: false }.freeze
@@ -32,11 +32,11 @@ module Muster
             **DEFAULTS,
             queue: job["queue"],
             at: payload["at"]&.to_f&.clamp(1..),
-            max_attempts: attempts_left(job),
+            max_attempts: Payload.attempts_left(job),
             **job_options,
             **overrides
           }
-          Submission.new(kind_of(job), args, options)
+          Submission.new(Payload.kind_of(job), args, options)
         end
 
         # A retry that becomes a new job has no failures in muster. RetrySet finds it by a mark in
@@ -59,14 +59,14 @@ module Muster
         # arguments; the block then returns the options of the class.
         def build_payload(job, args, failures)
           fields = args["sidekiq"] if Job.from_sidekiq?(args)
-          has_own_fields = fields && kind_of(fields) == job.kind
+          has_own_fields = fields && Payload.kind_of(fields) == job.kind
           fields = { **yield, "class" => job.kind } unless has_own_fields
 
           payload = { "args" => Job.arguments_of(args) }
           payload.update(fields, "queue" => job.queue)
           payload["jid"] ||= job.id
           restore_active_job(payload, job.id)
-          payload["retry_count"] = retry_count(fields) + failures if failures.positive?
+          payload["retry_count"] = Payload.retry_count(fields) + failures if failures.positive?
           payload
         end
 
@@ -94,8 +94,8 @@ module Muster
 
         def build_args(job)
           fields = job.except("args", "queue", "at", "client_class")
-          fields["active_job"] = job["args"].first.except("arguments") if active_job?(job)
-          { "args" => arguments_of(job), "sidekiq" => fields }
+          fields["active_job"] = job["args"].first.except("arguments") if Payload.active_job?(job)
+          { "args" => Payload.arguments_of(job), "sidekiq" => fields }
         end
 
         # Puts the arguments back into the serialized Active Job that build_args took apart.
@@ -117,26 +117,8 @@ module Muster
           job = round_trip(payload.except("args"))
           job.update(payload.slice("args"))
           args = build_args(job)
-          Values.check(args.except("args"), "#{kind_of(job)}: args")
+          Values.check(args.except("args"), "#{Payload.kind_of(job)}: args")
           [job, Submission::Encoded.new(JSON.generate(args))]
-        end
-
-        def kind_of(payload)
-          job_class = payload["wrapped"] || payload["class"]
-          job_class.to_s.delete_prefix("::")
-        end
-
-        def arguments_of(job)
-          return job["args"] unless active_job?(job)
-
-          job["args"].first["arguments"]
-        end
-
-        def active_job?(payload)
-          return false unless payload["wrapped"]
-          return false unless payload["args"] in [Hash => serialized]
-
-          serialized["arguments"].is_a?(Array)
         end
 
         def muster_options(payload)
@@ -149,23 +131,8 @@ module Muster
           Checks.refuse("#{name} in the option muster", equivalent) if equivalent
           return value unless Options.key_option?(name) && value.respond_to?(:call)
 
-          arguments = Values.copy(arguments_of(payload))
+          arguments = Values.copy(Payload.arguments_of(payload))
           value.call(*arguments)
-        end
-
-        # Sidekiq's retry_count is 0 after the first failure.
-        def retry_count(payload) = payload["retry_count"] || -1
-
-        def default_retries = Sidekiq.settings[:max_retries] || DEFAULT_RETRIES
-
-        # From Sidekiq 8 on, retry_for replaces the number of retries.
-        def attempts_left(payload)
-          retries = payload["retry"]
-          return 1 if retries == false
-          return MAX_ATTEMPTS if payload["retry_for"] && MAJOR >= 8
-
-          retries = default_retries unless retries.is_a?(Integer)
-          (retries - retry_count(payload)).clamp(1, MAX_ATTEMPTS)
         end
 
         def with_failures(payload, job)

@@ -2,6 +2,7 @@
 
 require_relative "../active_job/envelope"
 require_relative "schedule_file"
+require_relative "schedule_timing"
 
 module Muster
   module Sidekiq
@@ -10,11 +11,7 @@ module Muster
       KEYS = %w[name class klass cron every interval args queue retry description status enabled
                 rails_env active_job].freeze
       GEMS = { "Sidekiq::Cron" => "sidekiq-cron", "SidekiqScheduler" => "sidekiq-scheduler" }.freeze
-      # The space before the time zone in `0 9 * * MON Asia/Tokyo`.
-      BEFORE_ZONE = /\s+(?!(?i:sun|mon|tue|wed|thu|fri|sat))(?=[A-Z+-]\S+\z)/
-      ALL_DAYS = %r{(?<=\s)(1-31|\*/1)(?=(\s+\S+){2}\z)} # those gems read these as `*`
       JSON_TEXT = /\A\s*([\[{"]|(-?[\d.]+|true|false|null)\s*\z)/ # only sidekiq-cron would parse it
-      UNIT = /\s*(?=(.))(?:second|minute|hour|day)s?\s*/ # makes `5m` of `5 minutes`
 
       class << self
         # Makes the file's schedules the only ones of the set. `timezone` is for cron lines that
@@ -60,7 +57,7 @@ module Muster
             kind: job.kind,
             args: job.args,
             **job.options,
-            **timing(entry, timezone),
+            **ScheduleTiming.convert(entry, timezone),
             overlap: "allow",
             paused: paused?(entry),
             description: entry["description"]
@@ -69,33 +66,6 @@ module Muster
         rescue Error, NameError, TypeError => e
           first_line = e.message[/.*/]
           raise Error, "schedule #{name}: #{first_line}"
-        end
-
-        def timing(entry, default_timezone)
-          cron_line = read_time(entry["cron"])
-          every = read_time(entry["every"])
-          interval = read_time(entry["interval"])
-
-          cron, timezone = cron_line&.split(BEFORE_ZONE)
-          if cron
-            cron = cron.sub(ALL_DAYS, "*")
-            timezone ||= default_timezone
-          end
-          { cron:, timezone:, every: to_duration(every || interval) }
-        end
-
-        # sidekiq-scheduler also accepts a list, in which options follow the time.
-        def read_time(value)
-          time, *options = Array(value)
-          Checks.refuse("the option #{options.first}", "only a time") if options.any?
-          time&.to_s
-        end
-
-        def to_duration(text)
-          return unless text
-
-          abbreviated = text.gsub(UNIT, '\1')
-          abbreviated.sub(/\d\z/, '\0s') # a number without a unit is in seconds
         end
 
         def paused?(entry)
