@@ -91,11 +91,11 @@ class Throttled(SidekiqCase):
         worker = self.start_worker()
         self.push('ByKey.perform_bulk([["a"]] * 3); Limited.perform_async("other")')
         self.await_notes("other", 2)
-        wait_for(lambda: "ByKey waits" in worker.out() + worker.log(), "a warning")
+        wait_for(lambda: "ByKey is waiting" in worker.out() + worker.log(), "a warning")
         self.assertEqual(self.notes("a"), [])
         self.start_redis()
         self.await_events("a", ["start", "end"] * 3)
-        self.assertEqual((worker.out() + worker.log()).count("ByKey waits"), 1)
+        self.assertEqual((worker.out() + worker.log()).count("ByKey is waiting"), 1)
 
     def test_untried_versions_are_refused(self):
         for version, command in ("1.3.0", SIDEKIQ), ("3.0.0", ["ruby", "-e", "1"]):

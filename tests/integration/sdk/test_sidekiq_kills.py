@@ -105,7 +105,7 @@ class Counted(Kills, SidekiqCase):
         plain = self.start(*SIDEKIQ, *FLAGS)
         wait_for(lambda: self.count_in_muster("ready") == 2, "the due jobs are in muster")
         self.assertEqual(self.await_notes("done"), [[3]])
-        self.assertIn("gets no new jobs", plain.log())
+        self.assertIn("will not receive new jobs", plain.log())
         self.start_on_muster(*FLAGS)
         self.await_notes("done", 3)
         self.assertEqual(self.retry_counts(), {1: [0, 1], 2: [0], 3: [0]})
@@ -138,8 +138,9 @@ class Counted(Kills, SidekiqCase):
             def move.remove(jobs, _state) = jobs.size == 3 && exit!(0)
             move.call; abort""")  # ends between Redis and muster
         said = self.run_to_end(*BACK, status=1)
-        for words in ("5 moved to Redis, 3 still in muster", "without --hide", "its batch",
-                      "with handle_cancelled", "not Sidekiq's: 1", "a/b was paused in muster"):
+        for words in ("5 moved to Redis, 3 still in muster", "without --hide", "uses a batch",
+                      "uses handle_cancelled", "Non-Sidekiq jobs still in muster: 1",
+                      "a/b was paused in muster"):
             self.assertIn(words, said)
         self.assertEqual(self.show(other)["state"], "ready")
         self.assertEqual([one["queue"] for one in self.json("queues") if one["paused"]], ["a/b"])

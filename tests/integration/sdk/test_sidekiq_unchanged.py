@@ -255,9 +255,9 @@ development: {concurrency: 1}
                  "Echo: {every: [1m, {first_in: 5s}]}": "first_in",
                  "Echo: {every: 1 month}": '"1 month"', "Echo: {cron: every day}": "cron",
                  "NotAJob: {every: 1m}": "is not a job", "gone: {every: 1m}": "schedule gone",
-                 ":concurrency: 5": "found no schedules", "a: [": "7.yml",
-                 "Echo: {every: 1m, args: '[1]'}": "args as JSON in a string",
-                 "{a b: &a {every: 1m, class: Echo}, a-b: *a}": "two schedules have the name a-b",
+                 ":concurrency: 5": "no schedules found", "a: [": "7.yml",
+                 "Echo: {every: 1m, args: '[1]'}": "args as a JSON string",
+                 "{a b: &a {every: 1m, class: Echo}, a-b: *a}": "duplicate schedule name a-b",
                  "Edited: {every: 1m, retry: false}": "retry for Edited does not work",
                  "Echo: {every: <%= ENV.fetch('NOPE') %>}": ".yml: key not found",
                  "a > b: {every: 1m, class: Echo}": '"a->-b"'}
@@ -294,7 +294,8 @@ class Refusals(Unchanged):
             "Echo.set(muster: { max_attempts: 2 }).perform_async": "use sidekiq_options retry",
             "Echo.set(muster: { uniq: 2 }).perform_async": "unknown option :uniq",
             "Sidekiq::RetrySet.new.kill_all": "RetrySet#kill_all does not work on muster; use",
-            "Sidekiq::ScheduledSet.new.first.reschedule(1)": "SortedEntry#reschedule",
+            "Sidekiq::ScheduledSet.new.first.reschedule(1)":
+                "SortedEntry#reschedule does not work on muster; use perform_at",
             "Sidekiq::Stats::History.new(1)": "Stats::History",
             'require "sidekiq/web"; Sidekiq::Web.call("REQUEST_METHOD" => "GET")': "Muster::Page",
             "module Sidekiq::Status; def self.delete_and_unschedule(_) = false; end; "

@@ -130,7 +130,7 @@ class Locks(SidekiqCase):
 
     def test_refusals(self) -> None:
         calls = {
-            'Locked.set(on_conflict: "reject").perform_async(1)': ":reject at the push",
+            'Locked.set(on_conflict: "reject").perform_async(1)': ":reject on the client",
             'Rejects.set(on_conflict: "replace").perform_async(1)': ":replace with lock",
             'Replaces.set(lock: "while_busy").perform_async(1)': ":replace with lock: :while_busy",
             "Replaces.set(lock_limit: 2).perform_async(1)": ":replace with a lock_limit",

@@ -27,7 +27,7 @@ module Muster
     def call(dead_file)
       if Sidekiq::Processes.count_plain.positive?
         raise Error, "Sidekiq is running on Redis, so jobs could run twice; stop it first " \
-                     "(Redis remembers a killed process for a minute)"
+                     "(a killed process stays listed in Redis for a minute)"
       end
 
       dead_count = export_dead_jobs_to_file(dead_file)
@@ -106,7 +106,7 @@ module Muster
     end
 
     def report_unmoved_job(payload, error)
-      warn "stays in Redis: #{error.message[0, 500]}: #{payload[0, 200]}"
+      warn "job left in Redis: #{error.message[0, 500]}: #{payload[0, 200]}"
       @left += 1
       nil
     end
@@ -134,7 +134,7 @@ module Muster
 
     def payload_to_submission(payload, at, dead: false)
       job = JSON.parse(payload)
-      raise Error, "it is no job of Sidekiq's" unless sidekiq_job?(job)
+      raise Error, "not a Sidekiq job" unless sidekiq_job?(job)
 
       options = Options.normalize(queue: job["queue"], spool: false, at: at&.to_f)
       return build_sidekiq_submission(job, payload, **options) if Muster.sidekiq

@@ -15,10 +15,24 @@ module Muster
       PAGE = 500 # jobs
       FIRST_ID = "0" * 13 # a list that begins after this ID has the oldest job first
       TOO_OLD = %w[invalid unknown_type].freeze # how older programs refuse a new parameter
+      # What to use instead of an unsupported call.
+      ALTERNATIVES = {
+        "SortedEntry#reschedule" =>
+          "perform_at to push a new job, then call delete on this entry (delete it first if the " \
+          "job has a unique key or lock)",
+        "SortedEntry#retry" => 'Muster.api("POST", "jobs/ID/retry") with the muster job ID',
+        "SortedEntry#add_to_queue" =>
+          'Muster.api("POST", "jobs/ID/run-now") with the muster job ID, or "jobs/ID/retry" for ' \
+          "a failed job"
+      }.freeze
 
       class << self
         def enabled? = Sidekiq.enabled? && !Sidekiq.plain_server?
-        def refuse(call) = Checks.refuse("Sidekiq::#{call}", "Muster.api, or muster's page")
+
+        def refuse(call)
+          alternative = ALTERNATIVES.fetch(call, "Muster.api or muster's web page")
+          Checks.refuse("Sidekiq::#{call}", alternative)
+        end
 
         def refuse_methods(owner, label, names)
           names.each do |name|

@@ -69,8 +69,8 @@ module Muster
         return found if found.is_a?(ClassMethods)
         return found if !found && CONSTANT.match?(name)
 
-        raise Park.new("#{name} is not a Sidekiq job; give it a queue that `sidekiq` does not " \
-                       "serve", code: "unknown_kind")
+        raise Park.new("#{name} is not a Sidekiq job; submit it to a queue that `sidekiq` does " \
+                       "not process", code: "unknown_kind")
       end
 
       def apply_decision(decision, json, error)

@@ -6,7 +6,7 @@ module Muster
     # @api private
     module Checks
       VERSIONS = Gem::Requirement.new(">= 6.4", "< 9.a")
-      UPDATE_ADVICE = "update the gem muster-jobs, or remove `require \"muster/sidekiq\"`"
+      UPDATE_ADVICE = "update the muster-jobs gem, or remove `require \"muster/sidekiq\"`"
       COMMAND = "`muster up -- bundle exec sidekiq`"
 
       class << self
@@ -17,8 +17,8 @@ module Muster
         def check_version
           return if VERSIONS.satisfied_by?(Gem::Version.new(::Sidekiq::VERSION))
 
-          raise Error, "muster/sidekiq needs Sidekiq 6.4 to 8, not #{::Sidekiq::VERSION}; " \
-                       "use one of these, #{UPDATE_ADVICE}"
+          raise Error, "muster/sidekiq requires Sidekiq 6.4 to 8, not #{::Sidekiq::VERSION}; " \
+                       "use a supported version, #{UPDATE_ADVICE}"
         end
 
         # Checks that Sidekiq has the internal methods that muster calls or replaces.
@@ -26,8 +26,8 @@ module Muster
           missing = names - owner.instance_methods - owner.private_instance_methods
           return if missing.empty?
 
-          raise Error, "muster/sidekiq needs #{owner}##{missing.first}, which Sidekiq " \
-                       "#{::Sidekiq::VERSION} lacks; #{UPDATE_ADVICE}"
+          raise Error, "muster/sidekiq requires #{owner}##{missing.first}, which is not defined " \
+                       "with Sidekiq #{::Sidekiq::VERSION}; #{UPDATE_ADVICE}"
         end
 
         # Plugins are checked before the :startup hooks, in which they begin their work, and again
@@ -52,7 +52,7 @@ module Muster
           return if Sidekiq.enabled? == UNDER_MUSTER
 
           command = UNDER_MUSTER ? "plain `sidekiq`, or unset MUSTER_SIDEKIQ" : COMMAND
-          warn "muster: this process gets no new jobs; for those, run #{command}"
+          warn "muster: this process will not receive new jobs; to process them, run #{command}"
         end
       end
     end

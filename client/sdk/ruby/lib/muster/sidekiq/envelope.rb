@@ -128,7 +128,7 @@ module Muster
 
         def resolve_option(name, value, payload)
           equivalent = EQUIVALENTS[name]
-          Checks.refuse("#{name} in the option muster", equivalent) if equivalent
+          Checks.refuse("setting #{name} in the `muster:` option", equivalent) if equivalent
           return value unless Options.key_option?(name) && value.respond_to?(:call)
 
           arguments = Values.copy(Payload.arguments_of(payload))

@@ -44,12 +44,12 @@ module Muster
 
       def print_summary(moved, left)
         puts "#{moved} moved to Redis, #{left} still in muster"
-        puts "Keep muster's workers running for these, and run this again later." if left.positive?
+        puts "Keep muster's workers running, and rerun this command later." if left.positive?
 
         unfinished = Muster.list_queues.sum { |info| info.to_h.values_at(*UNFINISHED).sum }
         others = unfinished - left
-        puts "Jobs in muster that are not Sidekiq's: #{others}" if others.positive?
-        puts "muster's schedules keep running." if Muster.api("GET", "schedules").any?
+        puts "Non-Sidekiq jobs still in muster: #{others}" if others.positive?
+        puts "muster's schedules are still active." if Muster.api("GET", "schedules").any?
       end
 
       def move_queue(info)
@@ -69,7 +69,8 @@ module Muster
       def pause(queue)
         redis { |connection| connection.hset(PAUSED, queue, 1) }
         Muster.api("POST", "#{route(queue)}/pause")
-        warn "the queue #{queue} is paused until its jobs have moved; if this stops, run it again"
+        warn "queue #{queue} is paused while its jobs are moved; if this command is interrupted, " \
+             "run it again"
       rescue Error => e
         redis { |connection| connection.hdel(PAUSED, queue) } if e.code == "denied"
         raise
@@ -78,7 +79,7 @@ module Muster
       def warn_if_paused_by_user(queue)
         return if paused_for_move?(queue)
 
-        warn "the queue #{queue} was paused in muster, but Sidekiq will run its jobs"
+        warn "queue #{queue} was paused in muster, but Sidekiq will run its jobs"
       end
 
       def resume(queue)
@@ -105,7 +106,7 @@ module Muster
         reason = reason_to_stay(job)
         return true unless reason
 
-        warn "stays in muster: job #{job.id} (#{job.kind}): #{reason}"
+        warn "job #{job.id} (#{job.kind}) was left in muster: #{reason}"
         false
       end
 
@@ -113,9 +114,9 @@ module Muster
         if JSON.generate(job.args).include?('":"[hidden]"')
           "its args are masked; use a `muster web` without --hide"
         elsif job.batch || job.after || steps?(job)
-          "Sidekiq has neither its batch nor its steps"
+          "it uses a batch or steps, which Sidekiq does not support"
         elsif job.args["sidekiq"].dig("muster", "handle_cancelled")
-          "with handle_cancelled, a move would run its failure handler"
+          "it uses handle_cancelled, so moving it would run its failure handler"
         end
       end
 

@@ -21,7 +21,7 @@ module Muster
           raise unless Sidekiq.plain_server?
 
           # Sidekiq's poller has already taken a due job out of Redis, and would lose it.
-          ::Sidekiq.logger.warn("muster: #{e.message}; the job goes to Redis")
+          ::Sidekiq.logger.warn("muster: #{e.message}; pushing the job to Redis instead")
           unstored(payloads, outcomes.to_a)
         end
 
@@ -70,8 +70,8 @@ module Muster
         def check_pool(pool)
           return if default_pool?(pool) || configured_pool?(pool)
 
-          Checks.refuse("a push to another Redis, by `pool:` or Sidekiq::Client.via,",
-                        "a queue of its own, or push within Muster::Sidekiq.on_redis { }")
+          Checks.refuse("pushing to another Redis with `pool:` or Sidekiq::Client.via",
+                        "a separate queue, or push inside Muster::Sidekiq.on_redis { }")
         end
 
         def default_pool?(pool)

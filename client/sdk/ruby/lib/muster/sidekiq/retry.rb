@@ -79,7 +79,7 @@ module Muster
         true
       rescue Error => e
         loss = ", so the changes to its #{changes} are lost" if @changed.any?
-        report("the retry cannot become a new job in the queue #{@payload["queue"]}#{loss}: " \
+        report("cannot submit the retry as a new job in queue #{@payload["queue"]}#{loss}: " \
                "#{e.message}")
         false
       end
@@ -96,8 +96,8 @@ module Muster
         Successor.check(@run, job, @payload)
         return if needs_other_options?
 
-        raise Error, "a new job would not have its unique_key" if job.unique_key
-        raise Error, "it was not pushed through Sidekiq" unless from_sidekiq?
+        raise Error, "the job would lose its unique_key" if job.unique_key
+        raise Error, "the job was not pushed through Sidekiq" unless from_sidekiq?
       end
 
       def report(text)

@@ -29,7 +29,7 @@ module Muster
         # sidekiq-scheduler also accepts a list, in which options follow the time.
         def read_time(value)
           time, *options = Array(value)
-          Checks.refuse("the option #{options.first}", "only a time") if options.any?
+          Checks.refuse("the option #{options.first}", "a time without options") if options.any?
           time&.to_s
         end
 

@@ -39,7 +39,7 @@ module Muster
 
         def check_unique_names(names)
           duplicate, _count = names.tally.find { |_name, count| count > 1 }
-          raise Error, "two schedules have the name #{duplicate}; rename one" if duplicate
+          raise Error, "duplicate schedule name #{duplicate}; names must be unique" if duplicate
         end
 
         def check_keys(entry)
@@ -92,7 +92,7 @@ module Muster
         def read_args(value)
           return value if value.is_a?(Array)
 
-          Checks.refuse("args as JSON in a string", "a list") if value in JSON_TEXT
+          Checks.refuse("passing args as a JSON string", "a YAML list") if value in JSON_TEXT
           [value].compact
         end
 
@@ -108,9 +108,14 @@ module Muster
         end
 
         def build_muster_submission(job_class, args, entry)
-          raise Error, "#{job_class} is not a job" unless job_class.respond_to?(:muster_submission)
+          unless job_class.respond_to?(:muster_submission)
+            raise Error, "#{job_class} is not a job class"
+          end
 
-          Checks.refuse("retry for #{job_class}", "its muster_options") if entry.key?("retry")
+          if entry.key?("retry")
+            Checks.refuse("setting retry for #{job_class}", "muster_options in that class")
+          end
+
           options = { queue: entry["queue"] }.compact
           job_class.muster_submission(args, **options)
         end

@@ -193,7 +193,9 @@ module Muster
 
       # A worker that lacks the variable would ignore the order of the queues.
       def check_worker_version
-        raise Error, "update muster-worker" unless ENV.key?("MUSTER_DRAIN_TIMEOUT_MS")
+        return if ENV.key?("MUSTER_DRAIN_TIMEOUT_MS")
+
+        raise Error, "this worker is too old to run Sidekiq; update muster-worker"
       end
     end
   end

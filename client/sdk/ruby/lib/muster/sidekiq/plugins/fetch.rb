@@ -9,8 +9,8 @@ module Muster
       module Fetch
         RELIABLE = /ReliableFetch(er)?\z/ # the name of the class
         KNOWN_FILES = %r{/sidekiq/(fetch|throttled/patches/\w+)\.rb\z}
-        ADVICE = "Sidekiq's default instead; muster recovers the jobs of a crashed process by " \
-                 "itself, and has #{LIMITS} and `muster pause`".freeze
+        ADVICE = "Sidekiq's default instead (muster recovers jobs after a crash automatically, " \
+                 "and provides #{LIMITS} and `muster pause`)".freeze
 
         # GitLab's fetcher starts a heartbeat as soon as it is set up, which would require a Redis.
         module NoHeartbeat
@@ -41,7 +41,7 @@ module Muster
           def check_patches(method)
             file, = method.source_location
             unless KNOWN_FILES.match?(file)
-              Checks.refuse("the patch of Sidekiq::BasicFetch in #{file}", ADVICE)
+              Checks.refuse("the patch to Sidekiq::BasicFetch in #{file}", ADVICE)
             end
             check_patches(method.super_method) if method.super_method
           end

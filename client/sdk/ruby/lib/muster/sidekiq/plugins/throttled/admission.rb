@@ -39,7 +39,7 @@ module Muster
 
             raise requeue
           rescue StandardError => e
-            report(e, "waits for Redis")
+            report(e, "is waiting for Redis")
             raise Requeue.new(hold: ERROR_DELAY)
           end
 
@@ -98,7 +98,7 @@ module Muster
             Successor.submit(@run, Envelope.build_submission(payload), "throttled; requeued")
             raise Discard
           rescue Error => e
-            report(e, "cannot move to the queue #{queue}")
+            report(e, "cannot be moved to queue #{queue}")
           end
 
           def report(error, effect)

@@ -26,8 +26,8 @@ module Muster
 
             token_queues = Muster.api("GET", "session")["queues"]
             if token_queues.any?
-              raise Error, "the reaper of sidekiq-unique-jobs cannot see all jobs; set " \
-                           "MUSTER_API_TOKEN to a token for all queues"
+              raise Error, "the sidekiq-unique-jobs reaper cannot see all jobs; set " \
+                           "MUSTER_API_TOKEN to a token with access to all queues"
             end
 
             super.reject do |digest|

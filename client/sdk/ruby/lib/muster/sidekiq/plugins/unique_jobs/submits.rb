@@ -18,7 +18,7 @@ module Muster
 
             def track(submission, digest, jid)
               if submission.options[:after_commit] || submission.options[:sql]
-                Checks.refuse("sidekiq-unique-jobs with muster's after_commit or sql", UNIQUE)
+                Checks.refuse("combining sidekiq-unique-jobs with after_commit or sql", UNIQUE)
               end
 
               Holder.link(digest, jid, "pushing")
