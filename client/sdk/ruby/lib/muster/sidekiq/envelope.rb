@@ -122,6 +122,8 @@ module Muster
         end
 
         def muster_options(payload)
+          return {} if payload["muster"].nil?
+
           options = payload["muster"].to_h.transform_keys(&:to_sym)
           options.to_h { |name, value| [name, resolve_option(name, value, payload)] }
         end
