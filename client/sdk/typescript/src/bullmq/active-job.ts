@@ -23,18 +23,39 @@ const TRACES_MAX = 4000;
 const TRACES_COUNT_MAX = 20;
 const LOG_ROW_MAX = 65_536;
 const PROGRESS_TEXT_BYTES = 200;
+const POLL_MIN_MS = 2;
 const POLL_MAX_MS = 100;
 const DROPPED = "BullMQ could neither complete nor fail the job; see the Worker's errors";
 const GIVEN_BACK = ["released", "snoozed"];
 
-/** Cuts text, and replaces NULs and halves of surrogate pairs, which the worker would not accept. */
-const cut = (text: string, max: number) => text.slice(0, max).replace(/[\0\p{Cs}]/gu, "\ufffd");
+/** Also replaces NULs and lone surrogates, which the worker would not accept. */
+function truncate(text: string, max: number): string {
+  return text.slice(0, max).replace(/[\0\p{Cs}]/gu, "\ufffd");
+}
 
 function newestTraces(json = "[]"): string[] {
-  const traces = (JSON.parse(json) as unknown[]).map((trace) => cut(`${trace}`, TRACES_MAX));
+  const all: unknown[] = JSON.parse(json);
+  const traces = all.map((trace) => truncate(`${trace}`, TRACES_MAX));
   const kept = traces.slice(-TRACES_COUNT_MAX);
   while (kept.join("").length > TRACES_MAX) kept.shift();
   return kept;
+}
+
+/** Returns the name with which a stack trace begins, such as "TypeError". */
+function errorNameOf(stack = ""): string {
+  const [firstLine = ""] = stack.split("\n");
+  return /^\w{1,64}(?=:|$)/m.exec(firstLine)?.[0] ?? "Error";
+}
+
+/** Estimates the size of a value in msgpack, where a float as short as "0.5," takes 9 bytes. */
+function estimateStoredBytes(json: string): number {
+  const floats = json.match(/[:,[]-?\d+[.e]/g)?.length ?? 0;
+  return Buffer.byteLength(json) + 5 * floats;
+}
+
+function toPercent(progress: JobProgress): number {
+  if (typeof progress !== "number" || Number.isNaN(progress)) return 0;
+  return Math.max(0, Math.min(progress, 100));
 }
 
 export class ActiveJob {
@@ -60,8 +81,10 @@ export class ActiveJob {
   /** Whether so many runs have ended without an answer that `checkStalls()` must ask the broker. */
   mayHaveStalled(maxStalledCount: number): boolean {
     if (this.json.repeatJobKey && maxStalledCount > 0) return false; // BullMQ exempts these
-    const run = Number(this.delivery.token.split(".")[1]);
-    return run - this.json.attemptsStarted > maxStalledCount;
+
+    const runs = Number(this.delivery.token.split(".")[1]);
+    const unansweredRuns = runs - this.json.attemptsStarted;
+    return unansweredRuns > maxStalledCount;
   }
 
   /**
@@ -74,6 +97,7 @@ export class ActiveJob {
       if (maxStalledCount === 0) await this.supply.answer(this.delivery, '"snooze":"1s"');
       return maxStalledCount > 0;
     }
+
     const last = row.attempts.findLast(({ outcome }) => !GIVEN_BACK.includes(outcome));
     // With the code "lost", the broker has parked the job, and somebody has retried it.
     const hasStalled = last?.outcome === "lost" && last.code !== "lost";
@@ -91,10 +115,10 @@ export class ActiveJob {
 
   #update(change: Saved, call: string): void {
     const { data, progress } = { ...this.#saved, ...change };
-    const json = packSaved({ data, progress });
-    const floats = json.match(/[:,[]-?\d+[.e]/g)?.length ?? 0; // msgpack makes 9 bytes of "0.5,"
-    if (Buffer.byteLength(json) + 5 * floats > UPDATES_MAX_BYTES)
+    const bytes = estimateStoredBytes(packSaved({ data, progress }));
+    if (bytes > UPDATES_MAX_BYTES)
       throw invalidError(`${call}() can save 40 KiB of data and progress; store more elsewhere`);
+
     // The values are copied, since the processor may change them later.
     Object.assign(this.#saved, JSON.parse(JSON.stringify(change)));
     this.#report("checkpoint", packSaved(this.#saved));
@@ -108,18 +132,26 @@ export class ActiveJob {
   async updateData(data: unknown, offline: OfflineQueue): Promise<void> {
     const updates = (this.#saved.updates ?? 0) + 1;
     this.#update({ data: data === undefined ? {} : data, updates }, "updateData");
-    for (let pauseMs = 2; !this.delivery.onSettled; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+
+    let pauseMs = POLL_MIN_MS;
+    while (!this.delivery.onSettled) {
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
       const row = await offline.retry(() => readJob(this.delivery.line.id));
-      if (row && (savedOf(row).updates ?? 0) >= updates) return;
-      if (this.delivery.isLost || row?.state === "cancelled" || !row)
-        throw missingLock(this.json.id, "updateData");
+      if (!row) throw missingLock(this.json.id, "updateData");
+
+      const storedUpdates = savedOf(row).updates ?? 0;
+      if (storedUpdates >= updates) return;
+
+      const hasLostLock = this.delivery.isLost || row.state === "cancelled";
+      if (hasLostLock) throw missingLock(this.json.id, "updateData");
+      pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS);
     }
   }
 
   updateProgress(progress: JobProgress): void {
     this.#update({ progress }, "updateProgress");
-    const percent = typeof progress === "number" ? Math.max(0, Math.min(progress || 0, 100)) : 0;
+
+    const percent = toPercent(progress);
     const json = JSON.stringify(progress) ?? "0";
     const text = Buffer.byteLength(json) <= PROGRESS_TEXT_BYTES ? json : undefined;
     this.#report("progress", JSON.stringify({ percent, text }));
@@ -127,29 +159,35 @@ export class ActiveJob {
 
   /** Returns the number of rows that this attempt has logged. */
   log(row: string): number {
-    this.#report("log", JSON.stringify(`${cut(`${row}`, LOG_ROW_MAX)}\n`));
-    return ++this.#logRows;
+    const text = truncate(`${row}`, LOG_ROW_MAX);
+    this.#report("log", JSON.stringify(`${text}\n`));
+    this.#logRows++;
+    return this.#logRows;
   }
 
   complete(value: unknown, more: Saved): Promise<void> {
     const json = packResult(value, { ...more, ...this.#saved }); // the broker looks at the start
     const fits = Buffer.byteLength(json) <= (FOR_LINE.maxBytes as number);
-    return this.#answer(`"ok":${fits ? json : `"${formatNotStoredNote("it exceeds 15 MiB")}"`}`);
+    if (fits) return this.#answer(`"ok":${json}`);
+
+    const note = formatNotStoredNote("it exceeds 15 MiB");
+    return this.#answer(`"ok":"${note}"`);
   }
 
   /** For the type "error", `more.delay` is the time until the next attempt. */
   fail(type: "error" | "park" | "discard", failure: Failure, more: Saved): Promise<void> {
     const stacktrace = newestTraces(failure.stacktrace);
-    const failedReason = cut(`${failure.failedReason ?? ""}`, REASON_MAX);
+    const failedReason = truncate(`${failure.failedReason ?? ""}`, REASON_MAX);
     const stack = stacktrace.at(-1);
-    const code = /^\w{1,64}(?=:|$)/m.exec(stack?.split("\n")[0] ?? "")?.[0] ?? "Error";
-    const retry = type === "error" && { retry_after: toDuration(more.delay ?? 0) };
-    const error = JSON.stringify({ code, message: failedReason, ...retry });
     if (stack) this.log(STACK_HEADING + stack);
+
+    const error: Record<string, string> = { code: errorNameOf(stack), message: failedReason };
+    if (type === "error") error.retry_after = toDuration(more.delay ?? 0);
+
     const failures = (this.#saved.failures ?? 0) + 1;
     const change: Saved = { failedReason, stacktrace, failures, ...more };
     if (type === "park") change.final = true;
-    return this.#endRun(`"${type}":${error}`, change);
+    return this.#endRun(`"${type}":${JSON.stringify(error)}`, change);
   }
 
   /** After any delay, even of 0, the job goes to the back of the queue. */
@@ -161,9 +199,11 @@ export class ActiveJob {
   /** Answers the job if that has not happened yet. */
   async answerIfOpen(): Promise<void> {
     if (this.delivery.onSettled || this.delivery.isLost) return;
+
     // BullMQ drops a job if, say, its backoff throws. On Redis it stalls, but here it would stay.
     if (this.postponedTo === undefined) return this.fail("park", { failedReason: DROPPED }, {});
     if (this.postponedTo === "front") return this.#endRun('"release":true', { delay: 0 });
+
     const delay = Math.max(1, this.postponedTo - Date.now());
     return this.#endRun(`"snooze":"${toDuration(delay)}"`, { delay });
   }
@@ -174,7 +214,7 @@ export class ActiveJob {
   }
 
   async #answer(fields: string): Promise<void> {
-    if (!(await this.supply.answer(this.delivery, fields)))
-      throw missingLock(this.json.id, "moveToFinished");
+    const isStored = await this.supply.answer(this.delivery, fields);
+    if (!isStored) throw missingLock(this.json.id, "moveToFinished");
   }
 }

@@ -18,14 +18,15 @@ type AddRepeatable = (job: JobJson) => Promise<string>;
 /** The tag of an add that is not ready to be sent yet. Later adds must not overtake it. */
 const HELD_ADD = "held add";
 const META_MAX_BYTES = 1024;
+/** The most bytes of UTF-8 for one unit of a string's length. */
+const BYTES_PER_UNIT_MAX = 3;
 /** The highest of BullMQ's priorities at each of muster's. 0 stands for none. */
 const PRIORITY_LEVELS = [0, 1, 2, 3, 4, 5, 10, 20, 100, Infinity];
 
+/** By level and queue, the first of BullMQ's priorities that this process has used. */
 const firstPriorities = new Map<string, number>();
 
-function toPriority(queue: string, priority = 0): number {
-  const level = PRIORITY_LEVELS.findIndex((highest) => !(priority > highest)); // NaN is none
-  if (priority <= 5) return level;
+function warnIfLevelIsShared(queue: string, level: number, priority: number): void {
   const key = `${level} ${queue}`;
   const other = firstPriorities.get(key) ?? priority;
   firstPriorities.set(key, other);
@@ -35,23 +36,36 @@ function toPriority(queue: string, priority = 0): number {
       `the priorities ${other} and ${priority} are equal in the queue ${queue}; muster ` +
         "tells apart 1, 2, 3, 4, 5, up to 10, up to 20, up to 100, and the rest",
     );
+}
+
+function toPriority(queue: string, priority = 0): number {
+  const level = PRIORITY_LEVELS.findIndex((highest) => !(priority > highest)); // NaN is none
+  const hasOwnLevel = priority <= 5;
+  if (!hasOwnLevel) warnIfLevelIsShared(queue, level, priority);
   return level;
 }
 
 function toRetainFor({ count, age = Infinity }: Keep): string {
-  return toDuration(count === 0 ? LINGER_MS : 1000 * age);
+  if (count === 0) return toDuration(LINGER_MS);
+  return toDuration(1000 * age);
+}
+
+function serializeMeta(meta: Meta): string {
+  const text = JSON.stringify(meta);
+  const mayBeTooLong = BYTES_PER_UNIT_MAX * text.length > META_MAX_BYTES;
+  if (mayBeTooLong && Buffer.byteLength(text) > META_MAX_BYTES)
+    throw invalidError("a job's name and options exceed 1 KiB; move long values into its data");
+  return text;
 }
 
 /** The options that a job has in common with a schedule. BullMQ itself decides about retries. */
 export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
   const { opts } = meta;
   checkSupported(opts);
-  const text = JSON.stringify(meta);
-  if (3 * text.length > META_MAX_BYTES && Buffer.byteLength(text) > META_MAX_BYTES)
-    throw invalidError("a job's name and options exceed 1 KiB; move long values into its data");
+
   return {
     queue,
-    meta: text,
+    meta: serializeMeta(meta),
     priority: toPriority(queue, opts.priority),
     maxAttempts: 1_000_000,
     runTimeout: "49d",
@@ -62,17 +76,23 @@ export function sharedOptions(queue: string, meta: Meta): CheckedOptions {
 
 function toNewJob(queue: string, { name, data = "{}", opts, timestamp }: JobJson): NewJob {
   const options = sharedOptions(queue, { bullmq: `${name}`, opts, at: timestamp });
-  const delay = Number(opts.delay) || 0;
-  if (delay > 0 && opts.timestamp) options.at = new Date(timestamp + delay).toISOString();
+
+  let delayMs = Number(opts.delay) || 0;
+  if (delayMs > 0 && opts.timestamp) {
+    options.at = new Date(timestamp + delayMs).toISOString();
+    delayMs = 0;
+  }
   if (opts.jobId) {
+    const isRemovedAtOnce = toKeep(opts.removeOnComplete).count === 0;
     options.idempotencyKey = opts.jobId;
-    options.idempotencyUntil = toKeep(opts.removeOnComplete).count === 0 ? "ended" : "deleted";
+    options.idempotencyUntil = isRemovedAtOnce ? "ended" : "deleted";
   }
   if (opts.deduplication) {
     options.uniqueKey = String(opts.deduplication.id);
     options.uniqueUntil = "ended";
   }
-  return { kind: queue, args: pack(data), options, delayMs: options.at ? 0 : delay };
+
+  return { kind: queue, args: pack(data), options, delayMs };
 }
 
 const bytesOf = ({ data }: JobJson) => CALL_BYTES + (data?.length ?? 0);
@@ -80,8 +100,10 @@ const bytesOf = ({ data }: JobJson) => CALL_BYTES + (data?.length ?? 0);
 /** Whether a job held this one's deduplication ID when it was added. */
 function hasAbsorbed(row: Row, { opts, timestamp }: JobJson): boolean {
   const id = opts.deduplication?.id;
+  if (id === undefined) return false;
+
   const hadFinished = (finishedOn(row) ?? Infinity) < timestamp;
-  return id !== undefined && !hadFinished && metaOf(row).opts.deduplication?.id === id;
+  return !hadFinished && metaOf(row).opts.deduplication?.id === id;
 }
 
 export function addingMethods(
@@ -94,7 +116,8 @@ export function addingMethods(
   /** Whether a job still holds its `jobId`. A surplus job is deleted here, which frees the ID. */
   async function keepsJobId(row: Row): Promise<boolean> {
     if (row.state !== "completed" && row.state !== "parked") return true;
-    return !(await trimmers[row.state].deleteIfSurplus(row));
+    const wasDeleted = await trimmers[row.state].deleteIfSurplus(row);
+    return !wasDeleted;
   }
 
   /** Returns BullMQ's ID of the job that made an add a duplicate, or undefined to send it again. */
@@ -103,17 +126,22 @@ export function addingMethods(
     const row = await readJob(musterId);
     if (!jobId) return row ? idOf(row) : musterId;
     if (!row) return undefined;
-    if (idOf(row) !== jobId) return hasAbsorbed(row, json) ? idOf(row) : undefined;
-    return (await keepsJobId(row)) ? jobId : undefined;
+
+    const originalId = idOf(row);
+    const isOriginal = originalId === jobId ? await keepsJobId(row) : hasAbsorbed(row, json);
+    return isOriginal ? originalId : undefined;
   }
 
   async function submit(json: JobJson, plan: AddPlan, call: PendingCall): Promise<string> {
     const { jobId } = json.opts;
-    for (let previousId = ""; ; ) {
+    let previousId = "";
+    while (true) {
       const { id, duplicate } = await send(plan.job, call);
-      if (plan.id || !duplicate) return plan.id || jobId || id;
+      if (plan.id) return plan.id;
+      if (!duplicate) return jobId || id;
       if (id === previousId)
         throw invalidError(`job ${id} holds the jobId "${jobId}"; remove it, or use another jobId`);
+
       const original = await call.retry(() => findOriginal(json, id));
       if (original) return original;
       previousId = id;
@@ -124,26 +152,34 @@ export function addingMethods(
     const { after, tags } = jobAdd(json.opts);
     const earlierChanges = callOrder.after(after);
     const earlierAdds = callOrder.after([HELD_ADD]);
-    const looksUp = json.opts.deduplication?.keepLastIfActive;
-    if (!earlierChanges && !earlierAdds && !looksUp)
-      return callOrder.track(submit(json, { job }, call), tags);
+    const needsLookup = json.opts.deduplication?.keepLastIfActive;
+    const mustWait = earlierChanges || earlierAdds || needsLookup;
+    if (!mustWait) return callOrder.track(submit(json, { job }, call), tags);
 
     async function awaitTurn(): Promise<AddPlan> {
       await earlierChanges;
-      const plan = looksUp ? await call.retry(() => planKeepLast(queue, json, job)) : { job };
+      let plan: AddPlan = { job };
+      if (needsLookup) plan = await call.retry(() => planKeepLast(queue, json, job));
       await earlierAdds;
       return plan;
     }
+
     const turn = awaitTurn();
     const added = turn.then((plan) => submit(json, plan, call));
     callOrder.track(turn, [HELD_ADD]);
     return callOrder.track(added, tags);
   }
 
+  function addRepeatableInOrder(json: JobJson, call: PendingCall): Promise<string> {
+    const add = () => call.retry(() => addRepeatable(json));
+    return callOrder.run(queueChange(), add);
+  }
+
   /** Throws if the job is refused, and otherwise returns a function that adds it. */
   function prepare(json: JobJson): (call: PendingCall) => Promise<string> {
-    if (Object(json.opts).repeat && !json.repeatJobKey)
-      return (call) => callOrder.run(queueChange(), () => call.retry(() => addRepeatable(json)));
+    const isRepeatable = Object(json.opts).repeat && !json.repeatJobKey;
+    if (isRepeatable) return (call) => addRepeatableInOrder(json, call);
+
     const job = toNewJob(queue.name, json);
     return (call) => addInOrder(json, job, call);
   }
@@ -160,8 +196,10 @@ export function addingMethods(
       const bytes = entries.reduce((sum, { job }) => sum + bytesOf(job), 0);
       const addAll = (call: PendingCall) => Promise.allSettled(adds.map((add) => add(call)));
       const results = await runChange(addAll, bytes);
-      for (const [i, result] of results.entries())
-        if (result.status === "fulfilled") onJobAdded?.(i, result.value);
+
+      for (const [index, result] of results.entries()) {
+        if (result.status === "fulfilled") onJobAdded?.(index, result.value);
+      }
       return results.map((result) => {
         if (result.status === "rejected") throw result.reason;
         return result.value;

@@ -26,19 +26,24 @@ export interface Owner {
   queueEvents?: QueueEvents;
 }
 
-const refusedMethods = Object.fromEntries(
-  Object.entries(REFUSED_CALLS).map(([method, [what, advice]]) => [
-    method,
-    async () => refuse(what, advice),
-  ]),
-) as Record<keyof typeof REFUSED_CALLS, () => Promise<never>>;
+function createRefusedMethods(): Record<keyof typeof REFUSED_CALLS, () => Promise<never>> {
+  const entries = Object.entries(REFUSED_CALLS).map(([name, { feature, advice }]) => {
+    const method = async () => refuse(feature, advice);
+    return [name, method];
+  });
+  return Object.fromEntries(entries);
+}
+
+const refusedMethods = createRefusedMethods();
 
 /** Makes the methods that ask muster keep their order, and outlast an outage. */
 function applyRules(backend: IQueueBackend, queue: RemoteQueue): void {
   for (const [name, ruleFor] of Object.entries(RULES)) {
     const method = Reflect.get(backend, name);
-    const ruled = (...args: [never]) => queue.call(ruleFor(...args), () => method(...args));
-    Reflect.set(backend, name, ruled);
+    Reflect.set(backend, name, (...args: [never]) => {
+      const rule = ruleFor(...args);
+      return queue.call(rule, () => method(...args));
+    });
   }
 }
 
@@ -46,14 +51,17 @@ function openQueue(name: string, opts: Options, owner: Owner, onOutage: (error: 
   const options = redisOptionsOf(opts.connection);
   checkSameDatabase(name, options);
   if (owner.worker || owner.queueEvents) options.maxRetriesPerRequest = null; // as BullMQ does
+
   const callOrder = new CallOrder(name, Object(opts.connection));
-  return new RemoteQueue(name, new OfflineQueue(options, onOutage), callOrder);
+  const offline = new OfflineQueue(options, onOutage);
+  return new RemoteQueue(name, offline, callOrder);
 }
 
 export function createBackend(name: string, opts: Options, owner: Owner): IQueueBackend {
   const { prefix = "bull", settings } = opts;
   const emitter = new EventEmitter().on("error", () => {}); // BullMQ forwards these to the owner
   const onError = (error: Error) => void emitter.emit("error", error);
+
   const queue = openQueue(toQueueName(prefix, name), opts, owner, onError);
   const trimmers = {
     completed: new Trimmer(queue, "completed", onError),
@@ -72,7 +80,11 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
   function close(force = false): Promise<void> {
     events?.stream.close();
     queue.offline.close(force);
-    backend.closing ??= Promise.resolve(runner?.close(force)).then(force ? null : finishChanges);
+    if (backend.closing) return backend.closing;
+
+    const runnerClosed = Promise.resolve(runner?.close(force));
+    const afterwards = force ? null : finishChanges;
+    backend.closing = runnerClosed.then(afterwards);
     return backend.closing;
   }
 
@@ -82,10 +94,15 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
     qualifiedName: `${prefix}:${name}`,
     toKey: (type) => `${prefix}:${name}:${type}`,
     clientName: (suffix = "") => queue.name + suffix,
-    parseNodeKey: () => refuse(...REFUSED_CALLS.addFlow),
+    parseNodeKey() {
+      const { feature, advice } = REFUSED_CALLS.addFlow;
+      return refuse(feature, advice);
+    },
     forQueue: (other, otherPrefix = prefix) =>
       createBackend(other, { ...opts, prefix: otherPrefix }, {}),
-    waitUntilReady: async () => void (await events?.stream.opened),
+    async waitUntilReady() {
+      await events?.stream.opened;
+    },
     setName: async () => {},
     close,
     disconnect: () => close(true),

@@ -1,3 +1,5 @@
+// Keeps calls in the order that Redis would give them.
+//
 // Redis carries out a connection's calls in order, even those that nobody awaits. Here calls run
 // concurrently, so that they share disk syncs, and each waits only for the earlier changes that
 // could affect it.
@@ -122,14 +124,20 @@ export class CallOrder {
     for (const tag of tags) {
       const key = `${this.queue} ${tag}`;
       const ended = call.then(ignore, ignore);
-      const allEnded = this.#open.get(key)?.then(() => ended) ?? ended;
+      const earlierEnded = this.#open.get(key);
+      const allEnded = earlierEnded ? earlierEnded.then(() => ended) : ended;
+
       this.#open.set(key, allEnded);
-      void allEnded.then(() => this.#open.get(key) === allEnded && this.#open.delete(key));
+      void allEnded.then(() => {
+        if (this.#open.get(key) === allEnded) this.#open.delete(key);
+      });
     }
     return call;
   }
 
   run<T>({ after, tags }: Rule, start: () => Promise<T>): Promise<T> {
-    return this.track(this.after(after)?.then(start) ?? start(), tags);
+    const earlierCalls = this.after(after);
+    const call = earlierCalls ? earlierCalls.then(start) : start();
+    return this.track(call, tags);
   }
 }

@@ -1,5 +1,4 @@
-// What muster still reads from BullMQ's `connection`: how long calls may wait, and which database a
-// queue was in.
+// Reads what still matters in BullMQ's `connection`: the wait options, and the queue's database.
 import { invalidError } from "../errors.js";
 import { state, timeoutMs } from "../state.js";
 import { warnOnce } from "./errors.js";
@@ -27,6 +26,7 @@ interface Address {
 const DEFAULT_RETRIES = 20;
 const DEFAULT_WAIT_MS = 5 * 60_000;
 const FIRST_PAUSE_MS = 1000;
+const DEFAULT_PORT = 6379;
 const ADDRESSES_MAX = 10_000;
 
 /** By queue name, the first address that this process has used. */
@@ -44,17 +44,26 @@ export function offlineWaitMs(options: RedisOptions): number {
   if (options.enableOfflineQueue === false || options.disableOfflineQueue) return 0;
   if (state.config.timeout) return timeoutMs();
   if (retries === null) return Infinity;
-  return retries < DEFAULT_RETRIES ? retries * FIRST_PAUSE_MS : DEFAULT_WAIT_MS;
+  if (retries < DEFAULT_RETRIES) return retries * FIRST_PAUSE_MS;
+  return DEFAULT_WAIT_MS;
 }
 
-function addressOf({ url = "", host, port, path, db, database }: RedisOptions): Address {
-  const parsed = /^rediss?:/.test(url) && URL.canParse(url) ? new URL(url) : undefined;
-  const hostname = (parsed?.hostname || host || "localhost").replace(/^127\.0\.0\.1$/, "localhost");
-  const dbInUrl = parsed?.pathname.slice(1) || parsed?.searchParams.get("db");
-  return {
-    server: path || `${hostname}:${parsed?.port || port || 6379}`,
-    db: Number(dbInUrl || db || database) || 0,
-  };
+function parseRedisUrl(url = ""): URL | undefined {
+  const isValid = /^rediss?:/.test(url) && URL.canParse(url);
+  return isValid ? new URL(url) : undefined;
+}
+
+function addressOf(options: RedisOptions): Address {
+  const url = parseRedisUrl(options.url);
+
+  const host = url?.hostname || options.host || "localhost";
+  const canonicalHost = host.replace(/^127\.0\.0\.1$/, "localhost");
+  const port = url?.port || options.port || DEFAULT_PORT;
+  const server = options.path || `${canonicalHost}:${port}`;
+
+  const dbInUrl = url?.pathname.slice(1) || url?.searchParams.get("db");
+  const db = dbInUrl || options.db || options.database;
+  return { server, db: Number(db) || 0 };
 }
 
 /** Queues that only their connections keep apart would be merged. Two hosts may be two names for
@@ -63,6 +72,7 @@ export function checkSameDatabase(queue: string, options: RedisOptions): void {
   const address = addressOf(options);
   const first = addresses.get(queue) ?? address;
   if (addresses.size < ADDRESSES_MAX) addresses.set(queue, first);
+
   const advice =
     "but muster has only one queue of that name; give different queues a prefix each, " +
     "and use the same connection options for the same queue";

@@ -12,15 +12,22 @@ const lastUnmarked = new Map<string, { at: number; ever: number; stored: number 
 
 /** `ever` is the number of jobs that have ever completed in the queue. */
 export async function countCompleted(queue: RemoteQueue, ever = 0): Promise<number> {
-  const stored = ever && (await queue.count("completed"));
+  if (!ever) return 0;
+
+  const stored = await queue.count("completed");
   if (stored === undefined) return countByReading(queue, ever);
+  if (!stored) return 0;
+
   const last = lastUnmarked.get(queue.name);
-  if (!stored || (last?.ever === ever && last.stored >= stored)) return stored;
+  const isStillUnmarked = last?.ever === ever && last.stored >= stored;
+  if (isStillUnmarked) return stored;
 
   const at = Date.now() - CLOCK_SKEW_MS;
-  const search = { text: REMOVED_MARK, ...(last && endedSince(last.at)) };
+  const period = last ? endedSince(last.at) : {};
+  const search = { text: REMOVED_MARK, ...period };
   const marked = await queue.count("completed", search);
   if (marked === undefined) return countByReading(queue, stored);
+
   const storedAfter = (await queue.count("completed")) ?? stored;
   if (!marked) {
     const kept = Math.min(stored, storedAfter); // a trim may have come just before the search
@@ -28,7 +35,12 @@ export async function countCompleted(queue: RemoteQueue, ever = 0): Promise<numb
     return kept;
   }
   if (stored === storedAfter) return stored - marked;
-  return (await countWhileBusy(queue)) ?? countByReading(queue, Math.max(0, stored - marked));
+
+  const exact = await countWhileBusy(queue);
+  if (exact !== undefined) return exact;
+
+  const estimate = Math.max(0, stored - marked);
+  return countByReading(queue, estimate);
 }
 
 /** Two counts can only be subtracted if they cover the same jobs. So this leaves out the jobs that
@@ -39,17 +51,21 @@ async function countWhileBusy(queue: RemoteQueue): Promise<number | undefined> {
     const stored = await queue.count("completed", ended);
     const marked = await queue.count("completed", { ...ended, text: REMOVED_MARK });
     if (stored === undefined || marked === undefined) break;
-    if (stored === (await queue.count("completed", ended))) return stored - marked;
+
+    const storedAfter = await queue.count("completed", ended);
+    if (stored === storedAfter) return stored - marked;
   }
   return undefined;
 }
 
 /** For when muster cannot count. Beyond one page of jobs, it settles for the estimate. */
 async function countByReading(queue: RemoteQueue, estimate: number): Promise<number> {
-  let [seen, kept] = [0, 0];
+  let seen = 0;
+  let kept = 0;
   for await (const row of queue.scan("completed", { type: "completed" })) {
-    if (++seen > PAGE_MAX) return kept && estimate;
-    kept += Number(stateOf(row) === "completed");
+    seen++;
+    if (seen > PAGE_MAX) return kept > 0 ? estimate : 0;
+    if (stateOf(row) === "completed") kept++;
   }
   return kept;
 }

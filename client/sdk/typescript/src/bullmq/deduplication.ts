@@ -1,4 +1,4 @@
-// A deduplication ID is a unique key. This finds its holder, and builds `keepLastIfActive` on it.
+// Finds the job that holds a deduplication ID (a unique key), and implements `keepLastIfActive`.
 import type { JobJson } from "bullmq";
 import { idOf, mayBeRunning, packReplacement, type Row, toDuration } from "./format.js";
 import type { NewJob } from "./ordered-adds.js";
@@ -15,6 +15,7 @@ export async function findHolder(queue: RemoteQueue, key: string): Promise<Row |
   const [newest] = await queue.lookUp({ unique_key: key });
   if (newest?.state === "parked") return undefined;
   if (newest?.state !== "scheduled") return newest;
+
   // The jobs of a unique key form a group, so this one may be waiting behind the holder.
   for (const state of ["ready", "running"]) {
     const [first] = await queue.lookUp({ state, group_key: key });
@@ -35,8 +36,10 @@ export async function planKeepLast(
 ): Promise<AddPlan> {
   const holder = await findHolder(queue, `${job.options.uniqueKey}`);
   if (!holder || !mayBeRunning(holder)) return { job };
+
   const { uniqueUntil: _, at: _at, ...options } = job.options;
   options.debounce = toDuration(Math.max(1, json.opts.delay ?? 0));
   options.debounceMax = toDuration(Infinity);
-  return { job: { ...job, args: packReplacement(json), options, delayMs: 0 }, id: idOf(holder) };
+  const debounced = { ...job, args: packReplacement(json), options, delayMs: 0 };
+  return { job: debounced, id: idOf(holder) };
 }

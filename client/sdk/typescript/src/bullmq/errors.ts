@@ -2,46 +2,55 @@
 import { ErrorCode, type JobsOptions } from "bullmq";
 import { MusterError } from "../errors.js";
 
-const FLOWS = "use muster's batches, or add the next job from a processor";
-const READD = "remove the job, and add it again";
-const ONLY_ID = "use deduplication: { id }, or muster's debounce";
+const FLOW_ADVICE = "use muster's batches, or add the next job from a processor";
+const ADD_AGAIN_ADVICE = "remove the job, and add it again";
+const DEDUPLICATION_ADVICE = "use deduplication: { id }, or muster's debounce";
 
 /** The backend's methods that only throw: the name that the application knows, and the advice. */
 export const REFUSED_CALLS = {
-  addFlow: ["FlowProducer", FLOWS],
-  moveToWaitingChildren: ["moveToWaitingChildren()", FLOWS],
-  removeChildDependency: ["removeChildDependency()", FLOWS],
-  removeUnprocessedChildren: ["removeUnprocessedChildren()", FLOWS],
-  paginate: ["queue.getDependencies()", FLOWS],
-  changeDelay: ["changeDelay()", READD],
-  changePriority: ["changePriority()", READD],
-  clearLogs: ["clearLogs()", "logs are cut to size without it"],
-  removeDeduplicationKey: ["removeDeduplicationKey()", "remove the job that has the key"],
-  deleteDeduplicationKey: ["removeDeduplicationKey()", "remove the job that has the key"],
-  getCountsPerPriority: ["getCountsPerPriority()", "use getWaitingCount()"],
-  publishEvent: ["custom events", "add a job to a queue for them"],
+  addFlow: { feature: "FlowProducer", advice: FLOW_ADVICE },
+  moveToWaitingChildren: { feature: "moveToWaitingChildren()", advice: FLOW_ADVICE },
+  removeChildDependency: { feature: "removeChildDependency()", advice: FLOW_ADVICE },
+  removeUnprocessedChildren: { feature: "removeUnprocessedChildren()", advice: FLOW_ADVICE },
+  paginate: { feature: "queue.getDependencies()", advice: FLOW_ADVICE },
+  changeDelay: { feature: "changeDelay()", advice: ADD_AGAIN_ADVICE },
+  changePriority: { feature: "changePriority()", advice: ADD_AGAIN_ADVICE },
+  clearLogs: { feature: "clearLogs()", advice: "logs are cut to size without it" },
+  removeDeduplicationKey: {
+    feature: "removeDeduplicationKey()",
+    advice: "remove the job that has the key",
+  },
+  deleteDeduplicationKey: {
+    feature: "removeDeduplicationKey()",
+    advice: "remove the job that has the key",
+  },
+  getCountsPerPriority: { feature: "getCountsPerPriority()", advice: "use getWaitingCount()" },
+  publishEvent: { feature: "custom events", advice: "add a job to a queue for them" },
 } as const;
 
 export function checkSupported({ parent, lifo, jobId, deduplication }: JobsOptions): void {
-  if (parent) refuse("the option parent", FLOWS);
+  if (parent) refuse("the option parent", FLOW_ADVICE);
   if (lifo) refuse("the option lifo", "give urgent jobs no priority, and the others priority 1");
+
   const { ttl, replace, keepLastIfActive, reschedule } = Object(deduplication);
   if (jobId && keepLastIfActive) refuse("jobId together with keepLastIfActive", "leave out jobId");
   // BullMQ itself ignores the ttl of a job with keepLastIfActive.
-  if (ttl && !keepLastIfActive) refuse("the option deduplication.ttl", ONLY_ID);
-  if (replace) refuse("the option deduplication.replace", ONLY_ID);
+  if (ttl && !keepLastIfActive) refuse("the option deduplication.ttl", DEDUPLICATION_ADVICE);
+  if (replace) refuse("the option deduplication.replace", DEDUPLICATION_ADVICE);
   if (reschedule) warnOnce("reschedule", "deduplication.reschedule does not postpone a job");
 }
 
 const warnedTopics = new Set<string>();
 
 export function warnOnce(topic: string, message: string): void {
-  if (!warnedTopics.has(topic)) console.warn(`muster: ${message}`);
+  if (warnedTopics.has(topic)) return;
+  console.warn(`muster: ${message}`);
   warnedTopics.add(topic);
 }
 
-export function refuse(what: string, advice: string): never {
-  const message = `muster does not support ${what}; ${advice}. See docs/moving/bullmq.md in muster`;
+export function refuse(feature: string, advice: string): never {
+  const reference = "See docs/moving/bullmq.md in muster";
+  const message = `muster does not support ${feature}; ${advice}. ${reference}`;
   throw new MusterError("unsupported", message);
 }
 

@@ -6,13 +6,14 @@ import { baseUrls, buildHeaders } from "../http.js";
 export interface FeedEvent {
   /** "gap" says that events may be missing. */
   topic: string;
-  /** It is missing if only a number of events was sent. */
+  /** The job's ID. It is missing if muster has sent only a count of events. */
   id?: string;
   attempt?: number;
   progress?: { text: string | null };
 }
 
 const RECONNECT_MS = 500;
+const ERROR_TEXT_MAX = 300;
 
 export class EventStream {
   readonly #abort = new AbortController();
@@ -31,7 +32,8 @@ export class EventStream {
 
   /** Waits for the next events. Nothing is read ahead, so a slow reader gets a gap. */
   async next(): Promise<FeedEvent[]> {
-    return (await this.#batches.next()).value ?? [];
+    const batch = await this.#batches.next();
+    return batch.value ?? [];
   }
 
   close(): void {
@@ -40,10 +42,12 @@ export class EventStream {
 
   async *#readForever(): AsyncGenerator<FeedEvent[]> {
     const { signal } = this.#abort;
-    for (let tries = 0, wasReported = false; !signal.aborted; tries++) {
+    let wasReported = false;
+    for (let tries = 0; !signal.aborted; tries++) {
       try {
         const urls = baseUrls();
-        for await (const events of this.#readOnce(`${urls[tries % urls.length]}`)) {
+        const url = `${urls[tries % urls.length]}`;
+        for await (const events of this.#readOnce(url)) {
           wasReported = false;
           yield events;
         }
@@ -58,26 +62,36 @@ export class EventStream {
 
   async *#readOnce(base: string): AsyncGenerator<FeedEvent[]> {
     const query = new URLSearchParams(this.topics.map((topic) => ["topic", topic]));
-    const resume = this.#lastId && { "last-event-id": this.#lastId };
-    const headers = { ...buildHeaders(undefined), ...resume };
+    const headers = { ...buildHeaders(undefined) };
+    if (this.#lastId) headers["last-event-id"] = this.#lastId;
+
     const { signal } = this.#abort;
     const response = await fetch(`${base}/v1/events?${query}`, { headers, signal });
-    if (!response.ok || !response.body) throw new Error((await response.text()).slice(0, 300));
+    if (!response.ok || !response.body) {
+      const text = await response.text();
+      throw new Error(text.slice(0, ERROR_TEXT_MAX));
+    }
+
     const parts = response.body.pipeThrough(new TextDecoderStream());
     let rest = "";
     for await (const part of parts as unknown as AsyncIterable<string>) {
       const blocks = (rest + part).split("\n\n");
       rest = blocks.pop() as string;
+
       const isFirst = !this.#lastId;
       const events = blocks.flatMap((block) => this.#parse(block));
-      if (isFirst && this.#lastId) yield [];
-      if (this.#lastId) yield events;
+      if (!this.#lastId) continue;
+
+      if (isFirst) yield [];
+      yield events;
     }
   }
 
   #parse(block: string): FeedEvent[] {
-    this.#lastId = /^id: (.+)$/m.exec(block)?.[1] ?? this.#lastId;
+    const id = /^id: (.+)$/m.exec(block)?.[1];
+    if (id) this.#lastId = id;
     if (/^event: gap$/m.test(block)) return [{ topic: "gap" }];
+
     const data = /^data: ([^\n]+)/m.exec(block)?.[1];
     return data ? [JSON.parse(data)] : [];
   }

@@ -1,78 +1,106 @@
-// QueueEvents. muster's events have neither a job's name nor its result, so the job is read for
-// those that have a listener.
+// Translates muster's events into those of BullMQ's QueueEvents.
+//
+// muster's events have neither a job's name nor its result, so the job is read for each event that
+// has a listener.
 import type { JobJson, QueueEvents, StreamReadRaw } from "bullmq";
 import { MusterError } from "../errors.js";
 import { errorIfResultNotStored } from "../result.js";
 import { refuse } from "./errors.js";
 import { EventStream, type FeedEvent } from "./event-stream.js";
 import { hasFailed, type Row, rowToJson, savedOf, toMillis } from "./format.js";
-import { outcomeOf } from "./reading.js";
+import { outcomeOf, STATUS } from "./reading.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 
 type BullEvent = { event: string } & Record<string, unknown>;
-type Translate = (job: JobJson, row: Row, event: FeedEvent) => BullEvent[];
+
+/** How the events of one of muster's topics are translated. */
+interface Translation {
+  /** The events of BullMQ that `translate()` can return. */
+  becomes: string[];
+  translate(job: JobJson, row: Row, event: FeedEvent): BullEvent[];
+}
 
 /** Stands for the end of a job that was deleted before it could be read. */
 const MISSED: BullEvent[] = [];
 const WAITING_AGAIN = { event: "waiting", prev: "active" };
 
-const added: Translate = ({ name, opts: { delay }, timestamp }) => [
-  { event: "added", name },
-  delay && delay > 0 ? { event: "delayed", delay: timestamp + delay } : { event: "waiting" },
-];
+function added({ name, opts: { delay }, timestamp }: JobJson): BullEvent[] {
+  const events: BullEvent[] = [{ event: "added", name }];
+  if (delay && delay > 0) events.push({ event: "delayed", delay: timestamp + delay });
+  else events.push({ event: "waiting" });
+  return events;
+}
 
-/** Progress events are thinned out, so the last value is repeated. */
-const completed: Translate = ({ returnvalue, progress }) => [
-  ...(progress ? [{ event: "progress", data: JSON.stringify(progress) }] : []),
-  { event: "completed", returnvalue, prev: "active" },
-];
+function completed({ returnvalue, progress }: JobJson): BullEvent[] {
+  const events: BullEvent[] = [];
+  // Progress events are throttled, so the last value is repeated.
+  if (progress) events.push({ event: "progress", data: JSON.stringify(progress) });
+  events.push({ event: "completed", returnvalue, prev: "active" });
+  return events;
+}
 
-const failed: Translate = ({ failedReason, attemptsMade, opts }) => [
-  { event: "failed", failedReason, prev: "active" },
-  ...(attemptsMade >= (opts.attempts ?? 0)
-    ? [{ event: "retries-exhausted", attemptsMade: `${attemptsMade}` }]
-    : []),
-];
+function failed({ failedReason, attemptsMade, opts }: JobJson): BullEvent[] {
+  const events: BullEvent[] = [{ event: "failed", failedReason, prev: "active" }];
+  const isExhausted = attemptsMade >= (opts.attempts ?? 0);
+  if (isExhausted) events.push({ event: "retries-exhausted", attemptsMade: `${attemptsMade}` });
+  return events;
+}
 
-const postponed: Translate = (_job, row) => [
-  savedOf(row).delay
-    ? { event: "delayed", delay: toMillis(row.run_at) ?? Date.now() }
-    : WAITING_AGAIN,
-];
+function postponed(_job: JobJson, row: Row): BullEvent[] {
+  if (!savedOf(row).delay) return [WAITING_AGAIN];
+  const dueAt = toMillis(row.run_at) ?? Date.now();
+  return [{ event: "delayed", delay: dueAt }];
+}
 
-/** For each of muster's topics: the events of BullMQ that it can become, and how. */
-const TOPICS: Record<string, [string[], Translate]> = {
-  "job.submitted": [["added", "waiting", "delayed"], added],
-  "job.started": [["active"], () => [{ event: "active", prev: "waiting" }]],
-  "job.completed": [["completed", "progress"], completed],
-  "job.parked": [["failed", "retries-exhausted"], failed],
-  "job.snoozed": [["waiting", "delayed"], postponed],
-  "job.released": [["waiting"], () => [WAITING_AGAIN]],
-  "job.lost": [["waiting", "stalled"], () => [WAITING_AGAIN, { event: "stalled" }]],
-  "job.failed": [
-    ["waiting", "delayed"],
-    (job, row, event) =>
-      hasFailed(row) && event.attempt === row.failures ? [] : postponed(job, row, event),
-  ],
-  "job.cancelled": [
-    ["failed", "retries-exhausted", "removed"],
-    (job, row, event) => (hasFailed(row) ? failed(job, row, event) : [{ event: "removed" }]),
-  ],
-  progress: [
-    ["progress"],
-    (job, _row, { progress }) => [
-      { event: "progress", data: progress?.text ?? JSON.stringify(job.progress) },
-    ],
-  ],
+function attemptFailed(job: JobJson, row: Row, event: FeedEvent): BullEvent[] {
+  const wasLastAttempt = hasFailed(row) && event.attempt === row.failures;
+  return wasLastAttempt ? [] : postponed(job, row);
+}
+
+function cancelled(job: JobJson, row: Row): BullEvent[] {
+  return hasFailed(row) ? failed(job) : [{ event: "removed" }];
+}
+
+function progressed(job: JobJson, _row: Row, event: FeedEvent): BullEvent[] {
+  const data = event.progress?.text ?? JSON.stringify(job.progress);
+  return [{ event: "progress", data }];
+}
+
+const started = () => [{ event: "active", prev: "waiting" }];
+const released = () => [WAITING_AGAIN];
+const lost = () => [WAITING_AGAIN, { event: "stalled" }];
+
+const JOB_TOPICS: Record<string, Translation> = {
+  "job.submitted": { becomes: ["added", "waiting", "delayed"], translate: added },
+  "job.started": { becomes: ["active"], translate: started },
+  "job.completed": { becomes: ["completed", "progress"], translate: completed },
+  "job.parked": { becomes: ["failed", "retries-exhausted"], translate: failed },
+  "job.snoozed": { becomes: ["waiting", "delayed"], translate: postponed },
+  "job.released": { becomes: ["waiting"], translate: released },
+  "job.lost": { becomes: ["waiting", "stalled"], translate: lost },
+  "job.failed": { becomes: ["waiting", "delayed"], translate: attemptFailed },
+  "job.cancelled": { becomes: ["failed", "retries-exhausted", "removed"], translate: cancelled },
+  progress: { becomes: ["progress"], translate: progressed },
 };
 const QUEUE_TOPICS = ["queue.paused", "queue.resumed"];
+const TOPICS = [...Object.keys(JOB_TOPICS), ...QUEUE_TOPICS];
+/** Splits "job.started.mail" into "job.started" and "mail". */
+const TOPIC_AND_QUEUE = /^((?:job|queue)\.\w+|progress)\.(.*)$/;
+
+function isGap({ topic, id }: FeedEvent): boolean {
+  return !id && !topic.startsWith("queue.");
+}
+
+function canEndJob({ becomes }: Translation): boolean {
+  return becomes.includes("completed") || becomes.includes("failed");
+}
 
 export class EventReader {
   readonly stream: EventStream;
   /** How many calls of `waitUntilFinished()` are listening for each of muster's IDs. */
   readonly #waiters = new Map<string, number>();
   #count = 0;
-  /** It stays until it is translated, which may fail and be tried again. */
+  /** The current batch is kept until it is translated, which may fail and be retried. */
   #batch: FeedEvent[] | undefined;
 
   constructor(
@@ -82,37 +110,49 @@ export class EventReader {
     const { lastEventId = "$" } = listeners.opts as { lastEventId?: string };
     if (lastEventId !== "$")
       refuse("lastEventId", "read the jobs that you have missed by getJobs()");
-    const topics = [...Object.keys(TOPICS), ...QUEUE_TOPICS].map((one) => `${one}.${queue.name}`);
+
+    const topics = TOPICS.map((topic) => `${topic}.${queue.name}`);
     this.stream = new EventStream(topics, (error) => listeners.emit("error", error));
   }
 
   /** Runs `wait`, which listens for one of muster's IDs, and so needs no other job to be read. */
   async withWaiter<T>(id: string, wait: () => Promise<T>): Promise<T> {
-    this.#waiters.set(id, (this.#waiters.get(id) ?? 0) + 1);
+    this.#countWaiters(id, 1);
     try {
       return await wait();
     } finally {
-      const left = (this.#waiters.get(id) ?? 0) - 1;
-      if (left) this.#waiters.set(id, left);
-      else this.#waiters.delete(id);
+      this.#countWaiters(id, -1);
     }
+  }
+
+  #countWaiters(id: string, change: number): void {
+    const waiters = (this.#waiters.get(id) ?? 0) + change;
+    if (waiters) this.#waiters.set(id, waiters);
+    else this.#waiters.delete(id);
   }
 
   /** Returns the next events, in the form of Redis's XREAD. */
   async read(): Promise<StreamReadRaw> {
     this.#batch ??= await this.stream.next();
     const batch = this.#batch;
+
     const names = this.listeners.eventNames().map(String);
     const heard = new Set(names.map((name) => this.#scopeOf(name)));
     const rows = new Map<string, Promise<Row | undefined>>();
     const translated = await Promise.all(batch.map((event) => this.#translate(event, heard, rows)));
-    const hasGap = batch.some(({ topic, id }) => !id && !topic.startsWith("queue."));
-    if (hasGap || translated.includes(MISSED)) await this.#recoverFromGap(names);
+
+    const hasGap = batch.some(isGap) || translated.includes(MISSED);
+    if (hasGap) await this.#recoverFromGap(names);
+
     this.#batch = undefined;
-    const entries = translated
-      .flat()
-      .map((event) => [`${Date.now()}-${this.#count++}`, Object.entries(event).flat()]);
+    const entries = translated.flat().map((event) => this.#toStreamEntry(event));
     return [["events", entries]] as StreamReadRaw;
+  }
+
+  #toStreamEntry(event: BullEvent): [id: string, fields: unknown[]] {
+    const id = `${Date.now()}-${this.#count}`;
+    this.#count++;
+    return [id, Object.entries(event).flat()];
   }
 
   /** Widens "EVENT:ID" to "EVENT" if the ID may be a `jobId`, which only the job itself shows. */
@@ -120,7 +160,8 @@ export class EventReader {
     const [event = "", id = ""] = name.split(":");
     const isForWaiters = name === `completed:${id}` || name === `failed:${id}`;
     const waiters = isForWaiters ? (this.#waiters.get(id) ?? 0) : 0;
-    return this.listeners.listenerCount(name) <= waiters ? name : event;
+    const hasOtherListeners = this.listeners.listenerCount(name) > waiters;
+    return hasOtherListeners ? event : name;
   }
 
   async #translate(
@@ -129,35 +170,50 @@ export class EventReader {
     rows: Map<string, Promise<Row | undefined>>,
   ): Promise<BullEvent[]> {
     // A topic is a prefix, so events of queues with longer names arrive too.
-    const [, topic = "", queue] = /^((?:job|queue)\.\w+|progress)\.(.*)$/.exec(event.topic) ?? [];
+    const [, topic = "", queue] = TOPIC_AND_QUEUE.exec(event.topic) ?? [];
     if (queue !== this.queue.name) return [];
     if (QUEUE_TOPICS.includes(topic)) return [{ event: topic.slice("queue.".length) }];
-    const [becomes = [], translate] = TOPICS[topic] ?? [];
+
+    const translation = JOB_TOPICS[topic];
+    if (!event.id || !translation) return [];
     const isHeard = (name: string) => heard.has(name) || heard.has(`${name}:${event.id}`);
-    if (!event.id || !translate || !becomes.some(isHeard)) return [];
+    if (!translation.becomes.some(isHeard)) return [];
+
     if (!rows.has(event.id)) rows.set(event.id, readJob(event.id));
     const row = await rows.get(event.id);
-    if (!row) return becomes.includes("completed") || becomes.includes("failed") ? MISSED : [];
+    if (!row) return canEndJob(translation) ? MISSED : [];
     if (row.kind !== this.queue.name) return [];
+
     const job = rowToJson(row);
     // waitUntilFinished() listens for muster's ID, and must not return a result that was cut.
-    if (job.id !== row.id || errorIfResultNotStored(job.id, row.result))
-      this.#settleWaiters(row.id, row);
-    return translate(job, row, event).map((fields) => ({ jobId: job.id, ...fields }));
+    const hasJobId = job.id !== row.id;
+    if (hasJobId || errorIfResultNotStored(job.id, row.result)) this.#settleWaiters(row.id, row);
+
+    const events = translation.translate(job, row, event);
+    return events.map((fields) => ({ jobId: job.id, ...fields }));
   }
 
   #settleWaiters(jobId: string, row: Row | undefined): void {
-    const [status, value] = outcomeOf(jobId, row);
+    const { status, value } = outcomeOf(jobId, row);
+    if (status === STATUS.unfinished) return;
+
     const emit = this.listeners.emit.bind(this.listeners) as (name: string, args: object) => void;
-    if (status === 1) emit(`completed:${jobId}`, { jobId, returnvalue: JSON.parse(value) });
-    else if (status) emit(`failed:${jobId}`, { jobId, failedReason: value });
+    if (status === STATUS.completed) {
+      emit(`completed:${jobId}`, { jobId, returnvalue: JSON.parse(value) });
+    } else {
+      emit(`failed:${jobId}`, { jobId, failedReason: value });
+    }
   }
 
   async #recoverFromGap(names: string[]): Promise<void> {
     const message = `some events of the queue ${this.queue.name} may have been missed`;
     this.listeners.emit("error", new MusterError("gap", message));
-    const awaited = names.filter((name) => name.startsWith("completed:"));
-    for (const id of awaited.map((name) => name.slice("completed:".length)))
-      this.#settleWaiters(id, await this.queue.findAny(id));
+
+    for (const name of names) {
+      if (!name.startsWith("completed:")) continue;
+      const id = name.slice("completed:".length);
+      const row = await this.queue.findAny(id);
+      this.#settleWaiters(id, row);
+    }
   }
 }

@@ -1,5 +1,7 @@
-// How a BullMQ job is stored. Its data is the args, its name and options are the meta, and what
-// changes while it runs is the checkpoint.
+// Converts between BullMQ's jobs and the form in which muster stores them.
+//
+// A job's data is the args, its name and options are the meta, and what changes while it runs is
+// the checkpoint.
 import { createHash } from "node:crypto";
 import type { JobJson, JobProgress, JobState, JobsOptions } from "bullmq";
 import type { Attempt, JobState as MusterState } from "../info.js";
@@ -81,23 +83,45 @@ export const STALLED = "job stalled more than allowable limit";
 
 const DURATION_MAX_MS = 3650 * 86_400_000;
 
-export const toDuration = (ms: number): string =>
-  `${Math.max(0, Math.min(Math.round(ms) || 0, DURATION_MAX_MS))}ms`;
-export const toMillis = (time: string | null | undefined): number | undefined =>
-  time ? Date.parse(time) : undefined;
-export const shortHash = (text: string): string =>
-  createHash("sha256").update(text).digest("hex").slice(0, 12);
+export function toDuration(ms: number): string {
+  const rounded = Math.round(ms) || 0;
+  const clamped = Math.max(0, Math.min(rounded, DURATION_MAX_MS));
+  return `${clamped}ms`;
+}
+
+export function toMillis(time: string | null | undefined): number | undefined {
+  return time ? Date.parse(time) : undefined;
+}
+
+export function shortHash(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 12);
+}
+
+/** Takes a range as Redis does: `end` is inclusive, and -1 is the last item. */
+export function sliceRange<T>(items: T[], start: number, end: number): T[] {
+  const exclusiveEnd = end + 1 || undefined;
+  return items.slice(start, exclusiveEnd);
+}
 
 /** Turns any text into a name for muster. Two of them fit into the name of a schedule. */
 export function toName(text: string): string {
   if (/^[a-z0-9][\w.:-]{0,62}$/i.test(text)) return text;
+
   const readable = text.replace(/[^a-z0-9]+/gi, "-").replace(/^-|-$/g, "");
-  return `${readable.slice(0, 48) || "x"}.${shortHash(text)}`;
+  const stem = readable.slice(0, 48) || "x";
+  return `${stem}.${shortHash(text)}`;
+}
+
+/** Removes the braces of a Redis Cluster hash tag, as in "{mail}". */
+function stripHashTag(text: string): string {
+  return text.replace(/^\{(.+)\}$/, "$1");
 }
 
 export function toQueueName(prefix: string, name: string): string {
-  const [head, tail] = [prefix, name].map((part) => part.replace(/^\{(.+)\}$/, "$1")); // hash tags
-  return toName(head === "bull" ? `${tail}` : `${head}:${tail}`);
+  const barePrefix = stripHashTag(prefix);
+  const bareName = stripHashTag(name);
+  if (barePrefix === "bull") return toName(bareName);
+  return toName(`${barePrefix}:${bareName}`);
 }
 
 /** Half of an emoji, a NUL, an integer beyond 64 bits, or the key of a wrapper. */
@@ -106,14 +130,20 @@ const UNFIT = /\\u(0000|d)|(^|[:,[])-?\d{19}|"(\$json|\$bullmq|returnvalue)\\?":
 const DEPTH_MAX = 27;
 
 function isTooDeep(json: string): boolean {
-  if ((json.match(/[[{]/g)?.length ?? 0) <= DEPTH_MAX) return false; // much faster than the loop
-  for (let i = 0, depth = 0, inString = false; i < json.length; i++) {
+  const openingBrackets = json.match(/[[{]/g)?.length ?? 0;
+  if (openingBrackets <= DEPTH_MAX) return false; // much faster than the loop
+
+  let depth = 0;
+  let inString = false;
+  for (let i = 0; i < json.length; i++) {
     const character = json[i];
     if (character === "\\") i++;
     else if (character === '"') inString = !inString;
     else if (inString) continue;
     else if (character === "]" || character === "}") depth--;
-    else if ((character === "[" || character === "{") && ++depth > DEPTH_MAX) return true;
+    else if (character === "[" || character === "{") depth++;
+
+    if (depth > DEPTH_MAX) return true;
   }
   return false;
 }
@@ -124,24 +154,32 @@ const HIDDEN_JSON = '"[hidden]"';
 /** Returns BullMQ's JSON as muster accepts it: as it is, or else wrapped as text. */
 export function pack(json: string): string {
   if (json === HIDDEN_JSON) return `{"$json":${json}}`;
-  return UNFIT.test(json) || isTooDeep(json) ? JSON.stringify({ $json: json }) : json;
+  if (UNFIT.test(json) || isTooDeep(json)) return JSON.stringify({ $json: json });
+  return json;
+}
+
+function bigIntToNumber(_key: string, value: unknown): unknown {
+  return typeof value === "bigint" ? Number(value) : value;
 }
 
 /** The reverse of `pack()`, for a value that has been parsed. */
 export function unpack(value: unknown): string {
   const text: unknown = Object(value).$json;
-  if (typeof text === "string") return text === "[hidden]" ? HIDDEN_JSON : text;
+  if (text === "[hidden]") return HIDDEN_JSON;
+  if (typeof text === "string") return text;
+
   try {
     return JSON.stringify(value);
   } catch {
     // An integer beyond 2^53 has become a BigInt.
-    return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? Number(inner) : inner));
+    return JSON.stringify(value, bigIntToNumber);
   }
 }
 
 /** A debounced submit replaces only a job's args, so these carry the new name and options too. */
 export function packReplacement({ name, opts, data = "{}" }: JobJson): string {
-  return `{"$bullmq":${pack(JSON.stringify({ name, opts }))},"data":${pack(data)}}`;
+  const nameAndOptions = pack(JSON.stringify({ name, opts }));
+  return `{"$bullmq":${nameAndOptions},"data":${pack(data)}}`;
 }
 
 function unpackArgs(args: unknown): Partial<JobJson> {
@@ -153,8 +191,10 @@ function unpackArgs(args: unknown): Partial<JobJson> {
 /** A job that another library has submitted to the queue is named after its kind. */
 export function metaOf({ meta, kind }: Pick<Line, "meta" | "kind">): Meta {
   try {
-    const parsed = meta?.startsWith('{"bullmq":') && JSON.parse(meta);
-    if (parsed?.opts) return parsed;
+    if (meta?.startsWith('{"bullmq":')) {
+      const parsed = JSON.parse(meta);
+      if (parsed.opts) return parsed;
+    }
   } catch {} // not JSON
   return { bullmq: kind, opts: {} };
 }
@@ -164,12 +204,15 @@ export const idOf = (job: Line): string => metaOf(job).opts.jobId || job.id;
 /** A result that was cut at `max-payload` is text, which still begins with the saved state. */
 function savedInResult({ id, result }: Row): unknown {
   if (!errorIfResultNotStored(id, result)) return Object(result).$bullmq;
-  return JSON.parse(/^\{"\$bullmq":(.*?),"returnvalue":/s.exec(`${result}`)?.[1] ?? "null");
+
+  const savedJson = /^\{"\$bullmq":(.*?),"returnvalue":/s.exec(`${result}`)?.[1];
+  return JSON.parse(savedJson ?? "null");
 }
 
 export function savedOf(job: Line | Row): Saved {
-  const fields = Object.entries(job.checkpoint ?? savedInResult(job as Row) ?? {});
-  return Object.fromEntries(fields.map(([name, value]) => [name, JSON.parse(unpack(value))]));
+  const packed = job.checkpoint ?? savedInResult(job as Row) ?? {};
+  const fields = Object.entries(packed).map(([name, value]) => [name, JSON.parse(unpack(value))]);
+  return Object.fromEntries(fields);
 }
 
 /** After `retry()`, the checkpoint still has the failure's reason and the Worker's `Keep`. */
@@ -179,8 +222,13 @@ export function withoutFinalFailure({ final, keep: _, ...saved }: Saved): Saved 
 
 /** Each field is packed on its own, so that `--hide` leaves the counters readable. */
 export function packSaved(saved: Saved): string {
-  const fields = Object.entries(saved).filter(([, value]) => value !== undefined);
-  return `{${fields.map(([name, value]) => `"${name}":${pack(JSON.stringify(value))}`)}}`;
+  const fields: string[] = [];
+  for (const [name, value] of Object.entries(saved)) {
+    if (value === undefined) continue;
+    const json = pack(JSON.stringify(value));
+    fields.push(`"${name}":${json}`);
+  }
+  return `{${fields.join(",")}}`;
 }
 
 export function packResult(value: unknown, saved: Saved): string {
@@ -190,22 +238,38 @@ export function packResult(value: unknown, saved: Saved): string {
 }
 
 export function returnValueOf({ result }: Row): string {
-  return unpack(Object(result).$bullmq ? Object(result).returnvalue : result);
+  const { $bullmq: saved, returnvalue } = Object(result);
+  return saved ? unpack(returnvalue) : unpack(result);
 }
 
 /** Normalizes `removeOnComplete` or `removeOnFail`. A count of 0 removes the job as it ends. */
 export function toKeep(option: JobsOptions["removeOnFail"]): Keep {
   if (!option && option !== 0) return {};
+  if (option === true) return { count: 0 };
+
   const { count, age }: Keep = typeof option === "object" ? option : { count: +option };
-  if (option === true || age === 0) return { count: 0 };
-  return { count: (count ?? -1) >= 0 ? Number(count) : undefined, age: age || undefined };
+  if (age === 0) return { count: 0 };
+
+  const hasCount = (count ?? -1) >= 0;
+  return { count: hasCount ? Number(count) : undefined, age: age || undefined };
 }
 
-export const keepOptionOf = ({ state }: Row) =>
-  state === "completed" ? "removeOnComplete" : "removeOnFail";
+export type KeepOption = "removeOnComplete" | "removeOnFail";
 
-export const ownKeepOf = (row: Row) => metaOf(row).opts[keepOptionOf(row)];
-export const keepOf = (row: Row): Keep => savedOf(row).keep ?? toKeep(ownKeepOf(row));
+export function keepOptionOf({ state }: Row): KeepOption {
+  return state === "completed" ? "removeOnComplete" : "removeOnFail";
+}
+
+/** Returns the option with which a finished job was added. */
+export function ownKeepOf(row: Row): JobsOptions[KeepOption] {
+  const { opts } = metaOf(row);
+  return opts[keepOptionOf(row)];
+}
+
+/** Returns the `Keep` that applies to a finished job, which may be that of its Worker. */
+export function keepOf(row: Row): Keep {
+  return savedOf(row).keep ?? toKeep(ownKeepOf(row));
+}
 
 const STATES: Record<string, JobState> = { ready: "waiting", running: "active", parked: "failed" };
 
@@ -215,28 +279,40 @@ export function mayBeRunning(row: Row | undefined): boolean {
 }
 
 export function stateOf(row: Row | undefined): JobState | "unknown" {
-  if (row?.state === "scheduled") return row.blocked ? "waiting" : "delayed";
-  // A removed job lingers, so that QueueEvents can read its result.
-  if (row?.state === "completed") return keepOf(row).count === 0 ? "unknown" : "completed";
-  return (row && STATES[row.state]) ?? "unknown";
+  if (!row) return "unknown";
+  if (row.state === "scheduled") return row.blocked ? "waiting" : "delayed";
+  if (row.state === "completed") {
+    // A removed job lingers, so that QueueEvents can read its result.
+    const isRemoved = keepOf(row).count === 0;
+    return isRemoved ? "unknown" : "completed";
+  }
+  return STATES[row.state] ?? "unknown";
 }
 
 /** A job that fails with `removeOnFail: true` ends as cancelled, with the error of its attempt. */
-export const hasFailed = ({ state, error }: Row): boolean =>
-  state === "parked" || (state === "cancelled" && error !== null && error.code !== "cancelled");
+export function hasFailed({ state, error }: Row): boolean {
+  if (state === "parked") return true;
+  return state === "cancelled" && error !== null && error.code !== "cancelled";
+}
 
-export const finishedOn = (row: Row): number | undefined =>
-  toMillis(row.finished_at ?? (row.state === "parked" ? row.attempts.at(-1)?.ended_at : null));
+export function finishedOn(row: Row): number | undefined {
+  if (row.finished_at) return toMillis(row.finished_at);
+  if (row.state === "parked") return toMillis(row.attempts.at(-1)?.ended_at);
+  return undefined;
+}
 
 /** The job as it starts. */
-export function lineToJson(line: Line, { bullmq: name, opts, at, scheduler }: Meta, saved: Saved) {
+export function lineToJson(line: Line, meta: Meta, saved: Saved): JobJson {
+  const { bullmq: name, opts, at, scheduler } = meta;
   const now = Date.now();
+  const updated = "data" in saved ? { data: JSON.stringify(saved.data) } : undefined;
+
   return {
     id: opts.jobId || line.id,
     name,
     opts,
     ...unpackArgs(line.args),
-    ...("data" in saved && { data: JSON.stringify(saved.data) }),
+    ...updated,
     timestamp: at ?? toMillis(line.nominal_time) ?? now,
     priority: opts.priority ?? 0,
     delay: 0,
@@ -251,17 +327,23 @@ export function lineToJson(line: Line, { bullmq: name, opts, at, scheduler }: Me
 }
 
 export function rowToJson(row: Row): JobJson {
-  const [meta, saved] = [metaOf(row), savedOf(row)];
+  const meta = metaOf(row);
+  const saved = savedOf(row);
   const json = lineToJson(row, meta, saved);
+
+  const state = stateOf(row);
   const isCompleted = row.state === "completed";
+  const isRetried = saved.final && state === "waiting";
+  const hasUncountedRun = isCompleted || row.state === "running";
   const startedAt = row.started_at ?? row.attempts.at(-1)?.started_at;
-  const isRetried = saved.final && stateOf(row) === "waiting";
+  const delay = saved.delay ?? meta.opts.delay ?? 0;
+
   return {
     ...json,
     timestamp: meta.at ?? toMillis(row.nominal_time ?? row.created_at),
-    delay: stateOf(row) === "delayed" ? (saved.delay ?? meta.opts.delay ?? 0) : 0,
+    delay: state === "delayed" ? delay : 0,
     attemptsMade: json.attemptsMade + Number(isCompleted),
-    attemptsStarted: (saved.runs ?? 0) + Number(isCompleted || row.state === "running"),
+    attemptsStarted: (saved.runs ?? 0) + Number(hasUncountedRun),
     stalledCounter: row.losses,
     failedReason: failedReasonOf(row, saved),
     returnvalue: isCompleted ? returnValueOf(row) : undefined,
@@ -270,7 +352,7 @@ export function rowToJson(row: Row): JobJson {
   } as JobJson;
 }
 
-/** muster keeps less of a message than the checkpoint does, but alone knows of lost workers. */
+/** The checkpoint keeps more of a message, but only the job's error shows a lost worker. */
 function failedReasonOf(row: Row, saved: Saved): string | undefined {
   if (!hasFailed(row)) return withoutFinalFailure(saved).failedReason;
   if (row.error?.code === "lost") return STALLED;

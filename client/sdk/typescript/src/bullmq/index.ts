@@ -7,6 +7,7 @@ import { invalidError } from "../errors.js";
 import { baseUrls } from "../http.js";
 import { createBackend, type Owner } from "./backend.js";
 import type { EventReader } from "./events.js";
+import type { Row } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
 if (typeof setDefaultBackendFactory !== "function")
@@ -27,7 +28,8 @@ function noteOwner<T>({ prototype }: { prototype: T }, toOwner: (self: T) => Own
   const methods = prototype as { createBackend(this: T): void };
   const original = methods.createBackend;
   methods.createBackend = function () {
-    owner = Object(this).backendFactory === factory ? toOwner(this) : {};
+    const usesMuster = Object(this).backendFactory === factory;
+    owner = usesMuster ? toOwner(this) : {};
     try {
       original.call(this);
     } finally {
@@ -40,9 +42,11 @@ function noteOwner<T>({ prototype }: { prototype: T }, toOwner: (self: T) => Own
 function loadInSandboxes({ opts }: Worker): void {
   const file = fileURLToPath(import.meta.url);
   if (!file.endsWith("/bullmq/index.js")) return; // bundled: the file is the whole application
+
   const name = opts.useWorkerThreads ? "workerThreadsOptions" : "workerForkOptions";
   const inherited = process.execArgv.filter((flag) => !flag.startsWith("--inspect"));
-  const execArgv = [...(opts[name]?.execArgv ?? inherited), "--require", file];
+  const flags = opts[name]?.execArgv ?? inherited;
+  const execArgv = [...flags, "--require", file];
   Object.assign(opts, { [name]: { ...opts[name], execArgv } });
 }
 
@@ -64,13 +68,18 @@ function waitByMusterId(): void {
   Job.prototype.waitUntilFinished = async function (...args) {
     const queue: RemoteQueue | undefined = Object(this).backend?.remoteQueue;
     const { jobId } = this.opts;
-    const ttl = args[1] || undefined;
-    const row = jobId && (await queue?.offline.retry(() => queue.findAny(jobId), ttl));
+    const [queueEvents, ttl] = args;
+    const limitMs = ttl || Infinity;
+
+    let row: Row | undefined;
+    if (jobId) row = await queue?.offline.retry(() => queue.findAny(jobId), limitMs);
     const job = row ? Object.create(this, { id: { value: row.id } }) : this;
     const wait = () => Reflect.apply(waitUntilFinished, job, args);
-    const reader: EventReader | undefined = Object(args[0]).backend?.eventReader;
-    const hasMusterId = row || !jobId;
-    return reader && hasMusterId ? reader.withWaiter(job.id, wait) : wait();
+
+    const reader: EventReader | undefined = Object(queueEvents).backend?.eventReader;
+    const hasMusterId = row !== undefined || !jobId;
+    if (reader && hasMusterId) return reader.withWaiter(job.id, wait);
+    return wait();
   };
 }
 

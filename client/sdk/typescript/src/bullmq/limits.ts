@@ -1,4 +1,4 @@
-// A Worker's `limiter`, and a Queue's global concurrency and rate, are the queue's limit in muster.
+// Stores a Worker's `limiter`, and a Queue's global concurrency and rate, as the queue's limit.
 import type { IQueueBackend, RateLimiterOptions } from "bullmq";
 import { queueChange } from "./call-order.js";
 import { ignoring } from "./errors.js";
@@ -18,12 +18,15 @@ interface Limit extends Rate {
 
 const DEPLOY_MAX_MS = 3_600_000;
 const NO_RATE = { rate: null, burst: null };
+/** The TTL that Redis reports for a key that does not exist. */
+const NO_TTL = -2;
 
 const readLimits = shared(() => read<Limit[]>("limits"));
 
 async function readLimit({ name }: RemoteQueue): Promise<Partial<Limit>> {
-  const all = await readLimits();
-  return all.find((one) => one.queue === name && !one.group_key && !one.each_group) ?? {};
+  const limits = await readLimits();
+  const ofWholeQueues = limits.filter((limit) => !limit.group_key && !limit.each_group);
+  return ofWholeQueues.find((limit) => limit.queue === name) ?? {};
 }
 
 async function changeLimit({ name }: RemoteQueue, change: object): Promise<number> {
@@ -50,9 +53,13 @@ export class Limiter {
   async apply(): Promise<void> {
     const limit = await readLimit(this.queue);
     const wanted = this.rate ?? NO_RATE;
-    if ((limit.rate && !isFromLimiter(limit)) || isSameRate(limit, wanted)) return;
+    const hasGlobalRate = limit.rate && !isFromLimiter(limit);
+    if (hasGlobalRate || isSameRate(limit, wanted)) return;
+
     await changeLimit(this.queue, wanted);
-    if (this.rate || this.#removedAt) return;
+
+    const isFirstRemoval = !this.rate && !this.#removedAt;
+    if (!isFirstRemoval) return;
     this.#removedAt = performance.now();
     console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${this.queue.name}`);
   }
@@ -75,7 +82,8 @@ export class Limiter {
 
 /** Returns the limiter of a Worker in this process. Other Workers restore theirs later. */
 function localLimiterRate({ name }: RemoteQueue): Rate {
-  return [...openLimiters].findLast(({ queue }) => queue.name === name)?.rate ?? NO_RATE;
+  const newest = [...openLimiters].findLast(({ queue }) => queue.name === name);
+  return newest?.rate ?? NO_RATE;
 }
 
 /** Removes all of a queue's limit except a Worker's limiter. */
@@ -93,43 +101,68 @@ export function limitMethods(queue: RemoteQueue) {
   async function getQueueMeta(): Promise<Record<string, string>> {
     const [limit, { paused }] = await Promise.all([readLimit(queue), queue.totals()]);
     const rate = globalRateOf(limit);
-    const fields = { ...local, ...rate, concurrency: limit.concurrency, paused: paused && 1 };
-    const present = Object.entries(fields).filter(([, value]) => value);
-    return Object.fromEntries(present.map(([name, value]) => [name, String(value)]));
+    const fields = { ...local, ...rate, concurrency: limit.concurrency, paused: paused ? 1 : 0 };
+
+    const meta: Record<string, string> = {};
+    for (const [name, value] of Object.entries(fields)) {
+      if (value) meta[name] = String(value);
+    }
+    return meta;
   }
 
   return {
     getQueueMeta,
-    getQueueMetaField: async (field) => local[field] ?? (await getQueueMeta())[field] ?? null,
-    hasQueueMetaField: async (field) => field in (await getQueueMeta()),
+
+    async getQueueMetaField(field) {
+      const localValue = local[field] ?? null;
+      if (localValue !== null) return localValue;
+
+      const meta = await getQueueMeta();
+      return meta[field] ?? null;
+    },
+
+    async hasQueueMetaField(field) {
+      const meta = await getQueueMeta();
+      return field in meta;
+    },
+
     async getQueueMetaFields(fields) {
       const meta = await getQueueMeta();
       return fields.map((field) => meta[field] ?? null);
     },
+
     async setQueueMeta({ concurrency, max, duration, ...rest }) {
       Object.assign(local, rest);
       if (concurrency === undefined && max === undefined) return 1;
+
       const quota = { max: Number(max), duration: Number(duration) };
-      const change = { concurrency, ...(max !== undefined && toRate(quota, "global")) };
-      return queue.call(queueChange(), () => changeLimit(queue, change));
+      const rate = max === undefined ? {} : toRate(quota, "global");
+      return queue.call(queueChange(), () => changeLimit(queue, { concurrency, ...rate }));
     },
+
     async removeQueueMetaFields(fields) {
       if (fields.includes("concurrency")) return changeLimit(queue, { concurrency: null });
       const limit = await readLimit(queue);
-      return isFromLimiter(limit) ? 0 : changeLimit(queue, localLimiterRate(queue));
+      if (isFromLimiter(limit)) return 0;
+      return changeLimit(queue, localLimiterRate(queue));
     },
+
     async isMaxed() {
       const { used = 0, concurrency } = await readLimit(queue);
       return used >= (concurrency ?? Infinity);
     },
+
     async setRateLimit(ms) {
       await changeLimit(queue, { hold: toDuration(ms) });
     },
+
     removeRateLimitKey: () => changeLimit(queue, { hold: "0s" }),
-    /** Without a hold, it returns -2, as Redis does for a key that is missing. */
+
     async getRateLimitTtl() {
-      const leftMs = (toMillis((await readLimit(queue)).held_until) ?? 0) - Date.now();
-      return leftMs > 0 ? leftMs : -2;
+      const limit = await readLimit(queue);
+      const heldUntil = toMillis(limit.held_until) ?? 0;
+      const leftMs = heldUntil - Date.now();
+      return leftMs > 0 ? leftMs : NO_TTL;
     },
   } satisfies Partial<IQueueBackend>;
 }

@@ -1,4 +1,4 @@
-// Orders about a queue and its jobs: pause, remove, retry, promote and clean.
+// Manages a queue and its jobs: pause, remove, retry, promote and clean.
 import type { IQueueBackend } from "bullmq";
 import { failureFromError } from "../failure.js";
 import { ignoring, missingJob, notInState, refuse } from "./errors.js";
@@ -31,27 +31,38 @@ export function managingMethods(
   async function orderOne(id: string, state: string, verb: string, command: string) {
     const row = await queue.find(id);
     if (!row) throw missingJob(id, command);
-    const order = () => write("POST", `jobs/${row.id}/${verb}`).catch(ignoring("wrong_state"));
-    if (stateOf(row) !== state || !(await order())) throw notInState(id, state, command);
+    if (stateOf(row) !== state) throw notInState(id, state, command);
+
+    const reply = await write("POST", `jobs/${row.id}/${verb}`).catch(ignoring("wrong_state"));
+    if (!reply) throw notInState(id, state, command);
   }
 
   async function pause(on: boolean): Promise<void> {
-    const order = write("POST", `queues/${queue.name}/${on ? "pause?create=true" : "resume"}`);
-    await (on ? order : order.catch(ignoring("not_found")));
+    if (on) await write("POST", `queues/${queue.name}/pause?create=true`);
+    else await write("POST", `queues/${queue.name}/resume`).catch(ignoring("not_found"));
   }
 
-  /** Returns the jobs that it has removed, which are not those that have started meanwhile. */
+  /** Returns the removed jobs. A job that has started in the meantime is skipped. */
   async function removeEach(rows: Row[]): Promise<Row[]> {
     const removed: Row[] = [];
-    for (const row of rows) if (await queue.remove(row)) removed.push(row);
+    for (const row of rows) {
+      const wasRemoved = await queue.remove(row);
+      if (wasRemoved) removed.push(row);
+    }
     return removed;
   }
 
+  /** Returns 1 if the job is gone, and 0 if it cannot be removed. */
   async function remove(id: string): Promise<number> {
-    const row = await queue.find(id);
-    if (!row || (await queue.remove(row))) return 1;
-    const now = await queue.find(id); // it may have ended, or been retried
-    return Number(!now || (await queue.remove(now)));
+    // A second try covers a job that has just ended or been retried.
+    for (let tries = 0; tries < 2; tries++) {
+      const row = await queue.find(id);
+      if (!row) return 1;
+
+      const wasRemoved = await queue.remove(row);
+      if (wasRemoved) return 1;
+    }
+    return 0;
   }
 
   /** After a broker restart, running jobs look ready. This makes a drain wait for their workers. */
@@ -61,13 +72,21 @@ export function managingMethods(
     if (oldest.some(mayBeRunning)) throw failureFromError("no_broker", message).error;
   }
 
+  async function removeBlocked(): Promise<void> {
+    const { blocked } = await queue.totals();
+    if (!blocked) return;
+
+    const rows = await queue.list("waiting", { test: (row) => row.blocked });
+    await removeEach(rows);
+  }
+
   async function drain(withDelayed: boolean): Promise<void> {
     await checkNoneMayBeRunning();
+
     // Scheduled jobs come first, since they may become ready. Those with `deduplication` may
     // count as scheduled while they only wait.
     if (withDelayed) await orderAll("cancel", { state: "scheduled" });
-    else if ((await queue.totals()).blocked)
-      await removeEach(await queue.list("waiting", { test: (row) => row.blocked }));
+    else await removeBlocked();
     await orderAll("cancel", { state: "ready" });
   }
 
@@ -79,8 +98,10 @@ export function managingMethods(
 
     async promoteJobs() {
       const rows = await queue.list("delayed", { oldestFirst: true });
-      for (const { id } of rows.sort((a, b) => dueAt(a) - dueAt(b)))
+      rows.sort((a, b) => dueAt(a) - dueAt(b));
+      for (const { id } of rows) {
         await orderJob(id, "run-now").catch(ignoring("wrong_state", "gone"));
+      }
       return 0;
     },
 
@@ -91,33 +112,48 @@ export function managingMethods(
 
     async retryFinishedJobs(state = "failed", _count, until = Infinity) {
       checkRetry(state);
-      await queue.order("retry", await trimmers.parked.listKept(until));
+      const ids = await trimmers.parked.listKept(until);
+      await queue.order("retry", ids);
       return 0;
     },
 
     async cleanJobsByState(state, before, limit) {
       const isWaiting = ["wait", "waiting", "prioritized"].includes(state);
+      const isFinished = state === "completed" || state === "failed";
+      const wantsPriority = state === "prioritized";
+
       function test(row: Row): boolean {
         const job = rowToJson(row);
-        if (isWaiting && Boolean(job.priority) !== (state === "prioritized")) return false;
-        return (job.finishedOn ?? job.processedOn ?? job.timestamp) <= before;
+        if (isWaiting && Boolean(job.priority) !== wantsPriority) return false;
+        const changedAt = job.finishedOn ?? job.processedOn ?? job.timestamp;
+        return changedAt <= before;
       }
+
       const type = isWaiting ? "waiting" : state;
       const rows = await queue.list(type, { test, max: limit || Infinity, oldestFirst: true });
-      if (state !== "completed" && state !== "failed") return (await removeEach(rows)).map(idOf);
-      await queue.order(deleteVerb(state), musterIds(rows));
-      return rows.map(idOf);
+      if (isFinished) {
+        await queue.order(deleteVerb(state), musterIds(rows));
+        return rows.map(idOf);
+      }
+
+      const removed = await removeEach(rows);
+      return removed.map(idOf);
     },
 
     async obliterate({ force }) {
-      if (!force && (await queue.totals()).running)
-        throw new Error("Cannot obliterate queue with active jobs");
+      if (!force) {
+        const { running } = await queue.totals();
+        if (running) throw new Error("Cannot obliterate queue with active jobs");
+      }
+
       await removeSchedulers();
       await orderAll("cancel");
       await orderAll("delete");
+
       const completed: string[] = [];
       for await (const { id } of queue.scan("completed")) completed.push(id);
       await queue.order("delete-finished", completed);
+
       await resetLimit(queue);
       await pause(false);
       return 0;

@@ -1,5 +1,6 @@
-// Tells the jobs that a Worker fetches for its processor from those that the application fetches
-// by hand. Nothing announces the start of the latter, so they count as started at once.
+// Detects the jobs that the application fetches itself, instead of a Worker for its processor.
+//
+// Nothing announces the start of such a job, so it counts as started at once.
 import type { Job, Worker } from "bullmq";
 
 type CallProcessor = (job: Job, lock: string, ...rest: unknown[]) => Promise<unknown>;
@@ -11,6 +12,7 @@ export class ManualFetches {
   constructor(private readonly worker: Worker) {
     const getNextJob = worker.getNextJob.bind(worker);
     worker.getNextJob = (lock, options) => this.#use(lock, () => getNextJob(lock, options));
+
     // A processor can also fetch a job by passing its token to `moveToCompleted()`.
     const internals = worker as unknown as { callProcessJob: CallProcessor };
     const call = internals.callProcessJob.bind(worker);
@@ -21,7 +23,8 @@ export class ManualFetches {
   /** Whether a job that is fetched with this token now goes to the application's own code. */
   includes(lock: string): boolean {
     const workerId = /^(.*):\d+$/.exec(lock)?.[1];
-    return workerId !== this.worker.id || !this.worker.isRunning() || this.#uses.has(lock);
+    const isFromRunLoop = workerId === this.worker.id && this.worker.isRunning();
+    return !isFromRunLoop || this.#uses.has(lock);
   }
 
   async #use<T>(lock: string, action: () => Promise<T>): Promise<T> {

@@ -1,5 +1,6 @@
-// `getMetrics()`: the totals come from the broker, and the points from the history of muster web.
+// Implements `getMetrics()` with the broker's totals and the history of muster web.
 import type { IQueueBackend } from "bullmq";
+import { sliceRange } from "./format.js";
 import { ignoreUnsupported, type RemoteQueue } from "./remote-queue.js";
 import { read, shared } from "./requests.js";
 
@@ -30,16 +31,20 @@ const readTotals = shared(async () => {
   return rows ?? read<Totals[]>("queues");
 });
 
-/** The broker counts a job that fails with `removeOnFail: true` as cancelled, like a removed one. */
+/** The broker counts both removed jobs and failures with `removeOnFail: true` as cancelled. */
 function countFailed({ failed, cancelled, parked_ever: parked = failed }: Totals): number {
   const otherFailures = Math.max(0, failed - parked);
   return parked + Math.min(otherFailures, cancelled);
 }
 
 async function readTotal({ name }: RemoteQueue, type: Type): Promise<number> {
-  const brokers = (await readTotals()).filter(({ queue }) => queue === name);
-  const counts = brokers.map((row) => (type === "completed" ? row.completed : countFailed(row)));
-  return counts.reduce((sum, count) => sum + count, 0);
+  const rows = await readTotals(); // one for each queue and broker
+  let total = 0;
+  for (const row of rows) {
+    if (row.queue !== name) continue;
+    total += type === "completed" ? row.completed : countFailed(row);
+  }
+  return total;
 }
 
 /** Returns the number of jobs in each minute, oldest first. Minutes count from 1970. */
@@ -49,9 +54,16 @@ async function readMinutes(queue: RemoteQueue, type: Type): Promise<Map<number, 
   for (const span of SPANS) {
     const history = await read<History>("history", { queue: queue.name, figure, ...span });
     const minutesPerStep = history.step_s / 60;
+    const rates = history.queues[0]?.[figure] ?? [];
+
     let minute = Date.parse(history.begin) / MINUTE_MS;
-    for (const rate of history.queues[0]?.[figure] ?? [])
-      for (let i = 0; i < minutesPerStep; i++) minutes.set(minute++, 60 * (rate ?? 0));
+    for (const perSecond of rates) {
+      const perMinute = 60 * (perSecond ?? 0);
+      for (let i = 0; i < minutesPerStep; i++) {
+        minutes.set(minute, perMinute);
+        minute++;
+      }
+    }
   }
   return minutes;
 }
@@ -66,21 +78,31 @@ function roundAll(values: number[]): number[] {
   });
 }
 
+/** As on Redis, the points are whole minutes, the newest first, back to the first job. */
+function toPoints(minutes: Map<number, number>, currentMinute: number): number[] {
+  const past = [...minutes].filter(([minute]) => minute < currentMinute);
+  const counts = past.map(([, jobs]) => jobs);
+  const points = roundAll(counts).reverse();
+  while (points.at(-1) === 0) points.pop();
+  return points;
+}
+
 export function metricsMethods(queue: RemoteQueue) {
   return {
-    /** As on Redis, the points are whole minutes, the newest first, back to the first job. */
     async getMetrics(type, start = 0, end = -1) {
       const [total, minutes] = await Promise.all([
         readTotal(queue, type),
         readMinutes(queue, type),
       ]);
+
       const now = Math.floor(Date.now() / MINUTE_MS);
-      const past = [...minutes].filter(([minute]) => minute < now);
-      const points = roundAll(past.map(([, jobs]) => jobs)).reverse();
-      while (points.at(-1) === 0) points.pop();
+      const points = toPoints(minutes, now);
+      const range = sliceRange(points, start, end);
+
       const inThisMinute = Math.min(total, Math.round(minutes.get(now) ?? 0));
-      const meta = [total, total && now * MINUTE_MS, points.length && total - inThisMinute];
-      const range = points.slice(start, end + 1 || undefined);
+      const previousTime = total ? now * MINUTE_MS : 0;
+      const previousTotal = points.length ? total - inThisMinute : 0;
+      const meta = [total, previousTime, previousTotal];
       return [meta.map(String), range.map(String), points.length];
     },
   } satisfies Partial<IQueueBackend>;

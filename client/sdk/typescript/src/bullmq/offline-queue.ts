@@ -22,12 +22,14 @@ export const probe = shared(() => pause(PROBE_PAUSE_MS).then(isReady));
 /** For `close()`, which may be waiting for the calls of an object that stays open. */
 export async function waitUnlessDown(calls: Promise<unknown> | undefined): Promise<void> {
   if (!calls) return;
+
   const ended = calls.then(() => true);
   const cancel = new AbortController();
   const isDownSoon = async () => {
     await pause(CLOSE_WAIT_MS, undefined, { signal: cancel.signal });
     return !(await isReady());
   };
+
   let isOver = false;
   while (!isOver) isOver = await Promise.race([ended, isDownSoon()]);
   cancel.abort();
@@ -47,11 +49,13 @@ export class OfflineQueue {
 
   /** Runs a call of the application, which counts towards the memory limit and can time out. */
   run<T>(body: (call: PendingCall) => Promise<T>, bytes = CALL_BYTES): Promise<T> {
-    const call = new PendingCall(this, offlineWaitMs(this.options), heldBytes < HELD_MAX_BYTES);
+    const hasRoom = heldBytes < HELD_MAX_BYTES;
+    const call = new PendingCall(this, offlineWaitMs(this.options), hasRoom);
     const result = body(call).finally(() => {
       heldBytes -= bytes;
     });
     heldBytes += bytes;
+
     const { commandTimeout } = this.options;
     return commandTimeout ? call.withTimeout(result, commandTimeout) : result;
   }
@@ -65,11 +69,13 @@ export class OfflineQueue {
   recordFailure(error: MusterError): void {
     const isNew = !this.outage;
     this.outage = { error, at: performance.now() };
-    if (isNew && this.closesAt === Infinity) this.onOutage(error);
+    const isOpen = this.closesAt === Infinity;
+    if (isNew && isOpen) this.onOutage(error);
   }
 
   close(force: boolean): void {
-    this.closesAt = Math.min(this.closesAt, performance.now() + (force ? 0 : CLOSE_WAIT_MS));
+    const graceMs = force ? 0 : CLOSE_WAIT_MS;
+    this.closesAt = Math.min(this.closesAt, performance.now() + graceMs);
   }
 }
 
@@ -90,15 +96,19 @@ export class PendingCall {
   /** The error with which the call must give up. A failure of an earlier call counts too, or else
    * a long line of calls would have to fail one by one. */
   get finalError(): MusterError | undefined {
+    if (this.#timeout) return this.#timeout;
+
     const { outage, closesAt } = this.queue;
-    if (this.#timeout || !outage || outage.at < this.#began) return this.#timeout;
+    if (!outage || outage.at < this.#began) return undefined;
     if (!this.hasRoom) {
       const message = `too many calls are waiting for muster (128 MiB): ${outage.error.message}`;
       return new MusterError(outage.error.code, message);
     }
+
     const limitMs = isTemporaryRefusal(outage.error) ? timeoutMs() : Infinity;
-    const isOverdue = this.ageMs >= Math.min(this.waitMs, limitMs) || performance.now() >= closesAt;
-    return isOverdue ? outage.error : undefined;
+    const isOverdue = this.ageMs >= Math.min(this.waitMs, limitMs);
+    const isClosed = performance.now() >= closesAt;
+    return isOverdue || isClosed ? outage.error : undefined;
   }
 
   recordFailure(error: MusterError): void {
@@ -112,8 +122,12 @@ export class PendingCall {
   /** Repeats `attempt` until muster answers it, or the call must give up. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
     // Without a broker, muster web would hold the request until it times out.
-    const known = this.queue.outage;
-    if (known && !this.finalError && !(await probe())) await this.#waitOut(known.error);
+    const { outage } = this.queue;
+    if (outage && !this.finalError) {
+      const isBack = await probe();
+      if (!isBack) await this.#waitOut(outage.error);
+    }
+
     while (true) {
       if (this.finalError) throw this.finalError;
       try {
@@ -128,8 +142,12 @@ export class PendingCall {
   }
 
   async #waitOut(error: MusterError): Promise<void> {
-    do this.recordFailure(error);
-    while (!this.finalError && !(await probe()));
+    let isBack = false;
+    while (!isBack) {
+      this.recordFailure(error);
+      if (this.finalError) return;
+      isBack = await probe();
+    }
   }
 
   /** As with ioredis, a request that is under way at the timeout can still take effect. */

@@ -12,7 +12,7 @@ export interface NewJob {
   /** As JSON. */
   args: string;
   options: CheckedOptions;
-  /** It counts from the call, and not from the time at which the job is stored. */
+  /** The delay counts from the call, and not from the time at which the job is stored. */
   delayMs: number;
 }
 
@@ -39,7 +39,10 @@ async function sendWaiting(): Promise<void> {
     const batch = rejectOverdue(waiting);
     waiting = [];
     const errors = await Promise.all(batch.map(sendOnce));
-    waiting = batch.filter((_, i) => errors[i]).concat(waiting);
+
+    const unsent = batch.filter((_, index) => errors[index]);
+    waiting = unsent.concat(waiting);
+
     const outage = errors.find(Boolean);
     if (outage) await waitForMuster(outage);
   }
@@ -48,9 +51,12 @@ async function sendWaiting(): Promise<void> {
 
 function optionsOf({ job, call, keyInDoubt }: Entry): CheckedOptions {
   const options = { ...job.options };
-  // Only whole seconds are subtracted, since jobs with equal options are stored faster.
-  const delayMs = job.delayMs && job.delayMs - 1000 * Math.floor(call.ageMs / 1000);
-  if (delayMs > 0) options.delay = toDuration(delayMs);
+  if (job.delayMs) {
+    // Only whole seconds are subtracted, since jobs with equal options are stored faster.
+    const elapsedMs = 1000 * Math.floor(call.ageMs / 1000);
+    const leftMs = job.delayMs - elapsedMs;
+    if (leftMs > 0) options.delay = toDuration(leftMs);
+  }
   if (keyInDoubt) options.idempotencyKey = keyInDoubt;
   return options;
 }
@@ -61,24 +67,41 @@ async function sendOnce(entry: Entry): Promise<MusterError | undefined> {
   const definition = { kind, options: {}, schema: undefined, handler: undefined };
   const options = optionsOf(entry);
   const jobs = { definition, args: [args], options, keys: undefined, many: false, inOrder: true };
+
   try {
     const [stored] = await storeJobs(jobs);
     entry.call.recordAnswer();
     entry.resolve(stored as Submitted);
+    return undefined;
   } catch (error) {
-    if (!(error instanceof SubmitError)) return void entry.reject(error);
-    if (error.mayExist) entry.keyInDoubt = error.idempotencyKey;
-    if (!isOutageError(error.reason)) return void reject(entry, error.reason);
-    entry.call.recordFailure(error.reason);
-    return error.reason;
+    return handleFailure(entry, error);
   }
-  return undefined;
+}
+
+/** Rejects the entry, or returns the error of an outage, after which it can be sent again. */
+function handleFailure(entry: Entry, error: unknown): MusterError | undefined {
+  if (!(error instanceof SubmitError)) {
+    entry.reject(error);
+    return undefined;
+  }
+
+  if (error.mayExist) entry.keyInDoubt = error.idempotencyKey;
+  if (!isOutageError(error.reason)) {
+    reject(entry, error.reason);
+    return undefined;
+  }
+
+  entry.call.recordFailure(error.reason);
+  return error.reason;
 }
 
 async function waitForMuster(error: MusterError): Promise<void> {
   waiting = rejectOverdue(waiting);
   // Jobs that have not been sent yet fail only if muster as a whole is down.
-  while (waiting.length && !(await probe())) {
+  while (waiting.length) {
+    const isBack = await probe();
+    if (isBack) return;
+
     for (const { call } of waiting) call.recordFailure(error);
     waiting = rejectOverdue(waiting);
   }
@@ -86,14 +109,17 @@ async function waitForMuster(error: MusterError): Promise<void> {
 
 /** Returns the entries that may still be sent. */
 function rejectOverdue(entries: Entry[]): Entry[] {
-  return entries.filter((entry) => {
+  const remaining: Entry[] = [];
+  for (const entry of entries) {
     const error = entry.call.finalError;
     if (error) reject(entry, error);
-    return !error;
-  });
+    else remaining.push(entry);
+  }
+  return remaining;
 }
 
 function reject(entry: Entry, reason: MusterError): void {
   const key = entry.keyInDoubt ?? entry.job.options.idempotencyKey ?? "";
-  entry.reject(new SubmitError(reason, Boolean(entry.keyInDoubt), `${key}`));
+  const mayExist = Boolean(entry.keyInDoubt);
+  entry.reject(new SubmitError(reason, mayExist, `${key}`));
 }

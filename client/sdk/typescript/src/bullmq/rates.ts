@@ -1,5 +1,6 @@
-// BullMQ allows `max` jobs in each window, and muster spaces jobs evenly after a burst. This turns
-// the one into the other, and tells from a stored rate who has set it.
+// Converts between BullMQ's quotas and muster's rates, and tells who has set a stored rate.
+//
+// BullMQ allows `max` jobs in each window, whereas muster spaces jobs evenly after a burst.
 import type { RateLimiterOptions as Quota } from "bullmq";
 import { parseDuration } from "../duration.js";
 import { toDuration } from "./format.js";
@@ -27,7 +28,8 @@ const formatRate = (max: number, duration: number) => `${max}/${toDuration(durat
 /** "10/2s" → 10 and 2000 */
 function parseRate(rate: string): Quota {
   const [max, per = ""] = rate.split("/");
-  return { max: Number(max), duration: parseDuration(/^\d/.test(per) ? per : `1${per}`, "rate") };
+  const period = /^\d/.test(per) ? per : `1${per}`; // "10/s" means "10/1s"
+  return { max: Number(max), duration: parseDuration(period, "rate") };
 }
 
 /** A slow quota gets a burst. Its rate is lowered by as much, so that no window exceeds `max`. */
@@ -35,7 +37,9 @@ export function toRate({ max, duration }: Quota, origin: Origin): Rate {
   const { evenBurst, lastDigit } = MARKS[origin];
   const burst = burstOf(max);
   const period = 10 * Math.ceil(duration / 10) + lastDigit;
-  const needsBurst = duration / max > SPACING_MAX_MS && burst > 1 && period <= PERIOD_MAX_MS;
+
+  const isSlow = duration / max > SPACING_MAX_MS;
+  const needsBurst = isSlow && burst > 1 && period <= PERIOD_MAX_MS;
   if (needsBurst) return { rate: formatRate(max - burst, period), burst };
   return { rate: formatRate(max, duration), burst: evenBurst };
 }
@@ -43,9 +47,12 @@ export function toRate({ max, duration }: Quota, origin: Origin): Rate {
 /** Returns the quota from which `toRate()` has made a rate with a burst. */
 function slowQuotaOf({ rate, burst }: Partial<Rate>, origin: Origin): Quota | undefined {
   if (!rate || !burst) return undefined;
+
   const stored = parseRate(rate);
-  const quota = { max: stored.max + burst, duration: stored.duration - MARKS[origin].lastDigit };
-  return quota.duration % 10 === 0 && burstOf(quota.max) === burst ? quota : undefined;
+  const max = stored.max + burst;
+  const duration = stored.duration - MARKS[origin].lastDigit;
+  const hasMark = duration % 10 === 0 && burstOf(max) === burst;
+  return hasMark ? { max, duration } : undefined;
 }
 
 /** Any other rate was set on purpose, and wins over a Worker's limiter. */

@@ -12,10 +12,20 @@ import {
   type Row,
   rowToJson,
   STACK_HEADING,
+  sliceRange,
   stateOf,
 } from "./format.js";
 import { type RemoteQueue, readJob } from "./remote-queue.js";
 import { read, shared } from "./requests.js";
+
+/** What BullMQ expects from `isFinished()`. */
+export const STATUS = { missing: -1, unfinished: 0, completed: 1, failed: 2 };
+
+interface Outcome {
+  status: number;
+  /** The return value as JSON, or the reason for the failure. */
+  value: string;
+}
 
 /** These are lists in Redis, and BullMQ reverses them itself for an ascending range. */
 const REVERSED_TYPES = ["wait", "waiting", "active"];
@@ -23,9 +33,11 @@ const REVERSED_TYPES = ["wait", "waiting", "active"];
 type WorkerRow = { name: string; host: string; queues: string[] };
 const readWorkers = shared(() => read<WorkerRow[]>("workers"));
 
-function logRowsOf({ attempts }: Row): string[] {
-  const texts = attempts.map(({ log }) => log?.split(STACK_HEADING)[0] ?? "");
-  return texts.join("").split("\n").slice(0, -1);
+function logRowsOf(row: Row): string[] {
+  const texts = row.attempts.map(({ log }) => log?.split(STACK_HEADING)[0] ?? "");
+  const lines = texts.join("").split("\n").slice(0, -1);
+  const { keepLogs } = rowToJson(row).opts;
+  return keepLogs ? lines.slice(-keepLogs) : lines;
 }
 
 export function readingMethods(queue: RemoteQueue) {
@@ -38,32 +50,42 @@ export function readingMethods(queue: RemoteQueue) {
   }
 
   async function readRange(type: JobType, start: number, end: number, oldestFirst: boolean) {
-    const list = (max: number, oldestFirst: boolean) =>
-      queue.list(type, { max, oldestFirst, withData: true });
-    const found =
-      start < 0 && end < 0
-        ? (await list(-start, !oldestFirst)).reverse()
-        : await list(start < 0 || end < 0 ? Infinity : end + 1, oldestFirst);
-    const rows = found.slice(start, end + 1 || undefined);
-    return oldestFirst && REVERSED_TYPES.includes(type) ? rows.reverse() : rows;
+    // A negative index counts from the end. If only one of the two does, all jobs must be read.
+    const isFromEnd = start < 0 && end < 0;
+    let max = end + 1;
+    if (isFromEnd) max = -start;
+    else if (start < 0 || end < 0) max = Infinity;
+
+    const readsOldestFirst = isFromEnd ? !oldestFirst : oldestFirst;
+    const found = await queue.list(type, { max, oldestFirst: readsOldestFirst, withData: true });
+    if (isFromEnd) found.reverse();
+
+    const rows = sliceRange(found, start, end);
+    if (oldestFirst && REVERSED_TYPES.includes(type)) rows.reverse();
+    return rows;
   }
 
   return {
     async getJobData(id) {
-      if (listed.has(id)) return rowToJson(listed.get(id) as Row);
+      const cached = listed.get(id);
+      if (cached) return rowToJson(cached);
+
       const row = await queue.find(id);
       const error = errorIfResultNotStored(id, row?.result);
       if (error) throw error;
       return row && rowToJson(row);
     },
+
     getState,
     isJobInState: async (state, id) => (await getState(id)) === state,
 
-    /** The status is 1 for completed, 2 for failed, -1 for missing, and otherwise 0. */
     async isFinished(id, withValue) {
-      const outcome = queue.call(jobRead(id), async () => outcomeOf(id, await queue.findAny(id)));
+      const outcome = queue.call(jobRead(id), async () => {
+        const row = await queue.findAny(id);
+        return outcomeOf(id, row);
+      });
       // waitUntilFinished() would turn an error into an unhandled rejection.
-      const [status, value] = await outcome.catch(({ message }) => [2, message] as const);
+      const { status, value } = await outcome.catch(toFailedOutcome);
       return withValue ? [status, value] : status;
     },
 
@@ -76,6 +98,7 @@ export function readingMethods(queue: RemoteQueue) {
 
     async getCounts(types, delayedBefore) {
       if (delayedBefore !== undefined) refuse("getDelayedCount(timestamp)", "use getDelayed()");
+
       const { ready = 0, blocked = 0, ...totals } = await queue.totals();
       const counts: Partial<Record<JobType, number | undefined>> = {
         wait: ready + blocked,
@@ -83,17 +106,21 @@ export function readingMethods(queue: RemoteQueue) {
         active: totals.running,
         delayed: totals.scheduled,
         failed: totals.parked,
-        completed: types.includes("completed") ? await countCompleted(queue, totals.completed) : 0,
       };
+      if (types.includes("completed")) {
+        counts.completed = await countCompleted(queue, totals.completed);
+      }
       return types.map((type) => counts[type] ?? 0);
     },
 
     async getJobLogs(id, start, end, ascending) {
       const found = await queue.find(id);
       const row = found && (await readJob(found.id)); // a list has only the ends of logs
-      const all = row ? logRowsOf(row).slice(-(rowToJson(row).opts.keepLogs ?? 0)) : [];
-      const logs = (ascending ? all : all.reverse()).slice(start, end + 1 || undefined);
-      return { logs, count: all.length };
+      if (!row) return { logs: [], count: 0 };
+
+      const all = logRowsOf(row);
+      if (!ascending) all.reverse();
+      return { logs: sliceRange(all, start, end), count: all.length };
     },
 
     async getDeduplicationJobId(key) {
@@ -106,7 +133,8 @@ export function readingMethods(queue: RemoteQueue) {
       const all = await readWorkers();
       const own = all.filter(({ queues }) => queues.includes(queue.name));
       const lines = own.map(({ name, host }) => `addr=${host} name=${queue.name}:w:${name}`);
-      return [[...new Set(lines)].join("\n")];
+      const uniqueLines = [...new Set(lines)];
+      return [uniqueLines.join("\n")];
     },
 
     // No job has children.
@@ -117,12 +145,21 @@ export function readingMethods(queue: RemoteQueue) {
   } satisfies Partial<IQueueBackend>;
 }
 
-/** Returns the status for `isFinished()`, and the return value or the reason of the failure. */
-export function outcomeOf(id: string, row: Row | undefined): [number, string] {
+function toFailedOutcome(error: Error): Outcome {
+  return { status: STATUS.failed, value: error.message };
+}
+
+export function outcomeOf(id: string, row: Row | undefined): Outcome {
   if (row?.state === "completed") {
     const error = errorIfResultNotStored(id, row.result);
-    return error ? [2, error.message] : [1, rowToJson(row).returnvalue];
+    if (error) return toFailedOutcome(error);
+    return { status: STATUS.completed, value: rowToJson(row).returnvalue };
   }
-  if (row && hasFailed(row)) return [2, rowToJson(row).failedReason];
-  return stateOf(row) === "unknown" ? [-1, missingJob(id, "isFinished").message] : [0, ""];
+  if (row && hasFailed(row)) {
+    return { status: STATUS.failed, value: rowToJson(row).failedReason };
+  }
+  if (stateOf(row) === "unknown") {
+    return { status: STATUS.missing, value: missingJob(id, "isFinished").message };
+  }
+  return { status: STATUS.unfinished, value: "" };
 }

@@ -1,4 +1,4 @@
-// One queue, as seen through the HTTP API.
+// Finds, lists, counts and removes the jobs of one queue through the HTTP API.
 import { sumQueueRows } from "../api.js";
 import type { QueueInfo } from "../info.js";
 import type { CallOrder, Rule } from "./call-order.js";
@@ -19,7 +19,13 @@ interface ScanOptions {
   withData?: boolean;
 }
 
+interface ListOptions extends Pick<ScanOptions, "oldestFirst" | "withData"> {
+  max?: number;
+  test?: (row: Row) => boolean;
+}
+
 export const PAGE_MAX = 1000;
+const MUSTER_ID = /^[0-9a-z]{13}$/;
 const LOWEST_ID = "0".repeat(13);
 const PREVIEW = { preview: "256" }; // bytes
 const NOT_LINGERING = { except_retain_for: toDuration(LINGER_MS) };
@@ -46,7 +52,14 @@ const readQueues = shared(() => read<QueueInfo[]>("queues").then(sumQueueRows));
 /** Cancels a job or runs it now, without getting its data back. */
 export async function orderJob(id: string, verb: string, query: Query = {}): Promise<object> {
   const post = (query: Query) => write("POST", withQuery(`jobs/${id}/${verb}`, query));
-  return (await post({ ...query, ...PREVIEW }).catch(ignoreUnsupported)) ?? post(query);
+  const reply = await post({ ...query, ...PREVIEW }).catch(ignoreUnsupported);
+  return reply ?? post(query);
+}
+
+function deleteOrCancel(id: string, state: Row["state"]): Promise<object> {
+  const isFinished = state === "completed" || state === "parked";
+  if (isFinished) return write("POST", `jobs/${id}/delete`);
+  return orderJob(id, "cancel", { unless_running: "true" });
 }
 
 export function readJob(id: string): Promise<Row | undefined> {
@@ -60,7 +73,8 @@ export function endedSince(ms: number): Query {
 /** Whether a preview has cut the value in which a Worker saves its `Keep`. */
 function mayLackKeep(row: Row): boolean {
   const isCut = row.cut?.result ?? row.cut?.checkpoint;
-  return Boolean(isCut && finishedOn(row)) && ownKeepOf(row) === undefined;
+  if (!isCut || !finishedOn(row)) return false;
+  return ownKeepOf(row) === undefined;
 }
 
 export class RemoteQueue {
@@ -73,14 +87,21 @@ export class RemoteQueue {
 
   /** Runs a call of the application when its turn has come, and again after an outage. */
   call<T>(rule: Rule, attempt: () => Promise<T>): Promise<T> {
-    return this.offline.run((call) => this.callOrder.run(rule, () => call.retry(attempt)));
+    return this.offline.run((call) => {
+      const start = () => call.retry(attempt);
+      return this.callOrder.run(rule, start);
+    });
   }
 
   /** Finds a job by BullMQ's or muster's ID, even if BullMQ counts it as removed. */
   async findAny(id: string): Promise<Row | undefined> {
-    const row = /^[0-9a-z]{13}$/.test(id) ? await readJob(id) : undefined;
-    if (row?.queue === this.name) return row;
-    const [keyed] = (await this.lookUp({ idempotency_key: id }).catch(ignoring("invalid"))) ?? [];
+    if (MUSTER_ID.test(id)) {
+      const row = await readJob(id);
+      if (row?.queue === this.name) return row;
+    }
+
+    const rows = await this.lookUp({ idempotency_key: id }).catch(ignoring("invalid"));
+    const keyed = rows?.[0];
     return keyed && idOf(keyed) === id ? keyed : undefined;
   }
 
@@ -90,7 +111,8 @@ export class RemoteQueue {
   }
 
   async lookUp(key: Query): Promise<Row[]> {
-    return (await read<Page>("jobs", { ...this.filter, ...key })).jobs;
+    const page = await read<Page>("jobs", { ...this.filter, ...key });
+    return page.jobs;
   }
 
   /** Selects BullMQ's jobs, and no others that share the queue. */
@@ -101,7 +123,8 @@ export class RemoteQueue {
   /** Counts finished jobs, without those that linger after their own option. Returns undefined if
    * muster cannot tell exactly, as for a `text` under `--hide`. */
   async count(state: "completed" | "parked", filter: Query = {}): Promise<number | undefined> {
-    const query = { ...this.filter, state, ...(state === "completed" && NOT_LINGERING), ...filter };
+    const skipFilter = state === "completed" ? NOT_LINGERING : {};
+    const query = { ...this.filter, state, ...skipFilter, ...filter };
     const reply = await read<Count>("jobs/count", query).catch(ignoreUnsupported);
     return reply?.exact ? reply.count : undefined;
   }
@@ -112,7 +135,11 @@ export class RemoteQueue {
     const limit = String(Math.min(firstPageSize, PAGE_MAX));
     const query: Query = { ...this.filter, state, limit };
     if (oldestFirst) query.after = LOWEST_ID;
-    let hints: Query = { ...SKIP_FILTERS[`${type} ${state}`], ...(!withData && PREVIEW) };
+
+    const skipFilter = SKIP_FILTERS[`${type} ${state}`];
+    const preview = withData ? {} : PREVIEW;
+    let hints: Query = { ...skipFilter, ...preview };
+
     while (true) {
       let page = await read<Page>("jobs", { ...query, ...hints }).catch(ignoreUnsupported);
       if (!page || page.jobs.some(mayLackKeep)) {
@@ -121,36 +148,45 @@ export class RemoteQueue {
       }
       yield* page.jobs;
       if (!page.next) return;
-      query[oldestFirst ? "after" : "before"] = page.next;
+
+      if (oldestFirst) query.after = page.next;
+      else query.before = page.next;
       query.limit = String(PAGE_MAX);
     }
   }
 
   /** Returns up to `max` jobs that are in one of BullMQ's states, and pass the test. */
-  async list(
-    type: string,
-    {
-      max = Infinity,
-      oldestFirst = false,
-      withData = false,
-      test = (_: Row): boolean => true,
-    } = {},
-  ): Promise<Row[]> {
+  async list(type: string, options: ListOptions = {}): Promise<Row[]> {
+    const { max = Infinity, oldestFirst = false, withData = false, test = () => true } = options;
     const state = type === "wait" ? "waiting" : type;
-    const options = { type: state, oldestFirst, firstPageSize: max, withData };
+    const scanOptions = { type: state, oldestFirst, firstPageSize: max, withData };
+
     const rows: Row[] = [];
     for (const musterState of STATES[state] ?? []) {
-      const isBlocked = state === "waiting" && musterState === "scheduled";
-      if (isBlocked && !(await this.totals()).blocked) continue;
+      const wantsBlocked = state === "waiting" && musterState === "scheduled";
+      if (wantsBlocked) {
+        const { blocked } = await this.totals();
+        if (!blocked) continue;
+      }
+
       const end = rows.length + max;
-      for await (const row of this.scan(musterState, options))
-        if (stateOf(row) === state && test(row) && rows.push(row) >= end) break;
+      for await (const row of this.scan(musterState, scanOptions)) {
+        if (stateOf(row) !== state || !test(row)) continue;
+        rows.push(row);
+        if (rows.length >= end) break;
+      }
     }
-    return rows.sort((a, b) => (a.id < b.id === oldestFirst ? -1 : 1)).slice(0, max);
+
+    rows.sort((a, b) => {
+      const isOlder = a.id < b.id;
+      return isOlder === oldestFirst ? -1 : 1;
+    });
+    return rows.slice(0, max);
   }
 
   async totals(): Promise<Partial<QueueInfo>> {
-    return (await readQueues()).find(({ queue }) => queue === this.name) ?? {};
+    const queues = await readQueues();
+    return queues.find(({ queue }) => queue === this.name) ?? {};
   }
 
   /** Whether jobs are waiting that a worker could be given. */
@@ -161,18 +197,21 @@ export class RemoteQueue {
 
   /** Gives an order for a list of jobs, such as "retry". Those in another state are skipped. */
   async order(verb: string, ids: readonly string[]): Promise<void> {
-    for (let i = 0; i < ids.length; i += PAGE_MAX)
-      await write("POST", `jobs/${verb}`, JSON.stringify({ ids: ids.slice(i, i + PAGE_MAX) }));
+    for (let start = 0; start < ids.length; start += PAGE_MAX) {
+      const page = ids.slice(start, start + PAGE_MAX);
+      await write("POST", `jobs/${verb}`, JSON.stringify({ ids: page }));
+    }
   }
 
   /** Removes a job that was seen in this state. Returns false if it is running, or has moved on. */
   async remove({ id, state }: Row): Promise<boolean> {
     if (state === "running") return false;
-    const isFinished = state === "completed" || state === "parked";
-    const removal = isFinished
-      ? write("POST", `jobs/${id}/delete`)
-      : orderJob(id, "cancel", { unless_running: "true" });
-    if (await removal.catch(ignoring("wrong_state", "not_found", "gone"))) return true;
-    return stateOf(await readJob(id)) === "unknown";
+
+    const removal = deleteOrCancel(id, state);
+    const reply = await removal.catch(ignoring("wrong_state", "not_found", "gone"));
+    if (reply) return true;
+
+    const current = await readJob(id);
+    return stateOf(current) === "unknown";
   }
 }

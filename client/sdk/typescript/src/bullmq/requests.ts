@@ -16,26 +16,40 @@ export function isOutageError(error: unknown): error is MusterError {
 }
 
 export function withQuery(path: string, query: Query): string {
-  return `${path}?${new URLSearchParams(query)}`.replace(/\?$/, "");
+  const search = new URLSearchParams(query).toString();
+  return search ? `${path}?${search}` : path;
 }
 
 function ask<Reply>(method: Request["method"], path: string, body?: string): Promise<Reply> {
   return request((reply: Reply) => reply, method, path, { body, brief: true });
 }
 
+function waitForReadSlot(): Promise<void> {
+  return new Promise((resolve, reject) => waitingReads.push({ resolve, reject }));
+}
+
+function releaseReadSlot(): void {
+  const next = waitingReads.shift();
+  if (next) next.resolve();
+  else reads--;
+}
+
+function rejectWaitingReads(error: Error): void {
+  for (const { reject } of waitingReads.splice(0)) reject(error);
+}
+
 /** Makes a GET request. Only a few run at once, since BullMQ may ask for thousands of jobs. */
 export async function read<Reply>(path: string, query: Query = {}): Promise<Reply> {
   if (reads < READS_MAX) reads++;
-  else await new Promise<void>((resolve, reject) => waitingReads.push({ resolve, reject }));
+  else await waitForReadSlot();
+
   try {
     return await ask<Reply>("GET", `/v1/${withQuery(path, query)}`);
   } catch (error) {
-    if (isOutageError(error)) for (const { reject } of waitingReads.splice(0)) reject(error);
+    if (isOutageError(error)) rejectWaitingReads(error);
     throw error;
   } finally {
-    const next = waitingReads.shift();
-    if (next) next.resolve();
-    else reads--;
+    releaseReadSlot();
   }
 }
 
@@ -56,6 +70,7 @@ export function shared<T>(load: () => Promise<T>): () => Promise<T> {
   let next: Promise<T> | undefined;
   return () => {
     if (next) return next;
+
     next = previous.then(() => {
       next = undefined;
       return load();

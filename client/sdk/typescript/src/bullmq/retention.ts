@@ -1,5 +1,7 @@
-// `removeOnComplete` and `removeOnFail`, where the broker cannot apply them: a count, an age of
-// failed jobs, and the options of a Worker, which are not known when a job is added.
+// Applies `removeOnComplete` and `removeOnFail` where the broker cannot.
+//
+// That covers a count, an age of failed jobs, and the options of a Worker, which are not known
+// when a job is added.
 import { TRIM } from "./call-order.js";
 import {
   finishedOn,
@@ -29,13 +31,17 @@ const PAUSE_FACTOR = 20;
 /** Beyond this many checks at once, as for `addBulk()`, one scan costs less than their counts. */
 const CHECKS_MAX = 16;
 
-export const deleteVerb = (state: string) => (state === "completed" ? "delete-finished" : "delete");
+export function deleteVerb(state: string): string {
+  return state === "completed" ? "delete-finished" : "delete";
+}
 
 /** As on Redis, a job's count and age apply to all jobs that had finished when it did. */
 function selectSurplus(newestFirst: FinishedJob[]): FinishedJob[] {
-  let [room, oldest] = [Infinity, 0];
+  let room = Infinity;
+  let oldest = 0;
   return newestFirst.filter(({ at, count = Infinity, age = Infinity }) => {
-    if (count === 0) return true; // that is only about the job itself
+    if (count === 0) return true; // a count of 0 applies only to the job itself
+
     room = Math.min(room, count) - 1;
     oldest = Math.max(oldest, at - 1000 * age);
     return room < 0 || at < oldest;
@@ -51,14 +57,18 @@ function selectDue(surplus: FinishedJob[]): FinishedJob[] {
     const hasRoom = index < LINGERING_MAX.jobs && bytes <= LINGERING_MAX.bytes;
     // An add can only tell that a `jobId` is free if the job has a count of its own.
     const blocksJobId = job.hasJobId && job.count === undefined;
-    return now - job.at >= (hasRoom && !blocksJobId ? LINGER_MS : GRACE_MS);
+    const staysMs = hasRoom && !blocksJobId ? LINGER_MS : GRACE_MS;
+    return now - job.at >= staysMs;
   });
 }
 
+function sizeOf(row: Row, field: "args" | "result"): number {
+  const sizeBeforePreview = row.cut?.[field]?.bytes;
+  return sizeBeforePreview ?? unpack(row[field] ?? null).length;
+}
+
 function toFinishedJob(row: Row): FinishedJob {
-  const sizeOf = (name: "args" | "result") =>
-    row.cut?.[name]?.bytes ?? unpack(row[name] ?? null).length;
-  const bytes = sizeOf("args") + sizeOf("result");
+  const bytes = sizeOf(row, "args") + sizeOf(row, "result");
   return {
     ...keepOf(row),
     id: row.id,
@@ -105,6 +115,7 @@ export class Trimmer {
     const jobs = await this.#scan();
     const surplus = new Set(selectSurplus(jobs));
     await this.#delete([...surplus]);
+
     const kept = jobs.filter((job) => job.at <= until && !surplus.has(job));
     return kept.map(({ id }) => id).reverse();
   }
@@ -112,15 +123,26 @@ export class Trimmer {
   /** Deletes a job now if its own count or age no longer covers it. Says whether it did. */
   async deleteIfSurplus(row: Row): Promise<boolean> {
     const { count, age } = keepOf(row);
-    const isTooOld = (finishedOn(row) ?? 0) < Date.now() - 1000 * (age ?? Infinity);
-    const isSurplus = count === 0 || isTooOld || (count && (await this.#isBeyond(count, row)));
-    return isSurplus ? this.queue.remove(row) : false;
+    const keptSince = Date.now() - 1000 * (age ?? Infinity);
+    const isTooOld = (finishedOn(row) ?? 0) < keptSince;
+    if (count === 0 || isTooOld) return this.queue.remove(row);
+    if (!count) return false;
+
+    const isSurplus = await this.#isBeyond(count, row);
+    if (!isSurplus) return false;
+    return this.queue.remove(row);
   }
 
   async #isBeyond(count: number, row: Row): Promise<boolean> {
+    this.#checks++;
     try {
-      if (++this.#checks <= CHECKS_MAX && (await this.#isSurelyWithin(count, row))) return false;
-      return (await this.#findSurplus()).some(({ id }) => id === row.id);
+      if (this.#checks <= CHECKS_MAX) {
+        const isWithin = await this.#isSurelyWithin(count, row);
+        if (isWithin) return false;
+      }
+
+      const surplus = await this.#findSurplus();
+      return surplus.some(({ id }) => id === row.id);
     } finally {
       this.#checks--;
     }
@@ -132,6 +154,7 @@ export class Trimmer {
     const ended = (await this.queue.count(this.state, since)) ?? Infinity; // includes the job
     if (ended > count) return false;
     if (ended === 1) return true;
+
     const alike = await this.queue.count(this.state, { ...since, text: sameKeepText(row) });
     return (alike ?? 0) >= ended;
   }
@@ -162,7 +185,9 @@ export class Trimmer {
       const isLeftToBroker = job.count === 0 && !savedOf(row).keep;
       if (!isLeftToBroker) jobs.push(job);
     }
-    this.#pauseMs = Math.max(GRACE_MS, PAUSE_FACTOR * (performance.now() - began));
+
+    const elapsedMs = performance.now() - began;
+    this.#pauseMs = Math.max(GRACE_MS, PAUSE_FACTOR * elapsedMs);
     return jobs.sort((a, b) => b.at - a.at);
   }
 }

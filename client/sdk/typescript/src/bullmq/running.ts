@@ -2,7 +2,7 @@
 import type { IQueueBackend, JobsOptions, Worker } from "bullmq";
 import { ActiveJob } from "./active-job.js";
 import { lockMismatch, missingLock, refuse, warnOnce } from "./errors.js";
-import { REMOVED_MARK, type Saved, toKeep } from "./format.js";
+import { type KeepOption, REMOVED_MARK, type Saved, toKeep } from "./format.js";
 import { Limiter } from "./limits.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { isOutageError } from "./requests.js";
@@ -11,6 +11,8 @@ import { Supply } from "./supply.js";
 
 const LIMITER_RETRY_MS = 5000;
 const HAND_OUT_MS = 2000;
+/** BullMQ's token that matches any lock. */
+const ANY_LOCK = "0";
 
 /** The jobs of all Workers of the process, so that any Queue or Job object can reach them. */
 const activeJobs = new Map<string, ActiveJob>();
@@ -39,6 +41,7 @@ export class Runner {
   async #start(): Promise<void> {
     const { worker, queue, supply } = this;
     if (!worker.id || worker.closing) return;
+
     if (!worker.opts.limiter) supply.child.start();
     this.#limiter.open();
     try {
@@ -69,11 +72,14 @@ export class Runner {
   #checkDrainedEvents(): void {
     const { worker } = this;
     const emit = worker.emit.bind(worker) as (event: string, ...args: unknown[]) => boolean;
+
     const emitIfDrained = async () => {
-      const claims = this.#claims;
-      const isDrained = !(await this.#hasWork()) && claims === this.#claims;
-      if (isDrained && !this.supply.hasJob && !worker.closing) emit("drained");
+      const claimsBefore = this.#claims;
+      const hasWork = await this.#hasWork();
+      const hasReceivedJob = this.#claims !== claimsBefore || this.supply.hasJob;
+      if (!hasWork && !hasReceivedJob && !worker.closing) emit("drained");
     };
+
     worker.emit = (event: string, ...args: unknown[]) => {
       if (event !== "drained") return emit(event, ...args);
       if (worker.listenerCount(event)) emitIfDrained().catch((error) => this.#onCheckError(error));
@@ -87,10 +93,12 @@ export class Runner {
     this.worker.processJob = (job, ...rest) => {
       const key = keyOf(this.queue, job.id);
       const active = activeJobs.get(key);
-      if (!this.supply.tryStartClaimed(job.token ?? "")) {
+      const mayStart = this.supply.tryStartClaimed(job.token ?? "");
+      if (!mayStart) {
         if (active?.lock === job.token) activeJobs.delete(key);
         return Promise.resolve();
       }
+
       if (active) active.isInProcessor = true;
       return processJob(job, ...rest).finally(() => {
         if (activeJobs.get(key) === active) activeJobs.delete(key);
@@ -104,31 +112,40 @@ export class Runner {
     const delivery = this.supply.claim(lock);
     if (!delivery) return [];
     this.#claims++;
+
     const job = new ActiveJob(this.supply, delivery, lock);
     job.extendLock(this.worker.opts.lockDuration ?? 0);
     job.json.processedBy = this.worker.opts.name;
+
     const key = keyOf(this.queue, job.json.id);
     activeJobs.set(key, job);
     delivery.onStop = (reason) => this.worker.cancelJob(job.json.id, reason);
+
     const { maxStalledCount = 1 } = this.worker.opts;
-    const mayStart =
-      !job.mayHaveStalled(maxStalledCount) || (await job.checkStalls(maxStalledCount));
-    if (!mayStart) activeJobs.delete(key);
-    return mayStart ? [job.json, job.json.id, 0, 0] : [];
+    if (job.mayHaveStalled(maxStalledCount)) {
+      const mayStart = await job.checkStalls(maxStalledCount);
+      if (!mayStart) {
+        activeJobs.delete(key);
+        return [];
+      }
+    }
+    return [job.json, job.json.id, 0, 0];
   }
 
   /** `getNextJob()` expects a job if the queue has one, but that must first be handed out. */
   async moveToActive(lock: string): Promise<unknown[]> {
-    if (!this.worker.isRunning() && !this.supply.hasJob && (await this.#hasWork()))
-      await this.supply.waitForJob(HAND_OUT_MS);
+    if (!this.worker.isRunning() && !this.supply.hasJob) {
+      const hasWork = await this.#hasWork();
+      if (hasWork) await this.supply.waitForJob(HAND_OUT_MS);
+    }
     return this.claim(lock);
   }
 
-  /** Gives back the jobs that BullMQ has pulled and forgotten. The broker finds all other lost jobs. */
+  /** Gives back the jobs that BullMQ has pulled and forgotten. The broker finds other lost jobs. */
   async releaseStalled(): Promise<string[]> {
-    const stalled = [...activeJobs.values()].filter(
-      (job) => job.supply === this.supply && !job.isInProcessor && job.lockedUntil < Date.now(),
-    );
+    const own = [...activeJobs.values()].filter((job) => job.supply === this.supply);
+    const stalled = own.filter((job) => !job.isInProcessor && job.lockedUntil < Date.now());
+
     for (const { json } of stalled) activeJobs.delete(keyOf(this.queue, json.id));
     await Promise.all(stalled.map((job) => job.postpone("front")));
     return stalled.map(({ json }) => json.id);
@@ -145,8 +162,11 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
   /** Returns the job if its processor is running in this process. */
   function ownJob(id: string | undefined, call: string, lock?: string): ActiveJob | undefined {
     const job = activeJobs.get(keyOf(queue, id));
-    if (job && lock && lock !== job.lock) throw lockMismatch(job.json.id, call);
-    return job?.delivery.onSettled ? undefined : job;
+    if (!job) return undefined;
+    if (lock && lock !== job.lock) throw lockMismatch(job.json.id, call);
+
+    const isAnswered = job.delivery.onSettled !== undefined;
+    return isAnswered ? undefined : job;
   }
 
   /** Reports often come from listeners, where an error would end the process. */
@@ -156,24 +176,31 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
     return job;
   }
 
-  /** Returns the active job, which the caller must end. BullMQ's token "0" matches any. */
+  /** Returns the active job, which the caller must end. */
   function take(id = "", lock: string | undefined, command: string): ActiveJob {
-    const job = activeJobs.get(keyOf(queue, id));
+    const key = keyOf(queue, id);
+    const job = activeJobs.get(key);
     if (!job || job.postponedTo !== undefined) throw missingLock(id, command);
-    if (lock && lock !== "0" && lock !== job.lock) throw lockMismatch(id, command);
-    if (!job.isInProcessor) activeJobs.delete(keyOf(queue, id));
+
+    const holdsLock = !lock || lock === ANY_LOCK || lock === job.lock;
+    if (!holdsLock) throw lockMismatch(id, command);
+
+    if (!job.isInProcessor) activeJobs.delete(key);
     return job;
   }
 
-  /** The job's own option wins. That of the Worker must be saved, since the job does not have it. */
-  function chooseKeep(own: JobsOptions["removeOnFail"], name: "removeOnComplete" | "removeOnFail") {
-    const inherited = own === undefined && runner?.worker.opts[name];
+  /** The job's own option wins. The Worker's must be saved, since the job does not have it. */
+  function chooseKeep(own: JobsOptions[KeepOption], name: KeepOption) {
+    const inherited = own === undefined ? runner?.worker.opts[name] : undefined;
     const keep = toKeep(inherited || own);
     const saved: Saved = inherited ? { keep } : {};
     return { keep, saved };
   }
 
-  const nextJob = (lock = "", wanted = false) => (wanted && runner?.moveToActive(lock)) || [];
+  function nextJob(lock = "", isWanted = false) {
+    if (!isWanted || !runner) return [];
+    return runner.moveToActive(lock);
+  }
 
   const moveToDelayed: IQueueBackend["moveToDelayed"] = async (id, _now, delay, lock, options) => {
     const job = take(id, lock, "moveToDelayed");
@@ -184,15 +211,19 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
 
   return {
     moveToActive: async (lock) => runner?.moveToActive(lock) ?? [],
-    waitForJob: async (seconds) =>
-      runner?.supply.waitForJob(1000 * seconds).then(() => null) ?? null,
+    async waitForJob(seconds) {
+      if (!runner) return null;
+      return runner.supply.waitForJob(1000 * seconds).then(() => null);
+    },
     disconnectBlocking: async () => runner?.supply.adjust(),
     reconnectBlocking: async () => {},
 
     async moveToCompleted({ id }, value, remove, lock, fetchNext) {
       const { keep, saved } = chooseKeep(remove, "removeOnComplete");
       if (saved.keep?.count === 0) saved[REMOVED_MARK] = true;
-      await take(id, lock, "moveToFinished").complete(value, saved);
+      const job = take(id, lock, "moveToFinished");
+      await job.complete(value, saved);
+
       // The broker itself removes a job by its age, or as it ends, if the job has said so.
       if (saved.keep || keep.count) trimmers.completed.schedule();
       return { finishedOn: Date.now(), result: await nextJob(lock, fetchNext) };
@@ -201,16 +232,23 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
     async moveToFailed({ id }, _reason, remove, lock, fetchNext, failure = {}) {
       const { keep, saved } = chooseKeep(remove, "removeOnFail");
       const job = take(id, lock, "moveToFinished");
-      await job.fail(keep.count === 0 ? "discard" : "park", failure, saved);
+      const type = keep.count === 0 ? "discard" : "park";
+      await job.fail(type, failure, saved);
+
       if (keep.count ?? keep.age) trimmers.parked.schedule();
       return { finishedOn: Date.now(), result: await nextJob(lock, fetchNext) };
     },
 
     moveToDelayed,
-    retryJob: async (id, _lifo, lock, opts) => void (await moveToDelayed(id, 0, 0, lock, opts)),
-    /** Returns 0 as the time to wait, since the broker itself holds a queue that is rate limited. */
+
+    async retryJob(id, _lifo, lock, options) {
+      await moveToDelayed(id, 0, 0, lock, options);
+    },
+
+    /** Returns 0 as the time to wait, since the broker itself holds a rate-limited queue. */
     async moveJobFromActiveToWait(id, lock) {
-      await take(id, lock, "moveJobFromActiveToWait").postpone("front");
+      const job = take(id, lock, "moveJobFromActiveToWait");
+      await job.postpone("front");
       return 0;
     },
 
@@ -220,11 +258,24 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
         refuse("updateData() outside of the job's processor", "keep that in your database");
       await active.updateData(data, queue.offline);
     },
-    updateProgress: async (id, value) => ownJobOrWarn(id, "updateProgress")?.updateProgress(value),
-    addLog: async (id, row) => ownJobOrWarn(id, "log")?.log(row) ?? 0,
 
-    extendLock: async (id, _lock, ms) => activeJobs.get(keyOf(queue, id))?.extendLock(ms) ?? 0,
+    async updateProgress(id, value) {
+      const job = ownJobOrWarn(id, "updateProgress");
+      job?.updateProgress(value);
+    },
+
+    async addLog(id, row) {
+      const job = ownJobOrWarn(id, "log");
+      return job?.log(row) ?? 0;
+    },
+
+    async extendLock(id, _lock, ms) {
+      const job = activeJobs.get(keyOf(queue, id));
+      return job?.extendLock(ms) ?? 0;
+    },
+
     extendLocks: async () => [], // a processor keeps its job, whose lease the child holds
+
     async moveStalledJobsToWait() {
       runner?.checkLimiter();
       return runner?.releaseStalled() ?? [];

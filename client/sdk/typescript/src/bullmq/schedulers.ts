@@ -1,12 +1,13 @@
-// Job schedulers are muster's schedules. They need no delayed job for the next run, so there is no
-// chain of jobs that could break.
+// Stores BullMQ's job schedulers as muster's schedules.
+//
+// A schedule needs no delayed job for its next run, so there is no chain of jobs that could break.
 import { defaultRepeatStrategy } from "bullmq";
 import type { IQueueBackend, JobJson, JobsOptions, RepeatableOptions } from "bullmq";
 import type { MusterError } from "../errors.js";
 import { snakeCaseKeys } from "../options.js";
 import { sharedOptions } from "./adding.js";
 import { ignoring, refuse, warnOnce } from "./errors.js";
-import { metaOf, pack, shortHash, toMillis, toName, unpack } from "./format.js";
+import { metaOf, pack, shortHash, sliceRange, toMillis, toName, unpack } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { read, shared, write } from "./requests.js";
 import type { Phase, Schedule, Strategy } from "./scheduler-times.js";
@@ -16,8 +17,13 @@ import { storeFixed, storeInterval, toTiming } from "./scheduler-times.js";
 type OldRepeat = RepeatableOptions & { key?: string; cron?: string; immediately?: boolean };
 
 /** Whether the broker or muster web is too old for `offset` and `ignore_started`. */
-const isTooOld = ({ code, message }: MusterError) =>
-  code === "unknown_type" || /unknown field "(offset|ignore_started)"/.test(message);
+function isTooOld({ code, message }: MusterError): boolean {
+  return code === "unknown_type" || /unknown field "(offset|ignore_started)"/.test(message);
+}
+
+function dateToMillis(date: Date | string | number | undefined): number | undefined {
+  return date ? new Date(date).getTime() : undefined;
+}
 
 const UPGRADE_ADVICE =
   "upgrade the broker and muster web, and then upsert your job schedulers again; until " +
@@ -27,9 +33,14 @@ const UPGRADE_ADVICE =
 function toHash({ entry, next }: Schedule): Record<string, string> {
   const { bullmq: name, scheduler: key, opts } = metaOf(entry);
   const { repeat, ...template } = Object(opts);
-  const fields = { ...repeat, key, name, next: toMillis(next[0]?.utc) ?? 0 };
-  const texts = Object.entries({ data: unpack(entry.args), opts: JSON.stringify(template) });
-  return { ...fields, ...Object.fromEntries(texts.filter(([, json]) => json !== "{}")) };
+  const hash = { ...repeat, key, name, next: toMillis(next[0]?.utc) ?? 0 };
+
+  const dataJson = unpack(entry.args);
+  if (dataJson !== "{}") hash.data = dataJson;
+
+  const optsJson = JSON.stringify(template);
+  if (optsJson !== "{}") hash.opts = optsJson;
+  return hash;
 }
 
 const readSchedules = shared(() => read<Schedule[]>("schedules", { source: "app" }));
@@ -60,79 +71,108 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     { jobId: _id, delay: _delay, deduplication: _key, ...template }: JobsOptions,
     { name, ...repeat }: RepeatableOptions,
     strategy: Strategy,
-  ): Promise<[string, number]> {
+  ): Promise<[id: string, delay: number]> {
     if (hasOwnStrategy) refuse("repeatStrategy", "use a pattern or every");
+
     const opts = { ...template, repeat: { ...repeat, offset: repeat.offset || undefined } };
     const options = sharedOptions(queue.name, { bullmq: name, opts, scheduler: key });
-    const job = `"kind":"${queue.name}","args":${pack(data)}`;
-    const body = (more: object) =>
-      `{${job},${JSON.stringify({ ...snakeCaseKeys(options), ...more }).slice(1)}`;
+    const args = pack(data);
     const timing = toTiming(repeat);
-    const putWith = (more: object) =>
-      persist("PUT", pathOf(key), body({ ...timing, ...more })) as Promise<Schedule>;
+
+    /** `args` is JSON already, so it is spliced in as text. */
+    function toBody(more: object): string {
+      const json = JSON.stringify({ ...snakeCaseKeys(options), ...more });
+      const fields = json.slice(1, -1);
+      return `{"kind":"${queue.name}","args":${args},${fields}}`;
+    }
+
+    function putWith(more: object): Promise<Schedule> {
+      const body = toBody({ ...timing, ...more });
+      return persist("PUT", pathOf(key), body) as Promise<Schedule>;
+    }
+
     // On Redis, a job adds its successor when it starts, so only a waiting job holds up the next.
-    const store = (phase?: Phase) =>
-      putWith({ ...phase, ignore_started: true }).catch((error) => {
+    function store(phase?: Phase): Promise<Schedule> {
+      return putWith({ ...phase, ignore_started: true }).catch((error) => {
         if (!isTooOld(error)) throw error;
         if (repeat.offset) refuse("offset in this version", "upgrade the broker and muster web");
         warnOnce("scheduler version", UPGRADE_ADVICE);
         return putWith({ overlap: "queue_one" });
       });
+    }
+
     const { schedule, runsNow } = await strategy({ read: () => readSchedule(key), store });
-    // Replicas that start together get the same key, and so add only one first job.
-    const occasion = `${key} ${repeat.every ?? Date.now()} ${schedule.through}`;
-    const first = { idempotency_key: shortHash(occasion) };
-    if (runsNow)
-      await persist("POST", "jobs?temporary_key=true", body(first)).catch(ignoring("key_conflict"));
+    if (runsNow) {
+      // Replicas that start together get the same key, and so add only one first job.
+      const occasion = `${key} ${repeat.every ?? Date.now()} ${schedule.through}`;
+      const body = toBody({ idempotency_key: shortHash(occasion) });
+      await persist("POST", "jobs?temporary_key=true", body).catch(ignoring("key_conflict"));
+    }
+
     const { next } = toHash(schedule);
-    return [`repeat:${key}:${next}`, runsNow ? 0 : Math.max(0, Number(next) - Date.now())];
+    const delay = runsNow ? 0 : Math.max(0, Number(next) - Date.now());
+    return [`repeat:${key}:${next}`, delay];
   }
 
   async function addRepeatable({ name, data, opts }: JobJson): Promise<string> {
     const { repeat, ...template } = opts as JobsOptions & { repeat: OldRepeat };
     const { every, tz, limit, offset, pattern = repeat.cron } = repeat;
-    const [startDate, endDate] = [repeat.startDate, repeat.endDate].map((date) =>
-      date ? +new Date(date) : undefined,
-    );
+    const startDate = dateToMillis(repeat.startDate);
+    const endDate = dateToMillis(repeat.endDate);
+
     if (offset) refuse("offset in the option repeat", "use upsertJobScheduler()");
     if (pattern) defaultRepeatStrategy(Date.now(), { pattern, tz }); // throws if it is invalid
+
     const identity = JSON.stringify([opts.jobId, endDate, tz, pattern, every]);
     const timing = { name, pattern, every, tz, limit, offset, startDate, endDate };
     const key = repeat.key ?? `${name}.${shortHash(identity)}`;
     const strategy: Strategy = (draft) => storeFixed(draft, timing, Boolean(repeat.immediately));
-    return (await put(key, data, template, timing, strategy))[0];
+    const [id] = await put(key, data, template, timing, strategy);
+    return id;
   }
 
   const methods = {
     addJobScheduler(key, nextMillis, data, template, repeat) {
       const every = Number(repeat.every);
       const startsNow = nextMillis <= Date.now();
-      const strategy: Strategy = (draft) =>
-        every ? storeInterval(draft, { ...repeat, every }) : storeFixed(draft, repeat, startsNow);
+      const strategy: Strategy = (draft) => {
+        if (every) return storeInterval(draft, { ...repeat, every });
+        return storeFixed(draft, repeat, startsNow);
+      };
       return put(key, data, template, repeat, strategy);
     },
+
     updateJobSchedulerNextMillis: async () => null,
+
     /** Returns 0 for success, as Redis's script does. */
     async removeJobScheduler(key) {
-      const removal = write("DELETE", pathOf(key)).catch(ignoring("not_found"));
-      return (await removal) ? 0 : 1;
+      const reply = await write("DELETE", pathOf(key)).catch(ignoring("not_found"));
+      return reply ? 0 : 1;
     },
+
     async getJobScheduler(key) {
       const hash = await find(key);
-      return [hash && Object.entries(hash).flat(), hash?.next ?? null];
+      if (!hash) return [undefined, null];
+      return [Object.entries(hash).flat(), hash.next ?? null];
     },
+
     getJobSchedulerData: async (key) => (await find(key)) ?? {},
     isJobScheduler: async () => true, // only a Worker asks, about the key of a scheduler's job
     getJobSchedulersCount: async () => (await list()).length,
+
     async getJobSchedulersRange(start, end, ascending) {
-      const all = (await list()).sort((a, b) => Number(a.next) - Number(b.next));
-      const range = (ascending ? all : all.reverse()).slice(start, end + 1 || undefined);
+      const all = await list();
+      all.sort((a, b) => Number(a.next) - Number(b.next));
+      if (!ascending) all.reverse();
+
+      const range = sliceRange(all, start, end);
       return range.flatMap(({ key, next }) => [`${key}`, `${next}`]);
     },
   } satisfies Partial<IQueueBackend>;
 
   async function removeAll(): Promise<void> {
-    for (const { key } of await list()) await methods.removeJobScheduler(`${key}`);
+    const all = await list();
+    for (const { key } of all) await methods.removeJobScheduler(`${key}`);
   }
 
   return { methods, addRepeatable, removeAll };

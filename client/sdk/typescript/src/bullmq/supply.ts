@@ -1,5 +1,7 @@
-// The jobs of one Worker. muster pushes jobs and BullMQ pulls them, so they wait here in between,
-// and the child's slots follow what the Worker can take.
+// Supplies one Worker with jobs.
+//
+// muster pushes jobs and BullMQ pulls them, so they wait here in between, and the child's slots
+// follow what the Worker can take.
 import { hostname } from "node:os";
 import type { Worker } from "bullmq";
 import type { Channel, Message } from "../channel.js";
@@ -18,7 +20,7 @@ export interface Delivery {
   /** BullMQ's token, once it has pulled the job for its processor. */
   lock?: string;
   onStop?: (reason: string) => void;
-  /** It is set once the job is answered. */
+  /** This callback is set once the job is answered. */
   onSettled?: (isStored: boolean) => void;
 }
 
@@ -29,6 +31,12 @@ const UNCLAIMED_MS = 1000;
 const MAX_SILENCE_FLOOR = "90s";
 
 let workerCount = 0;
+
+function nextWorkerName(worker: Worker): string {
+  const base = toName(worker.opts.name ?? hostname());
+  workerCount++;
+  return `${base}-${process.pid}-${workerCount}`;
+}
 
 export class Supply {
   readonly child: ChildWorker;
@@ -50,8 +58,9 @@ export class Supply {
     queue: string,
     private readonly worker: Worker,
   ) {
-    const name = `${toName(worker.opts.name ?? hostname())}-${process.pid}-${++workerCount}`;
+    const name = nextWorkerName(worker);
     const hello = { hello: 1, kinds: [queue], stored: true, max_silence_floor: MAX_SILENCE_FLOOR };
+
     this.#manualFetches = new ManualFetches(worker);
     this.child = new ChildWorker([`--queue=${queue}`, `--name=${name}`], {
       onStart: (channel) => {
@@ -65,6 +74,7 @@ export class Supply {
         if (error) worker.emit("error", error);
       },
     });
+
     worker.on("paused", () => this.adjust());
     worker.on("closing", () => {
       this.#isClosing = true;
@@ -83,7 +93,9 @@ export class Supply {
   /** Whoever waits for a job gets a slot: `getNextJob()`, or a Worker that has forgotten a job. */
   get #wantedSlots(): number {
     if (this.isStopped || this.#isBusy) return 0;
-    const asked = this.#wakers.size && this.#claimed + this.#wakers.size;
+
+    const waiters = this.#wakers.size;
+    const asked = waiters > 0 ? this.#claimed + waiters : 0;
     const concurrency = this.worker.isRunning() ? Math.ceil(this.worker.concurrency) : 0;
     return Math.min(Math.max(asked, concurrency), SLOTS_MAX);
   }
@@ -94,6 +106,7 @@ export class Supply {
     if (slots !== this.#slots) this.child.channel?.bufferLine(`{"slots":${slots}}`);
     this.#slots = slots;
     if (slots > 0) return;
+
     for (const delivery of this.#unclaimed.splice(0)) this.#release(delivery);
     if (this.isStopped) this.#wake();
   }
@@ -109,31 +122,41 @@ export class Supply {
       this.#receive({ line: message as JobLine, token, channel, isLost: false });
       return;
     }
+
     const delivery = this.#deliveries.get(token);
     if (!delivery) return;
     if (message.stored) {
       this.#deliveries.delete(token);
       delivery.onSettled?.(true);
-    } else if (stop === "abandon" || (stop && this.#unclaimed.includes(delivery))) {
-      this.#lose(delivery);
-    } else if (stop && stop !== "drain") {
-      delivery.onStop?.(stop);
+    } else if (stop) {
+      this.#stop(delivery, stop);
     }
+  }
+
+  #stop(delivery: Delivery, reason: string): void {
+    if (reason === "abandon" || this.#unclaimed.includes(delivery)) this.#lose(delivery);
+    else if (reason !== "drain") delivery.onStop?.(reason);
   }
 
   #receive(delivery: Delivery): void {
     this.#deliveries.set(delivery.token, delivery);
     this.#unclaimed.push(delivery);
     if (this.#slots === 0) this.adjust();
+
     // Slots whose results were just stored pull first. BullMQ takes longer to pass their jobs to
     // the processor, so a waiter that was woken at once would overtake them with a later job.
-    if (this.#wakers.size) setImmediate(() => this.hasJob && this.#wake());
+    if (this.#wakers.size) {
+      setImmediate(() => {
+        if (this.hasJob) this.#wake();
+      });
+    }
     this.#watchUnclaimed();
   }
 
   #watchUnclaimed(): void {
     const [first] = this.#unclaimed;
     if (this.#unclaimedTimer || !first) return;
+
     this.#unclaimedTimer = setTimeout(() => {
       this.#unclaimedTimer = undefined;
       this.#isBusy = this.#unclaimed[0] === first;
@@ -149,6 +172,7 @@ export class Supply {
       delivery.onSettled(false);
       return;
     }
+
     const index = this.#unclaimed.indexOf(delivery);
     if (index >= 0) this.#unclaimed.splice(index, 1);
     else this.#claimed--;
@@ -163,6 +187,7 @@ export class Supply {
   /** Resolves when there is a job, when the Worker stops, or after `ms`. */
   async waitForJob(ms: number): Promise<void> {
     if (this.hasJob || this.isStopped) return;
+
     let timer: NodeJS.Timeout | undefined;
     let wake = (): void => {};
     await new Promise<void>((resolve) => {
@@ -172,6 +197,7 @@ export class Supply {
       this.#isBusy = false;
       this.adjust();
     });
+
     clearTimeout(timer);
     this.#wakers.delete(wake);
     if (!this.hasJob) this.adjust();
@@ -183,7 +209,12 @@ export class Supply {
     this.#isBusy = false;
     this.adjust();
     if (!delivery) return undefined;
-    if (this.#manualFetches.includes(lock)) return this.#tryStart(delivery) ? delivery : undefined;
+
+    if (this.#manualFetches.includes(lock)) {
+      const hasStarted = this.#tryStart(delivery);
+      return hasStarted ? delivery : undefined;
+    }
+
     delivery.lock = lock;
     this.#unstarted.set(lock, delivery);
     return delivery;
@@ -193,21 +224,27 @@ export class Supply {
   tryStartClaimed(lock: string): boolean {
     const delivery = this.#unstarted.get(lock);
     this.#unstarted.delete(lock);
-    return !delivery || this.#tryStart(delivery);
+    if (!delivery) return true;
+    return this.#tryStart(delivery);
   }
 
   #tryStart(delivery: Delivery): boolean {
-    if (!delivery.isLost && !delivery.channel.tryStart(delivery.line)) this.#lose(delivery);
+    if (delivery.isLost) return false;
+
+    const hasStarted = delivery.channel.tryStart(delivery.line);
+    if (!hasStarted) this.#lose(delivery);
     return !delivery.isLost;
   }
 
   /** Sends a job's last line, without its token. Resolves with whether the broker has stored it. */
   answer(delivery: Delivery, fields: string): Promise<boolean> {
     if (delivery.isLost || delivery.onSettled) return Promise.resolve(false);
+
     const { lock = "" } = delivery;
     if (this.#unstarted.get(lock) === delivery) this.#unstarted.delete(lock);
     this.#claimed--;
     this.adjust(); // the answer frees a slot, which may no longer be wanted
+
     delivery.channel.bufferLine(`{"token":"${delivery.token}","handled":true,${fields}}`);
     return new Promise((resolve) => {
       delivery.onSettled = resolve;
