@@ -57,11 +57,13 @@ class Backend(BullmqCase):
     settings = {"lease": "1s", "heartbeat": "200ms", "restart-grace": "1s", **SMALL_PAYLOAD}
 
     def messages(self, calls, before="", **more):
-        return self.evaluate(before + MESSAGES % ", ".join(f"() => {c}" for c in calls), **more)
+        functions = ", ".join(f"() => {call}" for call in calls)
+        return self.evaluate(before + MESSAGES % functions, **more)
 
     def test_what_is_not_supported_is_refused_by_name_and_stores_nothing(self):
         before = 'const job = await queue.add("x", {}, { delay: 1e6 });'
-        for name, message in zip(REFUSED, self.messages(REFUSED.values(), before), strict=True):
+        messages = self.messages(REFUSED.values(), before)
+        for name, message in zip(REFUSED, messages, strict=True):
             self.assertRegex(message, r"^muster does not support .*; .*docs/moving/bullmq\.md")
             self.assertIn(name, message)
         self.assertEqual((len(self.json("list")), self.get("/v1/schedules")), (1, []))
@@ -285,8 +287,9 @@ class Backend(BullmqCase):
         shown = self.show(job)
         self.assertEqual(shown["result"], "passed")
         self.assertEqual(shown["attempts"][-1]["log"], "at the gate\n")
-        self.assertEqual((self.notes("listeners"), self.notes("hook"), self.notes("closed")),
-                         ([[0]], [["start"], ["stop"]], [[]]))
+        self.assertEqual(self.notes("listeners"), [[0]])
+        self.assertEqual(self.notes("hook"), [["start"], ["stop"]])
+        self.assertEqual(self.notes("closed"), [[]])
         wait_for(lambda: not any(map(alive, processes)), "no process stays")
 
 

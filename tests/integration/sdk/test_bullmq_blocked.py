@@ -20,7 +20,8 @@ class Variant:
 
     def __init__(self, case: BullmqCase, mode: str, jobs: list[dict[str, Any]], *flags: str,
                  **environment: str) -> None:
-        self.case, self.mode = case, mode
+        self.case = case
+        self.mode = mode
         self.queue = f"{mode}{case.cluster.started}"
         self.ids: list[str] = []
         for args in jobs:
@@ -33,7 +34,8 @@ class Variant:
                                          "--max-attempts=1", stdin=text))
 
     def start(self, *flags: str, **environment: str) -> Program:
-        case, cluster = self.case, self.case.cluster
+        case = self.case
+        cluster = case.cluster
         environment["QUEUE"] = self.queue
         if self.mode != "app":
             imports = () if self.mode == "work" else ON_MUSTER

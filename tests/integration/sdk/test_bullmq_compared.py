@@ -34,8 +34,9 @@ class Compared(BullmqCase):
         self.assertEqual(redis.keys(), muster.keys())
         self.assertGreater(len(redis), 35)
         different = {name for name in redis if redis[name] != muster[name]}
-        self.assertEqual(different, documented_differences(), "".join(
-            f"\n{name}\n  Redis:  {redis[name]}\n  muster: {muster[name]}" for name in different))
+        details = "".join(
+            f"\n{name}\n  Redis:  {redis[name]}\n  muster: {muster[name]}" for name in different)
+        self.assertEqual(different, documented_differences(), details)
 
     def test_the_newest_bullmq(self):
         self.compare("bullmq")

@@ -10,6 +10,7 @@ from lib.main import main
 from lib.programs import alive, wait_for
 
 ROUND = 20
+TARGETS = ["broker", "child", "application", "process tree", "broker and application"]
 ADD = """await queue.addBulk([...Array(%d).keys()].map((n) => n + %d).map((data) =>
     ({ name: "gated", data, opts: { jobId: `job-${data}` } })))"""
 
@@ -19,15 +20,26 @@ class Killed(Kills, BullmqCase):
         """Returns the application that runs afterwards."""
         child = wait_for(lambda: self.children(application), "the child has joined")
         self.processes |= set(application.tree())
-        victims = [[], child, [application.pid], application.tree(), [application.pid]][number % 5]
-        if number % 5 == 4:
+        target = TARGETS[number % len(TARGETS)]
+        victims = {
+            "broker": [],
+            "child": child,
+            "application": [application.pid],
+            "process tree": application.tree(),
+            "broker and application": [application.pid],
+        }
+
+        if target == "broker and application":
             self.cluster.broker.kill()
-        for pid in victims:
+        for pid in victims[target]:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        if number % 5 in (0, 4):
+        if target in ("broker", "broker and application"):
             self.kill_and_replace_broker()
-        return self.start_worker({"concurrency": 8}) if number % 5 > 1 else application
+
+        if target in ("broker", "child"):
+            return application
+        return self.start_worker({"concurrency": 8})
 
     def test_no_job_is_lost_and_no_process_stays(self):
         gate = self.folder / "gate"  # job n waits while the file has at most n bytes

@@ -29,7 +29,8 @@ class Random(BullmqCase):
         self.assertEqual((len(redis), len(muster)), (int(COUNT), int(COUNT)))
         for seed, trace in sorted(redis.items()):
             with self.subTest(seed=seed):
-                if difference := first_difference(trace, muster[seed]):
+                difference = first_difference(trace, muster[seed])
+                if difference:
                     self.fail(difference)
 
 
