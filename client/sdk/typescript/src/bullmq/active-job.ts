@@ -117,7 +117,10 @@ export class ActiveJob {
     const { data, progress } = { ...this.#saved, ...change };
     const bytes = estimateStoredBytes(packSaved({ data, progress }));
     if (bytes > UPDATES_MAX_BYTES)
-      throw invalidError(`${call}() can save 40 KiB of data and progress; store more elsewhere`);
+      throw invalidError(
+        `${call}() failed: the updated data and progress exceed 40 KiB; ` +
+          "store large values elsewhere",
+      );
 
     // The values are copied, since the processor may change them later.
     Object.assign(this.#saved, JSON.parse(JSON.stringify(change)));

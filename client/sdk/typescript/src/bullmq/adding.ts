@@ -33,8 +33,8 @@ function warnIfLevelIsShared(queue: string, level: number, priority: number): vo
   if (other !== priority)
     warnOnce(
       "priorities",
-      `the priorities ${other} and ${priority} are equal in the queue ${queue}; muster ` +
-        "tells apart 1, 2, 3, 4, 5, up to 10, up to 20, up to 100, and the rest",
+      `priorities ${other} and ${priority} are treated as equal in queue ${queue}; ` +
+        "muster's priority levels are 1, 2, 3, 4, 5, 6-10, 11-20, 21-100, and over 100",
     );
 }
 
@@ -54,7 +54,7 @@ function serializeMeta(meta: Meta): string {
   const text = JSON.stringify(meta);
   const mayBeTooLong = BYTES_PER_UNIT_MAX * text.length > META_MAX_BYTES;
   if (mayBeTooLong && Buffer.byteLength(text) > META_MAX_BYTES)
-    throw invalidError("a job's name and options exceed 1 KiB; move long values into its data");
+    throw invalidError("the job's name and options exceed 1 KiB; move long values into its data");
   return text;
 }
 
@@ -140,7 +140,9 @@ export function addingMethods(
       if (plan.id) return plan.id;
       if (!duplicate) return jobId || id;
       if (id === previousId)
-        throw invalidError(`job ${id} holds the jobId "${jobId}"; remove it, or use another jobId`);
+        throw invalidError(
+          `jobId "${jobId}" is already in use by job ${id}; remove that job, or use another jobId`,
+        );
 
       const original = await call.retry(() => findOriginal(json, id));
       if (original) return original;

@@ -74,10 +74,17 @@ export function checkSameDatabase(queue: string, options: RedisOptions): void {
   if (addresses.size < ADDRESSES_MAX) addresses.set(queue, first);
 
   const advice =
-    "but muster has only one queue of that name; give different queues a prefix each, " +
+    "but muster has only one queue with that name; give each distinct queue its own prefix, " +
     "and use the same connection options for the same queue";
-  if (first.db !== address.db)
-    throw invalidError(`"${queue}" uses the databases ${first.db} and ${address.db}, ${advice}`);
-  if (first.server !== address.server)
-    warnOnce(`hosts ${queue}`, `"${queue}" uses ${first.server} and ${address.server}, ${advice}`);
+  if (first.db !== address.db) {
+    const databases = `${first.db} and ${address.db}`;
+    throw invalidError(
+      `queue "${queue}" is configured with Redis databases ${databases}, ${advice}`,
+    );
+  }
+  if (first.server !== address.server) {
+    const servers = `${first.server} and ${address.server}`;
+    const message = `queue "${queue}" is configured with Redis servers ${servers}, ${advice}`;
+    warnOnce(`hosts ${queue}`, message);
+  }
 }

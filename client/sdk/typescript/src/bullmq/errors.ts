@@ -15,7 +15,7 @@ export const REFUSED_CALLS = {
   paginate: { feature: "queue.getDependencies()", advice: FLOW_ADVICE },
   changeDelay: { feature: "changeDelay()", advice: ADD_AGAIN_ADVICE },
   changePriority: { feature: "changePriority()", advice: ADD_AGAIN_ADVICE },
-  clearLogs: { feature: "clearLogs()", advice: "logs are cut to size without it" },
+  clearLogs: { feature: "clearLogs()", advice: "logs are truncated automatically" },
   removeDeduplicationKey: {
     feature: "removeDeduplicationKey()",
     advice: "remove the job that has the key",
@@ -25,18 +25,19 @@ export const REFUSED_CALLS = {
     advice: "remove the job that has the key",
   },
   getCountsPerPriority: { feature: "getCountsPerPriority()", advice: "use getWaitingCount()" },
-  publishEvent: { feature: "custom events", advice: "add a job to a queue for them" },
+  publishEvent: { feature: "custom events", advice: "send them as jobs on a dedicated queue" },
 } as const;
 
 export function checkSupported({ parent, lifo, jobId, deduplication }: JobsOptions): void {
-  if (parent) refuse("the option parent", FLOW_ADVICE);
-  if (lifo) refuse("the option lifo", "give urgent jobs no priority, and the others priority 1");
+  if (parent) refuse("the parent option", FLOW_ADVICE);
+  if (lifo)
+    refuse("the lifo option", "omit priority for urgent jobs, and set it to 1 for the rest");
 
   const { ttl, replace, keepLastIfActive, reschedule } = Object(deduplication);
-  if (jobId && keepLastIfActive) refuse("jobId together with keepLastIfActive", "leave out jobId");
+  if (jobId && keepLastIfActive) refuse("jobId together with keepLastIfActive", "omit jobId");
   // BullMQ itself ignores the ttl of a job with keepLastIfActive.
-  if (ttl && !keepLastIfActive) refuse("the option deduplication.ttl", DEDUPLICATION_ADVICE);
-  if (replace) refuse("the option deduplication.replace", DEDUPLICATION_ADVICE);
+  if (ttl && !keepLastIfActive) refuse("the deduplication.ttl option", DEDUPLICATION_ADVICE);
+  if (replace) refuse("the deduplication.replace option", DEDUPLICATION_ADVICE);
   if (reschedule) warnOnce("reschedule", "deduplication.reschedule does not postpone a job");
 }
 

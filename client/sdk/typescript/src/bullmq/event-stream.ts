@@ -52,7 +52,7 @@ export class EventStream {
           yield events;
         }
       } catch (error) {
-        const message = `no events from muster web: ${(error as Error).message}`;
+        const message = `cannot read events from muster web: ${(error as Error).message}`;
         if (!wasReported && !signal.aborted) this.onError(new MusterError("unreachable", message));
         wasReported = true;
       }

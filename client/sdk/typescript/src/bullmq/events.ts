@@ -109,7 +109,7 @@ export class EventReader {
   ) {
     const { lastEventId = "$" } = listeners.opts as { lastEventId?: string };
     if (lastEventId !== "$")
-      refuse("lastEventId", "read the jobs that you have missed by getJobs()");
+      refuse("lastEventId", "use getJobs() to find the jobs that you missed");
 
     const topics = TOPICS.map((topic) => `${topic}.${queue.name}`);
     this.stream = new EventStream(topics, (error) => listeners.emit("error", error));
@@ -206,7 +206,7 @@ export class EventReader {
   }
 
   async #recoverFromGap(names: string[]): Promise<void> {
-    const message = `some events of the queue ${this.queue.name} may have been missed`;
+    const message = `some events for queue ${this.queue.name} may have been missed`;
     this.listeners.emit("error", new MusterError("gap", message));
 
     for (const name of names) {

@@ -61,7 +61,10 @@ export class Limiter {
     const isFirstRemoval = !this.rate && !this.#removedAt;
     if (!isFirstRemoval) return;
     this.#removedAt = performance.now();
-    console.warn(`muster: a Worker has removed the limiter ${limit.rate} of ${this.queue.name}`);
+    console.warn(
+      `muster: removed the rate limit ${limit.rate} from queue ${this.queue.name}, ` +
+        "because this Worker has no limiter",
+    );
   }
 
   /** Undoes the changes of Workers that have gone. Old Workers put their limiter back during a

@@ -101,8 +101,8 @@ export class PendingCall {
     const { outage, closesAt } = this.queue;
     if (!outage || outage.at < this.#began) return undefined;
     if (!this.hasRoom) {
-      const message = `too many calls are waiting for muster (128 MiB): ${outage.error.message}`;
-      return new MusterError(outage.error.code, message);
+      const reason = "too many calls are waiting for muster (the limit is 128 MiB)";
+      return new MusterError(outage.error.code, `${reason}: ${outage.error.message}`);
     }
 
     const limitMs = isTemporaryRefusal(outage.error) ? timeoutMs() : Infinity;

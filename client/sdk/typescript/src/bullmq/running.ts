@@ -255,7 +255,7 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
     async updateData(job, data) {
       const active = ownJob(job.id, "updateData", Object(job).token);
       if (!active)
-        refuse("updateData() outside of the job's processor", "keep that in your database");
+        refuse("updateData() outside of the job's processor", "store the data in your database");
       await active.updateData(data, queue.offline);
     },
 

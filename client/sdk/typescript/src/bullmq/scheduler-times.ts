@@ -39,9 +39,9 @@ function toSecond(ms: number | undefined): string | undefined {
 
 export function toTiming(repeat: Repeat): object {
   const { pattern, every, tz, limit, startDate, endDate } = repeat;
-  if (pattern && every) refuse("a pattern together with every", "use one of them");
+  if (pattern && every) refuse("pattern together with every", "use only one of them");
   if (limit) refuse("limit in a job scheduler", "use endDate");
-  if (every && every % 1000) refuse(`every: ${every}`, "use whole seconds");
+  if (every && every % 1000) refuse(`every: ${every}`, "use a multiple of 1000 ms");
 
   const timezone = tz || Intl.DateTimeFormat().resolvedOptions().timeZone;
   const rule = every ? { every: toDuration(every) } : { cron: pattern, timezone };

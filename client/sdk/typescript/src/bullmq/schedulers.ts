@@ -27,7 +27,8 @@ function dateToMillis(date: Date | string | number | undefined): number | undefi
 
 const UPGRADE_ADVICE =
   "upgrade the broker and muster web, and then upsert your job schedulers again; until " +
-  "then, `every` counts from 1970, and a run that hangs or awaits a retry holds up later runs";
+  "then, `every` intervals are aligned to the Unix epoch, and a run that hangs or is " +
+  "waiting for a retry blocks later runs";
 
 /** Returns the scheduler as BullMQ reads it from a hash in Redis. */
 function toHash({ entry, next }: Schedule): Record<string, string> {
@@ -72,7 +73,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     { name, ...repeat }: RepeatableOptions,
     strategy: Strategy,
   ): Promise<[id: string, delay: number]> {
-    if (hasOwnStrategy) refuse("repeatStrategy", "use a pattern or every");
+    if (hasOwnStrategy) refuse("repeatStrategy", "use `pattern` or `every`");
 
     const opts = { ...template, repeat: { ...repeat, offset: repeat.offset || undefined } };
     const options = sharedOptions(queue.name, { bullmq: name, opts, scheduler: key });
@@ -95,7 +96,8 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     function store(phase?: Phase): Promise<Schedule> {
       return putWith({ ...phase, ignore_started: true }).catch((error) => {
         if (!isTooOld(error)) throw error;
-        if (repeat.offset) refuse("offset in this version", "upgrade the broker and muster web");
+        if (repeat.offset)
+          refuse("the offset option in this version", "upgrade the broker and muster web");
         warnOnce("scheduler version", UPGRADE_ADVICE);
         return putWith({ overlap: "queue_one" });
       });
@@ -120,7 +122,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     const startDate = dateToMillis(repeat.startDate);
     const endDate = dateToMillis(repeat.endDate);
 
-    if (offset) refuse("offset in the option repeat", "use upsertJobScheduler()");
+    if (offset) refuse("offset in the repeat option", "use upsertJobScheduler()");
     if (pattern) defaultRepeatStrategy(Date.now(), { pattern, tz }); // throws if it is invalid
 
     const identity = JSON.stringify([opts.jobId, endDate, tz, pattern, every]);
