@@ -72,7 +72,7 @@ class Spool(WebCase):
         program = self.start_python("-c", """if True:
             import muster
             muster.configure(spool_max_files=1)
-            folder = muster._transport.spool.Folder("other")
+            folder = muster._transport.spool.folder.Folder("other")
             folder.survey()
             folder.names = lambda: folder.add(b"during the listing", 0, False) and []
             folder.survey()

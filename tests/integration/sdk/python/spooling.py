@@ -131,12 +131,14 @@ def gathered():
 
 
 def first_submits_race():
-    def create_together(path, create=muster._transport.spool.Spool):
+    module = muster._transport.spool.spool
+
+    def create_together(path, create=module.Spool):
         barrier.wait()
         return create(path)
-    barrier, muster._transport.spool.Spool = threading.Barrier(2), create_together
+    barrier, module.Spool = threading.Barrier(2), create_together
     muster._config.config.spool_dir += "-new"
-    first, second = ThreadPoolExecutor(2).map(lambda _: muster._transport.spool.get_spool(), range(2))
+    first, second = ThreadPoolExecutor(2).map(lambda _: module.get_spool(), range(2))
     assert first is second
 
 
@@ -187,7 +189,8 @@ def held_after_an_outage():
     with begin_outage():
         muster.submit_many(map(note.using(queue="full").prepare, "ab"))
     muster.configure(url=os.environ["MUSTER_URL"])
-    wait_for(lambda: not muster._transport.spool.get_spool().background.is_spooling, "the outage's end")
+    background = muster._transport.spool.get_spool().background
+    wait_for(lambda: not background.is_spooling, "the outage's end")
 
 
 def failing_disk():
