@@ -35,6 +35,7 @@ class Failure(MusterError):
         self.may_spool = may_spool
         self.is_held = is_held  # a spooled job waits while others pass it
         self.status = status  # None unless muster web itself has answered
+
         self.is_refused = code in REFUSED_CODES
         self.is_outage = in_doubt or code in _OUTAGE_CODES
         self.is_from_proxy = code == "bad_answer"
@@ -55,18 +56,32 @@ class Failure(MusterError):
 
 def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
     """Builds the Failure for an error that muster web has reported."""
-    if code == "too_big" and "max-" not in message and not message.startswith("step "):
-        message = "its args exceed the broker's max-payload"
+    if code == "too_big":
+        names_the_limit = "max-" in message or message.startswith("step ")
+        if not names_the_limit:
+            message = "its args exceed the broker's max-payload"
+
     may_spool = status >= 500 and code not in PERMANENT_CODES
-    return Failure(_STORED_CLAUSE.sub("", message), code, status=status, may_spool=may_spool,
-                   temporary=may_spool and code != "parked_full",  # that needs an operator
-                   in_doubt=code == "timeout",
-                   is_held=code in _HELD_CODES and status not in _WRONG_TOKEN_OR_HOST)
+    needs_operator = code == "parked_full"
+    return Failure(
+        _STORED_CLAUSE.sub("", message),
+        code,
+        status=status,
+        may_spool=may_spool,
+        temporary=may_spool and not needs_operator,
+        in_doubt=code == "timeout",
+        is_held=code in _HELD_CODES and status not in _WRONG_TOKEN_OR_HOST,
+    )
 
 
 def bad_answer_failure(url: str, status: int) -> Failure:
     """Builds the Failure for an answer that is not muster web's, such as a proxy's error page."""
     in_doubt = not 300 <= status < 500
-    return Failure(f"{url} answered with status {status}, but not as muster web does", "bad_answer",
-                   temporary=in_doubt or status in _TRY_LATER, in_doubt=in_doubt,
-                   is_held=status < _BAD_GATEWAY and status not in _TRY_LATER)
+    says_try_later = status in _TRY_LATER
+    return Failure(
+        f"{url} answered with status {status}, but not as muster web does",
+        "bad_answer",
+        temporary=in_doubt or says_try_later,
+        in_doubt=in_doubt,
+        is_held=status < _BAD_GATEWAY and not says_try_later,
+    )

@@ -35,10 +35,13 @@ def _may_have_had_a_pool() -> bool:
 
 class Background:
     def __init__(self, folder: Folder) -> None:
-        self._folder, self._pid = folder, os.getpid()
-        self.is_spooling = self.has_finished = self._has_submitted = False
+        self._folder = folder
+        self._pid = os.getpid()
+        self.is_spooling = False
+        self.has_finished = False
+        self._has_submitted = False
         self._is_stuck = False  # the last pass has failed, or has held jobs
-        self._newest_own = ""
+        self._newest_own = ""  # the name of the last file that this process has written
         self._blocked = BlockedLines()
         self._exit: ExitWait | None = None
         self._unsynced: set[str] = set()
@@ -49,22 +52,28 @@ class Background:
         # Thread.start() waits, which with gevent would run other greenlets in the middle of a fork.
         with suppress(RuntimeError):  # Python is exiting, so another process must deliver
             for loop in self._keep_delivering, self._keep_syncing:
-                _thread.start_new_thread(loop, (started := Event(),))
+                started = Event()
+                _thread.start_new_thread(loop, (started,))
                 self._started.append(started)
 
     def note_submit(self) -> None:
         """The first submit wakes the delivery, so that short scripts deliver what others left."""
-        if not self._has_submitted:
-            self._has_submitted = True
-            self._wake.set()
-            if util := sys.modules.get("multiprocessing.util"):
-                util.Finalize(None, self.finish, exitpriority=0)  # its children skip atexit
+        if self._has_submitted:
+            return
+        self._has_submitted = True
+        self._wake.set()
+
+        util = sys.modules.get("multiprocessing.util")
+        if util:  # the children of multiprocessing skip atexit
+            util.Finalize(None, self.finish, exitpriority=0)
 
     def add_file(self, data: bytes, began: float, sync: bool) -> None:
         sync = sync or len(self._unsynced) > _UNSYNCED_MAX
-        self._newest_own = name = self._folder.add(data, began, sync)
+        name = self._folder.add(data, began, sync)
+        self._newest_own = name
         if not sync:
             self._unsynced.add(name)
+
         self.note_submit()
         if not self._wake.is_set():  # cheaper than setting it again
             self._wake.set()
@@ -77,8 +86,9 @@ class Background:
     def wait_for_delivery(self, began: float) -> bool:
         """Returns whether the files that exist now are gone within a moment after `began`."""
         now = self._folder.next_stamp(time.time())
-        for _ in range(round(_WAIT_MAX / _SHORT_PAUSE)):  # a test may have frozen the clock
-            if not self._folder.has_files(now):
+        polls_max = round(_WAIT_MAX / _SHORT_PAUSE)  # a test may have frozen the clock
+        for _ in range(polls_max):
+            if not self._folder.has_files(before=now):
                 return True
             if abs(time.time() - began) >= _WAIT_MAX:
                 break
@@ -91,13 +101,16 @@ class Background:
         for started in self._started:  # CPython can crash if a thread starts while it shuts down
             started.wait(_WAIT_MAX)
         self.has_finished = True
+
         if _may_have_had_a_pool():
             self._folder.adopt_newer_files()
         elif not self._has_submitted:
             return
         self._has_submitted = False  # with multiprocessing, this is called twice
+
         try:
-            if self._is_in_use() and not (self._exit and self._exit.has_timed_out()):
+            has_given_up = self._exit is not None and self._exit.has_timed_out()
+            if self._is_in_use() and not has_given_up:
                 with suppress(KeyboardInterrupt):
                     self._deliver_at_exit()
         finally:
@@ -115,7 +128,8 @@ class Background:
         return config.spool_dir == self._folder.path and not config.fake
 
     def _sync_files(self) -> None:
-        if names := set(self._unsynced):
+        names = set(self._unsynced)
+        if names:
             self._folder.sync(*names, ".")
             self._unsynced -= names
 
@@ -129,37 +143,62 @@ class Background:
         started.set()
         connection_pool.set("spool")
         self._wake.wait(_IDLE_PAUSE)  # the application may still be configuring the library
+
         while os.getpid() == self._pid:
             self._wake.clear()
-            began = time.thread_time()
-            is_done = not self._is_in_use() or self._try_pass()
-            rest = 0 if is_done else min(_REST_FACTOR * (time.thread_time() - began), _REST_MAX)
-            self._rest(max(rest, _IDLE_PAUSE) if self._is_stuck else rest)
-            if not self._is_stuck and self._wake.wait(_IDLE_PAUSE):
+            rest = self._timed_pass()
+            if self._is_stuck:
+                self._rest(max(rest, _IDLE_PAUSE))
+                continue
+
+            self._rest(rest)
+            if self._wake.wait(_IDLE_PAUSE):
                 time.sleep(_SHORT_PAUSE)  # more files may follow
+
+    def _timed_pass(self) -> float:
+        """Tries a pass if the spool is in use. Returns how many seconds to rest afterwards."""
+        began = time.thread_time()
+        if not self._is_in_use():
+            return 0
+
+        is_done = self._try_pass()
+        if is_done:
+            return 0
+        cpu_time = time.thread_time() - began
+        return min(_REST_FACTOR * cpu_time, _REST_MAX)
 
     def _rest(self, seconds: float) -> None:
         while seconds > 0:
             time.sleep(min(seconds, _REST_AT_EXIT))
-            seconds = 0 if self._exit else seconds - _REST_AT_EXIT
+            if self._exit:
+                return
+            seconds -= _REST_AT_EXIT
 
     def _try_pass(self) -> bool:
         """Makes a pass, unless another process does. Returns whether it has left nothing behind."""
         exit_wait = self._exit  # an earlier pass may miss the files that the exit waits for
-        awaited = self.is_spooling and self._newest_own  # under load, there are always newer files
+        # An outage ends with this file, since under load there are always newer ones.
+        awaited_file = self._newest_own if self.is_spooling else ""
         delivery = Pass(self._folder, self._blocked, self._note_stored)
-        oldest, cause, has_lock = "", None, False
+        oldest = ""
+        cause = None
+        has_lock = False
+
         try:
-            _, oldest, newest = self._folder.survey()
-            has_lock = self._deliver(delivery, newest)
-            if awaited and (has_lock or not self._folder.owns(awaited)):
+            survey = self._folder.survey()
+            oldest = survey.oldest
+            has_lock = self._deliver(delivery, survey.newest)
+            if awaited_file and (has_lock or not self._folder.owns(awaited_file)):
                 self._end_outage()
             is_futile = self._is_stuck and not delivery.is_worth_retrying
             refresh_max_payload()
         except Exception as error:
-            self._is_stuck, cause = True, error
+            self._is_stuck = True
+            cause = error
             self._report_failure(error)
-            is_futile = not (isinstance(error, Failure) and error.may_spool)
+            may_recover = isinstance(error, Failure) and error.may_spool
+            is_futile = not may_recover
+
         self._report_if_old(oldest, cause)
         if exit_wait:
             exit_wait.is_futile = is_futile
@@ -187,12 +226,21 @@ class Background:
     def _report_failure(self, error: Exception) -> None:
         if isinstance(error, Failure) and self._folder.owns(self._newest_own):
             self.begin_outage(error)
-        if not (isinstance(error, Failure) and error.temporary):
+
+        is_temporary = isinstance(error, Failure) and error.temporary
+        if not is_temporary:
             self._folder.report(f"the spool {self._folder.path} is stuck", error)
 
     def _report_if_old(self, oldest: str, cause: Exception | None) -> None:
+        if not oldest:
+            return
         path = f"{self._folder.path}/{oldest}"
-        if oldest and (age := age_of(oldest)) >= _OLD_AGE and os.path.exists(path):
-            self._folder.report(f"spooled jobs have been waiting for {age // 60:.0f} minutes",
-                                f"the oldest is in {path}" + (f": {cause}" if cause else ""),
-                                topic="age")
+        age = age_of(oldest)
+        if age < _OLD_AGE or not os.path.exists(path):
+            return
+
+        condition = f"spooled jobs have been waiting for {age // 60:.0f} minutes"
+        detail = f"the oldest is in {path}"
+        if cause:
+            detail += f": {cause}"
+        self._folder.report(condition, detail, topic="age")

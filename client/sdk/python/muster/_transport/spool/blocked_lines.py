@@ -14,13 +14,18 @@ class BlockedLines:
         self._retry_at = 0.0
 
     def add(self, text: bytes, failure: Failure) -> None:
-        if len(self._failures) < _LINES_MAX:
-            # The traceback would keep the whole request in memory.
-            self._failures[hash(text)] = failure.with_traceback(None)
-            self._retry_at = time.monotonic() + min(_REST_MIN + len(self._failures), _REST_MAX)
+        if len(self._failures) >= _LINES_MAX:
+            return
+
+        # The traceback would keep the whole request in memory.
+        self._failures[hash(text)] = failure.with_traceback(None)
+        rest = min(_REST_MIN + len(self._failures), _REST_MAX)
+        self._retry_at = time.monotonic() + rest
 
     def failure_of(self, text: bytes) -> Failure | None:
-        return self._failures.get(hash(text)) if self._failures else None
+        if not self._failures:  # the usual case needs no hashing
+            return None
+        return self._failures.get(hash(text))
 
     def forget_if_due(self) -> None:
         if time.monotonic() >= self._retry_at:

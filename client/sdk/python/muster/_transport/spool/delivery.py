@@ -18,21 +18,27 @@ _FIRST_REQUEST_BYTES = 64 << 10
 
 class _File:
     def __init__(self, name: str) -> None:
-        self.name, self.size = name, 0
+        self.name = name
+        self.size = 0
+        self.held = bytearray()  # the lines that stay in the file
         self.held_by: Failure | None = None
-        self.held, self.refused = bytearray(), bytearray()
+        self.refused = bytearray()  # the lines that move to refused/
         self.reasons: list[str] = []
 
     def refuse(self, text: bytes, error: Exception) -> None:
+        code = getattr(error, "code", "invalid")
         self.refused += text
-        self.reasons.append(f"{getattr(error, 'code', 'invalid')}: {error}")
+        self.reasons.append(f"{code}: {error}")
 
 
 class Pass:
     def __init__(self, folder: Folder, blocked: BlockedLines,
                  on_stored: Callable[[str], None]) -> None:
         """`on_stored` gets the name of the file for each job that muster did not have yet."""
-        self._folder, self._blocked, self._on_stored = folder, blocked, on_stored
+        self._folder = folder
+        self._blocked = blocked
+        self._on_stored = on_stored
+
         self.has_held_lines = False
         self.is_worth_retrying = False  # a line is held for a reason that may clear up on its own
         self._failure: Failure | None = None
@@ -50,21 +56,29 @@ class Pass:
     def deliver(self, newest: str) -> None:
         """Raises a failure that concerns all lines, after it has deleted those that were stored."""
         self._blocked.forget_if_due()
-        # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
-        for name in filter(self._folder.owns, sorted(self._folder.names())):
+
+        for name in sorted(self._folder.names()):
+            if not self._folder.owns(name):
+                continue
+            # A listing can miss a file and see a later one, so `newest` is from an earlier listing.
             if self._failure or name > newest:
                 break
             self._add_file(name)
+
         self._flush()
         if self._failure:
             raise self._failure
 
     def _add_file(self, name: str) -> None:
-        if data := self._read_or_refuse(name):
-            file = _File(name)
-            for text in filter(bytes.strip, io.BytesIO(data)):
+        data = self._read_or_refuse(name)
+        if not data:
+            return
+
+        file = _File(name)
+        for text in io.BytesIO(data):
+            if text.strip():
                 self._add_line(file, text)
-            self._read_files.append(file)
+        self._read_files.append(file)
 
     def _read_or_refuse(self, name: str) -> bytes:
         try:
@@ -84,24 +98,35 @@ class Pass:
             self._folder.report(f"jobs wait in {self._folder.path}", error)
 
     def _add_line(self, file: _File, text: bytes) -> None:
-        if len(self._lines) == LINES_MAX or self._bytes + len(text) > self._bytes_max:
+        is_full = len(self._lines) == LINES_MAX or self._bytes + len(text) > self._bytes_max
+        if is_full:
             self._flush()
+
         try:
             line = Line(file.name, text)
         except Exception as error:  # no damaged line may end the pass
             file.refuse(text, error)
         else:
-            if line.awaited_tags & self._tags:
-                self._flush()
-            if refusal := self._blocked.failure_of(text):
-                file.held_by = refusal
-            if refusal or self._failure or line.awaited_tags & self._held_tags:
-                self._hold(file, line)
-            else:
-                self._lines.append((file, line))
-                self._tags |= line.tags
+            self._queue_or_hold(file, line)
+
         self._bytes += len(text)
         file.size += len(text)
+
+    def _queue_or_hold(self, file: _File, line: Line) -> None:
+        follows_unsent_line = line.awaited_tags & self._tags
+        if follows_unsent_line:
+            self._flush()
+
+        refusal = self._blocked.failure_of(line.text)
+        if refusal:
+            file.held_by = refusal
+
+        follows_held_line = line.awaited_tags & self._held_tags
+        if refusal or self._failure or follows_held_line:
+            self._hold(file, line)
+        else:
+            self._lines.append((file, line))
+            self._tags |= line.tags
 
     def _hold(self, file: _File, line: Line) -> None:
         file.held += line.text
@@ -115,6 +140,7 @@ class Pass:
             self._bytes_max = min(2 * self._bytes_max, BYTES_MAX)
             for (file, line), answer in zip(self._lines, answers):
                 self._record(file, line, answer)
+
         for file in self._read_files:
             with self._hold_on_file_error():
                 self._finish(file)
@@ -145,13 +171,16 @@ class Pass:
             with self._hold_on_file_error():
                 self._folder.refuse(file.name, file.reasons, file.refused)
                 file.refused.clear()
-        if not (left := file.refused + file.held):
+
+        left = file.refused + file.held
+        if not left:
             self._folder.delete(file.name)
         elif len(left) < file.size:
             self._folder.write(file.name, left, sync=True)
 
     def _report_held(self, name: str, failure: Failure) -> None:
         self._held_files[failure.code] += 1
-        if (count := self._held_files[failure.code]) <= _NAMED_FILES_MAX:
+        count = self._held_files[failure.code]
+        if count <= _NAMED_FILES_MAX:
             self._folder.report(f"jobs wait in {self._folder.path}/{name}: {failure.code}", failure,
                                 topic=f"{failure.code} {count}")

@@ -33,12 +33,15 @@ class ExitWait:
                 self._folder.report("waiting to deliver spooled jobs before exiting",
                                     f"this ends after {config.timeout:g}s without progress",
                                     logging.WARNING)
+
             wake()
             pause = _POLL_PAUSE + files * _PAUSE_PER_FILE
             waited += pause
             self._idle_time += pause
             time.sleep(pause)
-            if (left := self._count_backlog()) < files:  # another process may be delivering
+
+            left = self._count_backlog()
+            if left < files:  # another process may be delivering
                 self._idle_time = 0
             files = left
 
@@ -47,7 +50,8 @@ class ExitWait:
 
     def _count_backlog(self) -> int:
         """Counts the files from before the exit, or returns 0 if this process wrote none."""
-        files, has_own = 0, False
+        files = 0
+        has_own = False
         with suppress(OSError):
             for name in self._folder.names():
                 if stamp_of(name) < self._before:
@@ -60,7 +64,9 @@ def report_jobs_left(folder: Folder) -> None:
     jobs = 0
     with suppress(OSError, ValueError):
         for name in filter(folder.has_written, folder.names()):
-            jobs += sum(1 for line in folder.read(name).splitlines() if line)
+            lines = folder.read(name).splitlines()
+            jobs += sum(1 for line in lines if line)
+
     if jobs:
         log(logging.ERROR, f"this process is exiting with {jobs} of its jobs still in the spool "
             f"{folder.path}; delivery resumes when another process uses that folder")

@@ -19,6 +19,7 @@ _NAME = re.compile(r"\d{16}-[\da-f]{8}-\d+\.jsonl", re.ASCII)  # TIME-WRITER-BYT
 _HIDDEN_AGE_MAX = 3600  # seconds, after which a file's writer must have died
 _LOG_PAUSE = 60  # seconds
 _CREATE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
+_BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 
 
 @dataclass
@@ -31,8 +32,26 @@ class SpoolStatus:
     refused: int = 0
 
 
+class Survey:
+    """What one listing of the folder has found. Without files, the names are empty."""
+
+    def __init__(self, usage: SpoolStatus, oldest: str, newest: str) -> None:
+        self.usage = usage
+        self.oldest = oldest
+        self.newest = newest
+
+
 def stamp_of(name: str) -> int:
     return int(name[:16])
+
+
+def _writer_of(name: str) -> str:
+    return name.split("-")[1]
+
+
+def _size_of(name: str) -> int:
+    _, _, size = name.removesuffix(".jsonl").rpartition("-")
+    return int(size)
 
 
 def age_of(name: str) -> float:
@@ -43,7 +62,8 @@ def log(level: int, message: str) -> None:
     """Errors also go to Django's logger, which by default mails the admins but prints nothing."""
     admin_logger = config.integration.admin_logger() if level == logging.ERROR else None
     with suppress(Exception):  # a broken handler must not end a submit or the delivery
-        if not (admin_logger and logging.root.handlers):  # those would get it twice
+        would_log_twice = bool(admin_logger and logging.root.handlers)
+        if not would_log_twice:
             logging.getLogger("muster").log(level, "muster: %s", message)
         if admin_logger:
             logging.getLogger(admin_logger).error("muster: %s", message)
@@ -60,20 +80,43 @@ def _write_file(path: str, data: bytes, sync: bool) -> None:
     except FileNotFoundError:
         os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
         file = os.open(path, _CREATE, 0o600)
+
     try:
         while data:
-            data = data[os.write(file, data):]
+            written = os.write(file, data)
+            data = data[written:]
         if sync:
             os.fsync(file)
     finally:
         os.close(file)
 
 
+def _sync_path(path: str) -> None:
+    flags = os.O_RDWR if os.name == "nt" else os.O_RDONLY
+    file = os.open(path, flags)
+    try:
+        os.fsync(file)
+    finally:
+        os.close(file)
+
+
+def _delete_if_abandoned(path: str) -> None:
+    with suppress(OSError):
+        age = time.time() - os.path.getmtime(path)
+        if age > _HIDDEN_AGE_MAX:
+            os.unlink(path)
+
+
 class Folder:
     def __init__(self, path: str) -> None:
-        self.path, self._writer = path, os.urandom(4).hex()
-        self._last_stamp, self._stamp_lock = 0, threading.Lock()
-        self._first_stamp, self._has_adopted = time.time() * 1e6, False
+        self.path = path
+        self._writer = os.urandom(4).hex()
+        self._has_adopted = False
+
+        self._first_stamp = time.time() * 1e6
+        self._last_stamp = 0
+        self._stamp_lock = threading.Lock()
+
         self._added = SpoolStatus()  # all that this process has written
         # The last survey, less `_added` at its start, since a listing can miss newer files.
         self._baseline: SpoolStatus | None = None
@@ -84,7 +127,8 @@ class Folder:
                topic: str = "") -> None:
         """Logs at most once a minute for each `topic`, which defaults to the condition."""
         topic = topic or condition
-        if time.monotonic() - self._logged_at.get(topic, -math.inf) >= _LOG_PAUSE:
+        logged_at = self._logged_at.get(topic, -math.inf)
+        if time.monotonic() - logged_at >= _LOG_PAUSE:
             self._logged_at[topic] = time.monotonic()
             log(level, f"{condition}: {detail}")
 
@@ -99,7 +143,8 @@ class Folder:
             return False
         with suppress(OSError):
             found = os.lstat(f"{self.path}/{name}")
-            if stat.S_ISREG(found.st_mode) and (os.name == "nt" or found.st_uid == os.geteuid()):
+            is_ours = os.name == "nt" or found.st_uid == os.geteuid()
+            if is_ours and stat.S_ISREG(found.st_mode):
                 return True
             self.report(f"a file in {self.path} is not delivered", f"{name} belongs to "
                         "another user, or is not a regular file", logging.WARNING)
@@ -112,37 +157,47 @@ class Folder:
     def has_written(self, name: str) -> bool:
         """Whether the file is from this process."""
         is_adopted = self._has_adopted and stamp_of(name) >= self._first_stamp
-        return is_adopted or name.split("-")[1] == self._writer
+        return is_adopted or _writer_of(name) == self._writer
 
     def names(self) -> Iterator[str]:
         """Yields the spool's files in no order, and deletes those that were left half written."""
         for name in _list_folder(self.path):
             if _NAME.fullmatch(name):
                 yield name
-            elif name[0] == "." and _NAME.fullmatch(name, 1) and self.owns(name):
-                with suppress(OSError):
-                    if time.time() - os.path.getmtime(f"{self.path}/{name}") > _HIDDEN_AGE_MAX:
-                        os.unlink(f"{self.path}/{name}")
+                continue
+
+            is_hidden = name.startswith(".") and _NAME.fullmatch(name[1:])
+            if is_hidden and self.owns(name):
+                _delete_if_abandoned(f"{self.path}/{name}")
 
     def has_files(self, before: float = math.inf) -> bool:
         with suppress(OSError):
             return any(stamp_of(name) < before and self.owns(name) for name in self.names())
         return False
 
-    def survey(self) -> tuple[SpoolStatus, str, str]:
-        """Counts the files. Also returns the oldest name and the newest."""
-        usage, added, oldest, newest = SpoolStatus(), replace(self._added), "", ""
+    def survey(self) -> Survey:
+        """Counts the files, and finds the oldest and the newest."""
+        added = replace(self._added)  # a copy, since other threads go on writing
+        usage = SpoolStatus()
+        oldest = ""
+        newest = ""
         for name in self.names():
             usage.files += 1
-            usage.bytes += int(name.rpartition("-")[2].removesuffix(".jsonl"))
-            oldest, newest = min(oldest or name, name), max(newest, name)
-        usage.oldest_age_s = age_of(oldest) if oldest else 0
+            usage.bytes += _size_of(name)
+            if not oldest or name < oldest:
+                oldest = name
+            if name > newest:
+                newest = name
+
+        if oldest:
+            usage.oldest_age_s = age_of(oldest)
         self._baseline = SpoolStatus(usage.files - added.files, usage.bytes - added.bytes)
-        return usage, oldest, newest
+        return Survey(usage, oldest, newest)
 
     def status(self) -> SpoolStatus:
-        refused = sum(name.endswith(".jsonl") for name in _list_folder(f"{self.path}/refused"))
-        return replace(self.survey()[0], refused=refused)
+        refused_names = _list_folder(f"{self.path}/refused")
+        refused = sum(name.endswith(".jsonl") for name in refused_names)
+        return replace(self.survey().usage, refused=refused)
 
     def next_stamp(self, moment: float) -> int:
         """Returns the moment in microseconds, or a later one, so that our names keep rising."""
@@ -152,18 +207,26 @@ class Folder:
 
     def add(self, data: bytes, began: float, sync: bool) -> str:
         """Writes a new file if the limits allow it, and returns its name."""
-        baseline, size = self._baseline or self.survey()[0], len(data)
-        usage = SpoolStatus(baseline.files + self._added.files, baseline.bytes + self._added.bytes)
-        if size > _FILE_BYTES_MAX:
-            raise OSError("the job is larger than 64 MiB")
-        if usage.files >= config.spool_max_files or usage.bytes + size > config.spool_max_bytes:
-            unit = "files" if usage.files >= config.spool_max_files else "bytes"
-            raise OSError(f"it is at its limit; raise spool_max_{unit}")
+        size = len(data)
+        self._check_limits(size)
+
         name = f"{self.next_stamp(began):016}-{self._writer}-{size}.jsonl"
         self.write(name, data, sync)
         self._added.files += 1
         self._added.bytes += size
         return name
+
+    def _check_limits(self, size: int) -> None:
+        baseline = self._baseline or self.survey().usage
+        used_files = baseline.files + self._added.files
+        used_bytes = baseline.bytes + self._added.bytes
+
+        if size > _FILE_BYTES_MAX:
+            raise OSError("the job is larger than 64 MiB")
+        if used_files >= config.spool_max_files:
+            raise OSError("it is at its limit; raise spool_max_files")
+        if used_bytes + size > config.spool_max_bytes:
+            raise OSError("it is at its limit; raise spool_max_bytes")
 
     def write(self, name: str, data: bytes, sync: bool) -> None:
         """Creates or replaces a file atomically. No other process uses the same hidden name."""
@@ -182,22 +245,19 @@ class Folder:
     def sync(self, *names: str) -> None:
         for name in names:
             try:
-                file = os.open(f"{self.path}/{name}", os.O_RDWR if os.name == "nt" else os.O_RDONLY)
-                try:
-                    os.fsync(file)
-                finally:
-                    os.close(file)
+                _sync_path(f"{self.path}/{name}")
             except OSError as error:  # a file may be gone, and some systems cannot sync a folder
                 if error.errno not in (errno.ENOENT, errno.EINVAL, errno.EACCES):
                     self.report(f"the spool {self.path} cannot be synced", error)
 
     def read(self, name: str) -> bytes:
         """Returns the file's lines, or none if it is gone. Raises ValueError if it is unfit."""
-        with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", 0) as file:
-            data = file.readall() if os.fstat(file.fileno()).st_size <= _FILE_BYTES_MAX else b""
+        with suppress(FileNotFoundError), open(f"{self.path}/{name}", "rb", buffering=0) as file:
+            size = os.fstat(file.fileno()).st_size
+            data = file.readall() if size <= _FILE_BYTES_MAX else b""
             if not data or data.count(b"\n") > _FILE_LINES_MAX:
                 raise ValueError("the file is empty, or has over 64 MiB or 10,000 lines")
-            return data.removeprefix(b"\xef\xbb\xbf") + b"\n"
+            return data.removeprefix(_BYTE_ORDER_MARK) + b"\n"
         return b""
 
     def delete(self, name: str) -> None:
@@ -206,9 +266,11 @@ class Folder:
 
     def refuse(self, name: str, reasons: list[str], lines: bytes | None = None) -> None:
         """Keeps these lines in refused/, or else the whole file."""
-        target, text = f"{self.path}/refused/{name}", "\n".join(reasons) + "\n"
+        text = "\n".join(reasons) + "\n"
         os.makedirs(f"{self.path}/refused", 0o700, exist_ok=True)
         self._append_once(f"refused/{name}.txt", text.encode(errors="replace"))
+
+        target = f"{self.path}/refused/{name}"
         if lines is None:
             os.replace(f"{self.path}/{name}", target)
         else:
@@ -234,6 +296,7 @@ class Folder:
             fcntl.flock(self._lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except (ImportError, OSError) as error:
             is_free = not isinstance(error, BlockingIOError)
+
         try:
             yield is_free
         finally:
@@ -243,6 +306,7 @@ class Folder:
             self.close_lock_file()
 
     def close_lock_file(self) -> None:
-        file, self._lock_file = self._lock_file, None
+        file = self._lock_file
+        self._lock_file = None
         if file is not None:
             os.close(file)

@@ -17,20 +17,30 @@ def follows_others(job: dict[str, Any]) -> bool:
 
 
 def _tags(prefix: str, names: object) -> set[str]:
-    return {f"{prefix} {name}" for name in (names if isinstance(names, list) else [names]) if name}
+    if not isinstance(names, list):
+        names = [names]
+    return {f"{prefix} {name}" for name in names if name}
 
 
 def _durations_ms(options: dict[str, Any]) -> dict[str, int]:
     """Returns the durations that count from the submit."""
-    return {name: to_milliseconds(text, name) for name in ("delay", "expires_in")
-            if isinstance(text := options.get(name), str) and text[:1].isdigit()}
+    durations = {}
+    for name in "delay", "expires_in":
+        text = options.get(name)
+        if isinstance(text, str) and text[:1].isdigit():
+            durations[name] = to_milliseconds(text, name)
+    return durations
 
 
 def _split_timed_options(text: bytes) -> tuple[dict[str, Any], bytes] | None:
     """Returns the options before the args, and the rest of the line, if those options age."""
     head = _END_OF_OPTIONS.split(text, maxsplit=1)[0]
     options = json.loads(head + b"}")
-    return (options, text[len(head):].strip()) if _durations_ms(options) else None
+    if not _durations_ms(options):
+        return None
+
+    rest = text[len(head):].strip()
+    return options, rest
 
 
 def _as_expired(options: dict[str, Any]) -> dict[str, Any]:
@@ -39,16 +49,23 @@ def _as_expired(options: dict[str, Any]) -> dict[str, Any]:
     Its group still routes it to the broker that knows its idempotency key.
     """
     kept = {name: value for name, value in options.items() if name not in _DROPPED_ON_EXPIRY}
-    if group := options.get("group_key") or options.get("unique_key"):
+    group = options.get("group_key") or options.get("unique_key")
+    if group:
         kept["group_key"] = group
     return kept | {"expires_in": "1ms", "delay": "1m"}
 
 
 def _aged(options: dict[str, Any], age_ms: int) -> dict[str, Any]:
-    left = {name: ms - age_ms for name, ms in _durations_ms(options).items() if ms}
-    if "expires_in" in left and left["expires_in"] <= 0:
-        return _as_expired(options)
-    return options | {name: f"{max(1, ms)}ms" for name, ms in left.items()}  # 0 means the default
+    """Shortens the durations by the time that the job has spent in the spool."""
+    aged = dict(options)
+    for name, duration_ms in _durations_ms(options).items():
+        if not duration_ms:
+            continue
+        left_ms = duration_ms - age_ms
+        if name == "expires_in" and left_ms <= 0:
+            return _as_expired(options)
+        aged[name] = f"{max(1, left_ms)}ms"  # 0 would mean the default
+    return aged
 
 
 class Line:
@@ -58,27 +75,36 @@ class Line:
         job = json.loads(text.decode())
         if not (isinstance(job, dict) and job.get("kind") and job.get("idempotency_key")):
             raise MusterError("the line is not a JSON object with kind and idempotency_key")
-        self._file_name, self.text = file_name, text
+        self._file_name = file_name
+        self.text = text
+
+        self._aging_options: dict[str, Any] = {}  # empty if the line is sent as it is
+        self._rest = b""  # what follows those options in the line
         durations = _durations_ms(job)
-        self._parts = _split_timed_options(text) if durations else None
-        aging_options = self._parts[0] if self._parts else {}
-        if "expires_in" in durations and "expires_in" not in aging_options:
+        parts = _split_timed_options(text) if durations else None
+        if parts:
+            self._aging_options, self._rest = parts
+        if "expires_in" in durations and "expires_in" not in self._aging_options:
             raise MusterError("its expires_in comes after its args; put the args last")
+
         queue = job.get("queue") or "default"
         keys = _tags(f"key {queue}", [job.get("group_key"), job.get("unique_key")])
         awaited = keys | _tags("batch", job.get("after"))
-        follows = follows_others(_aged(job, self._age_ms()) if self._parts else job)
-        self.awaited_tags = awaited if follows else set()
         self.tags = awaited | _tags("batch", job.get("batch"))
+
+        if self._aging_options:
+            job = _aged(job, self._age_ms())
+        self.awaited_tags = awaited if follows_others(job) else set()
 
     @property
     def body(self) -> bytes:
         """The JSON to send now. The args keep their bytes."""
-        if not self._parts:
+        if not self._aging_options:
             return self.text.strip()
-        options, rest = self._parts
-        aged = json.dumps(_aged(options, self._age_ms()), separators=(",", ":"))
-        return aged.encode().removesuffix(b"}") + rest
+
+        options = _aged(self._aging_options, self._age_ms())
+        head = json.dumps(options, separators=(",", ":")).removesuffix("}")
+        return head.encode() + self._rest
 
     def _age_ms(self) -> int:
         return round(age_of(self._file_name) * 1000)

@@ -5,12 +5,15 @@ from ..outbox import BYTES_MAX, Answer, send_lines
 
 # No firewall objects to this line, and muster web refuses it without asking a broker.
 _HARMLESS_LINE = b'{"kind":"","idempotency_key":"probe","args":null}'
+_BAD_OR_TOO_LARGE = 400, 413
 
 
 def find_general_failure(answers: list[Answer]) -> Failure | None:
     """Returns the first failure that any other job would get too."""
-    failures = (answer for answer in answers if isinstance(answer, Failure))
-    return next((failure for failure in failures if failure.concerns_all_jobs), None)
+    for answer in answers:
+        if isinstance(answer, Failure) and answer.concerns_all_jobs:
+            return answer
+    return None
 
 
 def send_spooled(lines: list[bytes]) -> list[Answer]:
@@ -24,13 +27,15 @@ def send_spooled(lines: list[bytes]) -> list[Answer]:
 
 def _send_to_one_url(call: Call, lines: list[bytes]) -> list[Answer]:
     answers = _post(call, lines)
-    if not isinstance(failure := answers[0], Failure):
+    failure = answers[0]
+    if not isinstance(failure, Failure):
         return answers
+
     if failure.is_from_proxy and failure.is_held:
         if _lets_other_jobs_through(call):
             return _send_halves(lines)  # a single line too, since the proxy may just have recovered
         failure.is_held = False
-    elif len(lines) > 1 and failure.status in (400, 413):
+    elif len(lines) > 1 and failure.status in _BAD_OR_TOO_LARGE:
         return _send_halves(lines)
     return answers
 
@@ -44,11 +49,13 @@ def _send_halves(lines: list[bytes]) -> list[Answer]:
     middle = len(lines) // 2
     answers: list[Answer] = []
     for half in lines[:middle], lines[middle:]:
-        if failure := find_general_failure(answers):
+        failure = find_general_failure(answers)
+        if failure:
             answers += [failure] * len(half)
+        elif len(half) == 1:
+            answers += _post(Call(single_try=True), half)
         elif half:
-            send = _post if len(half) == 1 else _send_to_one_url
-            answers += send(Call(single_try=True), half)
+            answers += _send_to_one_url(Call(single_try=True), half)
     return answers
 
 
