@@ -26,7 +26,8 @@ def milliseconds(seconds: float) -> str:
 
 
 def describe(error: BaseException) -> dict[str, str]:
-    code = getattr(error, "exc_cls_name", type(error).__name__)  # for one that cannot be pickled
+    # Celery wraps an exception that cannot be pickled, and keeps its name in exc_cls_name.
+    code = getattr(error, "exc_cls_name", type(error).__name__)
     return {"code": code, "message": error_message(error, code)[:1024]}
 
 
@@ -39,7 +40,8 @@ def answer_for_retry(token: str, retry: NextAttempt, cause: BaseException | None
 
 
 def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
-    run, error = traced.run, traced.error
+    run = traced.run
+    error = traced.error
     if run.retry:
         cause = error.exc if isinstance(error, Retry) else error
         return answer_for_retry(run.token, run.retry, cause)
@@ -47,15 +49,20 @@ def answer_for_result(traced: Traced, task: Any, requeued: bool) -> Line:
         return {"ok": None}  # the result is in the application's backend
     if requeued:
         return {"release": True}
+
     if isinstance(error, Reject) and isinstance(error.reason, BaseException):
         error = error.reason
-    return {"discard" if isinstance(error, task.throws or ()) else "park": describe(error)}
+    is_expected = isinstance(error, task.throws or ())
+    if is_expected:
+        return {"discard": describe(error)}
+    return {"park": describe(error)}
 
 
 def answer_for_kill(error: BaseException, attempts: list[Attempt], requeued: bool) -> Line:
     """For a task that has hit its hard limit, was stopped by a cold shutdown, or lost its child."""
     fault = describe(error)
-    earlier = [attempt["code"] for attempt in attempts[1 - _DEATHS_MAX:]]
-    if requeued and earlier.count("process_died") < _DEATHS_MAX - 1:
+    reruns_max = _DEATHS_MAX - 1
+    recent_codes = [attempt["code"] for attempt in attempts[-reruns_max:]]
+    if requeued and recent_codes.count("process_died") < reruns_max:
         return {"error": {**fault, "code": "process_died", "retry_after": "1s"}}
     return {"park": fault}

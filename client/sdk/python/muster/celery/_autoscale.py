@@ -12,7 +12,8 @@ from ._open_jobs import OpenJobs
 
 class ShrinkGuard:
     def __init__(self, autoscaler: Any, jobs: OpenJobs) -> None:
-        self._autoscaler, self._jobs = autoscaler, jobs
+        self._autoscaler = autoscaler
+        self._jobs = jobs
         self._full_at = -math.inf  # when all processes were last in use
         self._scale_down = autoscaler.scale_down
 

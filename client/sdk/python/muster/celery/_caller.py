@@ -12,15 +12,19 @@ from celery import current_app
 
 def _find_frame(module: str, function: str) -> FrameType | None:
     frame = inspect.currentframe()
-    while frame and (frame.f_code.co_name != function or frame.f_globals.get("__name__") != module):
+    while frame:
+        if frame.f_code.co_name == function and frame.f_globals.get("__name__") == module:
+            return frame
         frame = frame.f_back
-    return frame
+    return None
 
 
 def sending_app() -> Any:
     """Returns the application that is sending. In a new thread, current_app is a blank one."""
     frame = _find_frame("celery.app.base", "send_task")
-    return frame.f_locals["self"] if frame else current_app._get_current_object()
+    if frame:
+        return frame.f_locals["self"]
+    return current_app._get_current_object()
 
 
 def is_beat() -> bool:

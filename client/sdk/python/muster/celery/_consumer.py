@@ -22,8 +22,9 @@ from ._pool import PoolHooks
 from ._signals import ShutdownSignals
 from ._transport import Channel, check_result_backend
 
-_ACCEPT_TIMEOUT, _ACCEPT_PAUSE = 10, 0.01  # seconds
-# What this package uses of Celery without its being documented.
+_ACCEPT_TIMEOUT = 10  # seconds
+_ACCEPT_PAUSE = 0.01
+# The undocumented parts of Celery that this package uses.
 _INTERNALS = {"pool": ["on_apply", "close", "uses_semaphore"],
               "consumer": ["task_buckets", "call_soon", "add_task_queue", "cancel_task_queue"],
               "state": ["should_stop", "should_terminate", "revoked", "requests", "task_ready"],
@@ -34,18 +35,26 @@ logger = logging.getLogger("muster")
 Mingle.compatible_transports.add("muster")  # a new worker asks the others what is revoked
 
 
-def _check_application(consumer: Any) -> None:
-    owners = {"pool": consumer.pool, "state": state, "consumer": consumer,
-              "transport": consumer.conninfo.transport, "channel": Channel}
+def _check_internals(consumer: Any) -> None:
+    owners = {
+        "pool": consumer.pool,
+        "consumer": consumer,
+        "state": state,
+        "transport": consumer.conninfo.transport,
+        "channel": Channel,
+    }
     for owner, names in _INTERNALS.items():
         for name in names:
             if not hasattr(owners[owner], name):
                 raise ImproperlyConfigured(f"this Celery lacks {owner}.{name}; update muster-jobs")
-    check_result_backend(consumer.app)
-    if len(consumer.app.tasks) > TASKS_MAX:
+
+
+def _check_tasks(app: Any) -> None:
+    if len(app.tasks) > TASKS_MAX:
         raise ImproperlyConfigured(f"a worker of muster runs at most {TASKS_MAX} tasks, and "
-                                   f"this one has {len(consumer.app.tasks)}; import fewer in each")
-    for task in consumer.app.tasks.values():
+                                   f"this one has {len(app.tasks)}; import fewer in each")
+
+    for task in app.tasks.values():
         if task.Strategy != Task.Strategy:
             raise ImproperlyConfigured(f"muster cannot run {task.name}, which has its own Strategy "
                                        "as with celery-batches; make it an ordinary task")
@@ -53,7 +62,8 @@ def _check_application(consumer: Any) -> None:
 
 class MusterStep(bootsteps.StartStopStep):
     requires = ("celery.worker.consumer.tasks:Tasks",)
-    _is_reading = _has_hooks = False
+    _is_reading = False
+    _has_hooks = False
     _accept_deadline = 0.0
     _latest_queues: tuple[str, ...] = ()  # what it serves, or served before it cancelled them all
 
@@ -61,7 +71,10 @@ class MusterStep(bootsteps.StartStopStep):
         return bool(consumer.conninfo.transport.driver_type == "muster")
 
     def create(self, consumer: Any) -> None:
-        _check_application(consumer)
+        _check_internals(consumer)
+        check_result_backend(consumer.app)
+        _check_tasks(consumer.app)
+
         self._consumer = consumer
         self._link = Link(worker_name(consumer.hostname))
         self._jobs = OpenJobs(self._link)
@@ -74,6 +87,7 @@ class MusterStep(bootsteps.StartStopStep):
         if not self._has_hooks:  # Celery may restart its consumer
             self._install_hooks(consumer)
         self._note_served_queues()
+
         if consumer.hub:
             consumer.hub.add_reader(self._link.reports, self._jobs.read_reports)
         else:
@@ -83,24 +97,30 @@ class MusterStep(bootsteps.StartStopStep):
     def _install_hooks(self, consumer: Any) -> None:
         self._has_hooks = True
         self._pool_hooks.install()
-        if autoscaler := getattr(consumer.controller, "autoscaler", None):
+
+        autoscaler = getattr(consumer.controller, "autoscaler", None)
+        if autoscaler:
             ShrinkGuard(autoscaler, self._jobs).install()
+
         consumer.update_strategies = partial(self._update_tasks, consumer.update_strategies)
         if self._link.can_change_queues:
             consumer.add_task_queue = partial(self._add_queue, consumer.add_task_queue)
             consumer.cancel_task_queue = partial(self._cancel_queue, consumer.cancel_task_queue)
+
         consumer.pool.close = partial(self._drain_and_close_pool, consumer.pool.close)
         self._signals.install(consumer.pool)
 
     # ---- what the worker serves ----
 
     def _send_hello(self) -> None:
-        self._link.channel.send_hello(build_hello(self._consumer, self._link, self._latest_queues))
+        hello = build_hello(self._consumer, self._link, self._latest_queues)
+        self._link.channel.send_hello(hello)
 
     def _note_served_queues(self) -> None:
         queues = tuple(queue.name for queue in self._consumer.task_consumer.queues)
         self._transport.served_queues = queues
-        self._latest_queues = queues or self._latest_queues
+        if queues:
+            self._latest_queues = queues
 
     def _update_tasks(self, update_strategies: Callable[[], None]) -> None:
         """A reload, as in tests, may bring new tasks."""
@@ -111,6 +131,7 @@ class MusterStep(bootsteps.StartStopStep):
         if len({*self._transport.served_queues, queue}) > QUEUES_MAX:
             raise ImproperlyConfigured(f"a worker of muster serves at most {QUEUES_MAX} queues; "
                                        f"add {queue!r} to another worker")
+
         self._transport.served_queues += (queue,)  # or the transport would refuse to consume it
         try:
             add(queue, *rest, **options)
@@ -126,14 +147,16 @@ class MusterStep(bootsteps.StartStopStep):
     # ---- reading the channel ----
 
     def _start_reading(self) -> None:
-        self._is_reading = self._signals.is_watched = True
+        self._is_reading = True
+        self._signals.is_watched = True
         self._send_hello()
         if self._consumer.hub:
             self._consumer.hub.add_reader(self._link.channel, self._read)
             self._consumer.hub.add_reader(self._signals, self._on_shutdown_signal)
 
     def _stop_reading(self) -> None:
-        self._is_reading = self._signals.is_watched = False
+        self._is_reading = False
+        self._signals.is_watched = False
         if self._consumer.hub:
             self._consumer.hub.remove(self._link.channel)
             self._consumer.hub.remove(self._signals)
@@ -143,6 +166,7 @@ class MusterStep(bootsteps.StartStopStep):
         if self._is_reading:
             sources += [self._signals, self._link.channel]
         readable, _, _ = select.select(sources, [], [], timeout)
+
         self._jobs.read_reports()
         if self._signals in readable:
             self._on_shutdown_signal()
@@ -150,11 +174,16 @@ class MusterStep(bootsteps.StartStopStep):
             self._read()
 
     def _read(self) -> None:
-        if (lines := self._link.receive()) is not None:
+        lines = self._link.receive()
+        if lines is None:
+            self._on_channel_closed()
+        else:
             self._dispatcher.on_lines(lines)
-            return
+
+    def _on_channel_closed(self) -> None:
         self._stop_reading()
         self._jobs.forget_all()
+
         if self._link.replace_killed_child():
             logger.warning("muster-worker was killed, and starts again")
             self._start_reading()
@@ -186,14 +215,19 @@ class MusterStep(bootsteps.StartStopStep):
     def _drain(self) -> None:
         if self._is_reading:
             self._stop_reading()
-            self._jobs.open(self._link.stop_receiving())
+            late_lines = self._link.stop_receiving()
+            self._jobs.open(late_lines)
+
         self._pool_hooks.release_unstarted()
-        self._accept_deadline = self._accept_deadline or time.monotonic() + _ACCEPT_TIMEOUT
+        if not self._accept_deadline:
+            self._accept_deadline = time.monotonic() + _ACCEPT_TIMEOUT
 
     def _drain_and_close_pool(self, close_pool: Callable[[], None]) -> None:
         """Running tasks finish after this."""
         self._drain()
-        if self._consumer.hub and state.should_terminate in (None, False):
+
+        is_warm_shutdown = state.should_terminate in (None, False)
+        if self._consumer.hub and is_warm_shutdown:
             loop = self._consumer.hub.create_loop()
             while self._is_awaiting_pool():
                 next(loop)
@@ -203,6 +237,7 @@ class MusterStep(bootsteps.StartStopStep):
         """The threads of a pool outlive a cold shutdown, and Python waits for them as it exits."""
         self._signals.close()
         self._pool_hooks.close()
+
         executor = getattr(consumer.pool, "executor", None)
         if executor and len(self._jobs) > 0:
             threading.Thread(target=self._close_link_after, args=(executor,), daemon=False).start()

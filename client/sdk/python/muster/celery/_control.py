@@ -5,7 +5,7 @@ import logging
 import time
 from collections import deque
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from copy import copy
 from typing import Any
 
@@ -41,7 +41,8 @@ awaited: dict[str, "Replies"] = {}
 
 
 def control_queue(exchange: str) -> str:
-    return to_name(f"{exchange.removesuffix('.pidbox')}.control")
+    namespace = exchange.removesuffix(".pidbox")
+    return to_name(f"{namespace}.control")
 
 
 def worker_name(hostname: str) -> str:
@@ -68,24 +69,34 @@ class Replies:
     """The replies to one command."""
 
     def __init__(self, method: str, job_ids: list[str]) -> None:
-        self._method, self._job_ids = method, deque(job_ids)
-        scheduled = find_tasks(state="scheduled") if method == "scheduled" and job_ids else ()
-        self._scheduled = [*map(_describe_scheduled, scheduled)]
+        self._method = method
+        self._job_ids = deque(job_ids)
+        self._scheduled: list[dict[str, Any]] = []
+        if method == "scheduled" and job_ids:
+            self._scheduled = [_describe_scheduled(job) for job in find_tasks(state="scheduled")]
 
     def take(self, timeout: float | None) -> dict[str, Any] | None:
         """Returns another worker's reply, or None if there is none within `timeout` seconds."""
         deadline = time.monotonic() + (timeout or 1)
         while self._job_ids:
             with _optional_if_hello(self._method):
-                if reply := _await_reply(self._job_ids.popleft(), deadline):
-                    if self._scheduled:  # no worker holds them, so the first one lists all
-                        reply, self._scheduled = dict.fromkeys(reply, self._scheduled), []
-                    return dict(reply)
+                reply = _await_reply(self._job_ids.popleft(), deadline)
+                if reply:
+                    return self._with_scheduled_tasks(reply)
         return None
+
+    def _with_scheduled_tasks(self, reply: dict[str, Any]) -> dict[str, Any]:
+        """No worker holds the scheduled tasks, so the first reply lists them all."""
+        if self._scheduled:
+            reply = dict.fromkeys(reply, self._scheduled)
+            self._scheduled = []
+        return dict(reply)
 
 
 def _await_reply(job_id: str, deadline: float) -> Any:
-    job: Job = request("GET", f"/v1/jobs/{job_id}", copy, max(0, deadline - time.monotonic()))
+    wait = max(0, deadline - time.monotonic())
+    job: Job = request("GET", f"/v1/jobs/{job_id}", copy, wait)
+
     if job["result"] == _WITHHELD:
         raise MusterError(
             f"the reply of {job['worker']} is withheld, since it may describe queues that this "
@@ -98,18 +109,32 @@ def _await_reply(job_id: str, deadline: float) -> Any:
 
 
 def _describe_scheduled(job: Job) -> dict[str, Any]:
-    message, envelope = unpack(job), job["checkpoint"] or job["args"]
+    message = unpack(job)
     headers = message["headers"]
-    return {"eta": headers.get("eta") or job["run_at"], "priority": 6, "request": {
-        "id": headers["id"], "name": headers["task"], "type": headers["task"],
-        "args": envelope.get("args", headers.get("argsrepr")),
-        "kwargs": envelope.get("kwargs", headers.get("kwargsrepr")),
-        "delivery_info": message["properties"]["delivery_info"], "acknowledged": False,
-        "hostname": None, "time_start": None, "worker_pid": None}}
+    envelope = job["checkpoint"] or job["args"]
+    return {
+        "eta": headers.get("eta") or job["run_at"],
+        "priority": 6,
+        "request": {
+            "id": headers["id"],
+            "name": headers["task"],
+            "type": headers["task"],
+            "args": envelope.get("args", headers.get("argsrepr")),
+            "kwargs": envelope.get("kwargs", headers.get("kwargsrepr")),
+            "delivery_info": message["properties"]["delivery_info"],
+            "acknowledged": False,
+            "hostname": None,
+            "time_start": None,
+            "worker_pid": None,
+        },
+    }
 
 
 def _recipient_kinds(queue: str, hostnames: list[str] | None) -> Iterator[str]:
-    prefixes = tuple(control_kind(queue, name) for name in hostnames or ()) or f"{queue}/"
+    prefixes = tuple(control_kind(queue, name) for name in hostnames or ())
+    if not prefixes:  # the command is for all workers
+        prefixes = (f"{queue}/",)
+
     for worker in ask("GET", "workers", _WORKERS_TIMEOUT):
         if worker["state"] != "draining":
             yield from (kind for kind in worker["kinds"] if kind.startswith(prefixes))
@@ -118,16 +143,22 @@ def _recipient_kinds(queue: str, hostnames: list[str] | None) -> Iterator[str]:
 def _check_can_change_queues(method: str, kinds: set[str]) -> None:
     for kind in kinds:
         if not kind.endswith(CHANGES_QUEUES):
+            worker = kind.split("/")[-2]
             raise ImproperlyConfigured(
-                f"the worker {kind.split('/')[-2]} cannot follow {method}, because it predates "
+                f"the worker {worker} cannot follow {method}, because it predates "
                 "muster 0.4 or runs under --queue or --processes; restart it with a different -Q")
 
 
 def _submit_command(queue: str, kinds: set[str], message: Message) -> list[str]:
-    outbox, envelope = get_outbox(), pack(message)
-    entries = [Entry({"kind": kind, "queue": queue, "args": envelope, **_COMMAND_OPTIONS},
-                     next(outbox.keys)) for kind in kinds]
+    outbox = get_outbox()
+    envelope = pack(message)
+    entries = []
+    for kind in kinds:
+        job: Job = {"kind": kind, "queue": queue, "args": envelope, **_COMMAND_OPTIONS}
+        entries.append(Entry(job, next(outbox.keys)))
+
     outbox.send(entries, "once", block=True).result()
+
     job_ids = []
     for entry in entries:
         if isinstance(entry.outcome, MusterError):
@@ -169,16 +200,21 @@ def broadcast(exchange: str, message: Message) -> None:
     method = command["method"]
     if method in _INSTEAD:
         raise ImproperlyConfigured(f"muster does not support {method}; {_INSTEAD[method]}")
+
     with _optional_if_hello(method):
         queue = control_queue(exchange)
         kinds = set(_recipient_kinds(queue, command["destination"]))
         if method in _QUEUE_COMMANDS:
             _check_can_change_queues(method, kinds)
+
         job_ids = _submit_command(queue, kinds, message)
         if method == "revoke":
             _cancel_waiting(command["arguments"]["task_id"])
-        if reply_to := command.get("reply_to"):
-            awaited[f"{reply_to['routing_key']}.{reply_to['exchange']}"] = Replies(method, job_ids)
+
+        reply_to = command.get("reply_to")
+        if reply_to:
+            reply_queue = f"{reply_to['routing_key']}.{reply_to['exchange']}"
+            awaited[reply_queue] = Replies(method, job_ids)
 
 
 @contextmanager
@@ -193,12 +229,23 @@ def _without_deferring(consumer: Any) -> Iterator[None]:
 
 
 def _label(command: dict[str, Any], reply: object, queues: set[str]) -> str:
-    method, arguments = command["method"], command.get("arguments") or {}
+    method = command["method"]
     if method == "revoked" or (method == "scheduled" and not reply):
         queues = set()  # hello has the same IDs, and the caller itself lists scheduled tasks
     elif method in _QUEUE_COMMANDS:
-        queues = queues | {to_name(str(arguments.get("queue")))}
+        arguments = command.get("arguments") or {}
+        changed_queue = str(arguments.get("queue"))
+        queues = queues | {to_name(changed_queue)}
     return " ".join([_LABEL, *sorted(queues)]) + "\n"
+
+
+def _newest_revoked(revoked: dict[str, Any]) -> dict[str, Any]:
+    """`revoked` maps each task ID to an entry that begins with the time of the revocation."""
+    def revoked_at(task_id: str) -> float:
+        return float(revoked[task_id][0])
+
+    newest = heapq.nlargest(_REVOKED_MAX, revoked, key=revoked_at)
+    return {task_id: revoked[task_id] for task_id in newest}
 
 
 def run_command(node: Any, message: Any, queues: set[str]) -> Line:
@@ -206,14 +253,18 @@ def run_command(node: Any, message: Any, queues: set[str]) -> Line:
     message.accept = serialization.prepare_accept_content(node.mailbox.accept)
     command = message.decode()
     wants_reply = command.pop("reply_to", None)
-    changes_queues = command["method"] in _QUEUE_COMMANDS
-    with _without_deferring(node.state.consumer) if changes_queues else nullcontext():
+
+    if command["method"] in _QUEUE_COMMANDS:
+        with _without_deferring(node.state.consumer):
+            reply = node.handle_message(command, message)
+    else:
         reply = node.handle_message(command, message)
+
     if command["method"] == "hello" and reply and "revoked" in reply:
-        revoked = reply["revoked"]  # by ID, each with its time first
-        newest = heapq.nlargest(_REVOKED_MAX, revoked, key=lambda one: float(revoked[one][0]))
-        reply["revoked"] = {one: revoked[one] for one in newest}
+        reply["revoked"] = _newest_revoked(reply["revoked"])
     if not wants_reply:
         return {"ok": None}
-    return {"log": _label(command, reply, queues),
-            "ok": json.loads(dumps({node.hostname: reply}), parse_constant=str)}
+
+    label = _label(command, reply, queues)
+    reply_json = dumps({node.hostname: reply})
+    return {"log": label, "ok": json.loads(reply_json, parse_constant=str)}

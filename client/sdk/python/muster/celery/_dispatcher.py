@@ -28,8 +28,10 @@ _known_queues: set[str] = set()
 
 class Dispatcher:
     def __init__(self, consumer: Any, jobs: OpenJobs, report_fd: int) -> None:
-        self._consumer, self._app = consumer, consumer.app
-        self._jobs, self._report_fd = jobs, report_fd
+        self._consumer = consumer
+        self._app = consumer.app
+        self._jobs = jobs
+        self._report_fd = report_fd
         self._transport = consumer.connection.transport
         self._control_queue = control_queue(self._app.conf.control_exchange)
         self._node = Pidbox(consumer).node
@@ -37,8 +39,10 @@ class Dispatcher:
     def on_lines(self, lines: list[Line]) -> None:
         self._jobs.open(lines)  # all at once, so that a shutdown in between releases the rest
         _known_queues.update(line["queue"] for line in lines if "kind" in line)
+
         # Commands come first, since one may revoke a task that has arrived with it.
-        for line in sorted(lines, key=lambda line: line.get("queue") != self._control_queue):
+        commands_first = sorted(lines, key=lambda line: line.get("queue") != self._control_queue)
+        for line in commands_first:
             job = self._jobs.get(line.get("token", ""))
             if job and "kind" in line:
                 self._start_or_fail(job)
@@ -70,7 +74,9 @@ class Dispatcher:
     def _run_command(self, job: OpenJob) -> None:
         self._check_command(job.line)
         _known_queues.update(map(to_name, self._transport.served_queues))
-        message = self._consumer.task_consumer.channel.message_to_python(unpack(job.line))
+        channel = self._consumer.task_consumer.channel
+        message = channel.message_to_python(unpack(job.line))
+
         try:
             answer = run_command(self._node, message, _known_queues)
         except SystemExit:  # the command is `shutdown`
@@ -81,68 +87,103 @@ class Dispatcher:
     def _announce_cancel(self, job: OpenJob) -> None:
         """Delivers a cancelled task as a revoked one, so that its result and chord learn of it."""
         message = unpack(job.line)
-        task_id, backend = message["headers"]["id"], self._app.backend
-        was_cancelled = json.loads(job.line["meta"])["code"] in ("cancelled", "expired")
-        was_running = "group_key" in job.line  # then its own worker has probably announced it
-        if was_cancelled and not (was_running and (
-                isinstance(backend, DisabledBackend) or self._app.AsyncResult(task_id).ready())):
-            was_revoked = task_id in state.revoked
-            state.revoked.add(task_id)
-            try:
-                self._deliver(job, message)
-            finally:
-                if not was_revoked:  # a later task may have the same ID
-                    state.revoked.discard(task_id)
+        task_id = message["headers"]["id"]
+        if self._needs_announcement(job, task_id):
+            self._deliver_as_revoked(job, message, task_id)
         self._jobs.answer(job, {"ok": None})
+
+    def _needs_announcement(self, job: OpenJob, task_id: str) -> bool:
+        has_backend = not isinstance(self._app.backend, DisabledBackend)
+        failure = json.loads(job.line["meta"])
+        if failure["code"] not in ("cancelled", "expired"):
+            return False
+
+        was_running = "group_key" in job.line
+        if not was_running:
+            return True
+        # The worker that ran the task has probably announced the cancel.
+        return has_backend and not self._app.AsyncResult(task_id).ready()
+
+    def _deliver_as_revoked(self, job: OpenJob, message: Message, task_id: str) -> None:
+        was_revoked = task_id in state.revoked
+        state.revoked.add(task_id)
+        try:
+            self._deliver(job, message)
+        finally:
+            if not was_revoked:  # a later task may have the same ID
+                state.revoked.discard(task_id)
 
     def _start_task(self, job: OpenJob) -> None:
         try:
             if job.may_have_run:
-                job.attempts = ask("GET", f"jobs/{job.line['id']}", _HISTORY_TIMEOUT)["attempts"]
+                stored_job = ask("GET", f"jobs/{job.line['id']}", _HISTORY_TIMEOUT)
+                job.attempts = stored_job["attempts"]
         except MusterError as error:
             logger.warning("job %s waits until muster says whether it has run before: %s",
                            job.line["id"], error)
             self._consumer.timer.call_after(_HISTORY_TIMEOUT, self._start_or_fail, (job,))
             return
-        message, interrupted = unpack(job.line), was_interrupted(job.attempts)
+
+        message = unpack(job.line)
+        interrupted = was_interrupted(job.attempts)
         task = self._app.tasks[message["headers"]["task"]]
-        options = self._app.conf.broker_transport_options
-        if interrupted and not (task.acks_late or options.get("rerun_lost")):
+        if interrupted and not self._may_rerun(task):
             self._jobs.answer(job, _answers.WORKER_LOST)
-        elif (wait := self._rate_limit_wait(task)) > _RATE_WAIT_MAX:
+            return
+
+        wait = self._rate_limit_wait(task)
+        if wait > _RATE_WAIT_MAX:
             hold = _answers.milliseconds(min(wait, _HOLD_MAX))
             self._jobs.answer(job, {"hold": hold, "scope": "kind"})
+            return
+
+        message["properties"]["delivery_info"]["redelivered"] = interrupted
+        self._deliver(job, message)
+        if job.request:  # Celery has received the task
+            return
+
+        if self._is_consuming():
+            self._jobs.answer(job, _answers.REFUSED)
         else:
-            message["properties"]["delivery_info"]["redelivered"] = interrupted
-            self._deliver(job, message)
-            if not job.request:
-                answer = _answers.REFUSED if self._is_consuming() else {"release": True}
-                self._jobs.answer(job, answer)
+            self._jobs.release(job)
+
+    def _may_rerun(self, task: Any) -> bool:
+        options = self._app.conf.broker_transport_options
+        return bool(task.acks_late or options.get("rerun_lost"))
 
     def _is_consuming(self) -> bool:
         """Celery stops consuming when its last queue is cancelled, or during a cold shutdown."""
         return any(queue in self._transport._callbacks for queue in self._transport.served_queues)
 
     def _rate_limit_wait(self, task: Any) -> float:
-        bucket = not self._consumer.disable_rate_limits and self._consumer.task_buckets[task.name]
+        if self._consumer.disable_rate_limits:
+            return 0
+        bucket = self._consumer.task_buckets[task.name]
         if not bucket:
             return 0
-        return float(bucket.expected_time(1) + len(bucket.contents) / bucket.fill_rate)
+
+        next_token_wait = bucket.expected_time(1)
+        backlog_wait = len(bucket.contents) / bucket.fill_rate
+        return float(next_token_wait + backlog_wait)
 
     def _deliver(self, job: OpenJob, message: Message) -> None:
         headers = message["headers"]
         has_attempts = job.line["attempt"] < job.line["max_attempts"]
-        job.run = Run(job.token, headers.get("retries", 0),
-                      identify(message) if has_attempts else None, self._report_fd)
+        identity = identify(message) if has_attempts else None
+        job.run = Run(job.token, headers.get("retries", 0), identity, self._report_fd)
         job.eta = headers.pop("eta", None)  # muster has waited, unless somebody chose Run now
+
         message["properties"]["delivery_tag"] = job.token
-        self._transport._deliver(message, self._transport.served_queues[0])  # all share a callback
+        any_queue = self._transport.served_queues[0]  # all queues share one callback
+        self._transport._deliver(message, any_queue)
 
     def _stop(self, job: OpenJob, reason: str) -> None:
         """As on Redis, a task runs on when its worker drains or was cut off, or is only revoked."""
         if reason == "drain":
             return
-        if job.is_in_pool and reason != "abandon" and job.request.id not in state.revoked:
+
+        was_cut_off = reason == "abandon"
+        if job.is_in_pool and not was_cut_off and job.request.id not in state.revoked:
             try:
                 job.request.terminate(self._consumer.pool)
             except Exception as error:  # threads cannot be ended, and the backend may be down

@@ -8,7 +8,6 @@ import base64
 import json
 import re
 import zlib
-from contextlib import suppress
 from typing import Any
 
 from kombu.utils.json import dumps, loads
@@ -21,6 +20,7 @@ Message = dict[str, Any]
 Envelope = dict[str, Any]
 
 JSON_CONTENT = {"content-type": "application/json", "content-encoding": "utf-8"}
+_ENVELOPE_KEYS = {"args", "kwargs", "canvas", "body", "celery", "retry_of"}
 _NO_CANVAS = dict.fromkeys(["callbacks", "errbacks", "chain", "chord"])
 _BODY_MAX = 256 << 20  # bytes, uncompressed
 _DIGITS_AS_ZEROS = str.maketrans("123456789", "0" * 9)
@@ -33,26 +33,43 @@ def to_name(text: str) -> str:
     """Returns muster's name for a task or queue, since Celery allows any text."""
     if NAME.fullmatch(text):
         return text
+
     readable = re.sub(r"[^\w.:/-]", "_", text, flags=re.ASCII).lstrip("_.:/-")
-    return f"{readable[:119]}-{zlib.crc32(text.encode(errors='replace')):08x}".lstrip("-")
+    checksum = zlib.crc32(text.encode(errors="replace"))
+    return f"{readable[:119]}-{checksum:08x}".lstrip("-")
+
+
+def _is_surely_storable(text: str) -> bool:
+    shape = text.translate(_DIGITS_AS_ZEROS)
+    if any(sign in shape for sign in _DOUBTFUL):
+        return False
+    containers = text.count("[") + text.count("{")
+    return containers <= _SURELY_SHALLOW
 
 
 def _parse_storable(text: str) -> Any:
     """Parses JSON in ASCII. Raises ValueError if muster would not store it exactly, as with NaN."""
-    value, shape = json.loads(text), text.translate(_DIGITS_AS_ZEROS)
-    if any(sign in shape for sign in _DOUBTFUL) or sum(map(text.count, "[{")) > _SURELY_SHALLOW:
+    value = json.loads(text)
+    if not _is_surely_storable(text):
         dump_lossless(value, Any, "the task", depth=1)
     return value
 
 
 def _split_json_body(body: str | bytes) -> Envelope | None:
-    with suppress(ValueError, RecursionError):
+    """Returns None if the body could not be restored exactly from its parts."""
+    try:
         text = body if isinstance(body, str) else body.decode()
-        args, kwargs, canvas = parts = _parse_storable(text)
-        if json.dumps(parts) == text:  # another encoder may have written more digits, for instance
-            return {"args": args, "kwargs": kwargs} | (
-                {} if canvas == _NO_CANVAS else {"canvas": canvas})
-    return None
+        parts = _parse_storable(text)
+        args, kwargs, canvas = parts
+        if json.dumps(parts) != text:  # another encoder may have written more digits, for instance
+            return None
+    except (ValueError, RecursionError):
+        return None
+
+    envelope = {"args": args, "kwargs": kwargs}
+    if canvas != _NO_CANVAS:
+        envelope["canvas"] = canvas
+    return envelope
 
 
 def _compress(body: str | bytes) -> str:
@@ -70,33 +87,56 @@ def _decompress(text: str) -> bytes:
     return body
 
 
-def pack(message: Message, *, compress: bool = False) -> Envelope:
-    is_json = message["content-type"] == "application/json" and not compress
-    parts = _split_json_body(message["body"]) if is_json else None
+def _pack_fields(message: Message) -> Any:
+    """Returns all fields but the body, compressed if muster would not store them exactly."""
     text = dumps({key: value for key, value in message.items() if key != "body"})
     try:
-        fields = _parse_storable(text)
+        return _parse_storable(text)
     except ValueError:
-        fields = _compress(text)
-    return {**(parts or {"body": _compress(message["body"])}), "celery": fields}
+        return _compress(text)
+
+
+def _unpack_fields(envelope: Envelope) -> Any:
+    fields = envelope.get("celery", {})
+    if isinstance(fields, str):
+        return loads(_decompress(fields))
+    return loads(json.dumps(fields))  # kombu's loads() restores types such as datetime
+
+
+def _unpack_body(envelope: Envelope) -> str | bytes:
+    if "body" in envelope:
+        return _decompress(envelope["body"])
+
+    args = envelope.get("args", [])
+    kwargs = envelope.get("kwargs", {})
+    canvas = envelope.get("canvas", _NO_CANVAS)
+    return json.dumps([args, kwargs, canvas])
+
+
+def pack(message: Message, *, compress: bool = False) -> Envelope:
+    parts = None
+    if message["content-type"] == "application/json" and not compress:
+        parts = _split_json_body(message["body"])
+    fields = _pack_fields(message)
+
+    if parts:
+        return {**parts, "celery": fields}
+    return {"body": _compress(message["body"]), "celery": fields}
 
 
 def unpack(job: dict[str, Any]) -> Message:
     """Returns the message that a job runs next. A job from elsewhere needs only args or kwargs."""
     envelope = job.get("checkpoint") or job["args"] or {}
-    if not isinstance(envelope, dict) or not envelope.keys() <= {
-            "args", "kwargs", "canvas", "body", "celery", "retry_of"}:
+    if not isinstance(envelope, dict) or not _ENVELOPE_KEYS.issuperset(envelope):
         raise InvalidError('the args of a Celery task are like {"args": [1], "kwargs": {"a": 2}}')
-    fields = envelope.get("celery", {})
-    message = {**JSON_CONTENT, "queue": job["queue"],
-               **loads(_decompress(fields) if isinstance(fields, str) else json.dumps(fields))}
-    message["headers"] = {"task": job["kind"], "id": job["id"], **message.get("headers", {})}
-    delivery_info = {"exchange": "", "routing_key": message["queue"]}
-    message["properties"] = {"delivery_tag": job["id"], "delivery_info": delivery_info,
-                             **message.get("properties", {})}
-    if "body" in envelope:
-        message["body"] = _decompress(envelope["body"])
-    else:
-        message["body"] = json.dumps([envelope.get("args", []), envelope.get("kwargs", {}),
-                                      envelope.get("canvas", _NO_CANVAS)])
+
+    message = {**JSON_CONTENT, "queue": job["queue"], **_unpack_fields(envelope)}
+    default_headers = {"task": job["kind"], "id": job["id"]}
+    default_properties = {
+        "delivery_tag": job["id"],
+        "delivery_info": {"exchange": "", "routing_key": message["queue"]},
+    }
+    message["headers"] = {**default_headers, **message.get("headers", {})}
+    message["properties"] = {**default_properties, **message.get("properties", {})}
+    message["body"] = _unpack_body(envelope)
     return message

@@ -32,6 +32,7 @@ class GroupBuffer:
             self._sender = choose_sender()
             self._sender.store([submit])
             return
+
         with self._lock:
             self._submits.append(submit)
         if self._is_overdue or len(self._submits) == LINES_MAX:
@@ -45,11 +46,16 @@ class GroupBuffer:
         if self._timer:
             self._timer.cancel()
         with self._lock:
-            submits, self._submits = self._submits, []
-            self._timer, self._is_overdue = None, False
-        if self._sender and best_effort:
+            submits = self._submits
+            self._submits = []
+            self._timer = None
+            self._is_overdue = False
+
+        if not self._sender:
+            return
+        if best_effort:
             self._sender.try_once(submits)
-        elif self._sender:
+        else:
             self._sender.store(submits)
 
     def _try_overdue(self, sender: Sender) -> None:
@@ -64,7 +70,7 @@ current_buffer: ContextVar[GroupBuffer | None] = ContextVar("muster.celery.curre
 
 
 def _has_publish_receivers() -> bool:
-    """They may rely on each task being stored by the time they are called."""
+    """Receivers may rely on each task being stored by the time they are called."""
     return bool(signals.after_task_publish.receivers or signals.task_sent.receivers)
 
 
@@ -72,9 +78,12 @@ def _acquire_producer(context: Any) -> Any:
     is_for_group = sys._getframe(1).f_code.co_name == "_apply_tasks"
     if not is_for_group or _has_publish_receivers():
         return _original_enter(context)
-    if outer_buffer := current_buffer.get():
+
+    outer_buffer = current_buffer.get()
+    if outer_buffer:
         with as_kombu_errors():
             outer_buffer.flush()
+
     producer = _original_enter(context)
     context.muster_buffer = GroupBuffer()
     context.muster_token = current_buffer.set(context.muster_buffer)
@@ -94,5 +103,7 @@ def _release_producer(context: Any, error_type: Any, *details: Any) -> Any:
 
 # A group holds one producer from its first task to its last, through a FallbackContext. A wrapper
 # around group.apply_async() would miss a script's first group, which is what imports this package.
-_original_enter, FallbackContext.__enter__ = FallbackContext.__enter__, _acquire_producer
-_original_exit, FallbackContext.__exit__ = FallbackContext.__exit__, _release_producer
+_original_enter = FallbackContext.__enter__
+_original_exit = FallbackContext.__exit__
+FallbackContext.__enter__ = _acquire_producer
+FallbackContext.__exit__ = _release_producer

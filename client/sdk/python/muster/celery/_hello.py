@@ -30,20 +30,31 @@ def _own_control_kind(queue: str, hostname: str, link: Link) -> str:
     return f"{control_kind(queue, hostname)}{process}{suffix}"
 
 
+def _task_kinds(consumer: Any) -> list[str]:
+    if not consumer.task_consumer.queues:
+        return []
+    return [to_name(task) for task in consumer.app.tasks] + [CANCEL_HANDLER]
+
+
 def build_hello(consumer: Any, link: Link, queues: tuple[str, ...]) -> Line:
     """A worker that has cancelled all its queues still names one, but no tasks.
 
     Without a queue, it would lose the slots of its running tasks, and have none left for commands.
     """
-    conf, options = consumer.app.conf, consumer.app.conf.broker_transport_options
-    takes_tasks = bool(consumer.task_consumer.queues)
-    kinds = [*map(to_name, consumer.app.tasks), CANCEL_HANDLER] if takes_tasks else []
+    conf = consumer.app.conf
+    options = conf.broker_transport_options
+    kinds = _task_kinds(consumer)
     hello = {
-        "hello": 1, "kinds": kinds, "queues": [*map(to_name, queues)],
+        "hello": 1,
+        "kinds": kinds,
+        "queues": [to_name(queue) for queue in queues],
         "slots": consumer.controller.max_concurrency or consumer.pool.limit,
         "strict": options.get("queue_order_strategy") == "priority",
         "drain_timeout": LONGEST_RUN,  # a warm shutdown waits for every task
-        "updates": True, **_silence_limit(options)}
+        "updates": True,
+        **_silence_limit(options),
+    }
+
     queue = control_queue(conf.control_exchange)
     if conf.worker_enable_remote_control:
         kinds.append(_own_control_kind(queue, consumer.hostname, link))

@@ -32,13 +32,14 @@ def as_kombu_errors() -> Iterator[None]:
 
 def ask(method: str, path: str, limit: float = float("inf"), **query: object) -> Any:
     """Calls a route under /v1/, for at most `limit` seconds."""
-    suffix = f"?{urlencode(query, quote_via=quote)}" if query else ""
-    return request(method, f"/v1/{path}{suffix}", copy, limit=limit)
+    if query:
+        path += "?" + urlencode(query, quote_via=quote)
+    return request(method, f"/v1/{path}", copy, limit=limit)
 
 
 def find_jobs(**filter: object) -> Iterator[Job]:
     """Yields the jobs that match, oldest first."""
-    after = "0" * 13
+    after = "0" * 13  # lower than any job's ID
     while after:
         page = ask("GET", "jobs", **filter, after=after, limit=1000)
         yield from page["jobs"]
@@ -53,9 +54,12 @@ def find_tasks(**filter: object) -> Iterator[Job]:
 def was_interrupted(attempts: list[Attempt]) -> bool:
     """Whether a job's latest run may have started and has no answer, and nobody has retried it."""
     for attempt in reversed(attempts):
-        outcome, code = attempt["outcome"], attempt["code"]
+        outcome = attempt["outcome"]
+        code = attempt["code"]
         if outcome == "lost":
             return bool(code != "lost")  # with this code, the broker has parked it
-        if outcome != "released" or code:  # otherwise Celery has given it back
+
+        was_returned_by_celery = outcome == "released" and not code
+        if not was_returned_by_celery:
             return outcome == "timeout" or code in _UNANSWERED_CODES
     return False

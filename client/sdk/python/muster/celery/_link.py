@@ -20,7 +20,11 @@ class Link:
     def __init__(self, worker_name: str) -> None:
         self._name = worker_name
         self._child: subprocess.Popen[bytes] | None = None
-        self.channel = Channel() if "MUSTER_CHANNEL" in os.environ else self._start_child()
+        if "MUSTER_CHANNEL" in os.environ:
+            self.channel = Channel()
+        else:
+            self.channel = self._start_child()
+
         # Running tasks report to the worker's main process through this pair.
         self.reports, self.report_writer = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.reports.setblocking(False)
@@ -38,8 +42,12 @@ class Link:
 
     def _start_child(self) -> Channel:
         ours, theirs = socket.socketpair()
-        command = [find_program("muster-worker"), f"--app-fd={theirs.fileno()}",
-                   f"--name={self._name}", f"--drain-timeout={LONGEST_RUN}"]  # Celery decides
+        command = [
+            find_program("muster-worker"),
+            f"--app-fd={theirs.fileno()}",
+            f"--name={self._name}",
+            f"--drain-timeout={LONGEST_RUN}",  # Celery decides how long a shutdown takes
+        ]
         with theirs:
             self._child = subprocess.Popen(command, stdin=subprocess.DEVNULL,
                                            pass_fds=[theirs.fileno()], start_new_session=True)
@@ -47,8 +55,12 @@ class Link:
 
     def replace_killed_child(self) -> bool:
         """Call this when the channel has closed. A child that has exited would only do so again."""
-        if not self._child or self._child.wait() >= 0:
+        if not self._child:
             return False
+        was_killed = self._child.wait() < 0
+        if not was_killed:
+            return False
+
         self.channel.close()
         self.channel = self._start_child()
         return True
@@ -56,13 +68,17 @@ class Link:
     def receive(self) -> list[Line] | None:
         """Reads once. Returns None if the channel has closed."""
         lines = self.channel.receive()
-        self._is_draining |= {"draining": True} in (lines or ())
+        if lines and {"draining": True} in lines:
+            self._is_draining = True
         return lines
 
     def take_reports(self) -> Iterator[list[str]]:
         """Yields the topic, the job's token and the text of each report that has arrived."""
         with suppress(BlockingIOError):
-            while report := self.reports.recv(REPORT_MAX):
+            while True:
+                report = self.reports.recv(REPORT_MAX)
+                if not report:
+                    return
                 yield report.decode(errors="replace").split(" ", 2)
 
     def answer(self, token: str, line: Line) -> None:
@@ -73,9 +89,15 @@ class Link:
         """Asks for no more jobs, and returns the lines that were on their way."""
         self.channel.buffer_drain_notice()
         self.channel.flush()
+
         lines: list[Line] = []
-        while (not self._is_draining and select.select([self.channel], [], [], _ECHO_TIMEOUT)[0]
-               and (more := self.receive()) is not None):
+        while not self._is_draining:
+            readable, _, _ = select.select([self.channel], [], [], _ECHO_TIMEOUT)
+            if not readable:
+                break
+            more = self.receive()
+            if more is None:
+                break
             lines += more
         return lines
 

@@ -4,7 +4,7 @@ import argparse
 import base64
 import json
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
 from typing import Any, NoReturn
@@ -35,9 +35,18 @@ def _parse_task(text: bytes) -> Message | None:
         message: Message = loads(text)
         if message["properties"].pop("body_encoding", None) == "base64":
             message["body"] = base64.b64decode(message["body"])
-        return message if message["headers"]["task"] and message["headers"]["id"] else None
+        headers = message["headers"]
+        is_task = headers["task"] and headers["id"]
+        return message if is_task else None
     except (ValueError, LookupError, TypeError, AttributeError):
         return None
+
+
+def _parse_tasks(texts: Iterable[bytes]) -> Iterator[Message]:
+    for text in texts:
+        task = _parse_task(text)
+        if task:
+            yield task
 
 
 def _unacknowledged_text(entry: bytes) -> bytes:
@@ -48,6 +57,22 @@ def _unacknowledged_text(entry: bytes) -> bytes:
     return entry
 
 
+def _reason_to_stay(job: Job) -> str | None:
+    """Returns why a job cannot move to Redis, or None if it can."""
+    envelopes = json.dumps([job["args"], job["checkpoint"]])
+    if '"[hidden]"' in envelopes:
+        return "it has hidden values; use a web without --hide"
+
+    waits = job["waits"] or {}
+    if waits.get("reason") == "restart":
+        return ("it may have been running when the broker went down; repeat this command after "
+                "the broker's restart-grace")
+
+    if job["state"] == "parked" or was_interrupted(job["attempts"]):
+        return "it has failed, or may have started; decide on the page whether to retry it"
+    return None
+
+
 def _ask_for_app(reason: str) -> NoReturn:
     sys.exit(f"muster: nothing was moved, because {reason}. Name your application with -A so that "
              "the move uses the same broker_transport_options. If several applications share this "
@@ -56,32 +81,39 @@ def _ask_for_app(reason: str) -> NoReturn:
 
 class Move:
     def __init__(self, app: Any, url: str, queues: list[str] | None) -> None:
-        self._app, self._queues = app, queues
+        self._app = app
+        self._queues = queues
         self._channel = app.connection_for_write(url).channel()
         self._redis = Redis(connection_pool=self._channel.pool)  # this one prefixes no keys
         self._prefix = self._channel.global_keyprefix
         self._moved_key = f"{self._prefix}muster.moved"
         self._unacked_key = f"{self._prefix}{self._channel.unacked_key}".encode()
         self._layout = RedisLayout(self._redis, self._channel)
-        self.moved = self.left = 0
+        self.moved = 0
+        self.left = 0
 
     def _leave(self, what: str, why: object) -> None:
         self.left += 1
         print(f"muster: {what} stays: {why}", file=sys.stderr)
 
     def _is_chosen(self, queue: str) -> bool:
-        return not self._queues or to_name(queue) in map(to_name, self._queues)
+        if not self._queues:
+            return True
+        return to_name(queue) in map(to_name, self._queues)
 
     # ---- from Redis ----
 
     def from_redis(self) -> None:
         exchange = f"{self._app.conf.control_exchange}.pidbox"
         topic = self._prefix + self._channel._get_publish_topic(exchange, "")
-        if self._redis.publish(topic, _PING):  # it returns the number of listeners
+        listeners = self._redis.publish(topic, _PING)
+        if listeners:
             raise MusterError("a Celery worker is still connected to Redis, and holds the delayed "
                               "tasks; stop it first")
+
         lists = self._find_lists()
         self._check_unacknowledged()
+
         for tag in self._redis.hkeys(self._unacked_key):
             self._move_unacknowledged(tag)
         for key, queue in lists.items():
@@ -92,10 +124,12 @@ class Move:
         lists = {}
         for key in self._layout.keys("list"):
             ends = self._redis.lrange(key, 0, 9) + self._redis.lrange(key, -10, -1)
-            tasks = list(filter(None, map(_parse_task, ends)))
+            tasks = list(_parse_tasks(ends))
             destinations = self._layout.destinations(tasks, any_prefix=True)
             queue = self._layout.queue_of(key, destinations)
-            if real_queues := self._layout.disguised_queues(queue, destinations):
+
+            real_queues = self._layout.disguised_queues(queue, destinations)
+            if real_queues:
                 if self._is_chosen(queue) or self._is_wanted(key, real_queues):
                     _ask_for_app(f"the list {key.decode(errors='replace')!r} holds tasks for the "
                                  f"queue {min(real_queues)!r}, so their sender has a different "
@@ -106,10 +140,11 @@ class Move:
 
     def _check_unacknowledged(self) -> None:
         """Refuses if killed workers have left tasks where this move would not look."""
-        for key in self._layout.keys("hash", "*unacked*") - {self._unacked_key}:
+        other_keys = self._layout.keys("hash", "*unacked*") - {self._unacked_key}
+        for key in other_keys:
             texts = (_unacknowledged_text(entry) for _, entry in self._redis.hscan_iter(key))
-            tasks = filter(None, map(_parse_task, texts))
-            if self._is_wanted(key, self._layout.destinations(tasks, any_prefix=True)):
+            queues = self._layout.destinations(_parse_tasks(texts), any_prefix=True)
+            if self._is_wanted(key, queues):
                 _ask_for_app(f"{key.decode(errors='replace')!r} holds unacknowledged tasks, so "
                              "their worker has a different global_keyprefix or unacked_key")
 
@@ -122,16 +157,28 @@ class Move:
     def _move_unacknowledged(self, tag: bytes) -> None:
         """Moves a task that a killed worker held. kombu's restore_by_tag() would drop one that came
         through a topic exchange, since only a worker's channel knows the types of exchanges."""
-        text = _unacknowledged_text(self._redis.hget(self._unacked_key, tag) or b"")
+        entry = self._redis.hget(self._unacked_key, tag) or b""
+        text = _unacknowledged_text(entry)
         task = _parse_task(text)
-        queues = self._layout.destinations([task], any_prefix=False) if task else set()
-        if not queues and not self._queues:
-            self._leave_unrouted(task)
-        stored = [self._submit(text, queue) for queue in queues if self._is_chosen(queue)]
-        self.moved += sum(stored)
-        if queues and sum(stored) == len(queues):
-            index_key = self._prefix + self._channel.unacked_index_key
-            self._redis.pipeline().hdel(self._unacked_key, tag).zrem(index_key, tag).execute()
+        queues: set[str] = set()
+        if task:
+            queues = self._layout.destinations([task], any_prefix=False)
+        if not queues:
+            if not self._queues:
+                self._leave_unrouted(task)
+            return
+
+        stored = 0
+        for queue in filter(self._is_chosen, queues):
+            if self._submit(text, queue):
+                stored += 1
+        self.moved += stored
+
+        if stored == len(queues):
+            transaction = self._redis.pipeline()
+            transaction.hdel(self._unacked_key, tag)
+            transaction.zrem(self._prefix + self._channel.unacked_index_key, tag)
+            transaction.execute()
 
     def _leave_unrouted(self, task: Message | None) -> None:
         if task:
@@ -142,8 +189,12 @@ class Move:
             self._leave("an unacknowledged message", "it is not a task of protocol 2")
 
     def _move_list(self, key: bytes, queue: str) -> None:
-        left = 0  # the oldest are at the list's end, where those that stay gather
-        while texts := self._redis.lrange(key, -left - _PAGE, -left - 1):
+        left = 0  # the oldest messages are at the list's end, so skipped ones pile up there
+        while True:
+            texts = self._redis.lrange(key, -left - _PAGE, -left - 1)
+            if not texts:
+                return
+
             for text in reversed(texts):
                 if self._submit(text, queue):
                     self._redis.lrem(key, -1, text)
@@ -152,36 +203,50 @@ class Move:
                     left += 1
 
     def _submit(self, text: bytes, queue: str) -> bool:
-        if not (message := _parse_task(text)):
+        """Returns whether muster has stored the task."""
+        message = _parse_task(text)
+        if not message:
             self._leave(f"a message in {queue}", "it is not a task of protocol 2")
             return False
-        message["queue"], task_id = queue, message["headers"]["id"]
+
+        message["queue"] = queue
         priority = muster_priority(self._channel, message, self._app.conf.broker_transport_options)
         try:
-            job, properties = to_job(message, priority), message["properties"]
-            # Both keys are the same when the move is repeated. The second is for a reused ID.
-            submit = Submit(job, message, key_for(task_id),
-                            lambda: key_for(f"{task_id}/{properties['delivery_tag']}"))
-            Sender(retry_policy_of(self._app), may_spool=False).store([submit])
-            if submit.is_repeat:
-                raise MusterError("another job has its key")
-            return True
+            self._store(message, priority)
         except (MusterError, ValueError) as error:
             if getattr(error, "code", "invalid") not in REFUSED_CODES:
                 raise
-            self._leave(f"task {task_id}", error)
+            self._leave(f"task {message['headers']['id']}", error)
             return False
+        return True
+
+    def _store(self, message: Message, priority: int) -> None:
+        """Both idempotency keys are the same when the move is repeated."""
+        task_id = message["headers"]["id"]
+
+        def key_for_reused_id() -> str:
+            delivery_tag = message["properties"]["delivery_tag"]
+            return key_for(f"{task_id}/{delivery_tag}")
+
+        job = to_job(message, priority)
+        submit = Submit(job, message, key_for(task_id), key_for_reused_id)
+        sender = Sender(retry_policy_of(self._app), may_spool=False)
+        sender.store([submit])
+        if submit.is_repeat:
+            raise MusterError("another job has its key")
 
     # ---- to Redis ----
 
     def check_default_options(self) -> None:
         """Refuses if the workers that used this Redis would not look where the tasks would go."""
         bindings = self._layout.bindings
-        unprefixed = [one for one in bindings if not one.prefix]
-        declared = {to_name(one.queue) for one in bindings}
-        served = {to_name(one.queue) for one in unprefixed}
-        served_by_priority = {to_name(one.queue) for one in unprefixed
-                              if one.sep == self._channel.sep}
+        unprefixed = [binding for binding in bindings if not binding.prefix]
+        with_same_sep = [binding for binding in unprefixed if binding.sep == self._channel.sep]
+
+        declared = {to_name(binding.queue) for binding in bindings}
+        served = {to_name(binding.queue) for binding in unprefixed}
+        served_by_priority = {to_name(binding.queue) for binding in with_same_sep}
+
         for job in chain(find_tasks(state="scheduled"), find_tasks(state="ready")):
             queue = job["queue"]
             if queue not in declared or not self._is_chosen(queue):
@@ -192,27 +257,32 @@ class Move:
                 _ask_for_app(f"the queue {queue!r} has a different sep in this Redis")
 
     def to_redis(self) -> None:
-        for worker in ask("GET", "workers"):
-            if CANCEL_HANDLER in worker["kinds"] and any(map(self._is_chosen, worker["queues"])):
-                raise MusterError(f"the worker {worker['name']} is still on muster; stop it first")
+        self._check_no_worker_on_muster()
+
         for job in self._waiting_tasks():
-            if '"[hidden]"' in json.dumps([job["args"], job["checkpoint"]]):
-                self._leave(f"job {job['id']}", "it has hidden values; use a web without --hide")
-            elif (job["waits"] or {}).get("reason") == "restart":
-                self._leave(f"job {job['id']}", "it may have been running when the broker went "
-                            "down; repeat this command after the broker's restart-grace")
-            elif job["state"] == "parked" or was_interrupted(job["attempts"]):
-                self._leave(f"job {job['id']}", "it has failed, or may have started; decide on "
-                            "the page whether to retry it")
+            reason = _reason_to_stay(job)
+            if reason:
+                self._leave(f"job {job['id']}", reason)
             else:
                 self._push(job)
                 ask("POST", f"jobs/{job['id']}/cancel")
                 self.moved += 1
-        # Each cancel has left a job that would mark the task as revoked.
-        for handler in find_jobs(kind=CANCEL_HANDLER, state="ready"):
-            if self._redis.sismember(self._moved_key, json.loads(handler["meta"])["id"]):
-                ask("POST", f"jobs/{handler['id']}/cancel")
+
+        self._drop_cancel_handlers()
         self._redis.delete(self._moved_key)
+
+    def _check_no_worker_on_muster(self) -> None:
+        for worker in ask("GET", "workers"):
+            is_celery = CANCEL_HANDLER in worker["kinds"]
+            if is_celery and any(map(self._is_chosen, worker["queues"])):
+                raise MusterError(f"the worker {worker['name']} is still on muster; stop it first")
+
+    def _drop_cancel_handlers(self) -> None:
+        """Each cancel has left a job that would mark the moved task as revoked."""
+        for handler in find_jobs(kind=CANCEL_HANDLER, state="ready"):
+            cancelled_id = json.loads(handler["meta"])["id"]
+            if self._redis.sismember(self._moved_key, cancelled_id):
+                ask("POST", f"jobs/{handler['id']}/cancel")
 
     def _waiting_tasks(self) -> Iterator[Job]:
         for state in "scheduled", "ready", "parked":  # in this order, none is missed when it is due
@@ -223,18 +293,25 @@ class Move:
     def _push(self, job: Job) -> None:
         if self._redis.sismember(self._moved_key, job["id"]):
             return
+
         message = unpack(job)
-        message["properties"]["delivery_tag"] = job["id"]  # a copy from the page has its original's
-        message["body"], message["properties"]["body_encoding"] = self._channel.encode_body(
-            message["body"], "base64")
-        key = self._channel._q_for_pri(message.pop("queue"),
-                                       self._channel._get_message_priority(message))
+        properties = message["properties"]
+        properties["delivery_tag"] = job["id"]  # a copy made on the page has its original's tag
+        body, encoding = self._channel.encode_body(message["body"], "base64")
+        message["body"] = body
+        properties["body_encoding"] = encoding
+
+        queue = message.pop("queue")
+        priority = self._channel._get_message_priority(message)
+        key = self._prefix + self._channel._q_for_pri(queue, priority)
+
         transaction = self._redis.pipeline()
-        transaction.lpush(self._prefix + key, dumps(message)).sadd(self._moved_key, job["id"])
+        transaction.lpush(key, dumps(message))
+        transaction.sadd(self._moved_key, job["id"])
         transaction.execute()
 
 
-def main(words: Sequence[str]) -> int:
+def _build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="muster celery", description="Moves waiting tasks from Redis to the muster at "
         "MUSTER_URL, or back. Stop the workers on the side that the tasks leave.")
@@ -244,17 +321,32 @@ def main(words: Sequence[str]) -> int:
     direction.add_argument("--to", metavar="URL", help="the Redis to go back to")
     parser.add_argument("-A", "--app", help="the application, for its broker_transport_options")
     parser.add_argument("-Q", "--queues", type=lambda text: text.split(","), help="only these")
+    return parser
+
+
+def main(words: Sequence[str]) -> int:
+    parser = _build_parser()
     options = parser.parse_args(words)
-    if not (url := options.source or options.to).startswith(("redis", "sentinel")):
+    url = options.source or options.to
+    if not url.startswith(("redis", "sentinel")):
         parser.error("the URL must be that of a Redis, such as redis://localhost:6379/0")
-    app = find_app(options.app, imp=import_from_cwd) if options.app else Celery()
+
+    if options.app:
+        app = find_app(options.app, imp=import_from_cwd)
+    else:
+        app = Celery()
     app.set_current()
+
     try:
         move = Move(app, url, options.queues)
         if options.to and not options.app:
             move.check_default_options()
-        move.from_redis() if options.source else move.to_redis()
+        if options.source:
+            move.from_redis()
+        else:
+            move.to_redis()
     except (MusterError, *app.connection_for_write(url).connection_errors) as error:
         sys.exit(f"muster: {error}\nRepeat the command; no task is moved twice.")
+
     print(f"moved {move.moved} tasks, and left {move.left}")
     return 1 if move.left else 0

@@ -39,8 +39,13 @@ class OpenJob:
     def may_have_run(self) -> bool:
         """False if the line alone shows that this is the first run of its message."""
         job_id, _, number = self.token.partition(".")
-        retry_of = (self.line.get("checkpoint") or {}).get("retry_of")
-        return number != "1" and retry_of != f"{job_id}.{int(number) - 1}"
+        checkpoint = self.line.get("checkpoint") or {}
+        retry_of = checkpoint.get("retry_of")
+        if number == "1":
+            return False
+
+        previous_token = f"{job_id}.{int(number) - 1}"
+        return retry_of != previous_token
 
 
 class OpenJobs:
@@ -75,15 +80,22 @@ class OpenJobs:
             for topic, token, text in self._link.take_reports():
                 if topic == "log":
                     self._link.channel.send_report({"token": token, "log": text})
-                elif topic == "retry" and (job := self.get(token)) and job.run:
-                    job.run.retry = NextAttempt(*json.loads(text))
+                elif topic == "retry":
+                    self._note_retry(token, text)
+
+    def _note_retry(self, token: str, text: str) -> None:
+        job = self.get(token)
+        if job and job.run:
+            job.run.retry = NextAttempt(*json.loads(text))
 
     def answer(self, job: OpenJob, line: Line) -> None:
         """Only a job's first answer counts."""
         if job.is_in_pool and self.on_task_end:
             self.on_task_end()
+
         with self._lock:
-            if self._by_token.pop(job.token, None):
+            was_open = self._by_token.pop(job.token, None) is not None
+            if was_open:
                 self.read_reports()
                 self._link.answer(job.token, line)
 

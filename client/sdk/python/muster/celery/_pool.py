@@ -22,7 +22,8 @@ class PoolHooks:
     """Create it before the pool forks. Its callbacks may come from the threads of a pool."""
 
     def __init__(self, pool: Any, jobs: OpenJobs) -> None:
-        self._pool, self._jobs = pool, jobs
+        self._pool = pool
+        self._jobs = jobs
         self._gate = StartGate() if is_prefork(pool) else None  # the others start a task at once
         self._in_pool_at_shutdown: list[OpenJob] = []
 
@@ -34,20 +35,27 @@ class PoolHooks:
         signals.task_revoked.connect(self._on_revoked, dispatch_uid=uuid4())
 
     def _job_of(self, properties: Any) -> OpenJob | None:
-        return self._jobs.get((properties or {}).get("delivery_tag", ""))
+        if not properties:
+            return None
+        return self._jobs.get(properties.get("delivery_tag", ""))
 
     # ---- on the way into the pool ----
 
     def _on_received(self, request: Any, **_: Any) -> None:
-        if (job := self._job_of(request.message.properties)) and job.run:
-            job.request = request
-            job.run.gate_fd = self._gate.fd if self._gate else None
-            job.run.successor_ids = tuple(task_ids(request.message.payload[2]))
-            job.run.chord_id = request.group if request.chord else None
-            request.request_dict["eta"] = job.eta
-            request.on_reject = lambda logger, errors, requeue: setattr(job, "requeued", requeue)
-            request.execute_using_pool = partial(self._execute, job, request.execute_using_pool)
-            request.cancel = partial(self._on_cancel, job, request.cancel)
+        job = self._job_of(request.message.properties)
+        if not job or not job.run:
+            return
+
+        job.request = request
+        job.run.gate_fd = self._gate.fd if self._gate else None
+        canvas = request.message.payload[2]  # after the args and kwargs
+        job.run.successor_ids = tuple(task_ids(canvas))
+        job.run.chord_id = request.group if request.chord else None
+
+        request.request_dict["eta"] = job.eta
+        request.on_reject = partial(self._on_reject, job)
+        request.execute_using_pool = partial(self._execute, job, request.execute_using_pool)
+        request.cancel = partial(self._on_cancel, job, request.cancel)
 
     def _execute(self, job: OpenJob, execute: Callable[..., Any], pool: Any) -> Any:
         """If a task cannot enter the pool, only TaskRevokedError makes Celery free its place."""
@@ -64,9 +72,12 @@ class PoolHooks:
         """Wraps the call of the pool, and its callbacks."""
         if "correlation_id" not in options:  # it is not a task
             return apply(tracer, arguments, kwargs, **options)
+
         _, task_id, request, *_ = arguments
-        if not (job := self._job_of(request["properties"])):  # it was stopped while it waited
+        job = self._job_of(request["properties"])
+        if not job:  # the task was stopped while it waited
             raise TaskRevokedError(task_id)
+
         job.is_in_pool = True
         job.may_have_started = not self._gate
         options["accept_callback"] = partial(self._on_accepted, job, options["accept_callback"])
@@ -81,11 +92,18 @@ class PoolHooks:
         callback(*arguments)
 
     def _read_gate(self) -> None:
-        for token in self._gate.take_tokens() if self._gate else ():
-            if job := self._jobs.get(token):
+        if not self._gate:
+            return
+
+        for token in self._gate.take_tokens():
+            job = self._jobs.get(token)
+            if job:
                 job.may_have_started = True
 
     # ---- the ways in which a task ends ----
+
+    def _on_reject(self, job: OpenJob, logger: Any, errors: Any, requeue: bool) -> None:
+        job.requeued = requeue
 
     def _on_revoked(self, request: Any, **_: Any) -> None:
         job = self._job_of(request.properties)
@@ -98,14 +116,14 @@ class PoolHooks:
                 callback(result.result)
             finally:
                 self._answer_result(job, result)
-        elif result is None:  # it has found the gate shut
+        elif result is None:  # the task has found the gate shut
             self._jobs.release(job)
         elif isinstance(result, tuple):  # gevent and eventlet report a killed task as a success
             try:
                 callback(result)
             finally:
                 self._answer_killed_greenlet(job)
-        else:  # it raised SystemExit in a pool without processes
+        else:  # the task raised SystemExit in a pool without processes
             self._on_error(job, job.request.on_failure, result)
 
     def _answer_result(self, job: OpenJob, traced: Traced) -> None:

@@ -12,7 +12,9 @@ _ANY_BINDING = re.compile(r"(.*?)(\W+)(\^.*\$|)\2(.+)")
 
 def route_of(message: Message) -> tuple[str, str]:
     delivery_info = message["properties"].get("delivery_info") or {}
-    return delivery_info.get("exchange") or "", delivery_info.get("routing_key") or ""
+    exchange = delivery_info.get("exchange") or ""
+    routing_key = delivery_info.get("routing_key") or ""
+    return exchange, routing_key
 
 
 class _Binding(NamedTuple):
@@ -31,11 +33,14 @@ class _Binding(NamedTuple):
 
 def _parse_binding(text: str, prefix: str, expected_sep: str) -> _Binding | None:
     if text.count(expected_sep) == 2:
-        return _Binding(prefix, expected_sep, *text.split(expected_sep))
-    if parts := _ANY_BINDING.fullmatch(text):
-        routing_key, sep, pattern, queue = parts.groups()
-        return _Binding(prefix, sep, routing_key, pattern, queue)
-    return None
+        routing_key, pattern, queue = text.split(expected_sep)
+        return _Binding(prefix, expected_sep, routing_key, pattern, queue)
+
+    match = _ANY_BINDING.fullmatch(text)
+    if not match:
+        return None
+    routing_key, sep, pattern, queue = match.groups()
+    return _Binding(prefix, sep, routing_key, pattern, queue)
 
 
 class RedisLayout:
@@ -43,12 +48,16 @@ class RedisLayout:
     queue, or priority 5 of the queue `shard`."""
 
     def __init__(self, redis: Any, channel: Any) -> None:
-        self._redis, self._channel, self._prefix = redis, channel, channel.global_keyprefix
+        self._redis = redis
+        self._channel = channel
+        self._prefix = channel.global_keyprefix
+
         self._by_exchange: dict[str, list[_Binding]] = {}
         self.bindings: list[_Binding] = []
         for key in self.keys("set", f"*{_BINDINGS_KEY}*"):
             self._read_bindings(key)
-        self._declared = {one.queue for one in self.bindings if one.prefix == self._prefix}
+        self._declared = {binding.queue for binding in self.bindings
+                          if binding.prefix == self._prefix}
 
     def keys(self, of_type: str, pattern: str = "*") -> set[bytes]:
         keys = self._redis.scan_iter(pattern, count=1000, _type=of_type)
@@ -58,8 +67,11 @@ class RedisLayout:
         prefix, _, exchange = key.decode(errors="replace").partition(_BINDINGS_KEY)
         if exchange.endswith(".pidbox"):  # it carries no tasks, and its bindings pile up
             return
-        for text in self._redis.smembers(key):
-            if binding := _parse_binding(text.decode(errors="replace"), prefix, self._channel.sep):
+
+        for member in self._redis.smembers(key):
+            text = member.decode(errors="replace")
+            binding = _parse_binding(text, prefix, self._channel.sep)
+            if binding:
                 self.bindings.append(binding)
                 self._by_exchange.setdefault(exchange, []).append(binding)
 
@@ -70,7 +82,8 @@ class RedisLayout:
             if routing_key and not exchange:
                 queues.add(routing_key)
             for binding in self._by_exchange.get(exchange, []):
-                if (any_prefix or binding.prefix == self._prefix) and binding.matches(routing_key):
+                is_in_scope = any_prefix or binding.prefix == self._prefix
+                if is_in_scope and binding.matches(routing_key):
                     queues.add(binding.queue)
         return queues
 
@@ -78,8 +91,10 @@ class RedisLayout:
         """Returns the queue of a list, provided that the move has the application's options."""
         name = key.decode(errors="replace").removeprefix(self._prefix)
         queue, _, step = name.rpartition(self._channel.sep)
-        has_step = queue and step in map(str, self._channel.priority_steps)
-        return queue if has_step and name not in destinations else name
+        has_step = bool(queue) and step in map(str, self._channel.priority_steps)
+        if has_step and name not in destinations:
+            return queue
+        return name
 
     def disguised_queues(self, name: str, destinations: set[str]) -> set[str]:
         """Returns the destinations that an unknown prefix or priority has turned into this name."""
@@ -90,5 +105,7 @@ class RedisLayout:
 
     def is_of_another_app(self, key: bytes) -> bool:
         """Whether the key has another prefix, although the move's own prefix is in use too."""
-        others = {one.prefix.encode() for one in self.bindings if one.prefix != self._prefix}
-        return bool(self._declared) and key.startswith(tuple(others))
+        if not self._declared:
+            return False
+        other_prefixes = {binding.prefix for binding in self.bindings} - {self._prefix}
+        return any(key.startswith(prefix.encode()) for prefix in other_prefixes)

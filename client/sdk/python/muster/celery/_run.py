@@ -25,7 +25,8 @@ _CHECKPOINT_MAX = 60_000  # bytes of JSON; muster allows 64 KiB
 
 def identify(message: Message) -> tuple[object, ...]:
     """What a retry must have in common with its task to remain the same job."""
-    headers, priority = message["headers"], message["properties"].get("priority", 0)
+    headers = message["headers"]
+    priority = message["properties"].get("priority", 0)
     return headers["id"], headers["task"], message["queue"], priority
 
 
@@ -68,23 +69,33 @@ class Run:
     @property
     def origin(self) -> str:
         """Who sends its successors: its job, or any member of its chord."""
-        return f"group {self.chord_id}" if self.chord_id else f"job {self.job_id}"
+        if self.chord_id:
+            return f"group {self.chord_id}"
+        return f"job {self.job_id}"
 
     def take_retry(self, message: Message, envelope: Envelope, eta: datetime | None) -> bool:
         """Keeps the message if it is this task's retry, and can be the job's checkpoint.
 
         It is caught here, since applications swallow the exception Retry.
         """
-        if (self.retry or identify(message) != self.identity
-                or message["headers"].get("retries") != self.retries + 1
-                or len(to_json(envelope).encode()) > _CHECKPOINT_MAX):
+        if self.retry or not self._is_own_retry(message):
             return False
-        self.retry = NextAttempt(envelope, eta.timestamp() if eta else time.time())
+        checkpoint = to_json(envelope).encode()
+        if len(checkpoint) > _CHECKPOINT_MAX:
+            return False
+
+        due = eta.timestamp() if eta else time.time()
+        self.retry = NextAttempt(envelope, due)
         self._report("retry", to_json(self.retry).encode())
         return True
 
+    def _is_own_retry(self, message: Message) -> bool:
+        is_same_task = identify(message) == self.identity
+        return is_same_task and message["headers"].get("retries") == self.retries + 1
+
     def log(self, text: str) -> None:
-        self.unsent_log = (self.unsent_log + text.encode(errors="replace"))[-_LOG_PART_MAX:]
+        unsent = self.unsent_log + text.encode(errors="replace")
+        self.unsent_log = unsent[-_LOG_PART_MAX:]
         if self._report("log", self.unsent_log):
             self.unsent_log = b""
 
@@ -92,7 +103,9 @@ class Run:
         """Tells the main process at once if it has room, since the task may yet be killed."""
         # eventlet's os.write() would wait, and fails if two tasks call it at the same time.
         with suppress(OSError), io.FileIO(self.report_fd, "w", closefd=False) as reports:
-            return bool(reports.write(f"{topic} {self.token} ".encode() + data))
+            header = f"{topic} {self.token} ".encode()
+            written = reports.write(header + data)
+            return bool(written)
         return False
 
 
@@ -101,12 +114,20 @@ current_run: ContextVar[Run | None] = ContextVar("muster.celery.current_run", de
 
 class _JobLogHandler(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
-        if run := current_run.get():
+        run = current_run.get()
+        if run:
             with suppress(Exception):  # the application's own handlers report a bad record
                 run.log(f"{self.format(record)}\n")
 
 
 _job_log = _JobLogHandler()
+
+
+def _capture_logs() -> None:
+    logging.root.addHandler(_job_log)
+    task_logger = logging.getLogger("celery.task")
+    if not task_logger.propagate:
+        task_logger.addHandler(_job_log)
 
 
 @dataclass
@@ -130,18 +151,19 @@ def trace(run: Run, tracer: Callable[..., Any], *arguments: Any) -> Traced | Non
     """Calls Celery's tracer, which runs the task. Returns None if it may no longer start."""
     if run.gate_fd is not None and not pass_gate(run.gate_fd, run.token):
         return None
-    logging.root.addHandler(_job_log)
-    if not (task_logger := logging.getLogger("celery.task")).propagate:
-        task_logger.addHandler(_job_log)
+
+    _capture_logs()
     earlier = current_run.set(run)
     try:
         traced = Traced(run, tracer(*arguments))
-        if isinstance(retry := traced.error, Retry):
-            retry.exc = get_pickleable_exception(retry.exc)  # Celery 5.2 does not see to this
+        error = traced.error
+        if isinstance(error, Retry):
+            error.exc = get_pickleable_exception(error.exc)  # Celery 5.2 does not do this itself
         return traced
     except (Exception, WorkerShutdown, WorkerTerminate):
         # Only prefork reports these, and it would lose the retry, as when the backend is down.
-        if os.getpid() != run.worker_pid and not run.retry:
+        is_prefork_child = os.getpid() != run.worker_pid
+        if is_prefork_child and not run.retry:
             raise
         return Traced(run, (1, ExceptionInfo(), 0))
     finally:

@@ -15,7 +15,9 @@ from celery.concurrency import solo
 
 from ._pool import is_prefork
 
-_WARM, _COLD = "worker_Warm", "worker_Cold"  # the names of Celery's handlers
+# The names of Celery's handlers.
+_WARM = "worker_Warm"
+_COLD = "worker_Cold"
 
 
 def _can_defer(handler_name: str, pool: Any) -> bool:
@@ -38,9 +40,13 @@ class ShutdownSignals:
     def install(self, pool: Any) -> None:
         for number in signal.SIGTERM, signal.SIGINT, signal.SIGQUIT:
             handler: Any = signal.getsignal(number)
-            if (name := getattr(handler, "__name__", "")) in (_WARM, _COLD):
-                with suppress(ValueError):  # this worker is not in the main thread
-                    signal.signal(number, partial(self._on_signal, handler, _can_defer(name, pool)))
+            name = getattr(handler, "__name__", "")
+            if name not in (_WARM, _COLD):
+                continue
+
+            wrapper = partial(self._on_signal, handler, _can_defer(name, pool))
+            with suppress(ValueError):  # this worker is not in the main thread
+                signal.signal(number, wrapper)
 
     def fileno(self) -> int:
         return self._reader.fileno()

@@ -22,7 +22,10 @@ class StartGate:
     def take_tokens(self) -> Iterator[str]:
         """Yields the tokens of the jobs that have passed since the last call."""
         with suppress(BlockingIOError):
-            while token := self._reader.recv(_TOKEN_MAX):
+            while True:
+                token = self._reader.recv(_TOKEN_MAX)
+                if not token:
+                    return
                 yield token.decode()
 
     def shut(self) -> None:

@@ -53,7 +53,9 @@ def random_key() -> str:
 class _TaskEntry(Entry):
     def spooled_line(self) -> bytes:
         """A spooled job gets a new key if it can, since nobody could resolve a conflict later."""
-        return self.line if self.may_exist else Entry(self.job, random_key()).line
+        if self.may_exist:
+            return self.line
+        return Entry(self.job, random_key()).line
 
 
 class Submit:
@@ -65,8 +67,10 @@ class Submit:
 
     def __init__(self, job: Job, message: Message, key: str,
                  second_key: Callable[[], str | None]) -> None:
-        self._job, self._message = job, message
-        self._key, self._second_key = key, second_key
+        self._job = job
+        self._message = message
+        self._key = key
+        self._second_key = second_key
         self._has_second_key = False
         self._may_exist = False
         self.is_pending = True
@@ -74,7 +78,8 @@ class Submit:
         self.error: MusterError | None = None  # of the latest try
 
     def new_entry(self) -> Entry:
-        entry = _TaskEntry(self._job | {"idempotency_key": self._key}, self._key, config.spool)
+        job = self._job | {"idempotency_key": self._key}
+        entry = _TaskEntry(job, self._key, config.spool)
         entry.may_exist = self._may_exist
         entry.may_change_key = True
         return entry
@@ -86,8 +91,11 @@ class Submit:
             self._compress()
 
     def take_outcome(self, entry: Entry) -> None:
-        """If it remains pending without an error, it has changed and needs another try."""
-        self._key, self._may_exist, self.error = entry.key, entry.may_exist, None
+        """A submit that remains pending without an error has changed, and needs another try."""
+        self._key = entry.key
+        self._may_exist = entry.may_exist
+        self.error = None
+
         if not isinstance(entry.outcome, MusterError):
             self.is_pending = False
         elif entry.outcome.code == "key_conflict":
@@ -106,10 +114,14 @@ class Submit:
         except MusterError as error:
             self._fail(error)
             return
+
         if key:
-            self._key, self._has_second_key, self._may_exist = key, True, False
+            self._key = key
+            self._has_second_key = True
+            self._may_exist = False
         else:
-            self.is_pending, self.is_repeat = False, True
+            self.is_pending = False
+            self.is_repeat = True
 
     def _fail(self, error: MusterError) -> None:
         self.error = error
@@ -134,8 +146,11 @@ class Sender:
         """Leaves any errors in the submits."""
         due = [submit for submit in submits if submit.is_pending]
         if len(due) > 1 and due[0].error:  # in an outage, only a single job fails fast
-            self.try_once(due[:1])
-            due = [] if due[0].is_pending else due[1:]
+            probe = due.pop(0)
+            self.try_once([probe])
+            if probe.is_pending:
+                return
+
         while due:
             self._send(due)
             due = [submit for submit in due if submit.is_pending and not submit.error]
@@ -150,11 +165,13 @@ class Sender:
         if self._spool:
             for submit in submits:
                 submit.prepare_for_spool()
+
         entries = [submit.new_entry() for submit in submits]
         if self._spool:
             for future in self._spool.submit(entries, block=True):
                 future.result()
         else:
             get_outbox().send(entries, "once", block=True).result()
+
         for submit, entry in zip(submits, entries):
             submit.take_outcome(entry)

@@ -64,14 +64,21 @@ class Channel(virtual.Channel):
         for queue in list(app.amqp.queues.values()):
             queue(self).declare()
         bound_queues = super()._lookup(exchange, routing_key, default)
-        # Applications in one process share their connections, and so the bindings on them.
         self.connection.routing_apps.add(app)
-        foreign_queues = {name for other in self.connection.routing_apps
-                          for name in list(other.amqp.queues) if name not in app.amqp.queues}
-        if queues := [name for name in bound_queues if name not in foreign_queues]:
+
+        foreign_queues = self._queues_of_other_apps(app)
+        queues = [name for name in bound_queues if name not in foreign_queues]
+        if queues:
             return queues
         raise ImproperlyConfigured(f"the exchange {exchange!r} leads to no queue for the key "
                                    f"{routing_key!r}; name a queue, or add it to task_queues")
+
+    def _queues_of_other_apps(self, app: Any) -> set[str]:
+        """Applications in one process share their connections, and so the bindings on them."""
+        names: list[str] = []
+        for other in self.connection.routing_apps:
+            names.extend(other.amqp.queues)
+        return {name for name in names if name not in app.amqp.queues}
 
     def _put(self, queue: str, message: Message, **options: Any) -> None:
         priority = muster_priority(self, message, self.connection.client.transport_options)
@@ -88,7 +95,8 @@ class Channel(virtual.Channel):
     def basic_ack(self, *arguments: Any, **options: Any) -> None:
         """Does nothing, since the task's outcome answers its job."""
 
-    basic_reject = _delete = basic_ack
+    basic_reject = basic_ack
+    _delete = basic_ack
 
     def after_reply_message_received(self, queue: str) -> None:
         _control.awaited.pop(queue, None)
@@ -114,7 +122,8 @@ class Channel(virtual.Channel):
 
 class Transport(virtual.Transport):
     Channel = Channel
-    driver_type = driver_name = "muster"
+    driver_type = "muster"
+    driver_name = "muster"
     implements = virtual.Transport.implements.extend(asynchronous=True)
     default_connection_params: dict[str, Any] = {}
 
@@ -133,13 +142,19 @@ class Transport(virtual.Transport):
         self.routing_apps: WeakSet[Any] = WeakSet()  # those that have declared their bindings here
 
     def drain_events(self, connection: Any, timeout: float | None = None) -> None:
-        for queue in self._callbacks.keys() & _control.awaited.keys():
+        reply_queues = self._callbacks.keys() & _control.awaited.keys()
+        for queue in reply_queues:
             with as_kombu_errors():
                 reply = _control.awaited[queue].take(timeout)
             if reply:
-                self._deliver({**JSON_CONTENT, "body": dumps(reply),
-                               "properties": {"delivery_tag": queue}}, queue)
+                properties = {"delivery_tag": queue}
+                message = {**JSON_CONTENT, "body": dumps(reply), "properties": properties}
+                self._deliver(message, queue)
                 return
-        if not self.wait_for_jobs or any(queue.endswith(".pidbox") for queue in self._callbacks):
+
+        if not self.wait_for_jobs or self._consumes_pidbox():
             raise socket.timeout()
         self.wait_for_jobs(timeout)  # for pools without an event loop, such as gevent
+
+    def _consumes_pidbox(self) -> bool:
+        return any(queue.endswith(".pidbox") for queue in self._callbacks)
