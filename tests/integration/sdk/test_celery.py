@@ -21,8 +21,8 @@ def refused(words, call):
 connection = app.connection()
 refused("Broadcast", lambda: mark.apply_async(queue=kombu.common.Broadcast("all"),
                                               declare=[kombu.common.Broadcast("all")]))
-refused("leads to no queue", lambda: mark.apply_async(exchange="orders", routing_key="eu"))
-refused("only Celery's tasks", lambda: connection.Producer().publish({}, routing_key="own"))
+refused("has no queue bound", lambda: mark.apply_async(exchange="orders", routing_key="eu"))
+refused("only Celery tasks", lambda: connection.Producer().publish({}, routing_key="own"))
 refused("only a Celery worker", lambda: connection.SimpleQueue("own").get(timeout=1))
 refused("Flower", lambda: app.events.Receiver(connection).capture(timeout=1))
 refused("pool_grow", lambda: app.control.pool_grow())

@@ -6,8 +6,9 @@ import celery
 from celery.exceptions import ImproperlyConfigured
 
 if celery.VERSION < (5, 2):
-    raise ImproperlyConfigured(f"muster needs Celery 5.2 or later, not {celery.__version__}; "
-                               "upgrade Celery first")
+    raise ImproperlyConfigured(
+        f"muster requires Celery 5.2 or later, but {celery.__version__} is installed; "
+        "upgrade Celery")
 
 from . import _consumer  # noqa: E402, F401  (it joins each worker that starts)
 from ._transport import Transport  # noqa: E402

@@ -13,12 +13,12 @@ _DEATHS_MAX = 5  # in a row, of the process that runs a task with reject_on_work
 
 WORKER_LOST: Line = {"park": {
     "code": "worker_lost",
-    "message": "its worker was lost while it may have been running, and without acks_late a task "
-               "never starts twice by itself; retry it if that is safe"}}
+    "message": "the worker was lost and may have started this task; tasks without acks_late are "
+               "not rerun automatically, so retry it if that is safe"}}
 REFUSED: Line = {"park": {
     "code": "refused",
-    "message": "Celery refused the message, as for a serializer that accept_content lacks; see the "
-               "worker's log"}}
+    "message": "Celery rejected the message, possibly because its serializer is not listed in "
+               "accept_content; see the worker's log"}}
 
 
 def milliseconds(seconds: float) -> str:

@@ -46,18 +46,21 @@ def _check_internals(consumer: Any) -> None:
     for owner, names in _INTERNALS.items():
         for name in names:
             if not hasattr(owners[owner], name):
-                raise ImproperlyConfigured(f"this Celery lacks {owner}.{name}; update muster-jobs")
+                raise ImproperlyConfigured(
+                    f"unsupported Celery version: {owner}.{name} not found; upgrade muster-jobs")
 
 
 def _check_tasks(app: Any) -> None:
     if len(app.tasks) > TASKS_MAX:
-        raise ImproperlyConfigured(f"a worker of muster runs at most {TASKS_MAX} tasks, and "
-                                   f"this one has {len(app.tasks)}; import fewer in each")
+        raise ImproperlyConfigured(
+            f"too many registered tasks ({len(app.tasks)}): muster supports at most {TASKS_MAX} "
+            "per worker; split the tasks across several workers")
 
     for task in app.tasks.values():
         if task.Strategy != Task.Strategy:
-            raise ImproperlyConfigured(f"muster cannot run {task.name}, which has its own Strategy "
-                                       "as with celery-batches; make it an ordinary task")
+            raise ImproperlyConfigured(
+                f"task {task.name} uses a custom Strategy (as in celery-batches), which muster "
+                "does not support; convert it to an ordinary task")
 
 
 class MusterStep(bootsteps.StartStopStep):
@@ -129,8 +132,9 @@ class MusterStep(bootsteps.StartStopStep):
 
     def _add_queue(self, add: Callable[..., None], queue: str, *rest: Any, **options: Any) -> None:
         if len({*self._transport.served_queues, queue}) > QUEUES_MAX:
-            raise ImproperlyConfigured(f"a worker of muster serves at most {QUEUES_MAX} queues; "
-                                       f"add {queue!r} to another worker")
+            raise ImproperlyConfigured(
+                f"muster supports at most {QUEUES_MAX} queues per worker; "
+                f"add {queue!r} to another worker")
 
         self._transport.served_queues += (queue,)  # or the transport would refuse to consume it
         try:
@@ -185,10 +189,10 @@ class MusterStep(bootsteps.StartStopStep):
         self._jobs.forget_all()
 
         if self._link.replace_killed_child():
-            logger.warning("muster-worker was killed, and starts again")
+            logger.warning("muster-worker was killed and has been restarted")
             self._start_reading()
         elif self._link.has_child:
-            logger.critical("muster-worker has exited; its reason is on standard error")
+            logger.critical("muster-worker has exited; see standard error for details")
             state.should_stop = 1  # Celery's exit status
         else:
             state.should_stop = 0

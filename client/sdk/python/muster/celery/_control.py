@@ -25,8 +25,8 @@ _WORKERS_TIMEOUT = 1  # seconds; a web request may be waiting
 _REVOKED_MAX = 2000  # IDs that a new worker is told; as UUIDs, they fit the default max-payload
 _COMMAND_OPTIONS = {"max_attempts": 1, "discard_failed": True, "expires_in": "5m",
                     "run_timeout": LONGEST_RUN}
-_RESIZE = "restart the worker with another size, or use `muster limit set`"
-_INSTEAD = {"enable_events": "use muster's page, or `muster monitor`",
+_RESIZE = "restart the worker with a different pool size, or use `muster limit set`"
+_INSTEAD = {"enable_events": "use muster's web page or `muster monitor`",
             "pool_grow": _RESIZE, "pool_shrink": _RESIZE, "autoscale": _RESIZE}
 _QUEUE_COMMANDS = "add_consumer", "cancel_consumer"
 CHANGES_QUEUES = "/queues"  # ends the control kind of a worker that can follow those two commands
@@ -62,7 +62,8 @@ def _optional_if_hello(method: str) -> Iterator[None]:
     except MusterError as error:
         if method != "hello":
             raise
-        logging.getLogger("muster").warning("cannot ask other workers what is revoked: %s", error)
+        logging.getLogger("muster").warning(
+            "cannot ask other workers for their revoked tasks: %s", error)
 
 
 class Replies:
@@ -99,9 +100,10 @@ def _await_reply(job_id: str, deadline: float) -> Any:
 
     if job["result"] == _WITHHELD:
         raise MusterError(
-            f"the reply of {job['worker']} is withheld, since it may describe queues that this "
-            "token does not cover; use a token for all of that worker's queues, or choose other "
-            "workers with `destination`. A worker before muster 0.4 needs an unrestricted token",
+            f"the reply from {job['worker']} was withheld because it may describe queues that this "
+            "token does not cover; use a token that covers all of that worker's queues, or select "
+            "other workers with `destination` (workers older than muster 0.4 require an "
+            "unrestricted token)",
             "denied")
     if isinstance(job["result"], str):
         raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
@@ -145,8 +147,8 @@ def _check_can_change_queues(method: str, kinds: set[str]) -> None:
         if not kind.endswith(CHANGES_QUEUES):
             worker = kind.split("/")[-2]
             raise ImproperlyConfigured(
-                f"the worker {worker} cannot follow {method}, because it predates "
-                "muster 0.4 or runs under --queue or --processes; restart it with a different -Q")
+                f"worker {worker} does not support {method} because it is older than muster 0.4 or "
+                "runs under --queue or --processes; restart it with a different -Q")
 
 
 def _submit_command(queue: str, kinds: set[str], message: Message) -> list[str]:

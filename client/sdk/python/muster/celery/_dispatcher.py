@@ -68,8 +68,9 @@ class Dispatcher:
         """muster web recognizes a reply by the job's kind, which the results of a batch lack."""
         kind = control_kind(self._control_queue, self._consumer.hostname)
         if not line["kind"].startswith(kind) or line.get("batch"):
-            raise InvalidError(f"{self._control_queue} is only for the commands of app.control; "
-                               "send tasks and batches to another queue")
+            raise InvalidError(
+                f"queue {self._control_queue} is reserved for app.control commands; send tasks and "
+                "batches to another queue")
 
     def _run_command(self, job: OpenJob) -> None:
         self._check_command(job.line)
@@ -119,7 +120,7 @@ class Dispatcher:
                 stored_job = ask("GET", f"jobs/{job.line['id']}", _HISTORY_TIMEOUT)
                 job.attempts = stored_job["attempts"]
         except MusterError as error:
-            logger.warning("job %s waits until muster says whether it has run before: %s",
+            logger.warning("cannot check whether job %s has already run, will retry: %s",
                            job.line["id"], error)
             self._consumer.timer.call_after(_HISTORY_TIMEOUT, self._start_or_fail, (job,))
             return

@@ -75,7 +75,8 @@ def _split_json_body(body: str | bytes) -> Envelope | None:
 def _compress(body: str | bytes) -> str:
     data = body.encode() if isinstance(body, str) else body
     if len(data) > _BODY_MAX:
-        raise InvalidError(f"the task has {len(data)} bytes; pass an ID or a file's name instead")
+        raise InvalidError(f"the task message is too large ({len(data)} bytes); store the data "
+                           "elsewhere and pass a reference to it")
     return base64.b64encode(zlib.compress(data)).decode()
 
 
@@ -83,7 +84,7 @@ def _decompress(text: str) -> bytes:
     decompressor = zlib.decompressobj()
     body = decompressor.decompress(base64.b64decode(text), _BODY_MAX + 1)
     if not decompressor.eof:
-        raise InvalidError(f"the task is cut off, or has more than {_BODY_MAX} bytes")
+        raise InvalidError(f"the task message is truncated or exceeds {_BODY_MAX} bytes")
     return body
 
 
@@ -128,7 +129,8 @@ def unpack(job: dict[str, Any]) -> Message:
     """Returns the message that a job runs next. A job from elsewhere needs only args or kwargs."""
     envelope = job.get("checkpoint") or job["args"] or {}
     if not isinstance(envelope, dict) or not _ENVELOPE_KEYS.issuperset(envelope):
-        raise InvalidError('the args of a Celery task are like {"args": [1], "kwargs": {"a": 2}}')
+        raise InvalidError(
+            'the args of a Celery task must look like {"args": [1], "kwargs": {"a": 2}}')
 
     message = {**JSON_CONTENT, "queue": job["queue"], **_unpack_fields(envelope)}
     default_headers = {"task": job["kind"], "id": job["id"]}

@@ -61,22 +61,22 @@ def _reason_to_stay(job: Job) -> str | None:
     """Returns why a job cannot move to Redis, or None if it can."""
     envelopes = json.dumps([job["args"], job["checkpoint"]])
     if '"[hidden]"' in envelopes:
-        return "it has hidden values; use a web without --hide"
+        return "it has hidden values; set MUSTER_URL to a muster web that runs without --hide"
 
     waits = job["waits"] or {}
     if waits.get("reason") == "restart":
-        return ("it may have been running when the broker went down; repeat this command after "
-                "the broker's restart-grace")
+        return ("it may have been running when the broker went down; rerun this command after the "
+                "broker's restart-grace period")
 
     if job["state"] == "parked" or was_interrupted(job["attempts"]):
-        return "it has failed, or may have started; decide on the page whether to retry it"
+        return "it failed or may have started; review it on the web page and retry it if needed"
     return None
 
 
 def _ask_for_app(reason: str) -> NoReturn:
-    sys.exit(f"muster: nothing was moved, because {reason}. Name your application with -A so that "
-             "the move uses the same broker_transport_options. If several applications share this "
-             "Redis database, also choose your queues with -Q.")
+    sys.exit(f"muster: nothing was moved because {reason}. Specify your application with -A so "
+             "that the move uses the same broker_transport_options. If several applications share "
+             "this Redis database, also select your queues with -Q.")
 
 
 class Move:
@@ -94,7 +94,7 @@ class Move:
 
     def _leave(self, what: str, why: object) -> None:
         self.left += 1
-        print(f"muster: {what} stays: {why}", file=sys.stderr)
+        print(f"muster: skipped {what}: {why}", file=sys.stderr)
 
     def _is_chosen(self, queue: str) -> bool:
         if not self._queues:
@@ -108,8 +108,8 @@ class Move:
         topic = self._prefix + self._channel._get_publish_topic(exchange, "")
         listeners = self._redis.publish(topic, _PING)
         if listeners:
-            raise MusterError("a Celery worker is still connected to Redis, and holds the delayed "
-                              "tasks; stop it first")
+            raise MusterError("a Celery worker is still connected to Redis and is holding the "
+                              "delayed tasks; stop it first")
 
         lists = self._find_lists()
         self._check_unacknowledged()
@@ -183,10 +183,11 @@ class Move:
     def _leave_unrouted(self, task: Message | None) -> None:
         if task:
             exchange, routing_key = route_of(task)
-            self._leave(f"task {task['headers']['id']}", f"the exchange {exchange!r} leads to no "
-                        f"queue for the key {routing_key!r}; let a worker on Redis run it")
+            self._leave(f"task {task['headers']['id']}",
+                        f"exchange {exchange!r} has no queue bound to routing key {routing_key!r}; "
+                        "run the task with a worker on Redis")
         else:
-            self._leave("an unacknowledged message", "it is not a task of protocol 2")
+            self._leave("an unacknowledged message", "not a Celery protocol 2 task")
 
     def _move_list(self, key: bytes, queue: str) -> None:
         left = 0  # the oldest messages are at the list's end, so skipped ones pile up there
@@ -206,7 +207,7 @@ class Move:
         """Returns whether muster has stored the task."""
         message = _parse_task(text)
         if not message:
-            self._leave(f"a message in {queue}", "it is not a task of protocol 2")
+            self._leave(f"a message in {queue}", "not a Celery protocol 2 task")
             return False
 
         message["queue"] = queue
@@ -233,7 +234,7 @@ class Move:
         sender = Sender(retry_policy_of(self._app), may_spool=False)
         sender.store([submit])
         if submit.is_repeat:
-            raise MusterError("another job has its key")
+            raise MusterError("another job already uses its idempotency key")
 
     # ---- to Redis ----
 
@@ -252,9 +253,9 @@ class Move:
             if queue not in declared or not self._is_chosen(queue):
                 continue
             if queue not in served:
-                _ask_for_app(f"the queue {queue!r} has a global_keyprefix in this Redis")
+                _ask_for_app(f"queue {queue!r} uses a global_keyprefix in this Redis database")
             if job["priority"] and queue not in served_by_priority:
-                _ask_for_app(f"the queue {queue!r} has a different sep in this Redis")
+                _ask_for_app(f"queue {queue!r} uses a different sep in this Redis database")
 
     def to_redis(self) -> None:
         self._check_no_worker_on_muster()
@@ -275,7 +276,8 @@ class Move:
         for worker in ask("GET", "workers"):
             is_celery = CANCEL_HANDLER in worker["kinds"]
             if is_celery and any(map(self._is_chosen, worker["queues"])):
-                raise MusterError(f"the worker {worker['name']} is still on muster; stop it first")
+                raise MusterError(
+                    f"worker {worker['name']} is still connected to muster; stop it first")
 
     def _drop_cancel_handlers(self) -> None:
         """Each cancel has left a job that would mark the moved task as revoked."""
@@ -313,14 +315,21 @@ class Move:
 
 def _build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
-        prog="muster celery", description="Moves waiting tasks from Redis to the muster at "
-        "MUSTER_URL, or back. Stop the workers on the side that the tasks leave.")
+        prog="muster celery",
+        description="Moves waiting tasks from Redis to the muster instance at MUSTER_URL, or back. "
+                    "First stop the workers of the broker that you are moving from.")
     parser.add_argument("command", choices=["move"])
+
     direction = parser.add_mutually_exclusive_group(required=True)
-    direction.add_argument("--from", dest="source", metavar="URL", help="the Redis to empty")
-    direction.add_argument("--to", metavar="URL", help="the Redis to go back to")
-    parser.add_argument("-A", "--app", help="the application, for its broker_transport_options")
-    parser.add_argument("-Q", "--queues", type=lambda text: text.split(","), help="only these")
+    direction.add_argument("--from", dest="source", metavar="URL",
+                           help="move tasks from this Redis database to muster")
+    direction.add_argument("--to", metavar="URL",
+                           help="move tasks from muster to this Redis database")
+
+    parser.add_argument("-A", "--app",
+                        help="the Celery application to read broker_transport_options from")
+    parser.add_argument("-Q", "--queues", type=lambda text: text.split(","),
+                        help="move only these queues (comma-separated)")
     return parser
 
 
@@ -329,7 +338,7 @@ def main(words: Sequence[str]) -> int:
     options = parser.parse_args(words)
     url = options.source or options.to
     if not url.startswith(("redis", "sentinel")):
-        parser.error("the URL must be that of a Redis, such as redis://localhost:6379/0")
+        parser.error("invalid URL; expected a Redis URL such as redis://localhost:6379/0")
 
     if options.app:
         app = find_app(options.app, imp=import_from_cwd)
@@ -346,7 +355,7 @@ def main(words: Sequence[str]) -> int:
         else:
             move.to_redis()
     except (MusterError, *app.connection_for_write(url).connection_errors) as error:
-        sys.exit(f"muster: {error}\nRepeat the command; no task is moved twice.")
+        sys.exit(f"muster: {error}\nIt is safe to rerun the command; no task will be moved twice.")
 
     print(f"moved {move.moved} tasks, and left {move.left}")
     return 1 if move.left else 0

@@ -108,5 +108,5 @@ class OpenJobs:
             logger.exception("job %s could not mark its task as revoked", job.line["id"])
             self.answer(job, {"error": describe(error)})
         else:
-            logger.exception("job %s is parked", job.line["id"])
+            logger.exception("parking job %s after an unexpected error", job.line["id"])
             self.answer(job, {"park": describe(error)})

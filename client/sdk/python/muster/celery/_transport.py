@@ -18,17 +18,20 @@ from ._publish import publish
 
 def check_result_backend(app: Any) -> None:
     if str(app.conf.result_backend).startswith("rpc"):
-        raise ImproperlyConfigured("muster cannot carry rpc:// results; use another result "
-                                   "backend, such as db+postgresql://")
+        raise ImproperlyConfigured(
+            "muster does not support the rpc:// result backend; use another backend, such as "
+            "db+postgresql://")
 
 
 def _refuse_consumer(queue: str) -> NoReturn:
     check_result_backend(current_app)
     if queue.startswith(current_app.conf.event_queue_prefix):
-        raise ImproperlyConfigured("muster drops Celery's events, so Flower and `celery events` "
-                                   "cannot work; use muster's page, or `muster monitor`")
-    raise ImproperlyConfigured(f"only a Celery worker can consume from muster, and only the queues "
-                               f"of -Q; give the consumer of {queue!r} a broker of its own")
+        raise ImproperlyConfigured(
+            "Flower and `celery events` are not supported because muster drops Celery's events; "
+            "use muster's web page or `muster monitor`")
+    raise ImproperlyConfigured(
+        f"cannot consume from {queue!r}: only a Celery worker can consume from muster, and only "
+        "from its -Q queues; use a separate broker for this consumer")
 
 
 def muster_priority(channel: Any, message: Message, options: dict[str, Any]) -> int:
@@ -50,13 +53,15 @@ class Channel(virtual.Channel):
                 self._refuse_broadcast(exchange)
                 return super().basic_publish(message, exchange, routing_key, **options)
         if exchange != sending_app().conf.event_exchange:
-            raise ImproperlyConfigured("muster carries only Celery's tasks, with task_protocol 2; "
-                                       "give other messages a broker of their own")
+            raise ImproperlyConfigured(
+                "muster supports only Celery tasks that use task_protocol 2; use a separate broker "
+                "for other messages")
 
     def _refuse_broadcast(self, exchange: str) -> None:
         if self.typeof(exchange).type == "fanout":
-            raise ImproperlyConfigured(f"muster does not support the Broadcast queue {exchange!r}; "
-                                       "give each worker a queue, and send the task to each")
+            raise ImproperlyConfigured(
+                f"muster does not support Broadcast queues ({exchange!r}); give each worker its "
+                "own queue and send the task to each queue")
 
     def _lookup(self, exchange: str, routing_key: str, default: str | None = None) -> list[str]:
         """muster stores no bindings, so they come from the sending application's task_queues."""
@@ -70,8 +75,9 @@ class Channel(virtual.Channel):
         queues = [name for name in bound_queues if name not in foreign_queues]
         if queues:
             return queues
-        raise ImproperlyConfigured(f"the exchange {exchange!r} leads to no queue for the key "
-                                   f"{routing_key!r}; name a queue, or add it to task_queues")
+        raise ImproperlyConfigured(
+            f"exchange {exchange!r} has no queue bound to routing key {routing_key!r}; specify a "
+            "queue, or add the binding to task_queues")
 
     def _queues_of_other_apps(self, app: Any) -> set[str]:
         """Applications in one process share their connections, and so the bindings on them."""
@@ -133,11 +139,13 @@ class Transport(virtual.Transport):
 
     def __init__(self, client: Any = None, **options: Any) -> None:
         if client is None:  # Celery is creating a result backend
-            raise ImproperlyConfigured("muster.broker:// cannot be the result backend; set "
-                                       "result_backend to your Redis, or to db+postgresql://")
+            raise ImproperlyConfigured(
+                "muster.broker:// cannot be the result backend; set result_backend to a Redis or "
+                "db+postgresql:// URL")
         if client.port or client.hostname not in (None, "localhost"):
-            raise ImproperlyConfigured("muster.broker:// takes no host; set MUSTER_URL, and for "
-                                       "workers also MUSTER_BACKEND")
+            raise ImproperlyConfigured(
+                "the muster.broker:// URL must not include a host or port; set MUSTER_URL instead "
+                "(workers also need MUSTER_BACKEND)")
         super().__init__(client, **options)
         self.routing_apps: WeakSet[Any] = WeakSet()  # those that have declared their bindings here
 
