@@ -316,7 +316,8 @@ class Installed(Case):
                 (["muster", "list"], {"MUSTER_BIN": "", "PATH": str(self.full)}, "not installed"),
                 (["python", "-m", "muster", "none"], {}, "cannot import none"),
                 (["python", "-m", "muster", "json"], {}, "no jobs are defined"),
-                (["python", "submit.py"], {"MUSTER_URL": "host:1"}, "use one such as http://")):
+                (["python", "submit.py"], {"MUSTER_URL": "host:1"},
+                 "expected a URL such as http://")):
             with self.subTest(told):
                 program = self.start_in_project(self.full / words[0], *words[1:], **environment)
                 self.assertEqual(program.wait(), 1)

@@ -78,7 +78,7 @@ class Spool(WebCase):
             folder.survey()
             folder.add(b"over", 0, False)""")
         program.wait()
-        self.assertIn("raise spool_max_files", program.log())
+        self.assertIn("increase spool_max_files", program.log())
 
     def test_the_exit_waits_for_threads_that_start_late(self):
         program = self.start_python("-c", """if True:
@@ -106,7 +106,7 @@ class Spool(WebCase):
 
     def test_a_held_job_does_not_prolong_an_outage(self):
         self.muster("limit", "set", "--queue=full", "--max-waiting=1")
-        self.assertIn("muster answers again", self.run_application("held_after_an_outage"))
+        self.assertIn("muster is reachable again", self.run_application("held_after_an_outage"))
 
     def test_a_failed_sync_is_logged(self):
         self.run_application("failing_disk")

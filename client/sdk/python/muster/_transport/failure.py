@@ -79,7 +79,8 @@ def bad_answer_failure(url: str, status: int) -> Failure:
     in_doubt = not 300 <= status < 500
     says_try_later = status in _TRY_LATER
     return Failure(
-        f"{url} answered with status {status}, but not as muster web does",
+        f"unexpected response from {url} (status {status}); "
+        "check that the URL points to muster web",
         "bad_answer",
         temporary=in_doubt or says_try_later,
         in_doubt=in_doubt,

@@ -43,8 +43,9 @@ def _request_headers(token: str | None) -> dict[str, str]:
     headers = {"Content-Type": "application/json"}
     if token:
         if not re.fullmatch("[!-~]+", token):
-            raise InvalidError("MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that "
-                               "no token has")
+            raise InvalidError(
+                "the API token contains whitespace or an invalid character; check "
+                "MUSTER_API_TOKEN, MUSTER_TOKEN or the token setting")
         headers["Authorization"] = f"Bearer {token}"
     return headers
 
@@ -54,7 +55,8 @@ def _parse_urls(setting: str) -> list[str]:
     urls = [url.strip().rstrip("/") for url in setting.split(",")]
     if not all(map(_URL.fullmatch, urls)):
         shown = re.sub("//.*@", "//...@", setting)
-        raise InvalidError(f"MUSTER_URL or url is {shown!r}; use one such as {DEFAULT_URL}")
+        raise InvalidError(f"invalid URL {shown!r} in MUSTER_URL or the url setting; expected a "
+                           f"URL such as {DEFAULT_URL}")
     return urls
 
 
@@ -140,7 +142,7 @@ def _exchange(url: str, reused: HTTPConnection | None, method: str, path: str, b
         if not isinstance(error, (OSError, OverflowError, UnicodeError, HTTPException)):
             raise
         hint = "; start `muster dev`, or set MUSTER_URL" if url == DEFAULT_URL else ""
-        raise Failure(f"no answer from {url} ({error}){hint}", "unreachable",
+        raise Failure(f"no response from {url} ({error}){hint}", "unreachable",
                       temporary=True, in_doubt=sent) from error
 
     if connection.sock:
@@ -276,7 +278,7 @@ def request(method: str, path: str, read: Callable[[Any], T], wait: float = 0,
             return call.send_and_parse(method, path + query, parse, data)
         except Failure as failure:
             if once and failure.in_doubt:
-                raise MusterError(f"{method} {path} may have been carried out: {failure}",
+                raise MusterError(f"{method} {path} may or may not have taken effect: {failure}",
                                   failure.code) from failure.__cause__
             is_unsupported_read = method == "GET" and failure.code == "unknown_type"
             is_retryable = failure.temporary and not is_unsupported_read

@@ -74,7 +74,7 @@ def _is_fail_fast_on() -> bool:
     if config.fail_fast is None:
         text = os.getenv("MUSTER_FAIL_FAST") or "true"
         if text.lower() not in _ON + _OFF:
-            raise InvalidError(f"MUSTER_FAIL_FAST is {text!r}; use true or false")
+            raise InvalidError(f"MUSTER_FAIL_FAST must be true or false, got {text!r}")
         config.fail_fast = text.lower() in _ON
     return config.fail_fast
 

@@ -23,7 +23,7 @@ _COLLECT_MAX = 0.02  # seconds
 _FAIL_FAST_LIMIT = 0.5 - _COLLECT_MAX
 _SPOOL_TRY_LIMIT = 1 - _COLLECT_MAX
 _GROUPING = "group_key", "unique_key", "batch", "after"
-_INTERRUPTED = MusterError("the thread that was sending it was interrupted", "io")
+_INTERRUPTED = MusterError("the sending thread was interrupted", "io")
 
 
 class Entry:
@@ -137,7 +137,7 @@ def _parse_answers(count: int, body: bytes) -> list[Answer]:
     if isinstance(last, Failure) and _ends_response(last):
         answers += [last] * (count - len(answers))
     if len(answers) != count:
-        raise ValueError("not an answer for each job")
+        raise ValueError("the response does not contain a result for every job")
     return answers
 
 

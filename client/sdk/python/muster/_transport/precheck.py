@@ -28,8 +28,8 @@ def check_settings_and_size(kind: str, args: Any) -> None:
         refresh_max_payload()
     limit = _cached_max_payload()
     if size > limit:
-        raise MusterError(f"{kind}: the args have {size} bytes, and the broker's "
-                          f"max-payload is {limit}; pass an ID or a file's name instead", "too_big")
+        raise MusterError(f"{kind}: args ({size} bytes) exceed the broker's max-payload of {limit} "
+                          "bytes; store the data elsewhere and pass a reference to it", "too_big")
 
 
 def refresh_max_payload() -> None:

@@ -220,7 +220,10 @@ class Background:
 
     def _end_outage(self) -> None:
         self.is_spooling = False
-        news = "holds jobs, but muster answers again" if self._is_stuck else "has caught up"
+        if self._is_stuck:
+            news = "still has undelivered jobs, although muster is reachable again"
+        else:
+            news = "has caught up"
         log(logging.WARNING, f"the spool {self._folder.path} {news}")
 
     def _report_failure(self, error: Exception) -> None:

@@ -95,7 +95,7 @@ class Pass:
             yield
         except OSError as error:
             self.has_held_lines = True
-            self._folder.report(f"jobs wait in {self._folder.path}", error)
+            self._folder.report(f"cannot deliver spooled jobs in {self._folder.path}", error)
 
     def _add_line(self, file: _File, text: bytes) -> None:
         is_full = len(self._lines) == LINES_MAX or self._bytes + len(text) > self._bytes_max
@@ -182,5 +182,6 @@ class Pass:
         self._held_files[failure.code] += 1
         count = self._held_files[failure.code]
         if count <= _NAMED_FILES_MAX:
-            self._folder.report(f"jobs wait in {self._folder.path}/{name}: {failure.code}", failure,
+            path = f"{self._folder.path}/{name}"
+            self._folder.report(f"cannot deliver spooled jobs in {path}: {failure.code}", failure,
                                 topic=f"{failure.code} {count}")

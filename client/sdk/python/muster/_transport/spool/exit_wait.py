@@ -31,7 +31,7 @@ class ExitWait:
         while files and not self.is_futile and not self.has_timed_out():
             if waited >= _SILENT_TIME:  # the process may be killed before it can report
                 self._folder.report("waiting to deliver spooled jobs before exiting",
-                                    f"this ends after {config.timeout:g}s without progress",
+                                    f"will give up after {config.timeout:g}s without progress",
                                     logging.WARNING)
 
             wake()

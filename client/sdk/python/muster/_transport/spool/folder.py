@@ -146,8 +146,8 @@ class Folder:
             is_ours = os.name == "nt" or found.st_uid == os.geteuid()
             if is_ours and stat.S_ISREG(found.st_mode):
                 return True
-            self.report(f"a file in {self.path} is not delivered", f"{name} belongs to "
-                        "another user, or is not a regular file", logging.WARNING)
+            self.report(f"a file in {self.path} was skipped",
+                        f"{name} belongs to another user or is not a regular file", logging.WARNING)
         return False
 
     def adopt_newer_files(self) -> None:
@@ -224,9 +224,9 @@ class Folder:
         if size > _FILE_BYTES_MAX:
             raise OSError("the job is larger than 64 MiB")
         if used_files >= config.spool_max_files:
-            raise OSError("it is at its limit; raise spool_max_files")
+            raise OSError("the spool is full; increase spool_max_files")
         if used_bytes + size > config.spool_max_bytes:
-            raise OSError("it is at its limit; raise spool_max_bytes")
+            raise OSError("the spool is full; increase spool_max_bytes")
 
     def write(self, name: str, data: bytes, sync: bool) -> None:
         """Creates or replaces a file atomically. No other process uses the same hidden name."""
@@ -256,7 +256,7 @@ class Folder:
             size = os.fstat(file.fileno()).st_size
             data = file.readall() if size <= _FILE_BYTES_MAX else b""
             if not data or data.count(b"\n") > _FILE_LINES_MAX:
-                raise ValueError("the file is empty, or has over 64 MiB or 10,000 lines")
+                raise ValueError("the file is empty, or exceeds 64 MiB or 10,000 lines")
             return data.removeprefix(_BYTE_ORDER_MARK) + b"\n"
         return b""
 

@@ -85,7 +85,7 @@ class Line:
         if parts:
             self._aging_options, self._rest = parts
         if "expires_in" in durations and "expires_in" not in self._aging_options:
-            raise MusterError("its expires_in comes after its args; put the args last")
+            raise MusterError("expires_in must come before args; make args the last key")
 
         queue = job.get("queue") or "default"
         keys = _tags(f"key {queue}", [job.get("group_key"), job.get("unique_key")])
