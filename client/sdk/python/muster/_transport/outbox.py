@@ -1,9 +1,9 @@
 """Sends submits: many in one request, and again with the same keys until they are confirmed."""
+import base64
 import functools
 import itertools
 import json
 import os
-import secrets
 import threading
 import time
 from collections.abc import Iterator
@@ -329,7 +329,8 @@ class Outbox:
     """Collects the submits that are made while a request is under way."""
 
     def __init__(self) -> None:
-        prefix = secrets.token_urlsafe(16)
+        # This equals secrets.token_urlsafe(), whose module is slow to import.
+        prefix = base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
         key_template = prefix + "{:09x}"
         # Sequential keys are cheaper for the broker than random ones.
         self.keys = map(key_template.format, itertools.count())
