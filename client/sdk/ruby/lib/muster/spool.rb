@@ -9,6 +9,7 @@ require_relative "spool/lock"
 require_relative "spool/log"
 require_relative "spool/pass"
 require_relative "spool/sender"
+require_relative "spool/syncer"
 
 module Muster
   # Keeps the submits that muster cannot take as files, for later delivery. See docs/outages.md.
@@ -29,9 +30,10 @@ module Muster
     def submit(submissions)
       start = Folder.now
       @background.note_submit
+
       Submission.map_runs(submissions, :spool) do |part|
         mode = part.first.spool
-        entries = part.map { @client.build_entry(_1, lasting_key: mode) }
+        entries = part.map { |submission| @client.build_entry(submission, lasting_key: mode) }
         case mode
         when :always then write(entries, start, sync: @background.syncs_overdue?)
         when true then try_then_write(entries, start)
@@ -44,35 +46,51 @@ module Muster
     private
 
     def try_then_write(entries, start)
-      behind = @background.spooling? || (entries.any?(&:follows?) && @folder.files?)
-      failure = @client.try_once(entries) unless behind
+      failure = @client.try_once(entries) unless must_spool?(entries)
+
       unsent = entries.select(&:may_spool?)
       write(unsent, start, sync: true) if unsent.any?
-      @background.begin_outage(failure) if failure && unsent.map(&:outcome).any?(Spooled)
+      return unless failure
+
+      has_spooled = unsent.map(&:outcome).any?(Spooled)
+      @background.begin_outage(failure) if has_spooled
+    end
+
+    # Jobs go straight to the spool during an outage, or if they must not overtake those in it.
+    def must_spool?(entries)
+      return true if @background.spooling?
+
+      entries.any?(&:follows?) && @folder.files?
     end
 
     def write(entries, start, sync:)
-      entries.each { _1.outcome = @client.find_refusal(_1.submission) }
-      Outbox.requests(entries.reject(&:outcome)).each { write_file(_1, start, sync) }
+      entries.each { |entry| entry.outcome = @client.find_refusal(entry.submission) }
+      accepted = entries.reject(&:outcome)
+      Outbox.requests(accepted).each { |part| write_file(part, start, sync) }
     rescue SystemCallError, Folder::Full => e
       @log.cannot_take(e)
       send_without_spool(entries.reject(&:outcome))
     end
 
     def write_file(entries, start, sync)
-      name = @folder.add(entries.map { "#{_1.line}\n" }.join, start, sync:) do
-        entries.each { _1.doubts += 1 } # they keep their keys, even if the folder's sync fails
+      text = entries.map { |entry| "#{entry.line}\n" }.join
+      name = @folder.add(text, start, sync:) do
+        # From here on the jobs keep their keys, even if the folder's sync fails.
+        entries.each { |entry| entry.doubts += 1 }
       end
-      entries.each { _1.outcome = Spooled.new(idempotency_key: _1.key) }
+
+      entries.each { |entry| entry.outcome = Spooled.new(idempotency_key: entry.key) }
       @background.track(name, synced: sync)
     end
 
     def send_without_spool(entries)
       followers = entries.select(&:follows?)
-      now = Folder.now
-      if followers.any? && !@background.hurry_until { !@folder.files?(before: now) }
-        followers.each { _1.fail_unless_settled(BEHIND) }
+      if followers.any?
+        now = Folder.now
+        caught_up = @background.hurry_until { !@folder.files?(before: now) }
+        followers.each { |entry| entry.fail_unless_settled(BEHIND) } unless caught_up
       end
+
       @client.deliver(entries.reject(&:outcome))
     end
   end

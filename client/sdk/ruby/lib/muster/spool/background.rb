@@ -11,13 +11,20 @@ module Muster
       REST_AT_EXIT = 0.5 # seconds
       OLD_AGE = 300 # seconds
       HURRY = 1 # seconds
-      SYNC_INTERVAL = 0.5 # seconds
-      MAX_UNSYNCED = 1000
 
       # A child has none of its parent's threads. Process.daemon forks without calling `_fork`.
       module RestartAfterFork
-        def _fork = super.tap { RestartAfterFork.call if _1.zero? }
-        def daemon(...) = super.tap { RestartAfterFork.call }
+        def _fork
+          pid = super
+          RestartAfterFork.call if pid.zero?
+          pid
+        end
+
+        def daemon(...)
+          status = super
+          RestartAfterFork.call
+          status
+        end
 
         # The fork may be in a signal handler, where only another thread can take a Mutex.
         def self.call = Thread.new { Muster.start_spool }.join
@@ -28,10 +35,10 @@ module Muster
         @client = client
         @folder = folder
         @log = log
-        @unsynced = []
+        @syncer = Syncer.new(folder, log)
         @blocked = BlockedLines.new
         repeat_in_thread("muster spool") { wait_and_deliver }
-        repeat_in_thread("muster spool sync") { wait_and_sync }
+        repeat_in_thread("muster spool sync") { @syncer.wait_and_sync }
       end
 
       # Even a short script delivers what others have left: from its first submit on, and at exit.
@@ -46,7 +53,7 @@ module Muster
       # Takes care of a file that this process has written.
       def track(name, synced:)
         @last_written = name
-        @unsynced << name unless synced
+        @syncer.add(name) unless synced
         wake
       end
 
@@ -58,36 +65,42 @@ module Muster
       end
 
       def spooling? = @spooling
-      def syncs_overdue? = @unsynced.size > MAX_UNSYNCED
+      def syncs_overdue? = @syncer.overdue?
 
       # Gives the delivery a moment to make the block true. Returns whether it has.
       def hurry_until(deadline = HTTP::Deadline.new(HURRY))
-        until (done = yield) || deadline.over?
+        until yield
+          return false if deadline.over?
+
           wake
           sleep GATHER
         end
-        done
+        true
       end
 
       private
 
-      def replaced? = ![nil, @folder.path].include?(Muster.config.spool_dir)
-      def in_use? = Muster.config.spool_dir == @folder.path && Muster.backend.is_a?(Client)
+      def replaced?
+        configured_path = Muster.config.spool_dir
+        configured_path && configured_path != @folder.path
+      end
+
+      def in_use?
+        Muster.config.spool_dir == @folder.path && Muster.backend.is_a?(Client)
+      end
 
       # At exit, Ruby kills the thread and waits for it. A cleanup that raises cancels that kill.
       def repeat_in_thread(name, &step)
-        thread = Thread.new { log_errors(&step) while Thread.main.alive? && !replaced? }
+        thread = Thread.new do
+          @log.rescue_errors(&step) while Thread.main.alive? && !replaced?
+        end
         thread.name = name
         thread.thread_variable_set(:fork_safe, true) # or Puma warns of it when it preloads
       end
 
-      def log_errors
-        yield
-      rescue Exception => e # rubocop:disable Lint/RescueException
-        @log.stuck(e)
+      def wake
+        @woken = true
       end
-
-      def wake = @woken = true
 
       # The thread polls, because signalling it would slow down the submit.
       def wait_until_woken
@@ -99,14 +112,20 @@ module Muster
 
       def rest
         seconds = (@folder.usage.files * REST_PER_FILE).clamp(REST)
-        (seconds / REST_AT_EXIT).round.times do
+        polls = (seconds / REST_AT_EXIT).round
+        polls.times do
           sleep REST_AT_EXIT
           break if @exit
         end
       end
 
       def wait_and_deliver
-        @stuck ? rest : wait_until_woken
+        if @stuck
+          rest
+        else
+          wait_until_woken
+        end
+
         @woken = false
         try_pass if in_use?
       end
@@ -116,10 +135,11 @@ module Muster
         was_spooling = @spooling
         survey = @folder.survey
         pass = deliver(survey.newest)
+
         # A pass that returns with held lines is stuck, but ends an outage too: muster has answered.
         end_outage if was_spooling && (@stuck || caught_up?(survey.newest))
         exit_wait&.futile = @stuck && !pass.worth_retrying?
-        @client.max_payload
+        @client.max_payload # keeps the limit fresh, so that submits need not ask for it
       rescue StandardError => e
         @stuck = true
         report_failure(e, exit_wait)
@@ -129,17 +149,21 @@ module Muster
 
       def deliver(newest)
         @folder.prepare if @submitted
-        pass = Pass.new(@client, @folder, @log, @blocked) { @exit&.note_stored(_1) }
+        pass = Pass.new(@client, @folder, @log, @blocked) { |name| @exit&.note_stored(name) }
         @folder.lock.if_free { pass.call(newest) } if newest
         @stuck = pass.held_lines?
         pass
       end
 
       def report_failure(error, exit_wait)
-        failure = error if error.is_a?(HTTP::Failure)
-        begin_outage(failure) if failure && @folder.include?(@last_written)
-        @log.stuck(error) unless failure&.temporary
-        exit_wait&.futile = !failure&.may_spool?
+        if error.is_a?(HTTP::Failure)
+          begin_outage(error) if @folder.include?(@last_written)
+          @log.stuck(error) unless error.temporary
+          exit_wait&.futile = !error.may_spool?
+        else
+          @log.stuck(error)
+          exit_wait&.futile = true
+        end
       end
 
       def report_if_old(oldest, cause)
@@ -147,7 +171,9 @@ module Muster
       end
 
       # Only files from before the pass count. Under steady traffic, there are always newer ones.
-      def caught_up?(newest) = !newest || !@folder.files?(before: newest.to_i)
+      def caught_up?(newest)
+        newest.nil? || !@folder.files?(before: newest.to_i)
+      end
 
       def end_outage
         @spooling = false
@@ -155,27 +181,13 @@ module Muster
         @log.write(:warn, "the spool #{@folder.path} #{state}")
       end
 
-      # Most files are delivered before their sync. The others stay listed until it is done, since
-      # the process may exit meanwhile.
-      def wait_and_sync
-        sleep SYNC_INTERVAL
-        names = @unsynced.dup
-        log_errors { sync(names) }
-        @unsynced.shift(names.size)
-      end
-
-      def sync(names)
-        left = names.select { @folder.include?(_1) }
-        @folder.sync(*left, ".") if left.any?
-      end
-
       def finish
         deliver_at_exit if in_use? && !@exit&.timed_out?
       rescue Interrupt => e
         exit 128 + e.signo # without a backtrace
       ensure
-        log_errors { sync(@unsynced.dup) }
-        log_errors { @log.left_at_exit(@folder.count_jobs_written_here) }
+        @syncer.sync_now
+        @log.rescue_errors { @log.left_at_exit(@folder.count_jobs_written_here) }
         @submitted = false # a later hook of the application may submit more
       end
 

@@ -16,11 +16,17 @@ module Muster
         return if @failures.size >= MAX_LINES
 
         @failures[text.hash] = failure
-        @rest = HTTP::Deadline.new([MIN_REST + @failures.size, MAX_REST].min)
+        seconds = [MIN_REST + @failures.size, MAX_REST].min
+        @rest = HTTP::Deadline.new(seconds)
       end
 
-      def failure_of(text) = (@failures[text.hash] if @failures.any?)
-      def forget_if_due = (@failures.clear if @rest&.over?)
+      def failure_of(text)
+        @failures[text.hash] if @failures.any?
+      end
+
+      def forget_if_due
+        @failures.clear if @rest&.over?
+      end
     end
   end
 end

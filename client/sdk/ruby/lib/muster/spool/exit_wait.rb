@@ -31,10 +31,14 @@ module Muster
       def wait
         files = count_backlog
         silence = HTTP::Deadline.new(SILENT_TIME)
-        until files.zero? || futile || (@timed_out = @deadline.over?)
+        until files.zero? || futile
+          @timed_out = @deadline.over?
+          break if @timed_out
+
           @log.waiting_at_exit if silence.over? # the process may be killed before it can report
           yield
           sleep POLL + (files * PAUSE_PER_FILE)
+
           left = count_backlog
           note_progress if left < files # another process may be delivering
           files = left
@@ -43,7 +47,9 @@ module Muster
 
       private
 
-      def note_progress = @deadline = HTTP::Deadline.new(Muster.config.timeout)
+      def note_progress
+        @deadline = HTTP::Deadline.new(Muster.config.timeout)
+      end
 
       # Counts the files from before the exit, or returns 0 if this process wrote none.
       def count_backlog

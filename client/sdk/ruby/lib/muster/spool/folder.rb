@@ -35,13 +35,24 @@ module Muster
 
       def join(name) = "#{path}/#{name}"
       def include?(name) = name && File.exist?(join(name))
-      def own?(name) = if_present { File.lstat(join(name)).then { _1.file? && _1.owned? } }
-      def written_here?(name) = name.split("-")[1] == @writer
+
+      # Whether this is a regular file that belongs to the current user.
+      def own?(name)
+        if_present do
+          stat = File.lstat(join(name))
+          stat.file? && stat.owned?
+        end
+      end
+
+      def written_here?(name)
+        _time, writer, _bytes = name.split("-")
+        writer == @writer
+      end
 
       # Makes the folder if it is missing, and reports a bad one before an outage needs it.
       def prepare
         FileUtils.mkdir_p(path, mode: 0o700)
-        File.writable?(path) or raise Errno::EACCES, path
+        raise Errno::EACCES, path unless File.writable?(path)
       rescue SystemCallError => e
         @log.cannot_take(e)
       end
@@ -61,25 +72,37 @@ module Muster
       def read_lines(name)
         return leave_alone(name) unless own?(name)
 
-        text = File.size(join(name)) > MAX_FILE_BYTES ? +"" : File.binread(join(name))
-        text.delete_prefix!(BOM)
-        lines = text.lines(chomp: true).grep(/\S/) if text.count("\n") <= MAX_FILE_LINES
-        return lines if lines&.any?
+        lines = read_within_limits(name)
+        return lines if lines.any?
 
         raise Error, "it is empty, or has over #{MAX_FILE_BYTES} bytes or #{MAX_FILE_LINES} lines"
       rescue Errno::ENOENT, Errno::EACCES => e
         raise Error, e.message if include?(name)
       end
 
-      def replace(name, text) = write_atomically(name, text, via: new_name(text, Folder.now))
-      def delete(name) = if_present { File.delete(join(name)) && usage.add(-1, -size_of(name)) }
+      def replace(name, text)
+        write_atomically(name, text, via: new_name(text, Folder.now))
+      end
+
+      def delete(name)
+        if_present do
+          File.delete(join(name))
+          usage.add(-1, -size_of(name))
+        end
+      end
 
       # Puts these lines of a file into refused/, or else the whole file.
       def refuse(name, reasons, lines = nil)
         target = "refused/#{name}"
         FileUtils.mkdir_p(join("refused"), mode: 0o700)
         append_once("#{target}.txt", "#{reasons.join("\n")}\n")
-        lines ? append_once(target, lines) : File.rename(join(name), join(target))
+
+        if lines
+          append_once(target, lines)
+        else
+          File.rename(join(name), join(target))
+        end
+
         sync("refused")
         @log.write(:error, "spooled jobs were moved to #{join(target)}: #{reasons.first}")
       end
@@ -100,9 +123,29 @@ module Muster
         nil
       end
 
+      # Returns the lines that are not blank, or none if the file exceeds a limit.
+      def read_within_limits(name)
+        return [] if File.size(join(name)) > MAX_FILE_BYTES
+
+        text = File.binread(join(name))
+        return [] if text.count("\n") > MAX_FILE_LINES
+
+        text.delete_prefix!(BOM)
+        text.lines(chomp: true).grep(/\S/)
+      end
+
+      def read_or_empty(name)
+        if_present { File.binread(join(name)) }.to_s
+      end
+
       def new_name(text, time)
-        time = @naming.synchronize { @time = [time, @time + 1].max }
-        "#{time.to_s.rjust(16, "0")}-#{@writer}-#{text.bytesize}.jsonl"
+        timestamp = next_time(time).to_s.rjust(16, "0")
+        "#{timestamp}-#{@writer}-#{text.bytesize}.jsonl"
+      end
+
+      # Each file gets a later time than the last, so that the names are unique and sort in order.
+      def next_time(time)
+        @naming.synchronize { @time = [time, @time + 1].max }
       end
 
       def size_of(name) = name.rpartition("-").last.to_i
@@ -115,7 +158,7 @@ module Muster
 
       # A refusal that has failed halfway is repeated, and must leave no fragment or second copy.
       def append_once(name, text)
-        old = if_present { File.binread(join(name)) }.to_s
+        old = read_or_empty(name)
         replace(name, old + text.b) unless old.end_with?(text.b)
       end
 
@@ -123,6 +166,7 @@ module Muster
         hidden = ".#{via}"
         write(hidden, text)
         sync(hidden) if sync
+
         renamed = File.rename(join(hidden), join(name))
         yield if block_given?
         sync(".") if sync

@@ -15,21 +15,31 @@ module Muster
         @file_name = file_name
         @state = :due
         @text = "#{text}\n".force_encoding(Encoding::UTF_8)
-        @job = parse or raise Error, "it is not a JSON object with kind and idempotency_key"
+        @job = parse
+        raise Error, "it is not a JSON object with kind and idempotency_key" unless @job
+
         split_at_args if durations(@job).any?
       rescue Error => e
         refuse(e)
       end
 
       # The JSON to send now. The args keep their bytes.
-      def json = @options ? JSON.generate(aged(@options)).chop + @rest : text.chomp
+      def json
+        return text.chomp unless @options
+
+        head = JSON.generate(aged(@options)).chop
+        head + @rest
+      end
 
       def due? = state == :due
       def tags = awaited_tags + tags_of("batch", :batch)
 
       # Whether the job must wait for earlier ones that have these tags.
       def follows?(others)
-        due? && Options.follows?(@options ? aged(@job) : @job) && awaited_tags.any?(others)
+        return false unless due?
+
+        job = @options ? aged(@job) : @job
+        Options.follows?(job) && awaited_tags.any?(others)
       end
 
       def refuse(error)
@@ -45,16 +55,20 @@ module Muster
       end
 
       def tags_of(prefix, *options)
-        @job.values_at(*options).flatten.compact.map { "#{prefix} #{_1}" }
+        values = @job.values_at(*options).flatten.compact
+        values.map { |value| "#{prefix} #{value}" }
       end
 
       def parse
-        job = JSON.parse(text, symbolize_names: true) if text.valid_encoding?
+        return unless text.valid_encoding?
+
+        job = JSON.parse(text, symbolize_names: true)
         job.except(:args) if job in { kind: String, idempotency_key: String }
       rescue JSON::ParserError, EncodingError
         nil
       end
 
+      # Separates the options from the rest of the line, so that `json` can rewrite only them.
       def split_at_args
         head, *rest = text.chomp.partition(END_OF_OPTIONS)
         options = JSON.parse("#{head}}", symbolize_names: true)
@@ -72,26 +86,30 @@ module Muster
 
       # The durations that count from the submit, in seconds.
       def durations(options)
-        options.slice(:delay, :expires_in)
-               .select { |_, value| value.is_a?(String) && value.b.match?(/\A\d/) }
-               .to_h { |name, value| [name, Options.to_seconds(value, name)] }
-               .select { |_, seconds| seconds.positive? }
+        given = options.slice(:delay, :expires_in)
+        texts = given.select { |_, value| value.is_a?(String) && value.b.match?(/\A\d/) }
+        parsed = texts.to_h { |name, value| [name, Options.to_seconds(value, name)] }
+        parsed.select { |_, seconds| seconds.positive? }
       end
 
+      # Subtracts the time that the job has spent in the spool from its durations.
       def aged(options)
         age = Folder.age(@file_name)
         left = durations(options).transform_values { |seconds| seconds - age }
-        return as_expired(options) if left in { expires_in: ..0 }
+        return as_expired(options) if left.key?(:expires_in) && left[:expires_in] <= 0
 
-        # A delay that has passed keeps 1 ms, since without one the queue's default would apply.
-        options.merge(left) { |name, _, seconds| Options.to_ms_text([seconds, 0.001].max, name) }
+        options.merge(left) do |name, _original, seconds|
+          # A delay that has passed keeps 1 ms, since without one the queue's default would apply.
+          Options.to_ms_text([seconds, 0.001].max, name)
+        end
       end
 
       # Makes a job expire before it is due, and keeps it from merging with a live one. Its group
       # still routes it to the broker that knows its idempotency key.
       def as_expired(options)
         group_key = options[:group_key] || options[:unique_key]
-        { **options.except(*DROPPED_ON_EXPIRY), group_key:, expires_in: "1ms", delay: "1m" }.compact
+        kept = options.except(*DROPPED_ON_EXPIRY)
+        kept.merge(group_key:, expires_in: "1ms", delay: "1m").compact
       end
     end
   end

@@ -8,6 +8,12 @@ module Muster
         self.files += files
         self.bytes += bytes
       end
+
+      def add_file(name, bytes)
+        add(1, bytes)
+        self.oldest = name if oldest.nil? || name < oldest
+        self.newest = name if newest.nil? || name > newest
+      end
     end
 
     # The methods of Folder that list, sort and count its files.
@@ -16,16 +22,24 @@ module Muster
       NAMES_PER_RUN = 50_000
       ABANDONED = 3600 # seconds after which nobody still writes a hidden file
 
-      def names = Enumerator.new { each_name(&_1) }
+      def names
+        Enumerator.new { |yielder| each_name(&yielder) }
+      end
 
-      def files?(before: Float::INFINITY) = names.any? { _1.to_i <= before && own?(_1) }
+      def files?(before: Float::INFINITY)
+        names.any? { |name| name.to_i <= before && own?(name) }
+      end
 
       # The last survey, with what this process has added and deleted since.
       def usage = @usage || survey
 
       def each_name
         Dir.each_child(path, encoding: Encoding::BINARY) do |name|
-          name.match?(NAME) ? yield(name) : delete_if_abandoned(name)
+          if name.match?(NAME)
+            yield name
+          else
+            delete_if_abandoned(name)
+          end
         end
       rescue SystemCallError => e
         @log.stuck(e) unless e.is_a?(Errno::ENOENT)
@@ -33,10 +47,12 @@ module Muster
 
       # Merges sorted runs of one string each. A million separate strings would take 350 MB.
       def each_in_order
-        runs = names.each_slice(NAMES_PER_RUN).map { _1.sort!.join(" ") }
-        while (run = runs.reject(&:empty?).min)
+        runs = names.each_slice(NAMES_PER_RUN).map { |slice| slice.sort!.join(" ") }
+        until runs.empty?
+          run = runs.min
           name, _, rest = run.partition(" ")
           run.replace(rest)
+          runs.reject!(&:empty?)
           yield name
         end
       end
@@ -45,24 +61,26 @@ module Muster
       def survey
         before = @added.dup
         found = Survey.new(0, 0)
-        each_name do |name|
-          found.add(1, size_of(name))
-          found.oldest = [found.oldest || name, name].min
-          found.newest = [found.newest || name, name].max
-        end
-        @usage = found.dup.tap { _1.add(@added.files - before.files, @added.bytes - before.bytes) }
+        each_name { |name| found.add_file(name, size_of(name)) }
+
+        total = found.dup
+        total.add(@added.files - before.files, @added.bytes - before.bytes)
+        @usage = total
         found
       end
 
       def status
-        files, bytes, oldest = *survey
-        SpoolStatus.new(files, bytes, oldest ? Folder.age(oldest) : 0.0,
-                        Dir.glob("refused/*.jsonl", base: path).size)
+        found = survey
+        oldest_age = found.oldest ? Folder.age(found.oldest) : 0.0
+        refused = Dir.glob("refused/*.jsonl", base: path).size
+        SpoolStatus.new(found.files, found.bytes, oldest_age, refused)
       end
 
       def count_jobs_written_here
         names.sum do |name|
-          written_here?(name) ? if_present { File.binread(join(name)).count("\n") }.to_i : 0
+          next 0 unless written_here?(name)
+
+          read_or_empty(name).count("\n")
         end
       end
 
@@ -71,7 +89,10 @@ module Muster
       def delete_if_abandoned(name)
         return unless name.delete_prefix(".").match?(NAME) && own?(name)
 
-        if_present { FileUtils.rm_f(join(name)) if Time.now - File.mtime(join(name)) > ABANDONED }
+        if_present do
+          age = Time.now - File.mtime(join(name))
+          FileUtils.rm_f(join(name)) if age > ABANDONED
+        end
       end
     end
   end

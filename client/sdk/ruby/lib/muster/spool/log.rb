@@ -32,8 +32,11 @@ module Muster
       end
 
       def old(name, cause)
-        text = "spooled jobs have been waiting for #{Folder.age(name).div(60)} minutes"
-        throttled(:age, [text, "the oldest is in #{@path}/#{name}", *cause&.message].join(": "))
+        minutes = Folder.age(name).div(60)
+        parts = ["spooled jobs have been waiting for #{minutes} minutes",
+                 "the oldest is in #{@path}/#{name}"]
+        parts << cause.message if cause
+        throttled(:age, parts.join(": "))
       end
 
       def waiting_at_exit
@@ -50,7 +53,16 @@ module Muster
         warn "muster: #{text}" if rails_logger # whoever runs a rake task does not see that log
       end
 
-      def cannot_take(error) = throttled(:write, "the spool #{@path} cannot take jobs: #{error}")
+      def cannot_take(error)
+        throttled(:write, "the spool #{@path} cannot take jobs: #{error}")
+      end
+
+      # Logs whatever the block raises, so that the spool's threads and its exit hook carry on.
+      def rescue_errors
+        yield
+      rescue Exception => e # rubocop:disable Lint/RescueException
+        stuck(e)
+      end
 
       def write(level, text)
         logger = rails_logger || Muster.logger
@@ -61,7 +73,9 @@ module Muster
 
       private
 
-      def rails_logger = (::Rails.logger if defined?(::Rails.logger))
+      def rails_logger
+        ::Rails.logger if defined?(::Rails.logger)
+      end
     end
   end
 end

@@ -8,7 +8,7 @@ module Muster
     class Pass
       # The lines of the next request, each with its file, their size and tags, and the files that
       # end in it.
-      Request = Struct.new(:lines, :bytes, :tags, :files)
+      Request = Struct.new(:lines, :bytes, :tags, :files, keyword_init: true)
       ReadFile = Struct.new(:name, :lines, :held_by)
       # Requests start small and double in size, so that a pass makes progress on a slow link.
       FIRST_REQUEST_BYTES = 64 << 10
@@ -48,12 +48,17 @@ module Muster
 
       private
 
-      def begin_request = @request = Request.new({}, 0, Set.new, [])
+      def begin_request
+        @request = Request.new(lines: {}, bytes: 0, tags: Set.new, files: [])
+      end
 
       def add_file(name)
-        lines = read_or_refuse(name)&.map { Line.new(_1, name) } or return
+        texts = read_or_refuse(name)
+        return unless texts
+
+        lines = texts.map { |text| Line.new(text, name) }
         file = ReadFile.new(name, lines)
-        lines.each { add_line(file, _1) }
+        lines.each { |line| add_line(file, line) }
         @request.files << file
       end
 
@@ -74,12 +79,16 @@ module Muster
 
       def add_line(file, line)
         bytes = line.text.bytesize + 1
-        full = @request.lines.size == Outbox::MAX_LINES || @request.bytes + bytes > @max_bytes
-        send_request if full || line.follows?(@request.tags)
+        send_request if !room_for?(bytes) || line.follows?(@request.tags)
         hold_if_blocked(file, line)
+
         @request.lines[line] = file
         @request.bytes += bytes
         @request.tags.merge(line.tags) if line.due?
+      end
+
+      def room_for?(bytes)
+        @request.lines.size < Outbox::MAX_LINES && @request.bytes + bytes <= @max_bytes
       end
 
       def hold_if_blocked(file, line)
@@ -91,7 +100,10 @@ module Muster
       def send_request
         due = @request.lines.keys.select(&:due?)
         post(due) if due.any? && !@failure
-        @request.files.each { |file| hold_on_file_error { finish_file(*file) } }
+
+        @request.files.each do |file|
+          hold_on_file_error { finish_file(file) }
+        end
         begin_request
       end
 
@@ -129,17 +141,34 @@ module Muster
         @held_tags.merge(line.tags)
       end
 
-      def finish_file(name, lines, held_by)
-        @log.held(name, held_by, @held_files[held_by.code] += 1) if held_by
-        left = lines.reject { _1.state == :stored }
+      # Removes the stored and the refused lines from a file, and deletes it if none is left.
+      def finish_file(file)
+        report_held(file) if file.held_by
+
+        left = file.lines.reject { |line| line.state == :stored }
         refused = left.select(&:reason)
         hold_on_file_error do
-          @folder.refuse(name, refused.map(&:reason), refused.map(&:text).join) if refused.any?
+          move_to_refused(file, refused) if refused.any?
           left -= refused
         end
-        return @folder.delete(name) if left.empty?
 
-        @folder.replace(name, left.map(&:text).join) if left.size < lines.size
+        if left.empty?
+          @folder.delete(file.name)
+        elsif left.size < file.lines.size
+          @folder.replace(file.name, left.map(&:text).join)
+        end
+      end
+
+      def report_held(file)
+        code = file.held_by.code
+        @held_files[code] += 1
+        @log.held(file.name, file.held_by, @held_files[code])
+      end
+
+      def move_to_refused(file, lines)
+        reasons = lines.map(&:reason)
+        text = lines.map(&:text).join
+        @folder.refuse(file.name, reasons, text)
       end
     end
   end

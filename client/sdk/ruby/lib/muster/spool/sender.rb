@@ -6,9 +6,12 @@ module Muster
     class Sender
       # No firewall objects to this line, and muster web refuses it without asking a broker.
       HARMLESS_LINE = '{"kind":"","idempotency_key":"probe","args":null}'
+      INVALID_OR_TOO_LARGE = [400, 413].freeze
 
       # The first failure that any other job would get too.
-      def self.general_failure(answers) = answers.grep(HTTP::Failure).find(&:concerns_all_jobs?)
+      def self.general_failure(answers)
+        answers.grep(HTTP::Failure).find(&:concerns_all_jobs?)
+      end
 
       def initialize(config, http, outbox)
         @config = config
@@ -33,28 +36,40 @@ module Muster
 
       def send_to_one_url(lines)
         answers = post(lines)
-        return answers unless answers.first in HTTP::Failure => failure
+        failure = answers.first
+        return answers unless failure.is_a?(HTTP::Failure)
 
         if failure.from_proxy? && failure.held?
           # A single line is sent again too, since the proxy may just have recovered.
           return send_halves(lines) if lets_other_jobs_through?
 
           failure.held = false
-        elsif lines.size > 1 && (failure.status in 400 | 413)
+        elsif lines.size > 1 && INVALID_OR_TOO_LARGE.include?(failure.status)
           return send_halves(lines)
         end
         answers
       end
 
-      def lets_other_jobs_through? = post([HARMLESS_LINE]).grep(HTTP::Failure).any?(&:refused?)
+      def lets_other_jobs_through?
+        answers = post([HARMLESS_LINE])
+        answers.grep(HTTP::Failure).any?(&:refused?)
+      end
 
       def send_halves(lines)
-        lines.each_slice((lines.size + 1) / 2).reduce([]) do |answers, half|
-          failure = Sender.general_failure(answers)
-          next answers + ([failure] * half.size) if failure
-
-          answers + (half.one? ? post(half) : send_to_one_url(half))
+        half_size = (lines.size + 1) / 2
+        answers = []
+        lines.each_slice(half_size) do |half|
+          earlier_failure = Sender.general_failure(answers)
+          answers += send_half(half, earlier_failure)
         end
+        answers
+      end
+
+      def send_half(lines, earlier_failure)
+        return [earlier_failure] * lines.size if earlier_failure
+        return post(lines) if lines.one?
+
+        send_to_one_url(lines)
       end
 
       def post(lines)
