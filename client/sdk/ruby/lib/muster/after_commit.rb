@@ -15,23 +15,29 @@ module Muster
     def self.pools
       base = ::ActiveRecord::Base
       handlers = [base.default_connection_handler, base.connection_handler].uniq
-      handlers.flat_map { _1.try(:each_connection_pool)&.to_a || _1.all_connection_pools }
+      handlers.flat_map do |handler|
+        pools = handler.try(:each_connection_pool) # older versions of Rails lack it
+        pools ? pools.to_a : handler.all_connection_pools
+      end
     end
 
     # This thread's connections that are in a transaction. A test's own transaction does not count,
     # since it is not joinable.
     def self.open_connections
-      pools.filter_map(&:active_connection?).uniq.select { _1.current_transaction.joinable? }
+      connections = pools.filter_map(&:active_connection?).uniq
+      connections.select { |connection| connection.current_transaction.joinable? }
     end
 
     # Makes submissions wait for all open transactions, unless the block returns a refusal.
     # Returns the refusals, by submission.
     def self.defer(submissions)
-      return {} if (connections = open_connections).empty?
+      connections = open_connections
+      return {} if connections.empty?
 
       waiting = submissions.select(&:after_commit?)
-      refusals = waiting.to_h { [_1, yield(_1)] }.compact
-      connections.each { new(_1, waiting - refusals.keys) }
+      refusals = waiting.to_h { |submission| [submission, yield(submission)] }.compact
+      accepted = waiting - refusals.keys
+      connections.each { |connection| new(connection, accepted) }
       refusals
     end
 
@@ -43,8 +49,9 @@ module Muster
       return false unless after_commit
 
       Muster.client.job_path(id) # refuses a wrong ID while a rollback is still possible
-      signal = Signal.new("signal", [id, name, value], { after_commit: }).tap(&:finalize_options)
-      open_connections.each { new(_1, [signal]) }
+      signal = Signal.new("signal", [id, name, value], { after_commit: })
+      signal.finalize_options
+      open_connections.each { |connection| new(connection, [signal]) }
       true
     end
 
@@ -56,7 +63,8 @@ module Muster
 
     def initialize(connection, submissions)
       @connection = connection
-      @submissions = submissions.each { _1.await(connection) }
+      @submissions = submissions
+      submissions.each { |submission| submission.await(connection) }
       add_to_transaction_peers
       connection.add_transaction_record(self)
     end
@@ -68,10 +76,11 @@ module Muster
     def committed!(**)
       return if @aborted
 
-      signals, jobs = @peers.slice!(0..).sort_by(&:number).partition { _1.is_a?(Signal) }
+      submissions = @peers.slice!(0..).sort_by(&:number) # leaves none for the other records
+      signals, jobs = submissions.partition { |submission| submission.is_a?(Signal) }
       Muster.release(jobs, @connection)
     ensure
-      send_signals(signals.select { _1.release(@connection) }) if signals
+      send_signals(signals) if signals
     end
 
     def rolledback!(**) = nil
@@ -81,16 +90,26 @@ module Muster
 
     # A signal that is refused must not keep the others from being sent.
     def send_signals(signals)
-      outcomes = signals.map do |signal|
-        Muster.send_signal(*JSON.parse(signal.json), after_commit: false)
+      due = signals.select { |signal| signal.release(@connection) }
+      errors = []
+      due.each do |signal|
+        id, name, value = JSON.parse(signal.json)
+        Muster.send_signal(id, name, value, after_commit: false)
       rescue Error => e
-        e
+        errors << e
       end
-      raise outcomes.grep(Error).first if outcomes.any?(Error)
+      raise errors.first if errors.any?
     end
 
     def add_to_transaction_peers
-      @peers = (BY_TRANSACTION[@connection.current_transaction] ||= []).concat(@submissions)
+      transaction = @connection.current_transaction
+      @peers = BY_TRANSACTION[transaction]
+      unless @peers
+        @peers = []
+        BY_TRANSACTION[transaction] = @peers
+      end
+
+      @peers.concat(@submissions)
       @aborted = postgres_transaction_aborted?
     end
 

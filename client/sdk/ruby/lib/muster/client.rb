@@ -20,6 +20,8 @@ module Muster
 
     POLL = 30 # seconds
     PATIENCE = 10 # seconds that a job may wait for a ready one before a warning
+    TIME_FIELDS = %i[created_at run_at started_at finished_at].freeze
+    JOB_ID = /\A[0-9a-z]{13}\z/i
     ID_FORMAT = ", which has 13 letters and digits"
     WHY_NO_ID = "; a submit returns none in a transaction or Muster.bulk, or if the job goes to " \
                 "the spool or through SQL, which spool: false and sql: false prevent"
@@ -31,41 +33,60 @@ module Muster
       @pid = Process.pid
       @http = HTTP.new(config)
       @outage = Outage.new(config, @http)
-      @outboxes = [true, false].to_h { [_1, Outbox.new(@http, @outage, method(:generate_key))] }
-      @prefix = SecureRandom.urlsafe_base64(16)
-      @count = 0
+      @temporary_outbox = Outbox.new(@http, @outage, method(:generate_key))
+      @lasting_outbox = Outbox.new(@http, @outage, method(:generate_key))
+      @key_prefix = SecureRandom.urlsafe_base64(16)
+      @key_count = 0
       @lock = Mutex.new
     end
 
     # The Spool, which this starts if need be, or nil without a folder.
     def spool
-      path = @config.spool_dir or return
-      return @spool if @spool&.folder&.path == path
+      path = @config.spool_dir
+      return unless path
+      return @spool if spool_at?(path)
 
-      @lock.synchronize { @spool = Spool.new(self, @config) unless @spool&.folder&.path == path }
+      @lock.synchronize do
+        @spool = Spool.new(self, @config) unless spool_at?(path)
+      end
       @spool
     end
 
     # A forked child must not keep its parent's lock on the spool.
-    def close_after_fork = @spool&.then { _1.folder.lock.close }
+    def close_after_fork
+      return unless @spool
 
-    def find(id, **options) = parse_job(fetch_json("GET", job_path(id), "attempts", **options))
-    def cancel(id) = parse_job(fetch_json("POST", "#{job_path(id)}/cancel", "attempts"))
-    def batch(name) = build_struct(BatchInfo, fetch_json("GET", batch_path(name), "members"))
+      @spool.folder.lock.close
+    end
+
+    def find(id, **options)
+      json = fetch_json("GET", job_path(id), "attempts", **options)
+      parse_job(json)
+    end
+
+    def cancel(id)
+      json = fetch_json("POST", "#{job_path(id)}/cancel", "attempts")
+      parse_job(json)
+    end
+
+    def batch(name)
+      json = fetch_json("GET", batch_path(name), "members")
+      build_struct(BatchInfo, json)
+    end
 
     def wait(id, seconds)
       deadline = HTTP::Deadline.new(seconds)
-      run = Muster.current_run
+      run_to_warn = Muster.current_run
       loop do
         patience = HTTP::Deadline.new(PATIENCE)
-        wait = [deadline.seconds_left, run ? PATIENCE : POLL].min
-        limit = [wait + @config.timeout, deadline.seconds_left + 1].min
-        job = parse_job(fetch_json("GET", job_path(id), "attempts", wait:, limit:))
+        max_wait = run_to_warn ? PATIENCE : POLL
+        job = long_poll(id, deadline, max_wait)
         return job if job.ended? || deadline.over?
-        next unless run && job.state == "ready" && patience.over?
 
-        warn_of_starved_job(run, job)
-        run = nil
+        if run_to_warn && job.state == "ready" && patience.over?
+          warn_of_starved_job(run_to_warn, job)
+          run_to_warn = nil
+        end
       end
     end
 
@@ -73,19 +94,30 @@ module Muster
       query = ""
       while query
         page = fetch_json("GET", "#{batch_path(name)}/results#{query}", "results")
-        page["results"].each { yield build_struct(BatchResult, _1) }
-        query = page["next"] && "?after=#{page["next"]}"
+        page["results"].each { |json| yield build_struct(BatchResult, json) }
+
+        cursor = page["next"]
+        query = cursor ? "?after=#{cursor}" : nil
       end
     end
 
     # Checks the ID, since it may come from an end user and must not lead to another route.
     def job_path(id)
-      return "/v1/jobs/#{id}" if id.to_s.b.match?(/\A[0-9a-z]{13}\z/i)
+      return "/v1/jobs/#{id}" if id.to_s.b.match?(JOB_ID)
 
-      raise Error, "#{id.inspect} is not the ID of a job#{id ? ID_FORMAT : WHY_NO_ID}"
+      hint = id ? ID_FORMAT : WHY_NO_ID
+      raise Error, "#{id.inspect} is not the ID of a job#{hint}"
     end
 
     private
+
+    def spool_at?(path) = @spool&.folder&.path == path
+
+    def long_poll(id, deadline, max_wait)
+      wait = [deadline.seconds_left, max_wait].min
+      limit = [wait + @config.timeout, deadline.seconds_left + 1].min
+      find(id, wait:, limit:)
+    end
 
     def warn_of_starved_job(run, job)
       text = "job #{run.id} (#{run.kind}) holds a slot while it waits for job #{job.id} " \
@@ -96,42 +128,55 @@ module Muster
     end
 
     def fetch_json(method, path, expected, **options)
-      request_with_retries(method, path, **options) { parse_json_with_key(_1, expected) }
+      request_with_retries(method, path, **options) { |text| parse_json_with_key(text, expected) }
     end
 
     # Parses an answer. Returns nil if it lacks the `expected` key, and so is not muster's.
     def parse_json_with_key(text, expected)
-      JSON.parse(text).then { _1 if _1.is_a?(Hash) && !_1[expected].nil? }
+      json = JSON.parse(text)
+      json if json.is_a?(Hash) && !json[expected].nil?
     end
 
     # Repeats the request while muster is away; with `once`, only if it cannot have arrived.
     def request_with_retries(method, path, wait: 0, limit: @config.timeout, once: false, **options,
                              &reader)
-      deadline ||= HTTP::Deadline.new(limit)
+      deadline = HTTP::Deadline.new(limit)
       query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
       options[:body] ||= "" if %w[POST PUT].include?(method)
-      @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
-    rescue HTTP::Failure => e
-      wait = 0 # a retry does not wait again, or the call would time out although muster is back
-      retry if may_retry?(e, method, once) && deadline.pause_and_retry?(@http.urls.size)
-      raise e.to_error, cause: e.cause
+
+      begin
+        @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
+      rescue HTTP::Failure => e
+        wait = 0 # a retry does not wait again, or the call would time out although muster is back
+        retry if may_retry?(e, method, once) && deadline.pause_and_retry?(@http.urls.size)
+        raise e.to_error, cause: e.cause
+      end
     end
 
     def may_retry?(failure, method, once)
       unsupported_read = method == "GET" && failure.code == "unknown_type"
-      failure.temporary && !unsupported_read && (!once || failure.unsent?)
+      safe_to_repeat = !once || failure.unsent?
+      failure.temporary && !unsupported_read && safe_to_repeat
     end
 
-    def batch_path(name) = "/v1/batches/#{Options.to_name(name, "the batch").gsub("/", "%2F")}"
-    def build_struct(struct, json) = struct.new(**struct.members.to_h { [_1, json[_1.name]] })
+    def batch_path(name)
+      escaped = Options.to_name(name, "the batch").gsub("/", "%2F")
+      "/v1/batches/#{escaped}"
+    end
+
+    def build_struct(struct, json)
+      fields = struct.members.to_h { |member| [member, json[member.name]] }
+      struct.new(**fields)
+    end
 
     def parse_job(json)
-      build_struct(JobInfo, json).tap do |job|
-        %i[error progress].each { job[_1] &&= job[_1].transform_keys(&:to_sym) }
-        %i[created_at run_at started_at finished_at].each { job[_1] &&= Time.iso8601(job[_1]) }
-        job.attempts.each { _1.transform_keys!(&:to_sym) }
-        job.steps = job.steps.to_a.map { parse_step(_1) }
-      end
+      job = build_struct(JobInfo, json)
+      job.error &&= job.error.transform_keys(&:to_sym)
+      job.progress &&= job.progress.transform_keys(&:to_sym)
+      TIME_FIELDS.each { |field| job[field] &&= Time.iso8601(job[field]) }
+      job.attempts.each { |attempt| attempt.transform_keys!(&:to_sym) }
+      job.steps = job.steps.to_a.map { |step| parse_step(step) }
+      job
     end
   end
 end

@@ -8,6 +8,9 @@ module Muster
   class HTTP
     # The time that is left for the requests of one call, in seconds.
     class Deadline
+      BASE_BACKOFF = 0.025 # seconds
+      MAX_DOUBLINGS = 5
+
       attr_reader :start, :seconds
 
       def self.now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
@@ -32,18 +35,31 @@ module Muster
       def pause_and_retry?(addresses)
         @failures += 1
         rounds, rest = @failures.divmod(addresses)
-        sleep [0.025 * (2**[rounds, 5].min) * rand(0.5..1.0), seconds_left].min if rest.zero?
+        sleep [backoff(rounds), seconds_left].min if rest.zero?
         !nearly_over?
+      end
+
+      private
+
+      def backoff(rounds)
+        doublings = [rounds, MAX_DOUBLINGS].min
+        jitter = rand(0.5..1.0)
+        BASE_BACKOFF * (2**doublings) * jitter
       end
     end
 
     # A deadline that allows one request to each address, without pauses.
     class SingleTry < Deadline
       def single_try? = true
-      def pause_and_retry?(addresses) = (@failures += 1) < addresses && !nearly_over?
+
+      def pause_and_retry?(addresses)
+        @failures += 1
+        @failures < addresses && !nearly_over?
+      end
     end
 
     MAX_IDLE = 2 # seconds; later, a firewall or a proxy may have dropped the connection in silence
+    MIN_TIMEOUT = 0.001 # seconds
     NOT_SENT = [Errno::ECONNREFUSED, Net::OpenTimeout, SocketError].freeze
     URL = %r{\Ahttps?://[\w.:\[\]-]+(/[\w./%~-]*)?\z}
 
@@ -61,29 +77,32 @@ module Muster
     def urls = @urls[@config.url.to_s]
 
     # Raises if the URL or the token is malformed.
-    def check_settings = urls && check_token(@config.token)
+    def check_settings
+      urls # parses the setting
+      check_token(@config.token)
+    end
 
     # Makes one request, and returns what the block reads from the answer, or raises a Failure.
     # `wait` is how long the server may take on purpose.
     def request(method, path, deadline, **options, &reader)
-      exchange(method, path, deadline, **options) do |*answer|
-        parse_response_or_raise(*answer, &reader)
+      exchange(method, path, deadline, **options) do |response, url, http|
+        parse_response_or_raise(response, url, http, &reader)
       end
     end
 
     # As `request`, but yields the response with any status, and its URL and connection.
     def exchange(method, path, deadline, body: nil, wait: 0, token: nil, headers: {})
       headers = common_headers(token).merge(headers)
-      all = urls
+      addresses = urls
       failovers = @failovers
-      url = all[failovers % all.size]
-      http = @lock.synchronize { @idle[url]&.pop } || new_connection(url)
-      # The time is shared, so that a silent server leaves some for the others, and a dead reused
-      # connection leaves some for a new one.
-      shares = [all.size, http.started? && !deadline.single_try? ? 2 : 1].max
-      timeout = [wait + ((deadline.seconds_left - wait) / shares), 0.001].max
-      http.open_timeout = http.read_timeout = http.write_timeout = timeout
-      yield send_on_connection(url, http, method, "#{url[URL, 1]}#{path}", body, headers), url, http
+      url = addresses[failovers % addresses.size]
+
+      http = check_out(url)
+      set_timeouts(http, deadline, wait, addresses.size)
+
+      path_prefix = url[URL, 1]
+      response = send_on_connection(url, http, method, "#{path_prefix}#{path}", body, headers)
+      yield response, url, http
     rescue Failure => e
       @failovers = failovers + 1 if e.temporary
       raise
@@ -97,7 +116,8 @@ module Muster
         exchange(method, path, deadline, **options) { |response| response }
       rescue Failure => e
         failures += 1
-        retry if (method == "GET" || e.unsent?) && failures <= urls.size && !deadline.nearly_over?
+        safe_to_repeat = method == "GET" || e.unsent?
+        retry if safe_to_repeat && failures <= urls.size && !deadline.nearly_over?
         raise
       end
     end
@@ -105,7 +125,7 @@ module Muster
     private
 
     def parse_urls(setting)
-      urls = setting.split(",").map { _1.strip.sub(%r{/+\z}, "") }
+      urls = setting.split(",").map { |url| url.strip.sub(%r{/+\z}, "") }
       return urls if urls.any? && urls.all?(URL)
 
       raise Error, "MUSTER_URL or url is no address; use one such as #{Config::DEFAULT_URL}"
@@ -118,22 +138,56 @@ module Muster
     end
 
     def common_headers(token)
-      check_token(token ||= @config.token)
-      { "Content-Type" => "application/json", "Accept-Encoding" => "identity",
-        "Authorization" => token && "Bearer #{token}" }.compact
+      token ||= @config.token
+      check_token(token)
+
+      headers = { "Content-Type" => "application/json", "Accept-Encoding" => "identity" }
+      headers["Authorization"] = "Bearer #{token}" if token
+      headers
+    end
+
+    # A request gets only a share of the time, so that a silent server leaves some for the others,
+    # and a dead reused connection leaves some for a new one.
+    def set_timeouts(http, deadline, wait, address_count)
+      may_reconnect = http.started? && !deadline.single_try?
+      min_shares = may_reconnect ? 2 : 1
+      shares = [address_count, min_shares].max
+      share = (deadline.seconds_left - wait) / shares
+      timeout = [wait + share, MIN_TIMEOUT].max
+
+      http.open_timeout = timeout
+      http.read_timeout = timeout
+      http.write_timeout = timeout
     end
 
     def send_on_connection(url, http, *request)
       http.start unless http.started?
       response = http.send_request(*request)
-      @lock.synchronize { (@idle[url] ||= []) << http }
+      check_in(url, http)
       response
     rescue SystemCallError, IOError, SocketError, Timeout::Error, Net::ProtocolError,
            Net::HTTPBadResponse, Net::HTTPHeaderSyntaxError, OpenSSL::SSL::SSLError => e
       raise if e.instance_of?(Timeout::Error) # from the application's Timeout.timeout
 
-      @lock.synchronize { @idle.delete(url) }&.each(&:finish) # they may be dead, too
+      close_idle_connections(url) # they may be dead, too
       raise unreachable_failure(url, http, e)
+    end
+
+    def check_out(url)
+      idle = @lock.synchronize { @idle[url]&.pop }
+      idle || new_connection(url)
+    end
+
+    def check_in(url, http)
+      @lock.synchronize do
+        @idle[url] ||= []
+        @idle[url] << http
+      end
+    end
+
+    def close_idle_connections(url)
+      connections = @lock.synchronize { @idle.delete(url) }
+      connections&.each(&:finish)
     end
 
     def new_connection(url)
@@ -146,28 +200,37 @@ module Muster
     end
 
     def format_url_with_proxy(url, http)
-      http.proxy? ? "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}" : url
+      return url unless http.proxy?
+
+      "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}"
     end
 
     def unreachable_failure(url, http, error)
       program = Muster.sidekiq ? "muster" : "`muster dev`"
       hint = "; start #{program}, or set MUSTER_URL" if url == Config::DEFAULT_URL
-      Failure.new("no answer from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}",
-                  code: "unreachable", temporary: true,
-                  in_doubt: http.started? && NOT_SENT.none? { error.is_a?(_1) })
+      message = "no answer from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}"
+
+      in_doubt = http.started? && NOT_SENT.none? { |type| error.is_a?(type) }
+      Failure.new(message, code: "unreachable", temporary: true, in_doubt:)
     end
 
     def parse_response_or_raise(response, url, http)
       status = response.code.to_i
       text = String.new(response.body.to_s, encoding: Encoding::UTF_8)
-      if status in 200..299
-        return yield(text, response.content_type) || raise(bad_answer_failure(url, http, status))
-      end
+      raise parse_error(text, status) unless status.between?(200, 299)
 
-      JSON.parse(text, symbolize_names: true) => { code: String => code, detail: String => detail }
-      raise Failure.from_error(code, detail, status:)
+      answer = yield(text, response.content_type)
+      raise bad_answer_failure(url, http, status) unless answer
+
+      answer
     rescue JSON::ParserError, NoMatchingPatternError
       raise bad_answer_failure(url, http, status)
+    end
+
+    def parse_error(text, status)
+      problem = JSON.parse(text, symbolize_names: true)
+      problem => { code: String => code, detail: String => detail }
+      Failure.from_error(code, detail, status:)
     end
 
     def bad_answer_failure(url, http, status)

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "outbox/answers"
 require_relative "outbox/entry"
 
 module Muster
@@ -25,7 +26,10 @@ module Muster
 
       rest = entries.dup
       parts = []
-      parts << rest.shift(entries_for_one_request(rest).size) while rest.any?
+      while rest.any?
+        count = entries_for_one_request(rest).size
+        parts << rest.shift(count)
+      end
       parts
     end
 
@@ -45,7 +49,8 @@ module Muster
     def deliver(entries, deadline, wait_for_shards:)
       add_waiting(entries)
       failure = send_until_done(entries, deadline, wait_for_shards)
-      failure&.tap { @outage.record_failure(failure, deadline) }
+      @outage.record_failure(failure, deadline) if failure
+      failure
     ensure
       remove_waiting(entries)
       end_turn(entries)
@@ -53,13 +58,13 @@ module Muster
 
     # Sends lines of JSON once. Returns an answer for each.
     def post(jobs, deadline, temporary:)
-      path = "/v1/jobs#{jobs.one? ? "?" : "/bulk?watch_tokens=true&"}temporary_key=#{temporary}"
+      route = jobs.one? ? "/v1/jobs?" : "/v1/jobs/bulk?watch_tokens=true&"
+      path = "#{route}temporary_key=#{temporary}"
+
       @http.request("POST", path, deadline, body: jobs.join("\n")) do |text|
-        lines = JSON.parse("[#{text.lines.join(",")}]", symbolize_names: true)
-        answers = lines.map { parse_answer(_1) }
-        @outage.record_answer if answers.any? { _1.is_a?(Submitted) || _1.ends_outage? }
-        answers.fill(answers.last, answers.size...jobs.size) if error_applies_to_rest?(answers.last)
-        answers if answers.size == jobs.size
+        answers = Answers.parse(text)
+        @outage.record_answer if Answers.from_broker?(answers)
+        Answers.one_per_job(answers, jobs.size)
       end
     rescue HTTP::Failure => e
       @outage.record_answer if e.ends_outage?
@@ -71,8 +76,9 @@ module Muster
     # A caller that gives up keeps its turn until its jobs are removed, or the next would send them.
     def send_until_done(entries, deadline, wait_for_shards)
       loop do
-        failure = wait_for_turn(entries, deadline) ? send_next_request(entries, deadline) : overdue
-        return if entries.all? { _1.outcome || (!wait_for_shards && _1.waits_for_shard?) }
+        has_turn = wait_for_turn(entries, deadline)
+        failure = has_turn ? send_next_request(entries, deadline) : overdue
+        return if done?(entries, wait_for_shards)
         return failure if failure && deadline.nearly_over?
 
         end_turn(entries) unless deadline.single_try?
@@ -80,7 +86,13 @@ module Muster
       end
     end
 
-    # Returns true when the caller may send, or false once others have settled its entries or used
+    def done?(entries, wait_for_shards)
+      return entries.all?(&:outcome) if wait_for_shards
+
+      entries.all? { |entry| entry.outcome || entry.waits_for_shard? }
+    end
+
+    # Returns true when the caller may send, or nil once others have settled its entries or used
     # up its time. A Mutex would not do: a thread that submits in a loop takes it again before any
     # other wakes up.
     def wait_for_turn(entries, deadline)
@@ -103,12 +115,21 @@ module Muster
     def end_turn(entries)
       @lock.synchronize do
         @turn_ended.broadcast if @turns.first.equal?(entries)
-        @turns.delete_if { _1.equal?(entries) }
+        @turns.delete_if { |turn| turn.equal?(entries) }
       end
     end
 
-    def add_waiting(entries) = @lock.synchronize { entries.each { @waiting[_1] = entries } }
-    def remove_waiting(entries) = @lock.synchronize { entries&.each { @waiting.delete(_1) } }
+    def add_waiting(entries)
+      @lock.synchronize do
+        entries.each { |entry| @waiting[entry] = entries }
+      end
+    end
+
+    def remove_waiting(entries)
+      @lock.synchronize do
+        entries&.each { |entry| @waiting.delete(entry) }
+      end
+    end
 
     # Sends one request with what all callers have queued. Returns a failure after which to pause
     # and try again, or nil.
@@ -116,15 +137,10 @@ module Muster
       return @failure if @failure && deadline.nearly_over?
 
       add_waiting(own)
-      # Without a broker, probe with one job: it is refused at once, while a bulk request would wait
-      # and end in doubt.
-      limit = @failure&.code == "no_broker" ? 1 : MAX_LINES
-      entries = @lock.synchronize do
-        unsettled = @waiting.keys.reject(&:outcome)
-        Outbox.entries_for_one_request(unsettled, limit).each { _1.doubts += 1 }
-      end
+      entries = take_next_entries
       answers = post_entries(entries, deadline)
-      entries.zip(answers) { |entry, answer| apply_answer(entry, answer) }
+      entries.zip(answers) { |entry, answer| entry.record_answer(answer) }
+
       @failure = answers.grep(HTTP::Failure).find(&:temporary)
       return unless @failure
 
@@ -133,53 +149,35 @@ module Muster
       @failure if moved.empty? # new keys need no pause
     end
 
+    # Returns the entries for the next request. They are in doubt until its answer says otherwise.
+    def take_next_entries
+      # Without a broker, probe with one job: it is refused at once, while a bulk request would wait
+      # and end in doubt.
+      limit = @failure&.code == "no_broker" ? 1 : MAX_LINES
+
+      @lock.synchronize do
+        unsettled = @waiting.keys.reject(&:outcome)
+        entries = Outbox.entries_for_one_request(unsettled, limit)
+        entries.each { |entry| entry.doubts += 1 }
+      end
+    end
+
     # Entries that wait for a shard leave the queue, so they do not fill others' requests.
     def dequeue_for_shard(entries)
-      pinned = entries.select { _1.failure&.shard_away? && !_1.may_change_shard? }
-      pinned.each { remove_waiting(@waiting[_1]) }
+      pinned = entries.select { |entry| entry.failure&.shard_away? && !entry.may_change_shard? }
+      pinned.each { |entry| remove_waiting(@waiting[entry]) }
     end
 
     # Returns the entries that have new keys. One whose caller has given up may be in a file by now.
     def renew_keys(entries)
       @lock.synchronize do
-        movable = entries.select { _1.may_change_shard? && @waiting.key?(_1) }
-        movable.each { _1.renew_key(@next_key.call) }
+        movable = entries.select { |entry| entry.may_change_shard? && @waiting.key?(entry) }
+        movable.each { |entry| entry.renew_key(@next_key.call) }
       end
     end
 
     def post_entries(entries, deadline)
-      post(entries.map(&:line), deadline, temporary: entries.first.temporary)
-    end
-
-    # muster ends its answer early only with an error that holds for the rest.
-    def error_applies_to_rest?(last)
-      last.is_a?(HTTP::Failure) && !last.shard_away? && (last.may_spool? || last.code == "denied")
-    end
-
-    def parse_answer(line)
-      case line
-      in { id: String => id }
-        Submitted.new(id:, duplicate: line[:duplicate], watch_token: line[:watch_token],
-                      batch_watch_token: line[:batch_watch_token])
-      in { error: { code: String => code, message: String => message } }
-        HTTP::Failure.from_error(code, message)
-      end
-    end
-
-    def apply_answer(entry, answer)
-      entry.away = false
-      entry.failure = nil
-      if answer.is_a?(Submitted)
-        answer.idempotency_key = entry.key
-        # Without such a key, the original can only be our own earlier try.
-        answer.duplicate &&= entry.submission.options.values_at(:idempotency_key, :unique_key).any?
-        entry.outcome = answer
-      else
-        entry.doubts -= 1 unless answer.in_doubt
-        entry.failure = answer
-        entry.away = answer.shard_away? && entry.doubts.zero?
-        entry.fail_unless_settled(answer) unless answer.temporary
-      end
+      post(entries.map(&:line), deadline, temporary: entries.first.temporary?)
     end
   end
 end

@@ -9,27 +9,33 @@ module Muster
     class << self
       # Jobs that set the same options share a statement, whose only parameter is their JSON.
       def submit(submissions)
-        slices = submissions.each_slice(JOBS_PER_STATEMENT)
-        parts = slices.flat_map { |all| all.chunk { _1.options.keys | [:idempotency_key] }.to_a }
-        parts.flat_map do |names, part|
-          keys = part.map { _1.options[:idempotency_key] || SecureRandom.uuid }
-          rows = part.zip(keys).map do |job, key|
-            job.to_json_line(idempotency_key: key, **durations_as_intervals(job))
-          end
-          part.first.sql.call(build_statement(names), ["[#{rows.join(",")}]"])
-          keys.map { Submitted.new(idempotency_key: _1) }
+        statements = submissions.each_slice(JOBS_PER_STATEMENT).flat_map do |slice|
+          slice.chunk { |job| job.options.keys | [:idempotency_key] }.to_a
         end
+        statements.flat_map { |option_names, jobs| execute(option_names, jobs) }
       end
 
       private
 
+      def execute(option_names, jobs)
+        keys = jobs.map { |job| job.options[:idempotency_key] || SecureRandom.uuid }
+        rows = jobs.zip(keys).map do |job, key|
+          job.to_json_line(idempotency_key: key, **durations_as_intervals(job))
+        end
+
+        statement = build_statement(option_names)
+        json = "[#{rows.join(",")}]"
+        jobs.first.sql.call(statement, [json])
+        keys.map { |key| Submitted.new(idempotency_key: key) }
+      end
+
       def durations_as_intervals(submission)
-        submission.options.select { |name, _| Options::TYPES[name] == :duration }
-                  .transform_values { "#{_1.to_i / 1000.0} s" }
+        durations = submission.options.select { |name, _| Options::TYPES[name] == :duration }
+        durations.transform_values { |milliseconds| "#{milliseconds.to_i / 1000.0} s" }
       end
 
       def build_statement(names)
-        options = names.map { "#{_1} => #{option_expression(_1)}" }.join(", ")
+        options = names.map { |name| "#{name} => #{option_expression(name)}" }.join(", ")
         "SELECT muster.submit(job->>'kind', job->'args', #{options}) " \
           "FROM jsonb_array_elements($1::text::jsonb) AS job"
       end
@@ -37,7 +43,8 @@ module Muster
       def option_expression(name)
         return "ARRAY(SELECT jsonb_array_elements_text(job->'after'))" if name == :after
 
-        "(job->>'#{name}')::#{CASTS.fetch(Options::TYPES[name], "text")}"
+        type = CASTS.fetch(Options::TYPES[name], "text")
+        "(job->>'#{name}')::#{type}"
       end
     end
   end

@@ -13,7 +13,8 @@ module Muster
     def self.map_runs(all, attribute, &block)
       return yield(all) if all.size == 1 # an Enumerator is costly
 
-      all.chunk_while { |a, b| a.send(attribute).equal?(b.send(attribute)) }.flat_map(&block)
+      runs = all.chunk_while { |left, right| left.send(attribute).equal?(right.send(attribute)) }
+      runs.flat_map(&block)
     end
 
     # `index` is the job's place among many that share these options.
@@ -21,12 +22,12 @@ module Muster
       @kind = Options.to_name(kind, "the kind")
       @json = encode_args(args, index)
       @awaited = []
-      @options = { **options }
-      options.each { |name, key| @options[name] = resolve_key(key) if Options.key_option?(name) }
-      return unless index && (shared = options[:idempotency_key]) && !shared.respond_to?(:call)
 
-      Options.normalize(idempotency_key: shared)
-      @options[:idempotency_key] = "#{shared}/#{index + 1}"
+      @options = { **options }
+      options.each do |name, value|
+        @options[name] = resolve_key(value) if Options.key_option?(name)
+      end
+      number_shared_key(options[:idempotency_key], index) if index
     end
 
     def args = @args ||= JSON.parse(json)
@@ -36,10 +37,12 @@ module Muster
       options[:on_failure] = "#{kind}#{OnFailure::SUFFIX}" if options[:on_failure] == true
       checked = Options.normalize(options)
       checked.delete(:on_failure) unless checked[:on_failure]
+
       @sql = checked.delete(:sql)
       @spool = checked.delete(:spool) { Muster.config.spool }
       @after_commit = checked.delete(:after_commit) != false
       @options = checked.freeze
+
       @number = Thread.current[:muster_submits].to_i + 1
       Thread.current[:muster_submits] = @number
     end
@@ -58,10 +61,16 @@ module Muster
     def waiting? = @awaited.any?
 
     # Ends the wait for `scope`. Returns true if that was the last one to wait for.
-    def release(scope) = @awaited.delete(scope) && !waiting?
+    def release(scope)
+      return unless @awaited.delete(scope)
 
+      !waiting?
+    end
+
+    # The args are JSON already, so they are spliced in before the closing brace.
     def to_json_line(changes)
-      %(#{JSON.generate({ kind:, **options, **changes }).chop},"args":#{json}})
+      head = JSON.generate({ kind:, **options, **changes }).chop
+      %(#{head},"args":#{json}})
     end
 
     private
@@ -74,7 +83,16 @@ module Muster
     end
 
     def check_args(args, index)
-      Values.check(args, index ? "#{kind}: args[#{index}]" : "#{kind}: args")
+      label = index ? "#{kind}: args[#{index}]" : "#{kind}: args"
+      Values.check(args, label)
+    end
+
+    # Jobs that were given one idempotency key get KEY/1, KEY/2 and so on.
+    def number_shared_key(key, index)
+      return if !key || key.respond_to?(:call)
+
+      Options.normalize(idempotency_key: key) # raises if the key is invalid
+      @options[:idempotency_key] = "#{key}/#{index + 1}"
     end
 
     def resolve_key(value)
@@ -123,7 +141,9 @@ module Muster
     def ended? = !%w[scheduled ready running].include?(state)
 
     def result!
-      state == "completed" ? Values.check_result_stored(result, id) : raise(JobFailed, self)
+      raise JobFailed, self unless state == "completed"
+
+      Values.check_result_stored(result, id)
     end
   end
 

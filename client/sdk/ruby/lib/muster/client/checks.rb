@@ -7,6 +7,9 @@ module Muster
       LEAST_MAX_PAYLOAD = 1024
       ALWAYS_FITS = LEAST_MAX_PAYLOAD / 3 # bytes of JSON; msgpack takes 9 for a float such as 1.0
       INFO_LIFETIME = 10 # seconds
+      INFO_TIMEOUT = 1 # seconds
+
+      CachedLimit = Struct.new(:bytes, :expiry)
 
       # Checks a submission without sending it. Returns the SubmitError that it would get, or nil.
       def find_refusal(submission)
@@ -19,12 +22,12 @@ module Muster
 
       # The broker's limit for args, or nil if muster web is away, too old or without a broker.
       def max_payload
-        limit, expiry = @max_payload
-        return limit if expiry && !expiry.over?
+        cached = @cached_limit
+        return cached.bytes if cached && !cached.expiry.over?
 
-        limit = (fetch_max_payload unless @outage.active?)
+        limit = @outage.active? ? nil : fetch_max_payload
         @last_max_payload = limit if limit
-        @max_payload = [limit, HTTP::Deadline.new(INFO_LIFETIME)]
+        @cached_limit = CachedLimit.new(limit, HTTP::Deadline.new(INFO_LIFETIME))
         limit
       end
 
@@ -35,7 +38,8 @@ module Muster
         size = Values.packed_size(JSON.parse(submission.json))
         return if size <= LEAST_MAX_PAYLOAD
 
-        limit = submission.spool && !Muster.in_handler? && spool ? @last_max_payload : max_payload
+        may_spool = submission.spool && !Muster.in_handler? && spool
+        limit = may_spool ? @last_max_payload : max_payload
         return unless limit && size > limit
 
         raise Error.new("#{submission.kind}: args have #{size} bytes; the limit is #{limit} " \
@@ -43,8 +47,12 @@ module Muster
       end
 
       def fetch_max_payload
-        info = @http.request("GET", "/v1/info", HTTP::Deadline.new(1)) { |text| JSON.parse(text) }
-        info["max_payload"] if info.is_a?(Hash) && info["max_payload"].is_a?(Integer)
+        deadline = HTTP::Deadline.new(INFO_TIMEOUT)
+        info = @http.request("GET", "/v1/info", deadline) { |text| JSON.parse(text) }
+        return unless info.is_a?(Hash)
+
+        limit = info["max_payload"]
+        limit if limit.is_a?(Integer)
       rescue HTTP::Failure
         nil
       end

@@ -34,16 +34,21 @@ module Muster
         may_spool = status >= 500 && !PERMANENT.include?(code)
         temporary = may_spool && code != "parked_full" # that needs an operator
         held = HELD.include?(code) && !WRONG_TOKEN_OR_HOST.include?(status)
-        new(message.sub(STORED_CLAUSE, ""),
-            code:, temporary:, in_doubt: code == "timeout", may_spool:, held:, status:)
+        in_doubt = code == "timeout"
+
+        reason = message.sub(STORED_CLAUSE, "")
+        new(reason, code:, temporary:, in_doubt:, may_spool:, held:, status:)
       end
 
       # For an answer that is not muster web's, such as a proxy's error page.
       def self.bad_answer(url, status)
         in_doubt = !status.between?(300, 499)
-        new("#{url} answered with status #{status}, but not as muster web does",
-            code: "bad_answer", temporary: in_doubt || TRY_LATER.include?(status), in_doubt:,
-            held: status < BAD_GATEWAY && !TRY_LATER.include?(status))
+        try_later = TRY_LATER.include?(status)
+        temporary = in_doubt || try_later
+        held = status < BAD_GATEWAY && !try_later
+
+        message = "#{url} answered with status #{status}, but not as muster web does"
+        new(message, code: "bad_answer", temporary:, in_doubt:, held:)
       end
 
       def initialize(message, code:, temporary:, in_doubt:, may_spool: true, held: false,
