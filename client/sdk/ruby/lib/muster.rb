@@ -33,6 +33,7 @@ module Muster
   extend Management
   extend Submitting
 
+  # @api private
   Handler = Struct.new(:queues, :block)
 
   @config = Config.new

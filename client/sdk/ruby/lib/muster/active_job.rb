@@ -17,6 +17,7 @@ module Muster
 
     # Turns off Rails's own wait for the commit, which checks nothing beforehand, ignores the
     # options `after_commit` and `sql`, and drops the job if a record's after_commit raises.
+    # @api private
     module SkipCommitWait
       def enqueue_after_transaction_commit = super.then { _1 && muster_adapter? ? false : _1 }
     end

@@ -8,6 +8,7 @@ module Muster
     # The submissions that are known to share the fate of a transaction, and so can share a request.
     BY_TRANSACTION = ObjectSpace::WeakMap.new
     PQTRANS_INERROR = 3 # of libpq
+    # @api private
     Signal = Class.new(Submission) # waits as a job does; its args are those of `send_signal`
 
     # Active Record's connection pools, of the default handler and of the current one.

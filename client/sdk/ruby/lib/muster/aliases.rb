@@ -3,6 +3,7 @@
 module Muster
   # Lets a worker run the jobs of a class or namespace that was renamed with `Old = New`. A worker
   # must announce its kinds, so it cannot wait for such a job and then look the constant up.
+  # @api private
   module Aliases
     # Some modules override these methods.
     NAME, CONSTANTS, AUTOLOAD, DEFINED, GET, VARIABLE =

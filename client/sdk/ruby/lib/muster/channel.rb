@@ -5,6 +5,7 @@ require_relative "fair_lock"
 
 module Muster
   # The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
+  # @api private
   class Channel
     def initialize(hello)
       # The variables are removed, so that programs that a job starts do not use this channel.

@@ -8,6 +8,7 @@ require_relative "errors"
 module Muster
   # The gem's `muster` command. It runs dev, up and work for an application, and passes all else to
   # the compiled program. It leaves the loading of the library to the application.
+  # @api private
   module CLI
     ROOT = File.expand_path("../..", __dir__)
     RAILS = "config/environment.rb"

@@ -12,6 +12,7 @@ require_relative "client/steps"
 
 module Muster
   # The calls to `muster web`. Each process has its own, with its own connections and keys.
+  # @api private
   class Client
     include Checks
     include Delivery

@@ -5,6 +5,7 @@ require_relative "after_commit"
 module Muster
   # With `config.sql_database`, this is the `sql` of submits: it runs their statements on Active
   # Record's own connection.
+  # @api private
   module Database
     NOT_SET_UP = %w[PG::InvalidSchemaName PG::UndefinedFunction PG::InsufficientPrivilege].freeze
     ADDRESS = %i[adapter host port database].freeze

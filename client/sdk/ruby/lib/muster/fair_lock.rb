@@ -7,6 +7,7 @@ module Muster
   #
   # Each thread holds a Mutex of its own, for which the next one waits. Ruby releases those after an
   # exception, a kill or a fork, so there is no queue to clean up.
+  # @api private
   class FairLock
     def initialize
       @last_turn = Mutex.new

@@ -5,6 +5,7 @@ require_relative "http/failure"
 
 module Muster
   # Requests to `muster web`, with a pool of connections and failover between its addresses.
+  # @api private
   class HTTP
     # The time that is left for the requests of one call, in seconds.
     class Deadline

@@ -4,6 +4,7 @@ require_relative "require_logger"
 
 module Muster
   # The class of Muster.logger.
+  # @api private
   class JobLogger < Logger
     # The log of the current job, or else standard error.
     module Device

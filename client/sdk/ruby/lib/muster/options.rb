@@ -3,6 +3,7 @@
 module Muster
   # Turns Ruby's values into the options of muster's JSON. Ranges, and which options go together,
   # are left to muster and to OptionRules.
+  # @api private
   module Options
     TYPES = {
       name: %i[queue batch],

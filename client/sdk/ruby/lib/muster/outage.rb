@@ -3,6 +3,7 @@
 module Muster
   # Remembers that muster has taken no jobs for a whole timeout. Later submits then fail fast,
   # instead of each holding a thread of the web server for as long.
+  # @api private
   class Outage
     TRY = 0.5 # seconds
     QUIET = 300 # seconds without a failed submit, after which an outage is forgotten

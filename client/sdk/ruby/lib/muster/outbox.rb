@@ -6,6 +6,7 @@ require_relative "outbox/entry"
 module Muster
   # Sends submits until they are confirmed. It has no thread: the callers take turns, and each
   # sends all that waits, so submits that are made during a request share the next one.
+  # @api private
   class Outbox
     MAX_LINES = 1000
     MAX_BYTES = 1 << 20 # small for muster web, and for nginx's default

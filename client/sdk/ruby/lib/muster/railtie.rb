@@ -4,6 +4,7 @@ require_relative "after_commit"
 
 module Muster
   # Connects Muster with a Rails application. See docs/rails.md.
+  # @api private
   class Railtie < ::Rails::Railtie
     # A hook that runs jobs as Rails runs requests.
     module Executor

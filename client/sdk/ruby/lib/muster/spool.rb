@@ -13,6 +13,7 @@ require_relative "spool/syncer"
 
 module Muster
   # Keeps the submits that muster cannot take as files, for later delivery. See docs/outages.md.
+  # @api private
   class Spool
     TRY = 1 # seconds that muster gets before a job is spooled
     BEHIND = Error.new("it could overtake jobs that are still in the spool; let it spool too, or " \

@@ -2,6 +2,7 @@
 
 module Muster
   # Submits within the application's PostgreSQL transaction, with muster.submit().
+  # @api private
   module SQL
     CASTS = { number: "int4", flag: "boolean", duration: "interval", time: "timestamptz" }.freeze
     JOBS_PER_STATEMENT = 1000

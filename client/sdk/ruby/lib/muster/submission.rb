@@ -4,6 +4,7 @@ module Muster
   # A job on its way to muster. Its args are copied at once; hooks may still change its options.
   class Submission
     # Checked args as JSON text, which is parsed only if a caller asks for `args`.
+    # @api private
     Encoded = Struct.new(:json)
 
     attr_reader :kind, :json, :options, :sql, :spool, :number
@@ -119,6 +120,7 @@ module Muster
   end
 
   # A job that waits in the spool. It has only its idempotency key.
+  # @api private
   class Spooled < Submitted
     def spooled? = true
 

@@ -2,6 +2,7 @@
 
 module Muster
   # The methods of Muster that submit jobs: at once, after a commit, or at the end of a `bulk`.
+  # @api private
   module Submitting
     # Returns when the job is stored or spooled, or raises SubmitError. Within `bulk` or a
     # transaction of Rails it returns nil; the block gets the job in either case.

@@ -4,6 +4,7 @@ require "json"
 
 module Muster
   # JSON that changes no value: what would arrive as something else is refused, with its place.
+  # @api private
   module Values
     MAX_DEPTH = 31 # muster allows 32, and the line around the value is one of them
     INTEGERS = (-(2**63)...(2**64))

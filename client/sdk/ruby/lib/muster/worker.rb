@@ -4,6 +4,7 @@ require_relative "channel"
 
 module Muster
   # Runs jobs in threads. muster-worker takes care of leases, time limits and reconnects.
+  # @api private
   class Worker
     MAX_KINDS = 1024 # the worker's limit; an application at the limit gets no collector
 

@@ -6,6 +6,7 @@ module Muster
   module ActiveJob
     # One run of an Active Job. What `retry_on` and `discard_on` decide becomes the answer, so that
     # muster retries only the errors that they do not handle.
+    # @api private
     class Attempt
       MAX_STATE = 16 << 10 # bytes; well within a checkpoint
       # A retry's own submit must neither wait again nor be merged into the job that it continues.

@@ -8,6 +8,7 @@ module Muster
 
     # Converts between the hash that Active Job serializes and a muster job, whose kind is the
     # class. The job's args begin with the arguments, and leave out default values.
+    # @api private
     module Envelope
       KNOWN_TO_MUSTER = %w[job_class provider_job_id queue_name].freeze
       # These fields differ between two submits of one job, and between the runs of a schedule.

@@ -3,6 +3,7 @@
 module Muster
   class Client
     # Finds out early whether muster would refuse a job that waits for a commit or in the spool.
+    # @api private
     module Checks
       LEAST_MAX_PAYLOAD = 1024
       ALWAYS_FITS = LEAST_MAX_PAYLOAD / 3 # bytes of JSON; msgpack takes 9 for a float such as 1.0

@@ -3,6 +3,7 @@
 module Muster
   class Client
     # Takes submissions to the spool or an outbox, and keeps the jobs of groups in order.
+    # @api private
     module Delivery
       def submit(submissions)
         return spool.submit(submissions) if @config.spool_dir && !Muster.in_handler?

@@ -3,6 +3,7 @@
 module Muster
   class Client
     # The HTTP requests for the methods of Management: schedules, lists and `api`.
+    # @api private
     module Routes
       MAX_PAGE = 1000 # jobs
 

@@ -3,6 +3,7 @@
 module Muster
   class Client
     # The requests behind Muster::Steps and signals. All of them are safe to repeat.
+    # @api private
     module Steps
       # The error codes of a muster web or a broker that is too old for steps.
       UNSUPPORTED = ["not_found", *HTTP::Failure::TOO_OLD].freeze

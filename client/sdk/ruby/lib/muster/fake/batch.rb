@@ -3,6 +3,7 @@
 module Muster
   class Fake
     # A batch in the fake. Its counts are computed from the members' states when needed.
+    # @api private
     class Batch
       attr_reader :members
 

@@ -3,6 +3,7 @@
 module Muster
   class Fake
     # The fake's version of Client::Routes. Schedules are kept, and never run.
+    # @api private
     module Routes
       FILTERS = %i[kind queue state group_key batch unique_key idempotency_key before].freeze
 

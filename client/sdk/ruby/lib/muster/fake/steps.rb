@@ -3,6 +3,7 @@
 module Muster
   class Fake
     # The fake's version of Client::Steps. No time passes: a sleep ends with the run that began it.
+    # @api private
     module Steps
       def read_step_rows(run) = find(run.id).steps.map { copy_row(_1) }
 

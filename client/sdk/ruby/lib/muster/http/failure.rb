@@ -3,6 +3,7 @@
 module Muster
   class HTTP
     # What a failed request means for its jobs. proto/vectors/submit_answers.txt has the rules.
+    # @api private
     class Failure < Error
       # muster will never take the job.
       REFUSED = %w[invalid too_big key_conflict batch_ended batch_cycle batch_conflict

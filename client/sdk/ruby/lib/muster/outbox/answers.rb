@@ -3,6 +3,7 @@
 module Muster
   class Outbox
     # Reads muster's response to a submit. Each answer is a Submitted or an HTTP::Failure.
+    # @api private
     module Answers
       class << self
         def parse(text)

@@ -3,6 +3,7 @@
 module Muster
   class Outbox
     # A job that is being sent, with its idempotency key and its line of JSON.
+    # @api private
     class Entry
       attr_reader :submission, :key, :line
       # The HTTP::Failure of the last request, or nil.

@@ -4,6 +4,7 @@ module Muster
   class Run
     # How a run ends whose process is about to be killed. Whatever it raises from then on counts as
     # the interruption.
+    # @api private
     module Interrupts
       # Raises Stopped in the handler, and in its steps in other threads. The stacks are logged
       # here, since a thread in a C extension may never get the exception.

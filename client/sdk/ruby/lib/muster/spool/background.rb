@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # The spool's two threads. One delivers, and the other syncs files even while a request hangs.
+    # @api private
     class Background
       GATHER = 0.05 # seconds in which more files can join a request
       IDLE_POLLS = 20 # of GATHER each, before a look for the files of other processes

@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # Remembers the lines that a proxy refuses, since a firewall may ban a host that keeps trying.
+    # @api private
     class BlockedLines
       MIN_REST = 3 # seconds; each refused job adds one
       MAX_REST = 300

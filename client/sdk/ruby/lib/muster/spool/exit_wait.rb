@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # Before it exits, a process waits for its spooled jobs, since its disk may not outlive it.
+    # @api private
     class ExitWait
       POLL = 0.02 # seconds
       SILENT_TIME = 1

@@ -7,6 +7,7 @@ module Muster
   class Spool
     # The spool's files, which the processes of an application share. A name is
     # TIME-WRITER-BYTES.jsonl, so a listing tells the files' order, age and size.
+    # @api private
     class Folder
       include Listing
 

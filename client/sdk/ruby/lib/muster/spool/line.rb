@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # A job in a spool file. Its `state` goes from :due to :stored, :held or :refused.
+    # @api private
     class Line
       END_OF_OPTIONS = /(?:,\s*)?"args":|}\s*\z/
       DROPPED_ON_EXPIRY = %i[at ordered skip_parked unique_key unique_until debounce

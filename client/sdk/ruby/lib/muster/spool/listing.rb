@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # What a listing has found. `oldest` and `newest` are names.
+    # @api private
     Survey = Struct.new(:files, :bytes, :oldest, :newest) do
       def add(files, bytes)
         self.files += files
@@ -17,6 +18,7 @@ module Muster
     end
 
     # The methods of Folder that list, sort and count its files.
+    # @api private
     module Listing
       NAME = /\A\d{16}-\h{8}-\d+\.jsonl\z/
       NAMES_PER_RUN = 50_000

@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # The lock on the folder, under which one process at a time delivers.
+    # @api private
     class Lock
       def initialize(path)
         @path = path

@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # Tells the application's log what happens to the spool, without flooding it.
+    # @api private
     class Log
       REPEAT = 60 # seconds
       MAX_NAMED_FILES = 3 # for each error code

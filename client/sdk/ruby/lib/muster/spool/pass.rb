@@ -5,6 +5,7 @@ require "set"
 module Muster
   class Spool
     # One pass that sends the spool's files to muster, oldest first and in bulk.
+    # @api private
     class Pass
       # The lines of the next request, each with its file, their size and tags, and the files that
       # end in it.

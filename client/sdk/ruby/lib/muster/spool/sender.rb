@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame.
+    # @api private
     class Sender
       # No firewall objects to this line, and muster web refuses it without asking a broker.
       HARMLESS_LINE = '{"kind":"","idempotency_key":"probe","args":null}'

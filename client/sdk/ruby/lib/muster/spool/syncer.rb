@@ -3,6 +3,7 @@
 module Muster
   class Spool
     # Syncs the files that submits have written without waiting for the disk.
+    # @api private
     class Syncer
       INTERVAL = 0.5 # seconds
       MAX_UNSYNCED = 1000

@@ -3,6 +3,7 @@
 module Muster
   class Steps
     # The jobs of a `call`: the children in a batch, and a Collector that waits for that batch.
+    # @api private
     class Call
       MODES = %w[wait throw return].freeze
       BATCH = %r{\A[0-9a-z]{13}/\d+\.\d+\z} # the caller's ID, and the origin of its step

@@ -4,6 +4,7 @@ module Muster
   class Steps
     # The job that sends the results of a call to the caller, as a signal. The workers of all
     # libraries run it for each other, without the application's hooks.
+    # @api private
     module Collector
       KIND = "muster.collect"
       HIDDEN = "[hidden]"

@@ -3,6 +3,7 @@
 module Muster
   class Steps
     # Turns the times, records and plain data in a step's value into JSON. It leaves the rest.
+    # @api private
     module Conversion
       # By the names of classes, which need not be loaded. The first that matches counts.
       RULES = {

@@ -4,6 +4,7 @@ module Muster
   class Steps
     # A handler that gets a step's error and begins another step has given up the first. Its row
     # then has the message "CLASS from CAUSE: MESSAGE", from which later runs restore the error.
+    # @api private
     module GivingUp
       # Opens a step again if the handler, and not a later step, has answered its error by a retry.
       def reopen_for(snooze)

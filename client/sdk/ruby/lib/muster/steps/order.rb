@@ -6,6 +6,7 @@ module Muster
     # TypeScript's step-order.ts and Python's _step_order.py work alike. See docs/steps.md.
     #
     # Except for `track_write`, the caller must hold the lock, which is released during a wait.
+    # @api private
     class Order
       TICK = 0.002 # seconds; long enough for the broker's clock to show another millisecond
       PATIENCE = 500 # ticks to wait for a stored step that the handler has not reached

@@ -4,6 +4,7 @@ module Muster
   class Steps
     # What one run knows of its steps: the stored rows, the steps in progress, and the exception
     # with which the run has to end. It enforces the rules on where a step may stand.
+    # @api private
     class Tracker
       MAX_STEPS = 1000
       TURN = 0.05 # seconds in which another thread may begin its next step

@@ -3,6 +3,7 @@
 module Muster
   class Steps
     # Calls the block of a `run`, and stores how each try has ended.
+    # @api private
     module Tries
       # Fails the step with `attempts` that has raised this error, unless it was given up. The job
       # then runs again at once, so that its handler gets the StepError.
