@@ -1,4 +1,5 @@
-"""All Ruby: RuboCop's rules, and the library's signatures, which must be sound and fit the code."""
+"""All Ruby: RuboCop's rules, and the library's signatures, which must be sound and fit the code.
+A class without a signature must be marked as private."""
 import shutil
 
 from sources import Finding, Skip, output
@@ -32,5 +33,6 @@ def check_signatures(tree):
                           "validate", "--silent")
     if status:
         yield Finding(f"{FOLDER}/sig/muster.rbs", 1, f"rbs: {text.splitlines()[0]}")
-    _, text = output("ruby", "-I", f"{FOLDER}/lib", f"{FOLDER}/test/signatures.rb")
-    yield from told(tree, "signatures.rb", text)
+    for script in ("signatures.rb", "api_marks.rb"):
+        _, text = output("ruby", "-I", f"{FOLDER}/lib", f"{FOLDER}/test/{script}")
+        yield from told(tree, script, text)

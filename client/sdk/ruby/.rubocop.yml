@@ -9,6 +9,8 @@ Style/StringLiterals:
   EnforcedStyle: double_quotes
 Style/StringLiteralsInInterpolation:
   EnforcedStyle: double_quotes
+Style/NestedTernaryOperator:
+  Enabled: true
 
 # Ruby 3.3.0 refuses an anonymous block within another block.
 Naming/BlockForwarding:
