@@ -2,6 +2,7 @@
 
 module Muster
   # The methods of Muster that submit jobs: at once, after a commit, or at the end of a `bulk`.
+  # They are public as methods of Muster; only this module is internal.
   # @api private
   module Submitting
     # Returns when the job is stored or spooled, or raises SubmitError. Within `bulk` or a
