@@ -25,11 +25,13 @@ Gemspec/RequireMFA:
 Metrics/AbcSize:
   Max: 32
 Metrics/ClassLength:
-  Max: 150
+  Max: 160
 Metrics/CyclomaticComplexity:
   Max: 12
 Metrics/MethodLength:
   Max: 20
+Metrics/ModuleLength:
+  Max: 110
 Metrics/ParameterLists:
   CountKeywordArgs: false
 Metrics/PerceivedComplexity:

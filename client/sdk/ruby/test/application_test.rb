@@ -48,7 +48,7 @@ class ApplicationTest < Minitest::Test
     [nil, "tenant", "[1]", "7", '"text"'].each do |meta|
       job = Muster.wait(Muster.submit("renamed:failed", meta:).id)
       assert_equal ["parked", 1], [job.state, job.failures], meta
-      assert_match "names no failure", job.error[:message]
+      assert_match "no failure details", job.error[:message]
     end
   end
 
@@ -79,30 +79,33 @@ class ApplicationTest < Minitest::Test
   end
 
   def test_a_wrong_schedule_is_named_and_nothing_changes
-    { { job: Base, corn: "@daily" } => "cannot have corn", { job: Without } => "have group_key",
-      { job: "Base" } => "class of a job", {} => "either job", nil => "a hash",
+    { { job: Base, corn: "@daily" } => "unsupported keys: corn",
+      { job: Without } => "unsupported keys: group_key",
+      { job: "Base" } => "a job class", {} => "either :job", nil => "a hash",
       { job: Base, args: [{ days: 1 }] } => "key :days", { job: Base, every: "daily" } => "1h30m" }
       .each do |wrong, hint|
       message = error_message { Muster.sync_schedules("shop", { good: { job: Base }, wrong: }) }
       assert_match(/\Aschedule wrong: .*#{hint}/, message)
     end
-    assert_match "name of the schedule", (error_message { Muster.delete_schedule("../jobs") })
+    assert_match "the schedule must be a name",
+                 (error_message { Muster.delete_schedule("../jobs") })
     assert_empty @jobs.schedules
   end
 
   def test_a_missing_key_finds_no_job_of_somebody_else
     Base.set(unique_key: 7).perform_async
     assert_equal 1, Muster.list_jobs(job: Base, unique_key: 7).size
-    assert_match "unique_key is nil",
-                 (error_message { Muster.list_jobs(job: Base, unique_key: nil) })
-    assert_match "batch is nil", (error_message { Muster.list_jobs(batch: nil) })
+    assert_match(/unique_key must be .*, got nil/,
+                 error_message { Muster.list_jobs(job: Base, unique_key: nil) })
+    assert_match(/batch must be .*, got nil/, error_message { Muster.list_jobs(batch: nil) })
   end
 
   def test_lists_go_backwards
     first, second = Base.set(batch: :both).perform_bulk([[1], [2]])
     assert_equal [second, first], Muster.list_jobs(batch: :both, before: nil).map(&:id)
     assert_equal [first], Muster.list_jobs(before: second).map(&:id)
-    assert_match "use Muster.api", (error_message { Muster.list_jobs(after: first) })
+    assert_match "only available through Muster.api",
+                 (error_message { Muster.list_jobs(after: first) })
   end
 
   def test_none_is_no_handler
@@ -118,7 +121,7 @@ class ApplicationTest < Minitest::Test
 
   def test_api_stays_on_its_route
     ["queues/../jobs/cancel", "queues/%2E%2e/x", "..", "queues/a b", "jobs\r\nX: 1"].each do |path|
-      assert_match "is not a route", (error_message { Muster.api("POST", path) })
+      assert_match "invalid API path", (error_message { Muster.api("POST", path) })
     end
   end
 

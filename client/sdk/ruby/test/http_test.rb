@@ -23,7 +23,7 @@ class HTTPTest < Minitest::Test
       @server.accept.tap { _1.write("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n") }
     end
     error = assert_raises(Muster::SubmitError) { Muster.submit("any") }
-    assert_match "through the http_proxy 127.0.0.1:#{port} answered", error.message
+    assert_match "via http_proxy 127.0.0.1:#{port} (status 403)", error.message
     refute_match "secret", error.message
     proxy.value.close
   end

@@ -82,7 +82,7 @@ class LibraryTest < Minitest::Test
   def test_an_unknown_kind_is_not_looked_up
     Object.autoload(:Unregistered, "/no/such/file")
     answer = Muster::Run.new({ "kind" => "Unregistered" }) { nil }.perform
-    assert_equal "this process has no job Unregistered", answer.dig(:error, :message)
+    assert_equal "this process has no handler for Unregistered", answer.dig(:error, :message)
   end
 
   def test_bulk_sends_all_or_nothing
@@ -175,7 +175,7 @@ class LibraryTest < Minitest::Test
     Muster.register("later") { raise Muster::Snooze, 5 }
     id = Muster.submit("later").id
     assert_equal ["scheduled"], @jobs.run.map(&:state)
-    assert_match "without end", (error_message { Muster.wait(id) })
+    assert_match "possible infinite loop", (error_message { Muster.wait(id) })
   end
 end
 

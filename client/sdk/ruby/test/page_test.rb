@@ -22,7 +22,7 @@ class PageTest < Minitest::Test
   def test_muster_web_is_away
     status, _, body = request_page("/home")
     assert_equal 502, status
-    assert_match "no answer from #{Muster.config.url}", body.first
+    assert_match "no response from #{Muster.config.url}", body.first
   end
 
   def test_odd_addresses_are_refused

@@ -39,7 +39,7 @@ class SpoolTest < Minitest::Test
       folder.survey
       puts((folder.add("over", 0, sync: false) rescue $!.message))
     RUBY
-    assert_equal "spool_max_files is reached\n", @program.read
+    assert_equal "the spool is full; increase spool_max_files\n", @program.read
   end
 
   def test_a_submit_in_the_last_exit_hook_is_delivered

@@ -58,11 +58,13 @@ class StepsTest < StepsCase
   def return_from_step(steps) = steps.run("a") { return 1 }
 
   def test_wrong_arguments_park_before_the_work
-    assert_misuse(/\Astep a: it needs a block/) { _1.run("a") }
-    assert_misuse(/\Astep a: attempts is 0/) { _1.run("a", attempts: 0) { @seen << 1 } }
+    assert_misuse(/\Astep a: a block is required/) { _1.run("a") }
+    assert_misuse(/\Astep a: attempts must be .*, got 0/) do |steps|
+      steps.run("a", attempts: 0) { @seen << 1 }
+    end
     assert_misuse(/\Astep a: .*1h30m/) { _1.sleep("a", "soon") }
-    assert_misuse(/\Astep a: String is no job/) { _1.call("a", String) }
-    assert_misuse(/\Astep a: .*use an array/) { _1.call_many("a", Add, nil) }
+    assert_misuse(/\Astep a: expected a job class .*, got String/) { _1.call("a", String) }
+    assert_misuse(/\Astep a: .*list must be an array/) { _1.call_many("a", Add, nil) }
     assert_misuse(/\Astep a: unknown option/) { _1.call("a", Add, left: 1) }
     [nil, "", "\xff", "a\n", "é" * 65].each do |name|
       assert_misuse(/\Astep .*name/m) { _1.run(name) { @seen << 1 } }
@@ -119,7 +121,7 @@ class StepsTest < StepsCase
     job = run_to_end(**group) { _1.call("a", Add, 1, 2, **group, ordered: true) }
     assert_equal 3, job.result
     job = run_to_end(queue: "math", unique_key: 8) { _1.call("a", Add, 1, 2, group_key: 8) }
-    assert_match(/\Astep a: .*own ordered group/, job.error[:message])
+    assert_match(/\Astep a: .*same ordered group/, job.error[:message])
   end
 
   def test_a_result_that_was_not_stored_is_an_error
@@ -185,7 +187,9 @@ class SagaTest < StepsCase
       assert_equal "completed", job.state
       [:size, :to_json, -> { "at #{_1}" }, -> { JSON.parse(_1) },
        -> { _1 != 1 }, -> { _1 in { id: 1 } }].each do |read|
-        assert_misuse(/\Astep a: no value/) { _1.run("a") { value }.then(&read) }
+        assert_misuse(/\Astep a: the return value was not stored/) do |steps|
+          steps.run("a") { value }.then(&read)
+        end
       end
     end
   end
@@ -233,7 +237,7 @@ class SagaTest < StepsCase
   end
 
   def test_the_step_of_a_killed_thread_does_not_run_again
-    assert_misuse(/\Astep a: it was given up/) do |steps|
+    assert_misuse(/\Astep a: an earlier run abandoned/) do |steps|
       Thread.new do
         steps.run("a") { (@seen << 1) && Thread.exit }
       rescue Muster::Halt

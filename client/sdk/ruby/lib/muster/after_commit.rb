@@ -58,8 +58,9 @@ module Muster
 
     def self.warn_of_early_signal(name)
       @warned = true
-      warn "muster: the signal #{name} is sent before its transaction commits; pass " \
-           "after_commit: true to wait for that, or false. This is said only once."
+      warn "muster: signal #{name} was sent inside a transaction, so the job may resume before " \
+           "the commit or despite a rollback; pass after_commit: true to wait for the commit, " \
+           "or after_commit: false to silence this warning (shown only once)"
     end
 
     def initialize(connection, submissions)

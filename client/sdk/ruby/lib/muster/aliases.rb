@@ -30,8 +30,10 @@ module Muster
       def register_kind(old, kind)
         handlers = Muster.handlers
         return if handlers.key?(old) || !Options::NAME.match?(old)
+
         if handlers.size >= Worker::MAX_KINDS - 1 # the last one is for the collector of steps
-          return warn("muster: jobs of the alias #{old} will wait: the worker has too many kinds")
+          return warn("muster: cannot register alias #{old}, so its jobs will stay queued: " \
+                      "the worker has too many job kinds")
         end
 
         # The handler is looked up for each job, since Rails may reload its class.

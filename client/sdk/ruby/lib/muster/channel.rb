@@ -57,11 +57,12 @@ module Muster
         inherited ? UNIXSocket.for_fd(address.to_i) : UNIXSocket.new("\0#{socket_name}")
       when %r{\Atcp://\[?(.+?)\]?:(\d+)\z}
         TCPSocket.new(*Regexp.last_match.captures).tap { _1.setsockopt(:TCP, :NODELAY, true) }
-      when nil then raise Error, "there is no worker; start this with `muster work FILE`"
-      else raise Error, "MUSTER_CHANNEL is #{address.inspect}; use tcp://HOST:PORT"
+      when nil
+        raise Error, "not running under a worker; start this process with `muster work FILE`"
+      else raise Error, "MUSTER_CHANNEL must have the form tcp://HOST:PORT, got #{address.inspect}"
       end
     rescue SystemCallError, SocketError => e
-      raise Error.new("no connection to the worker: #{e.message}", code: "unreachable")
+      raise Error.new("connection to the worker failed: #{e.message}", code: "unreachable")
     end
 
     # Reads much more than each_line's 8 KiB, since every read lets another thread take over.

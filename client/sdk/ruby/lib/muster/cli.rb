@@ -15,7 +15,7 @@ module Muster
     SOURCES = "{*,{app,config,lib}/**/*}.rb"
     UNAVAILABLE = 69 # as in sysexits.h
     USAGE = <<~TEXT.freeze
-      With a Ruby file that loads the jobs (#{RAILS}, unless one is named):
+      With a Ruby file that loads the jobs (default: #{RAILS}):
         muster dev [FILE] [options]    run everything, and reload the jobs when a file is saved
         muster up [FILE] [options]     run everything, in production
         muster work [FILE] [options]   run only a worker, with the options of muster-worker
@@ -69,7 +69,9 @@ module Muster
       def launch_application(command, words)
         file = words.find { _1.end_with?(".rb") } || RAILS
         options = words - [file]
-        raise Error, "there is no #{file}; name the file with your jobs" unless File.file?(file)
+        unless File.file?(file)
+          raise Error, "file #{file} not found; specify the file that loads your jobs"
+        end
 
         app = [RbConfig.ruby, "#{ROOT}/exe/muster", "handle", file]
         remote = ENV.fetch("MUSTER_CHANNEL", "").match?(/\Atcp:/)
@@ -80,7 +82,7 @@ module Muster
       end
 
       def exec_worker(options, app)
-        raise Error, "name the command after --, such as: bundle exec sidekiq" if app.empty?
+        raise Error, "expected a command after --, for example: bundle exec sidekiq" if app.empty?
 
         exec_program("muster-worker", *options, "--app", "exec #{app.shelljoin}")
       end
@@ -106,8 +108,8 @@ module Muster
         path = find_program(name)
         exec([path, path], *args)
       rescue SystemCallError => e
-        raise Error, "cannot start #{name}: #{e.message}. The programs of `./run release` run on " \
-                     "any Linux; others need glibc"
+        raise Error, "cannot start #{name}: #{e.message}. Binaries built by `./run release` run " \
+                     "on any Linux system; other builds require glibc"
       end
 
       def find_program(name)
@@ -115,11 +117,12 @@ module Muster
         folders = own.empty? ? ["#{ROOT}/programs/bin", *ENV.fetch("PATH", "").split(":")] : [own]
         found = folders.map { File.expand_path(name, _1) }.find { compiled_program?(_1) }
         return found if found
-        raise Error, "MUSTER_BIN is #{own}, which lacks the program #{name}" unless own.empty?
+        raise Error, "binary #{name} not found in MUSTER_BIN (#{own})" unless own.empty?
 
-        raise Error, "muster's programs are not installed. On Linux, install the gem that " \
-                     "`./run release` builds in muster's source, or set MUSTER_BIN to their " \
-                     "folder. Elsewhere, see \"macOS and Windows\" in muster's docs/ruby.md"
+        raise Error, "the muster binaries are not installed. On Linux, install the gem that " \
+                     "`./run release` builds in the muster source tree, or set MUSTER_BIN to the " \
+                     "directory that contains the binaries. On other platforms, " \
+                     "see \"macOS and Windows\" in muster's docs/ruby.md"
       end
 
       # Whether the file is the compiled program. This command is on PATH under the same name, as a

@@ -23,9 +23,9 @@ module Muster
     PATIENCE = 10 # seconds that a job may wait for a ready one before a warning
     TIME_FIELDS = %i[created_at run_at started_at finished_at].freeze
     JOB_ID = /\A[0-9a-z]{13}\z/i
-    ID_FORMAT = ", which has 13 letters and digits"
-    WHY_NO_ID = "; a submit returns none in a transaction or Muster.bulk, or if the job goes to " \
-                "the spool or through SQL, which spool: false and sql: false prevent"
+    ID_FORMAT = ": expected 13 letters and digits"
+    WHY_NO_ID = "; no ID is returned inside a transaction or Muster.bulk, or when the job is " \
+                "spooled or submitted through SQL (disable those with spool: false and sql: false)"
 
     attr_reader :pid
 
@@ -107,7 +107,7 @@ module Muster
       return "/v1/jobs/#{id}" if id.to_s.b.match?(JOB_ID)
 
       hint = id ? ID_FORMAT : WHY_NO_ID
-      raise Error, "#{id.inspect} is not the ID of a job#{hint}"
+      raise Error, "invalid job ID #{id.inspect}#{hint}"
     end
 
     private
@@ -121,9 +121,9 @@ module Muster
     end
 
     def warn_of_starved_job(run, job)
-      text = "job #{run.id} (#{run.kind}) holds a slot while it waits for job #{job.id} " \
-             "(#{job.kind}), which has not started. If such jobs fill all slots, it never will: " \
-             "give it a queue of its own, and name that in queue_slots or --queue-slots"
+      text = "job #{run.id} (#{run.kind}) is waiting for job #{job.id} (#{job.kind}), which has " \
+             "not started. Waiting jobs can deadlock if they occupy every slot; move the awaited " \
+             "job to a queue with dedicated slots (queue_slots or --queue-slots QUEUE=N)"
       run.log(text)
       warn "muster: #{text}"
     end

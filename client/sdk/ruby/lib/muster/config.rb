@@ -30,7 +30,7 @@ module Muster
 
     def timeout=(duration)
       seconds = Options.to_seconds(duration, "timeout")
-      raise Error, "timeout must be from 1 ms to 5 minutes" unless TIMEOUTS.cover?(seconds)
+      raise Error, "timeout must be between 1ms and 5m" unless TIMEOUTS.cover?(seconds)
 
       @timeout = seconds
     end
@@ -50,7 +50,7 @@ module Muster
     def spool_dir=(path)
       @spool_dir = (File.expand_path(path) if path && !path.to_s.empty?)
     rescue TypeError, ArgumentError
-      raise Error, "spool_dir is #{path.inspect}; use the path of a folder"
+      raise Error, "spool_dir must be a directory path, got #{path.inspect}"
     end
 
     def spool=(mode)
@@ -67,7 +67,8 @@ module Muster
 
     def queue_slots=(slots)
       unless slots.is_a?(Hash) && slots.values.all? { _1.is_a?(Integer) && _1.positive? }
-        raise Error, "queue_slots is #{slots.inspect}; give each queue 1 or more: { video: 1 }"
+        raise Error, "queue_slots must map queue names to positive integers, " \
+                     "such as { video: 1 }, got #{slots.inspect}"
       end
 
       @queue_slots = slots.transform_keys { Options.to_name(_1, "the queue") }.freeze
@@ -96,7 +97,7 @@ module Muster
     def check_limit(limit, name)
       return limit if limit.is_a?(Integer) && limit.positive?
 
-      raise Error, "#{name} is #{limit.inspect}; use an Integer of 1 or more"
+      raise Error, "#{name} must be a positive integer, got #{limit.inspect}"
     end
 
     def read_env(name) = ENV.fetch(name, nil)&.then { _1 unless _1.empty? }

@@ -34,7 +34,7 @@ module Muster
       rescue ::ActiveRecord::StatementInvalid => e
         raise unless NOT_SET_UP.include?(e.cause.class.name)
 
-        raise Error, "sql_database is #{Muster.config.sql_database.inspect}, but " \
+        raise Error, "cannot submit to sql_database #{Muster.config.sql_database.inspect}: " \
                      "#{e.cause.result.error_field(::PG::PG_DIAG_MESSAGE_PRIMARY)}; run `musterd " \
                      "--migrate` for that database, and GRANT USAGE ON SCHEMA muster"
       end
@@ -49,7 +49,7 @@ module Muster
         OptionRules.check(job.options)
         return unless job.to_json_line({}).match?(/(?<!\\)(\\\\)*\\u0000/)
 
-        raise Error, "#{job.kind}: the job has a NUL, which PostgreSQL cannot store"
+        raise Error, "#{job.kind}: the job contains a NUL character, which PostgreSQL cannot store"
       rescue Error => e
         raise SubmitError.new(e, idempotency_key: job.options[:idempotency_key])
       end
@@ -74,8 +74,8 @@ module Muster
         config = ::ActiveRecord::Base.configurations.configs_for(name:)
         return config if config&.adapter&.match?("postg")
 
-        raise Error, "sql_database is #{name.inspect}; use the name in database.yml of the " \
-                     "PostgreSQL database in which muster keeps its jobs, such as :primary"
+        raise Error, "sql_database must be the database.yml name (such as :primary) of the " \
+                     "PostgreSQL database that stores muster's jobs, got #{name.inspect}"
       end
     end
   end

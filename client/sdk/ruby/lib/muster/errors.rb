@@ -73,7 +73,10 @@ module Muster
 
   # Stands for the value of a step that could not be stored. Reading it parks the job.
   class Unstored
-    def initialize(row) = @why = "step #{row[:name]}: no value was stored: #{row[:error][:message]}"
+    def initialize(row)
+      @why = "step #{row[:name]}: the return value was not stored: #{row[:error][:message]}"
+    end
+
     def inspect = "[#{@why}]"
     def respond_to_missing?(*) = false
     def method_missing(*) = raise(Park.new(@why, code: "invalid_step"))
@@ -113,7 +116,7 @@ module Muster
     attr_reader :answer
 
     def initialize(delay = nil)
-      @answer = { snooze: delay ? Options.to_ms_text(delay, "the delay of Snooze") : true }
+      @answer = { snooze: delay ? Options.to_ms_text(delay, "the Snooze delay") : true }
       super("run again later")
     end
   end
@@ -133,12 +136,12 @@ module Muster
 
     def initialize(delay, scope: :group)
       unless %w[group kind queue].include?(scope.to_s)
-        raise Error, "the scope of Hold is #{scope.inspect}; use :group, :kind or :queue"
+        raise Error, "the Hold scope must be :group, :kind or :queue, got #{scope.inspect}"
       end
 
-      @answer = { hold: Options.to_ms_text(delay, "the delay of Hold") }
+      @answer = { hold: Options.to_ms_text(delay, "the Hold delay") }
       @answer[:scope] = scope unless scope.to_s == "group"
-      super("start no jobs like this one for #{@answer[:hold]}")
+      super("put similar jobs on hold for #{@answer[:hold]}")
     end
   end
 end

@@ -62,7 +62,7 @@ module Muster
     end
 
     def find(id)
-      settle_waiters.fetch(id) { raise Error.new("there is no job #{id}", code: "not_found") }
+      settle_waiters.fetch(id) { raise Error.new("job #{id} not found", code: "not_found") }
     end
 
     def cancel(id) = find(id).tap { |job| job.cancel { submit_one(_1) } }
@@ -123,7 +123,8 @@ module Muster
       return if !known || (tied_until && known.freed_key?(tied_until))
       return known if tied_until || request == [job.kind, job.args]
 
-      raise Error.new("the idempotency key has another kind or other args", code: "key_conflict")
+      raise Error.new("the idempotency key was already used with a different kind " \
+                      "or different args", code: "key_conflict")
     end
 
     def merge_duplicate(job)
@@ -144,7 +145,7 @@ module Muster
     def find_batch(name)
       return @batches[name] if @batches[name].exists?
 
-      raise Error.new("there is no batch #{name}", code: "not_found")
+      raise Error.new("batch #{name} not found", code: "not_found")
     end
 
     # Makes ready, or cancels, the jobs whose batches have their outcome. Returns all jobs by ID.
@@ -202,7 +203,7 @@ module Muster
 
         yield job
       end
-      raise Error, "the jobs run, or submit more jobs, without end"
+      raise Error, "possible infinite loop: jobs keep running or submitting more jobs"
     end
   end
 end

@@ -129,13 +129,15 @@ module Muster
       urls = setting.split(",").map { |url| url.strip.sub(%r{/+\z}, "") }
       return urls if urls.any? && urls.all?(URL)
 
-      raise Error, "MUSTER_URL or url is no address; use one such as #{Config::DEFAULT_URL}"
+      raise Error, "invalid URL in MUSTER_URL or the url setting; " \
+                   "expected a URL such as #{Config::DEFAULT_URL}"
     end
 
     def check_token(token)
       return unless token&.b&.match?(/[^!-~]/)
 
-      raise Error, "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a character that no token has"
+      raise Error, "the API token contains whitespace or an invalid character; " \
+                   "check MUSTER_API_TOKEN, MUSTER_TOKEN or the token setting"
     end
 
     def common_headers(token)
@@ -203,13 +205,13 @@ module Muster
     def format_url_with_proxy(url, http)
       return url unless http.proxy?
 
-      "#{url} through the http_proxy #{http.proxy_address}:#{http.proxy_port}"
+      "#{url} via http_proxy #{http.proxy_address}:#{http.proxy_port}"
     end
 
     def unreachable_failure(url, http, error)
       program = Muster.sidekiq ? "muster" : "`muster dev`"
       hint = "; start #{program}, or set MUSTER_URL" if url == Config::DEFAULT_URL
-      message = "no answer from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}"
+      message = "no response from #{format_url_with_proxy(url, http)} (#{error.message})#{hint}"
 
       in_doubt = http.started? && NOT_SENT.none? { |type| error.is_a?(type) }
       Failure.new(message, code: "unreachable", temporary: true, in_doubt:)

@@ -13,7 +13,7 @@ module Muster
 
     # Makes these the only schedules of the set. If one of them is wrong, nothing changes.
     def sync_schedules(set, schedules, allow_empty: false)
-      raise Error, "the schedules must be a hash, by name" unless schedules.is_a?(Hash)
+      raise Error, "the schedules must be a hash keyed by name" unless schedules.is_a?(Hash)
 
       entries = schedules.to_h do |name, one|
         [check_schedule_name(name), ScheduleEntry.build(name, one)]
@@ -26,9 +26,11 @@ module Muster
     # The newest jobs that match. `job` stands for the kind and the queue of its class.
     def list_jobs(job: nil, limit: 100, **filter)
       raise Error, "limit must be a positive Integer" unless limit.is_a?(Integer) && limit.positive?
-      raise Error, "job must be a job's class; use kind for a name" unless job in nil | OnFailure
+      unless job in nil | OnFailure
+        raise Error, "job must be a job class; use kind: to filter by name"
+      end
       if filter.slice(:after, :since, :until).compact.any?
-        raise Error, "use Muster.api to list jobs with after, since or until"
+        raise Error, "the after:, since: and until: filters are only available through Muster.api"
       end
 
       keys = filter.slice(:unique_key, :idempotency_key, :group_key, :batch)
@@ -54,14 +56,14 @@ module Muster
     def api(method, path, body = nil, token: nil)
       route = path.to_s.b.sub(%r{\A/?(v1/)?}, "")
       if route.match?(%r{[^!-~]|\A([^?]*/)?(\.|%2e){2}([/?]|\z)}i)
-        raise Error, "#{path.inspect} is not a route; use one such as queues/mail/pause, and " \
-                     "percent-encode what you put into it"
+        raise Error, "invalid API path #{path.inspect}; expected a path such as " \
+                     "queues/mail/pause, with special characters percent-encoded"
       end
       backend.api(method.to_s.upcase, route, body && Values.dump(body, "the body"), token:)
     end
 
     private
 
-    def check_schedule_name(name) = Options.to_name(name, "the name of the schedule")
+    def check_schedule_name(name) = Options.to_name(name, "the schedule")
   end
 end

@@ -7,7 +7,8 @@ module Muster
       JSON.parse(meta.to_s, symbolize_names: true) => { id:, code:, message: }
       new(id:, code:, message:)
     rescue JSON::ParserError, NoMatchingPatternError
-      raise Park, "the job's meta names no failure; only muster submits a failure handler"
+      raise Park, "no failure details found in the job's meta; " \
+                  "failure handlers cannot be submitted directly"
     end
   end
 
@@ -18,7 +19,7 @@ module Muster
     # The block runs as a job of its own, on a new instance, with the JobFailure and the arguments.
     # A subclass inherits it, or replaces it with its own.
     def on_failure(&block)
-      raise Error, "on_failure needs a block: on_failure { |failure, *args| ... }" unless block
+      raise Error, "on_failure requires a block: on_failure { |failure, *args| ... }" unless block
 
       define_method(:muster_on_failure) { |*args| instance_exec(*args, &block) }
       ruby2_keywords(:muster_on_failure)

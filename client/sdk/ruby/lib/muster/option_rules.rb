@@ -16,12 +16,12 @@ module Muster
     JOB_ID = /\A[6-9][0-9a-hjkmnp-tv-z]{12}\z/
     TIME = /\A(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:\.\d+)?)?(Z|[+-]\d\d:?\d\d)\z/i
     FORMATS = {
-      at: [TIME, "a Time from 1970 on, or text like 2030-01-31T09:00:00Z"],
+      at: [TIME, "a Time no earlier than 1970 or a string such as 2030-01-31T09:00:00Z"],
       unique_until: [/\A(started|ended)\z/, "started or ended"],
       idempotency_until: [/\A(ended|deleted)\z/, "ended or deleted"],
       run_if: [/\A(completed|ended|failed)\z/, "completed, ended or failed"],
       backoff: [/\A(fixed|linear|exponential)(:[^:]{1,31}){1,2}\z/,
-                "one like fixed:30s, or linear:5s:10m with the shorter delay first"],
+                "a policy such as fixed:30s or linear:5s:10m (shorter delay first)"],
       traceparent: [/\A(?!ff|.*[A-F])\h{2}-(?!0{32})\h{32}-(?!0{16})\h{16}-\h{2}\z/,
                     "00-TRACEID-PARENTID-FLAGS"]
     }.freeze
@@ -40,7 +40,9 @@ module Muster
         given = options.select { |name, value| value && !UNSET[name]&.include?(value) }
         given.each { |name, value| check_value(name, value) }
         if given[:unique_key] && !given[:group_key] # the key is its group, which is ordered
-          raise Error, "unique_key needs group_key unless ordered" if options[:ordered] == false
+          if options[:ordered] == false
+            raise Error, "unique_key needs group_key if the job is not ordered"
+          end
 
           given.merge!(group_key: true, ordered: true)
         end
@@ -67,11 +69,12 @@ module Muster
       def check_range(name, value, range)
         return if range.cover?(value.to_i)
 
-        raise Error, "#{name} is #{value}; use #{range.min} to #{range.max}#{value.to_s[/ms/]}"
+        raise Error, "#{name} must be between #{range.min} and #{range.max}#{value.to_s[/ms/]}, " \
+                     "got #{value}"
       end
 
       def check_text(name, value, max)
-        raise Error, "#{name} has a NUL; use text without one" if value.include?("\0")
+        raise Error, "#{name} must not contain NUL characters" if value.include?("\0")
         return if value.bytesize <= max
 
         raise Error.new("#{name} is longer than #{max} bytes", code: "too_big")
@@ -81,7 +84,7 @@ module Muster
         valid = value.match?(format)
         valid &&= possible_time?(value) if name == :at
         valid &&= possible_backoff?(value) if name == :backoff
-        raise Error, "#{name} is #{value.inspect}; use #{example}" unless valid
+        raise Error, "#{name} must be #{example}, got #{value.inspect}" unless valid
       end
 
       def possible_time?(text)
@@ -100,10 +103,12 @@ module Muster
       end
 
       def check_batches(option, names)
-        raise Error, "#{option} has the ID of a job; use the name of a batch" if names.any?(JOB_ID)
+        if names.any?(JOB_ID)
+          raise Error, "#{option} must be a batch name such as order-17/pay, not a job ID"
+        end
         return if names == names.uniq.first(MAX_AFTER)
 
-        raise Error, "#{option} has too many names; name up to #{MAX_AFTER} batches, each once"
+        raise Error, "#{option} must list at most #{MAX_AFTER} batches, with no duplicates"
       end
 
       def check_combinations(given)

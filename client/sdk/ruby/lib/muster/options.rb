@@ -53,7 +53,8 @@ module Muster
         return value.to_s if value.to_s.b.match?(NAME)
 
         raise_invalid(value, what,
-                      "up to 128 letters, digits and ._:/-, beginning with a letter or digit")
+                      "a name of up to 128 characters (letters, digits and ._:/-) " \
+                      "that starts with a letter or digit")
       end
 
       # Takes seconds, an ActiveSupport::Duration, or text such as "1h30m".
@@ -62,7 +63,8 @@ module Muster
 
         parts = DURATION.match(value.b) if value.is_a?(String)
         unless parts
-          raise_invalid(value, what, 'seconds, or whole numbers with units such as "1h30m"')
+          raise_invalid(value, what,
+                        'a number of seconds or a duration in whole units such as "1h30m"')
         end
         parts.captures.zip(UNITS).sum { |count, unit| count.to_i * unit }.to_f
       end
@@ -78,7 +80,7 @@ module Muster
       def to_key(value, what)
         return to_text(value.to_s, what) if (value in String | Symbol | Integer) && value != ""
 
-        raise_invalid(value, what, "a string or an Integer, such as the ID of a user")
+        raise_invalid(value, what, "a string or an Integer (such as a user ID)")
       end
 
       def to_time(value, what)
@@ -103,7 +105,9 @@ module Muster
 
       def converter_of(option)
         CONVERTERS.fetch(option) do
-          hint = HINTS.fetch(option) { "the options are #{TYPES.keys.join(", ")} and a lambda sql" }
+          hint = HINTS.fetch(option) do
+            "valid options are #{TYPES.keys.join(", ")} and sql (a lambda)"
+          end
           raise Error, "unknown option #{option.inspect}; #{hint}"
         end
       end
@@ -118,7 +122,7 @@ module Muster
       def to_handler(value, what) = value == !!value ? value : to_name(value, what)
 
       def raise_invalid(value, what, use)
-        raise Error, "#{what} is #{value.inspect[0, 80]}; use #{use}"
+        raise Error, "#{what} must be #{use}, got #{value.inspect[0, 80]}"
       end
     end
   end

@@ -110,7 +110,9 @@ module Muster
 
     # The failure of a caller whose time has passed during the request of another.
     def overdue
-      @failure || HTTP::Failure.from_error("unreachable", "no answer from #{@http.urls.join(",")}")
+      return @failure if @failure
+
+      HTTP::Failure.from_error("unreachable", "no response from #{@http.urls.join(",")}")
     end
 
     def end_turn(entries)

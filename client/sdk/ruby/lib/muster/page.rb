@@ -38,8 +38,10 @@ module Muster
       session_options = env["rack.session.options"]
       session_options[:skip] = true if session_options
       user = @user.call(env)
-      return problem_response(404, "not_found", "there is no such page") if !user || user == ""
-      raise Error, "user returned a #{user.class}; return a name or nil" unless user in String
+      return problem_response(404, "not_found", "not found") if !user || user == ""
+      unless user in String
+        raise Error, "the user callback must return a username or nil, got #{user.class}"
+      end
 
       request = Request.new(env)
       refusal = request.refusal
@@ -63,7 +65,7 @@ module Muster
                                                     HTTP::Deadline.new(TIMEOUT),
                                                     body: request.body, token: @token, headers:)
       if %w[401 421].include?(response.code)
-        raise Error.new("muster web refuses the application's token; set MUSTER_API_TOKEN, or " \
+        raise Error.new("muster web rejected the application's token; set MUSTER_API_TOKEN, or " \
                         "pass token to Muster::Page.new", code: "denied")
       end
       passed = RESPONSE_HEADERS.to_h { [_1, response[_1]] }.compact

@@ -30,7 +30,7 @@ module Muster
       Muster.booting = false
       Muster.start_spool
       if File.basename($PROGRAM_NAME) == "sidekiq" && ENV.key?("MUSTER_CHANNEL") && !Muster.sidekiq
-        abort 'muster: put `require "muster/sidekiq"` into config/initializers/muster.rb'
+        abort 'muster: add `require "muster/sidekiq"` to config/initializers/muster.rb'
       end
     end
 
@@ -90,9 +90,9 @@ module Muster
       own = ENV.fetch("MUSTER_QUEUE_SLOTS", "").scan(/=(\d+)/).flatten.map(&:to_i)
       slots += (own.any? ? own : Muster.config.queue_slots.values).sum
       pool = AfterCommit.pools.find { _1.size && _1.size < slots } or return
-      warn "muster: #{slots} jobs run at once, but the pool of the database " \
-           "#{pool.db_config.name} has #{pool.size} connections; raise `pool` in " \
-           "config/database.yml, or lower --slots"
+      warn "muster: the connection pool for database #{pool.db_config.name} has only " \
+           "#{pool.size} connections for #{slots} slots; " \
+           "increase `pool` in config/database.yml or reduce --slots"
     end
   end
 end

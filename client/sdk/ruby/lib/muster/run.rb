@@ -68,7 +68,7 @@ module Muster
 
     # As Kernel#sleep, but raises Stopped as soon as the job is to stop.
     def sleep(duration)
-      deadline = HTTP::Deadline.new(Options.to_seconds(duration, "the time to sleep"))
+      deadline = HTTP::Deadline.new(Options.to_seconds(duration, "the sleep duration"))
       @lock.synchronize do
         @wakeup ||= ConditionVariable.new
         @wakeup.wait(@lock, deadline.seconds_left) until stop_reason || deadline.seconds_left.zero?
@@ -83,7 +83,9 @@ module Muster
 
     # Records how far the job has got. A later attempt finds the value in `checkpoint`.
     def save_checkpoint(value)
-      raise Error, "checkpoint is nil; save a value that says what is done" if value.nil?
+      if value.nil?
+        raise Error, "checkpoint must not be nil; pass a value that records the job's progress"
+      end
 
       send_report(checkpoint: check_storable(value, "checkpoint", symbol_keys: false))
     end
@@ -112,7 +114,7 @@ module Muster
     def check_storable(value, name, symbol_keys: true)
       return value if value.nil? || Values.dump(value, name, symbol_keys:).bytesize <= MAX_VALUE
 
-      raise Error, "#{name} is too large; keep the data in a file or database, and pass on its name"
+      raise Error, "#{name} is too large; store the data elsewhere and pass a reference to it"
     end
 
     # Returns the code and the message that muster stores for an error.
@@ -159,7 +161,9 @@ module Muster
     end
 
     def dispatch
-      handler = Muster.handlers.fetch(kind) { raise Error, "this process has no job #{kind}" }
+      handler = Muster.handlers.fetch(kind) do
+        raise Error, "this process has no handler for #{kind}"
+      end
       handler.block.call(args, self)
     end
 
@@ -184,7 +188,7 @@ module Muster
     rescue Exception => e # rubocop:disable Lint/RescueException
       message = e.is_a?(Error) ? e.message : "reading the result raised #{e.class}"
       why = truncate(message, MAX_REASON)
-      log("the result is not stored: #{why}")
+      log("the result was not stored: #{why}")
       { ok: "[not stored: #{why}]" }
     end
 

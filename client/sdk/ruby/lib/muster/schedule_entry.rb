@@ -10,7 +10,9 @@ module Muster
 
     class << self
       def build(name, schedule)
-        raise Error, "use a hash with job, and cron or every" unless schedule.is_a?(Hash)
+        unless schedule.is_a?(Hash)
+          raise Error, "expected a hash with :job and either :cron or :every"
+        end
 
         schedule = schedule.transform_keys(&:to_sym)
         job = build_submission(**schedule.except(*FIELDS))
@@ -28,7 +30,7 @@ module Muster
       def build_submission(job: nil, kind: nil, args: nil, **options)
         return Submission.new(kind, args.nil? ? {} : args, options) if kind && !job
         unless job.respond_to?(:muster_submission) && !kind
-          raise Error, "give either job, which is the class of a job, or kind, which is a name"
+          raise Error, "specify either :job (a job class) or :kind (a job name)"
         end
 
         job.muster_submission(args.nil? ? [] : args, **options)
@@ -40,8 +42,9 @@ module Muster
         wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - LIBRARY_OPTIONS
         return if wrong.empty?
 
-        raise Error, "a schedule cannot have #{wrong.join(", ")}; use nil to leave out an option " \
-                     "of the class. The keys are job, args, #{(FIELDS + JOB_OPTIONS).join(", ")}"
+        raise Error, "unsupported keys: #{wrong.join(", ")}; to omit an option inherited from " \
+                     "the job class, set it to nil. Valid keys are job, args, " \
+                     "#{(FIELDS + JOB_OPTIONS).join(", ")}"
       end
 
       def convert_field(key, value)

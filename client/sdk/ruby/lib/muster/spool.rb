@@ -16,8 +16,8 @@ module Muster
   # @api private
   class Spool
     TRY = 1 # seconds that muster gets before a job is spooled
-    BEHIND = Error.new("it could overtake jobs that are still in the spool; let it spool too, or " \
-                       "submit it again later", code: "spool_behind")
+    BEHIND = Error.new("this job could overtake jobs still in the spool; enable spooling for it, " \
+                       "or retry after they have been delivered", code: "spool_behind")
 
     attr_reader :folder
 

@@ -31,10 +31,11 @@ module Muster
       def given_up?(row) = row[:state] == "open" && row.dig(:error, :code) == GIVEN_UP
 
       def to_name(name)
-        text = Options.to_text(name, "the name of a step").encode(Encoding::UTF_8)
+        text = Options.to_text(name, "the step name").encode(Encoding::UTF_8)
         return text if text.bytesize <= MAX_NAME && text.match?(NAME)
 
-        raise Error, "use a name of 1 to #{MAX_NAME} bytes without control characters"
+        raise Error, "invalid name: " \
+                     "must be a string of 1 to #{MAX_NAME} bytes with no control characters"
       end
 
       # The Park for a wrong use of steps. muster's own messages already name the step.
@@ -60,9 +61,11 @@ module Muster
     def run(name, attempts: nil, &work)
       perform_step(name, "run") do |row|
         raise_again(row) if Steps.given_up?(row)
-        raise Steps.misuse_error(name, "it needs a block") unless work
+        raise Steps.misuse_error(name, "a block is required") unless work
+
         unless attempts.nil? || (attempts.is_a?(Integer) && attempts.positive?)
-          raise Steps.misuse_error(name, "attempts is #{attempts.inspect}; use 1 or more")
+          raise Steps.misuse_error(name,
+                                   "attempts must be a positive integer, got #{attempts.inspect}")
         end
         # A run does at least one step, so that the job advances even if each process is drained.
         raise Pause.new(release: true) if @worked && @run.draining?
@@ -75,7 +78,9 @@ module Muster
     # Ends this run. The job continues here after `duration`, which may also be a Time.
     def sleep(name, duration)
       duration = duration.to_time - Time.now if duration in Time | DateTime
-      perform_step(name, "sleep") { write_row(_1, **timeout_of(_1, duration, "the time to sleep")) }
+      perform_step(name, "sleep") do |row|
+        write_row(row, **timeout_of(row, duration, "the sleep duration"))
+      end
       nil
     end
 
@@ -92,7 +97,9 @@ module Muster
       name = "#{name} (wait)" if Array(signals).map(&:to_s).include?(name.to_s)
       value = perform_step(name, "wait") do |row|
         names = Steps.park_if_refused(name) { Array(signals).map { Steps.to_name(_1) } }
-        raise Steps.misuse_error(name, "give it 1 to 16 signals") unless names.size in 1..16
+        unless names.size in 1..16
+          raise Steps.misuse_error(name, "signals must be a list of 1 to 16 names")
+        end
 
         write_row(row, signals: names, **timeout_of(row, timeout))
       end
@@ -175,7 +182,7 @@ module Muster
     def state_for_log(row, took_ms)
       return "done, but not stored: #{row[:error][:message]}" if row.dig(:error, :code) == UNSTORED
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
-      return ("given up" if Steps.given_up?(row)) if row in { type: "run", state: "open" }
+      return ("abandoned" if Steps.given_up?(row)) if row in { type: "run", state: "open" }
 
       row[:state] == "open" ? "waiting" : row[:state]
     end

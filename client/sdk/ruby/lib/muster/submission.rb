@@ -114,7 +114,7 @@ module Muster
     def result(timeout: nil)
       return Muster.result(id, timeout:) if id
 
-      raise Error.new("a job that is submitted through SQL has no ID; submit it with sql: false " \
+      raise Error.new("a job submitted through SQL has no ID; submit it with sql: false " \
                       "to wait for its result", code: "wrong_state")
     end
   end
@@ -125,8 +125,8 @@ module Muster
     def spooled? = true
 
     def id
-      raise Error.new("the job is safe in the spool, but has no ID yet; submit it with " \
-                      "spool: false where you need one", code: "spooled")
+      raise Error.new("the job was saved to the spool and has no ID yet; submit it with " \
+                      "spool: false if you need one", code: "spooled")
     end
     alias watch_token id
     alias batch_watch_token id

@@ -61,7 +61,8 @@ module Muster
           raise Error.new("the result of job #{id} was not stored: #{Regexp.last_match(1)}",
                           code: "invalid_result")
         when /\[cut: the \w+ had \d+ bytes\]\z/
-          raise Error.new("the result of job #{id} was cut at max-payload", code: "too_big")
+          raise Error.new("the result of job #{id} was truncated because it exceeds the broker's " \
+                          "max-payload", code: "too_big")
         else value
         end
       end
@@ -101,21 +102,25 @@ module Muster
         case value
         when String then " is not valid UTF-8; encode bytes as Base64" unless valid_utf8?(value)
         when Integer then " exceeds 64 bits; use a string" unless INTEGERS.cover?(value)
-        when Float then " is #{value}, which JSON lacks" unless value.finite?
+        when Float then " is #{value}, which is not JSON serializable" unless value.finite?
         when Array, Hash then find_fault_within(value, depth, symbol_keys)
         when nil, true, false then nil
         when Unstored then " is #{value.inspect}"
-        else " is of class #{value.class}, which JSON lacks; use a string, number, array or hash"
+        else
+          " is of class #{value.class}, which is not JSON serializable; " \
+          "use a string, number, array or hash"
         end
       end
 
       def find_fault_within(collection, depth, symbol_keys)
-        return " is circular, or nested more than #{MAX_DEPTH} deep" if depth == MAX_DEPTH
+        if depth == MAX_DEPTH
+          return " contains a circular reference or is nested more than #{MAX_DEPTH} levels deep"
+        end
 
         hash = collection.is_a?(Hash)
         (hash ? collection.keys : 0...collection.size).each do |key|
           if hash && !valid_key?(key, symbol_keys)
-            return " has the key #{key.inspect}; use a string"
+            return " has an invalid key #{key.inspect}; keys must be strings"
           end
 
           fault = find_fault(collection[key], depth + 1, symbol_keys)

@@ -42,12 +42,12 @@ module Muster
     def call_stop_hook(hook)
       hook.stop if hook.respond_to?(:stop)
     rescue StandardError => e # the other hooks must still flush
-      warn "muster: a stop hook has failed: #{e.full_message(highlight: false)}"
+      warn "muster: a stop hook failed: #{e.full_message(highlight: false)}"
     end
 
     def kinds
       own = Muster.handlers.keys
-      raise Error, "no job is defined; include Muster::Job in a class" if own.empty?
+      raise Error, "no jobs are defined; include Muster::Job in a class" if own.empty?
 
       own.size == MAX_KINDS ? own : own | [Steps::Collector::KIND]
     end
@@ -76,7 +76,8 @@ module Muster
       if message["stop"] then stop_run(message)
       elsif message["kind"] && message["token"] then start_run(message)
       elsif message["draining"] then drain
-      elsif message["refused"] then raise Error, "the worker has refused: #{message["refused"]}"
+      elsif message["refused"]
+        raise Error, "the worker refused this process: #{message["refused"]}"
       end
     end
 
@@ -134,7 +135,8 @@ module Muster
     ensure
       if Thread.current.status == "aborting" && Thread.main.alive?
         start_thread
-        send_answer(run, error: { code: "thread_exit", message: "the job has ended its thread" })
+        error = { code: "thread_exit", message: "the job's thread exited unexpectedly" }
+        send_answer(run, error:)
       end
     end
 

@@ -45,7 +45,7 @@ module Muster
         def load_constant(owner, name)
           owner.const_get(name, false)
         rescue ScriptError, StandardError => e
-          warn "muster: #{owner}::#{name} cannot be loaded, so jobs of it will wait: " \
+          warn "muster: #{owner}::#{name} cannot be loaded, so its jobs will stay queued: " \
                "#{e.message[/.*/]}"
         end
       end

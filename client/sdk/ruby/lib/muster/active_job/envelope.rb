@@ -43,8 +43,9 @@ module Muster
           given = data["priority"]&.to_i or return
           unless given.between?(0, 9) || @warned
             @warned = true
-            warn "muster: #{data["job_class"]} has the priority #{given}, which counts as " \
-                 "#{given.clamp(0, 9)}; use 0 (first) to 9. This is said only once."
+            warn "muster: #{data["job_class"]} has out-of-range priority #{given}, using " \
+                 "#{given.clamp(0, 9)} instead; " \
+                 "priorities range from 0 (highest) to 9 (this warning is shown only once)"
           end
           given.clamp(0, 9)
         end

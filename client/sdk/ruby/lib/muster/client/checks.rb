@@ -43,8 +43,9 @@ module Muster
         limit = may_spool ? @last_max_payload : max_payload
         return unless limit && size > limit
 
-        raise Error.new("#{submission.kind}: args have #{size} bytes; the limit is #{limit} " \
-                        "(max-payload)", code: "too_big")
+        raise Error.new("#{submission.kind}: args (#{size} bytes) exceed the broker's " \
+                        "max-payload of #{limit} bytes; " \
+                        "store the data elsewhere and pass a reference to it", code: "too_big")
       end
 
       def fetch_max_payload

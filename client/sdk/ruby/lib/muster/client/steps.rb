@@ -50,7 +50,7 @@ module Muster
       end
 
       def too_old_error(failure)
-        Error.new("muster web or the broker is too old for steps; upgrade both " \
+        Error.new("muster web or the broker is too old to support steps; upgrade both " \
                   "(#{failure.message})", code: failure.code)
       end
 

@@ -31,7 +31,7 @@ module Muster
       def check_min_members(least)
         return if members.size >= least
 
-        raise Error.new("batch #{@name} has fewer members than #{least}", code: "too_few_members")
+        raise Error.new("batch #{@name} has fewer than #{least} members", code: "too_few_members")
       end
 
       private

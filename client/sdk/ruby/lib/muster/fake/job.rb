@@ -87,7 +87,9 @@ module Muster
       end
 
       def cancel(&submit)
-        raise Error.new("job #{id} is completed", code: "wrong_state") if state == "completed"
+        if state == "completed"
+          raise Error.new("job #{id} has already completed", code: "wrong_state")
+        end
 
         self.waiting = false
         return @run.stop("cancel") if @run
@@ -99,7 +101,7 @@ module Muster
       # Runs one attempt, and returns its error or nil. If the job has failed for good, the block
       # gets the Submission of its failure handler.
       def run_attempt(&submit)
-        raise Error, "there is no job #{kind}; load its class" unless handled?
+        raise Error, "#{kind} has no handler; load its job class" unless handled?
 
         awaited&.merge!(state: "done", ended_at: Time.now) if awaited in { type: "sleep" }
         self.state = "running"

@@ -26,7 +26,8 @@ module Muster
       def sync_schedules(source, entries, allow_empty)
         deleted = @schedules.select { |_, (owner)| owner == source }.keys - entries.keys
         if entries.empty? && deleted.any? && !allow_empty
-          raise Error, "an empty set would delete all schedules of #{source}; pass allow_empty"
+          raise Error, "an empty set would delete all schedules from source #{source}; " \
+                       "pass allow_empty: true to confirm"
         end
 
         entries.each_key { check_owner(_1, source) }

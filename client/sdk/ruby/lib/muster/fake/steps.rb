@@ -59,8 +59,12 @@ module Muster
 
       def check_signals(job, names)
         steps = job.steps.reject { _1[:type] == "wait" }.map { _1[:name] }
-        raise Error, "a signal has the name of a step; rename it" if names.intersect?(steps)
-        raise Error, "other waits have taken all of its signals" if untaken(job, names).empty?
+        if names.intersect?(steps)
+          raise Error, "a signal name conflicts with a step name; rename one of them"
+        end
+        return unless untaken(job, names).empty?
+
+        raise Error, "earlier waits already consumed all of these signals"
       end
 
       # Closes a wait with the first of its signals that has come.
@@ -89,9 +93,9 @@ module Muster
           elsif is_awaited && (row in { state: "timeout" })
             return job.awaited.merge!(signals: [name])
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
-            ["too_late", "its time is over"]
+            ["too_late", "the wait timed out before the signal arrived"]
           elsif row in { type: "run" } | { signals: Array } | { state: "done" | "failed" }
-            ["key_conflict", "it has another value, or is of the type run"]
+            ["key_conflict", "the step already completed with a different value, or is a run step"]
           end
         raise Error.new("step #{name}: #{problem}", code:) if code
 

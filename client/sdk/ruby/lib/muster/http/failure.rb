@@ -48,7 +48,8 @@ module Muster
         temporary = in_doubt || try_later
         held = status < BAD_GATEWAY && !try_later
 
-        message = "#{url} answered with status #{status}, but not as muster web does"
+        message = "unexpected response from #{url} (status #{status}); " \
+                  "check that the URL points to muster web"
         new(message, code: "bad_answer", temporary:, in_doubt:, held:)
       end
 

@@ -22,14 +22,16 @@ module Muster
       def refusal
         if verb != "GET" && !same_origin?
           [403, "denied", "pages of other sites cannot change anything here"]
-        elsif malformed? then [400, "invalid", "the address has .. or a character that is invalid"]
+        elsif malformed?
+          [400, "invalid", "the URL must not contain '..' or invalid characters"]
         elsif route.match?(%r{/v1/jobs/[^/]+/(replay|steps)\z}) # these show what --hide hides
-          [403, "denied", "handlers must send their steps to muster web itself"]
+          [403, "denied", "step requests must be sent directly to muster web"]
         elsif holds_thread?
-          [400, "invalid", "the mounted page passes on neither wait= nor bulk submits"]
+          [400, "invalid", "wait and bulk submit requests must be sent directly to muster web"]
         elsif route.end_with?("/v1/session") && verb != "GET"
-          [403, "denied", "sign in and out in the application"]
-        elsif body.to_s.bytesize > MAX_BODY then [413, "too_big", "the body is larger than 16 MiB"]
+          [403, "denied", "sign-in and sign-out are handled by the host application"]
+        elsif body.to_s.bytesize > MAX_BODY
+          [413, "too_big", "the request body is larger than 16 MiB"]
         end
       end
 

@@ -10,7 +10,7 @@ module Muster
       # here, since a thread in a C extension may never get the exception.
       def interrupt(reason)
         @lock.synchronize do
-          error = Stopped.new("the job did not stop, and was interrupted: #{reason}")
+          error = Stopped.new("the job did not stop in time and was interrupted: #{reason}")
           @threads.uniq.each do |thread|
             error.set_backtrace(thread.backtrace)
             log(format_backtrace(error))

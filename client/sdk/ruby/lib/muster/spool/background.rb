@@ -178,7 +178,11 @@ module Muster
 
       def end_outage
         @spooling = false
-        state = @stuck ? "holds jobs, but muster answers again" : "has caught up"
+        state = if @stuck
+                  "still has undelivered jobs, although muster is reachable again"
+                else
+                  "has caught up"
+                end
         @log.write(:warn, "the spool #{@folder.path} #{state}")
       end
 

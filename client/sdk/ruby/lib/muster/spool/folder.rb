@@ -76,7 +76,8 @@ module Muster
         lines = read_within_limits(name)
         return lines if lines.any?
 
-        raise Error, "it is empty, or has over #{MAX_FILE_BYTES} bytes or #{MAX_FILE_LINES} lines"
+        raise Error, "the file is empty, " \
+                     "or exceeds #{MAX_FILE_BYTES} bytes or #{MAX_FILE_LINES} lines"
       rescue Errno::ENOENT, Errno::EACCES => e
         raise Error, e.message if include?(name)
       end
@@ -119,7 +120,7 @@ module Muster
       private
 
       def leave_alone(name)
-        text = "is not delivered: it belongs to another user, or is not a regular file"
+        text = "was skipped: it belongs to another user or is not a regular file"
         @log.throttled(:owner, "#{join(name)} #{text}", level: :warn) if include?(name)
         nil
       end
@@ -152,9 +153,13 @@ module Muster
       def size_of(name) = name.rpartition("-").last.to_i
 
       def check_room(bytes)
-        raise Full, "a job has more than #{MAX_FILE_BYTES} bytes" if bytes > MAX_FILE_BYTES
-        raise Full, "spool_max_files is reached" if usage.files >= @config.spool_max_files
-        raise Full, "spool_max_bytes is reached" if usage.bytes + bytes > @config.spool_max_bytes
+        raise Full, "the job is larger than #{MAX_FILE_BYTES} bytes" if bytes > MAX_FILE_BYTES
+        if usage.files >= @config.spool_max_files
+          raise Full, "the spool is full; increase spool_max_files"
+        end
+        return if usage.bytes + bytes <= @config.spool_max_bytes
+
+        raise Full, "the spool is full; increase spool_max_bytes"
       end
 
       # A refusal that has failed halfway is repeated, and must leave no fragment or second copy.

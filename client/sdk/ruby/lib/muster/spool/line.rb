@@ -17,7 +17,7 @@ module Muster
         @state = :due
         @text = "#{text}\n".force_encoding(Encoding::UTF_8)
         @job = parse
-        raise Error, "it is not a JSON object with kind and idempotency_key" unless @job
+        raise Error, "the line is not a JSON object with kind and idempotency_key" unless @job
 
         split_at_args if durations(@job).any?
       rescue Error => e
@@ -74,7 +74,7 @@ module Muster
         head, *rest = text.chomp.partition(END_OF_OPTIONS)
         options = JSON.parse("#{head}}", symbolize_names: true)
         if durations(@job).key?(:expires_in) && !options.key?(:expires_in)
-          raise Error, "its expires_in comes after its args; put the args last"
+          raise Error, "expires_in must come before args; make args the last key"
         end
         return if durations(options).empty?
 
@@ -82,7 +82,7 @@ module Muster
         @options = options
         @rest = rest.join
       rescue JSON::JSONError => e
-        raise Error, "its options are not valid JSON: #{e.message}"
+        raise Error, "the job's options are not valid JSON: #{e.message}"
       end
 
       # The durations that count from the submit, in seconds.

@@ -28,7 +28,8 @@ module Muster
 
       # `rank` counts the files that this pass has held with the same code.
       def held(name, failure, rank)
-        text = "jobs wait in #{@path}/#{name}: #{failure.code}: #{failure.message}"
+        text = "cannot deliver spooled jobs in #{@path}/#{name}: #{failure.code}: " \
+               "#{failure.message}"
         throttled([failure.code, rank], text) if rank <= MAX_NAMED_FILES
       end
 
@@ -41,7 +42,7 @@ module Muster
       end
 
       def waiting_at_exit
-        limit = format("this ends after %gs without progress", Muster.config.timeout)
+        limit = format("will give up after %gs without progress", Muster.config.timeout)
         throttled(:exit, "waiting to deliver spooled jobs before exiting: #{limit}", level: :warn)
       end
 
@@ -55,7 +56,7 @@ module Muster
       end
 
       def cannot_take(error)
-        throttled(:write, "the spool #{@path} cannot take jobs: #{error}")
+        throttled(:write, "cannot write jobs to the spool #{@path}: #{error}")
       end
 
       # Logs whatever the block raises, so that the spool's threads and its exit hook carry on.

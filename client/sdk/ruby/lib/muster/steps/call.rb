@@ -40,7 +40,7 @@ module Muster
       end
 
       def initialize(run, list, if_failed, options)
-        raise Error, "the list is of class #{list.class}; use an array" unless list in Enumerable
+        raise Error, "the list must be an array, got #{list.class}" unless list in Enumerable
         raise Error, "if_failed must be one of #{MODES.join(", ")}" unless MODES.include?(if_failed)
 
         @run = run
@@ -51,7 +51,8 @@ module Muster
         @children = build_children
         return unless @children.any? { in_callers_group?(_1.options) } && ordered_caller?
 
-        raise Error, "it would wait forever for a job in its own ordered group; use another group"
+        raise Error, "the child job would deadlock with its parent in the same ordered group; " \
+                     "use a different group or queue"
       end
 
       def empty? = @children.empty?
@@ -98,7 +99,7 @@ module Muster
       def build_submission(shared, job, args = {}, own = {})
         options = shared.merge(own).transform_keys(Job::Submitter::ALIASES)
         return job.muster_submission(args, **options) if job.respond_to?(:muster_submission)
-        raise Error, "#{job} is no job; use a job's class or a kind" unless job in String | Symbol
+        raise Error, "expected a job class or a job kind, got #{job}" unless job in String | Symbol
 
         Submission.new(job, args, options)
       end

@@ -21,7 +21,9 @@ module Muster
       }.transform_values(&:to_proc).freeze
 
       def self.convert(value, depth = 0)
-        raise Error, "it is circular, or nested too deeply" if depth > Values::MAX_DEPTH
+        if depth > Values::MAX_DEPTH
+          raise Error, "the value contains a circular reference or is nested too deeply"
+        end
 
         case value = apply_rule(value)
         when Array then value.map { convert(_1, depth + 1) }

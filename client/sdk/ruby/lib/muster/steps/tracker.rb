@@ -9,7 +9,8 @@ module Muster
       MAX_STEPS = 1000
       TURN = 0.05 # seconds in which another thread may begin its next step
       PATIENCE = 1 # seconds without a step, after which a thread counts as idle, as in a pool
-      JUMPED = "return, break, throw or a Timeout around it has left its block; use next"
+      JUMPED = "the block was exited by return, break, throw or an enclosing Timeout; " \
+               "use next to leave a step early"
 
       def initialize(run)
         @run = run
@@ -80,7 +81,10 @@ module Muster
 
       private
 
-      def halt(name, cause) = raise(Halt, "the run ends at step #{Values.to_utf8(name)}", cause:)
+      def halt(name, cause)
+        raise(Halt, "the run was halted at step #{Values.to_utf8(name)}", cause:)
+      end
+
       def thread_killed? = Thread.current.status == "aborting"
 
       # A step that only awaits its turn is no longer active, so it does not overlap a wait.
@@ -140,7 +144,9 @@ module Muster
 
       # Returns the step's row, or nil if it must not begin.
       def begin_step(name, type)
-        warn "muster: job #{@run.id}: step #{name} was skipped: the run has ended" if @closed
+        if @closed
+          warn "muster: job #{@run.id}: step #{name} was skipped because the run had already ended"
+        end
         return if @closed || @ending
 
         name = Steps.park_if_refused(name) { Steps.to_name(name) }
@@ -176,11 +182,13 @@ module Muster
       def nesting_problem(type)
         outer = @active[Fiber.current]
         other = @active.each_value.find { type != "run" || _1[:type] != "run" }
-        if outer then "it is inside of step #{outer[:name]}; move it out of that block"
-        elsif other then "it overlaps step #{other[:name]}; only run may overlap run"
+        if outer
+          "steps cannot be nested; move this step out of step #{outer[:name]}"
+        elsif other
+          "cannot run concurrently with step #{other[:name]}; a sleep, wait or call must run alone"
         elsif Muster.current_bulk || Muster.after_commit&.open_connections&.any?
-          "it is in a transaction or a Muster.bulk, which could undo its work but not the step; " \
-            "move that into the step's block"
+          "cannot run inside a transaction or Muster.bulk, because a rollback would not undo the " \
+            "step; move the transaction or Muster.bulk inside the step"
         end
       end
 
@@ -191,10 +199,12 @@ module Muster
       end
 
       def row_problem(row, type)
-        if @used.key?(row[:name]) then "the name is used twice; in a loop, number the names"
+        if @used.key?(row[:name])
+          "duplicate step name; in a loop, include the index in the name"
         elsif !row_fits_type?(row, type)
-          "it was stored as #{row[:type]}, not as #{type}; rename it"
-        elsif @rows.size > MAX_STEPS then "a job may have #{MAX_STEPS} steps; split the job"
+          "the step type changed from #{row[:type]} to #{type}; rename the step"
+        elsif @rows.size > MAX_STEPS
+          "a job can have at most #{MAX_STEPS} steps; split the work across several jobs"
         end
       end
     end
