@@ -154,7 +154,7 @@ class Page(Case):
         plain, = (gem for gem in source.rglob("*.gem") if "linux" not in gem.name)
         self.variables["GEM_HOME"] = str(source / "gems")
         self.run_to_end("gem", "install", "--local", "--no-document", plain)
-        self.assertIn("programs are not installed", self.run_to_end(
+        self.assertIn("binaries are not installed", self.run_to_end(
             shutil.which("ruby"), source / "gems/bin/muster", "work", "jobs.rb", status=1,
             PATH=str(source / "gems/bin")))
 
@@ -237,7 +237,7 @@ class Page(Case):
     def test_work(self):
         self.cluster.start_broker()
         muster = ["ruby", LIBRARY / "exe/muster", "work"]
-        self.assertIn("there is no config/environment.rb", self.run_to_end(*muster, status=1))
+        self.assertIn("file config/environment.rb not found", self.run_to_end(*muster, status=1))
         (self.project / "typo.rb").write_text(FILES["jobs.rb"].replace("backoff", "backof"))
         self.assertRegex(self.run_to_end(*muster[:2], "handle", "typo.rb", status=1,
                                          RUBYLIB=str(LIBRARY / "lib")),

@@ -155,7 +155,7 @@ class Leaving(SidekiqCase):
 
     def test_the_guide_for_unchanged_classes(self) -> None:
         self.make_rails_application()
-        self.assertIn('put `require "muster/sidekiq"`',
+        self.assertIn('add `require "muster/sidekiq"`',
                       self.run_to_end("bundle", "exec", "sidekiq", status=1, MUSTER_CHANNEL="3"))
         self.write_file("config/initializers/muster.rb", find_block('require "muster/sidekiq"'))
         self.write_file("app/jobs/sync_job.rb", find_block("sidekiq_options muster:"))

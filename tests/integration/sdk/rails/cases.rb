@@ -79,7 +79,7 @@ class EnqueueTest < MusterTest
   end
 
   test "queue, priority and wait" do
-    assert_output(nil, /\Amuster: Shop::EchoJob has the priority 20, which counts as 9.*\n\z/) do
+    assert_output(nil, /\Amuster: Shop::EchoJob has out-of-range priority 20, using 9.*\n\z/) do
       { 2 => 2, 20 => 9, -3 => 0, nil => 5 }.each do |given, priority|
         stored = show(EchoJob.set(queue: :other, priority: given, wait: 1.hour).perform_later)
         assert_equal ["other", priority, "scheduled"],
@@ -404,7 +404,7 @@ class StepsTest < MusterTest
     job = OrderJob.perform_later(user = User.create!)
     wait_until { show(job).dig("waits", "reason") == "signal" }
     approve_and_check(job, user)
-    assert_outcome(job.provider_job_id, "the run ends|run again later", "completed")
+    assert_outcome(job.provider_job_id, "the run was halted|run again later", "completed")
     log = read_lines("log/development.log").grep(/#{job.job_id}/)
     assert_operator log.grep(/Performed/).size, :>=, 3
     assert_empty log.grep(/Error performing/).grep_v(/IOError/)

@@ -158,7 +158,7 @@ class GivingUpTest < SagaTest
         rescue_from(Declined) { _1.status == 402 ? refund : retry_job }
       end
       assert_equal %w[parked ship refund], outcome
-      assert_match "step ship: it was given up", @job.error[:message]
+      assert_match "step ship: an earlier run abandoned", @job.error[:message]
     end
   end
 
