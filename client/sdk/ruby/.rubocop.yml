@@ -25,13 +25,11 @@ Gemspec/RequireMFA:
 Metrics/AbcSize:
   Max: 32
 Metrics/ClassLength:
-  Max: 160
+  Max: 150
 Metrics/CyclomaticComplexity:
   Max: 12
 Metrics/MethodLength:
   Max: 20
-Metrics/ModuleLength:
-  Max: 110
 Metrics/ParameterLists:
   CountKeywordArgs: false
 Metrics/PerceivedComplexity:

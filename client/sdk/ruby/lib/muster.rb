@@ -24,6 +24,7 @@ module Muster
   autoload :JobLogger, "#{__dir__}/muster/job_logger"
   autoload :OpenTelemetry, "#{__dir__}/muster/open_telemetry"
   autoload :OptionRules, "#{__dir__}/muster/option_rules"
+  autoload :PackedSize, "#{__dir__}/muster/packed_size"
   autoload :Page, "#{__dir__}/muster/page"
   autoload :ScheduleEntry, "#{__dir__}/muster/schedule_entry"
   autoload :Sentry, "#{__dir__}/muster/sentry"

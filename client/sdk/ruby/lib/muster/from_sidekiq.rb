@@ -10,7 +10,6 @@ require_relative "sidekiq/processes"
 module Muster
   # Moves the jobs of Sidekiq from Redis to muster. A job leaves Redis only after muster has stored
   # it, and has an idempotency key, so this can be interrupted and repeated.
-  # @api private
   class FromSidekiq
     PAGE = 200
     SIDEKIQ_RETRIES = 25

@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "option_formats"
+
 module Muster
   # Finds options that the broker would certainly refuse. A submit that waits for a commit must
   # learn that while the transaction can still be rolled back.
@@ -14,17 +16,6 @@ module Muster
     MAX_BYTES = { idempotency_key: 256, group_key: 256, unique_key: 256, meta: 1024 }.freeze
     MAX_AFTER = 32
     JOB_ID = /\A[6-9][0-9a-hjkmnp-tv-z]{12}\z/
-    TIME = /\A(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:\.\d+)?)?(Z|[+-]\d\d:?\d\d)\z/i
-    FORMATS = {
-      at: [TIME, "a Time no earlier than 1970 or a string such as 2030-01-31T09:00:00Z"],
-      unique_until: [/\A(started|ended)\z/, "started or ended"],
-      idempotency_until: [/\A(ended|deleted)\z/, "ended or deleted"],
-      run_if: [/\A(completed|ended|failed)\z/, "completed, ended or failed"],
-      backoff: [/\A(fixed|linear|exponential)(:[^:]{1,31}){1,2}\z/,
-                "a policy such as fixed:30s or linear:5s:10m (shorter delay first)"],
-      traceparent: [/\A(?!ff|.*[A-F])\h{2}-(?!0{32})\h{32}-(?!0{16})\h{16}-\h{2}\z/,
-                    "00-TRACEID-PARENTID-FLAGS"]
-    }.freeze
     NEEDS = { ordered: :group_key, skip_parked: :ordered, unique_until: :unique_key,
               debounce: :unique_key, debounce_max: :debounce, run_if: :after, expect: :after,
               keep_result: :batch, idempotency_until: :idempotency_key }.freeze
@@ -62,7 +53,7 @@ module Muster
       def check_value(name, value)
         check_range(name, value, RANGES[name]) if RANGES[name]
         check_text(name, value, MAX_BYTES[name]) if MAX_BYTES[name]
-        check_format(name, value, *FORMATS[name]) if FORMATS[name] && value != "none"
+        OptionFormats.check(name, value)
         check_batches(name, Array(value)) if name in :batch | :after
       end
 
@@ -78,28 +69,6 @@ module Muster
         return if value.bytesize <= max
 
         raise Error.new("#{name} is longer than #{max} bytes", code: "too_big")
-      end
-
-      def check_format(name, value, format, example)
-        valid = value.match?(format)
-        valid &&= possible_time?(value) if name == :at
-        valid &&= possible_backoff?(value) if name == :backoff
-        raise Error, "#{name} must be #{example}, got #{value.inspect}" unless valid
-      end
-
-      def possible_time?(text)
-        *fields, second, zone = TIME.match(text.upcase).captures
-        time = Time.new(*fields.map(&:to_i), 0, zone.sub("Z", "+00:00"))
-        time.day == fields[2].to_i && second.to_i <= 60 && time.to_i >= 0
-      rescue ArgumentError
-        false
-      end
-
-      def possible_backoff?(text)
-        delays = text.split(":").drop(1).map { Options.to_ms_text(_1, :backoff).to_i }
-        delays.last.between?(delays.first, RANGES[:delay].max)
-      rescue Error
-        false
       end
 
       def check_batches(option, names)

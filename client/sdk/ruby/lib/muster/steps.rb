@@ -6,6 +6,7 @@ require_relative "steps/collector"
 require_relative "steps/conversion"
 require_relative "steps/giving_up"
 require_relative "steps/order"
+require_relative "steps/rules"
 require_relative "steps/tries"
 
 module Muster

@@ -8,8 +8,6 @@ module Muster
   module Values
     MAX_DEPTH = 31 # muster allows 32, and the line around the value is one of them
     INTEGERS = (-(2**63)...(2**64))
-    WIDTHS = [8, 16, 32, 64].freeze # of msgpack's integers, in bits
-    SIGNED = WIDTHS.map(&:pred).freeze
 
     # Args that have passed `check`, so that a Submission need not walk them again.
     Checked = Struct.new(:value)
@@ -40,20 +38,6 @@ module Muster
 
       def storable?(value) = find_fault(value, 0, true).nil?
 
-      # The bytes of parsed JSON as msgpack, which is what the broker's max-payload counts.
-      def packed_size(value)
-        case value
-        when String then value.bytesize + packed_header_size(value.bytesize, 5, [8, 16, 32])
-        when Integer
-          packed_header_size(*(value.negative? ? [~value, 5, SIGNED] : [value, 7, WIDTHS]))
-        when Float then 9
-        when Array, Hash
-          items = value.is_a?(Hash) ? value.flatten : value
-          packed_header_size(value.size, 4, [16, 32]) + items.sum { packed_size(_1) }
-        else 1
-        end
-      end
-
       # Returns a stored result, or raises if a note stands in its place.
       def check_result_stored(value, id)
         case value
@@ -75,13 +59,6 @@ module Muster
       end
 
       private
-
-      # The bytes of a msgpack header. A number of up to `inline` bits fits into the type's byte; a
-      # larger one follows in the smallest of `fields`.
-      def packed_header_size(number, inline, fields)
-        bits = number.bit_length
-        bits <= inline ? 1 : 1 + ((fields.find { _1 >= bits } + 1) / 8)
-      end
 
       def plain_array?(array, depth, symbol_keys)
         array.instance_of?(Array) && array.all? { plain_json?(_1, depth, symbol_keys) }

@@ -36,7 +36,7 @@ module Muster
 
       # A job that may be spooled does not wait for the limit, which the spool's thread keeps fresh.
       def check_size(submission)
-        size = Values.packed_size(JSON.parse(submission.json))
+        size = PackedSize.of(JSON.parse(submission.json))
         return if size <= LEAST_MAX_PAYLOAD
 
         may_spool = submission.spool && !Muster.in_handler? && spool

@@ -3,10 +3,9 @@
 module Muster
   class Steps
     # What one run knows of its steps: the stored rows, the steps in progress, and the exception
-    # with which the run has to end. It enforces the rules on where a step may stand.
+    # with which the run has to end.
     # @api private
     class Tracker
-      MAX_STEPS = 1000
       TURN = 0.05 # seconds in which another thread may begin its next step
       PATIENCE = 1 # seconds without a step, after which a thread counts as idle, as in a pool
       JUMPED = "the block was exited by return, break, throw or an enclosing Timeout; " \
@@ -155,7 +154,8 @@ module Muster
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
         @threads[Thread.current] = true unless Muster.current_run
         await_other_threads if may_compensate?(row)
-        problem = nesting_problem(type) || row_problem(row, type)
+        problem = Rules.nesting_problem(type, @active) ||
+                  Rules.row_problem(row, type, used: @used, count: @rows.size)
         raise Steps.misuse_error(name, problem) if problem
 
         @active[Fiber.current] = row
@@ -177,35 +177,6 @@ module Muster
         @ending ||= error
         @idle.broadcast if @active.delete(Fiber.current)
         halt(row[:name], @ending) if @ending && !thread_killed?
-      end
-
-      def nesting_problem(type)
-        outer = @active[Fiber.current]
-        other = @active.each_value.find { type != "run" || _1[:type] != "run" }
-        if outer
-          "steps cannot be nested; move this step out of step #{outer[:name]}"
-        elsif other
-          "cannot run concurrently with step #{other[:name]}; a sleep, wait or call must run alone"
-        elsif Muster.current_bulk || Muster.after_commit&.open_connections&.any?
-          "cannot run inside a transaction or Muster.bulk, because a rollback would not undo the " \
-            "step; move the transaction or Muster.bulk inside the step"
-        end
-      end
-
-      # Whether the row can serve this type of step. An early signal is stored as a closed wait,
-      # which also skips a sleep of that name.
-      def row_fits_type?(row, type)
-        row[:type] == type || (type == "sleep" && row[:type] == "wait" && row[:state] != "open")
-      end
-
-      def row_problem(row, type)
-        if @used.key?(row[:name])
-          "duplicate step name; in a loop, include the index in the name"
-        elsif !row_fits_type?(row, type)
-          "the step type changed from #{row[:type]} to #{type}; rename the step"
-        elsif @rows.size > MAX_STEPS
-          "a job can have at most #{MAX_STEPS} steps; split the work across several jobs"
-        end
       end
     end
   end
