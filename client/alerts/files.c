@@ -80,9 +80,9 @@ static void state_load(struct alerts *a, uint64_t now_ms)
     const char *why = !error || errno == ENOENT ? NULL : file_error_text(error);
     for (size_t i = 0; i < a->rules->count && !error && !why; i++)
         if (!saved_restore_watch(buf_slice(&state), &a->runners[i]->watch, a->endpoints, now_ms))
-            why = "it is damaged";
+            why = "the file is corrupt";
     if (why)
-        log_line("error", "cannot read %s: %s; what happened before now is not told", path, why);
+        log_line("error", "cannot read %s: %s; earlier events will not be reported", path, why);
     buf_fini(&state);
 }
 
@@ -90,14 +90,17 @@ int state_lock_and_load(struct alerts *a, uint64_t now_ms, char *why, size_t why
 {
     const char *data = a->options->data;
     if (!data) {
-        log_line("warn", "without --data, what happens while this program is down is not told");
+        log_line(
+            "warn",
+            "without --data, events that occur while this program is down will not be reported");
         return 0;
     }
     if (mkdir(data, 0700) == 0 || errno == EEXIST)
         a->lock_fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (a->lock_fd < 0 || access(data, W_OK) || flock(a->lock_fd, LOCK_EX | LOCK_NB)) {
         (void)snprintf(why, why_size, "cannot use the directory %s: %s", data,
-                       errno == EWOULDBLOCK ? "another muster alerts has it; give each its own"
+                       errno == EWOULDBLOCK ? "it is in use by another muster alerts process; give "
+                                              "each process its own directory"
                                             : file_error_text(MUSTER_EIO));
         return MUSTER_EIO;
     }

@@ -55,7 +55,7 @@ static void mark_broker_down(struct broker *b, const char *why)
 {
     (void)snprintf(b->why, sizeof b->why, "%s", why);
     if (!b->down)
-        log_line("warn", "broker %s does not answer: %s", b->alerts->endpoints[b->index], b->why);
+        log_line("warn", "broker %s is not responding: %s", b->alerts->endpoints[b->index], b->why);
     b->down = true;
     muster_reply_destroy(&b->stats);
 }
@@ -74,7 +74,7 @@ static void on_stats_reply(void *user, int error, muster_reply_t *reply)
         return;
     }
     if (b->down)
-        log_line("info", "broker %s answers again", a->endpoints[b->index]);
+        log_line("info", "broker %s is responding again", a->endpoints[b->index]);
     muster_reply_destroy(&b->stats);
     b->stats = reply;
     b->down = false;
@@ -91,7 +91,7 @@ static void poll_broker_stats(struct broker *b, uint64_t now_ms)
         char why[sizeof b->why] = "";
         if (a->broker_count == 1)
             (void)client_trouble(a->client, why, sizeof why);
-        mark_broker_down(b, *why ? why : "no reply to a question");
+        mark_broker_down(b, *why ? why : "a request timed out");
     }
     if (now_ms >= b->open_question.asked_ms + a->options->timeout_ms)
         (void)cancel_question(a, &b->open_question);
@@ -111,9 +111,9 @@ static question_fn on_scan_answer;
 static void log_and_mark_scan_failed(struct runner *r, int error, const char *text)
 {
     if (error != r->logged)
-        log_line("warn", "rule %s: cannot read broker %s: %s", r->watch.rule->name,
+        log_line("warn", "rule %s: cannot query broker %s: %s", r->watch.rule->name,
                  r->alerts->endpoints[r->scan.broker],
-                 error == MUSTER_EUNKNOWN_TYPE ? "it is too old for this rule; upgrade it"
+                 error == MUSTER_EUNKNOWN_TYPE ? "the broker is too old for this rule; upgrade it"
                  : *text                       ? text
                                                : err_text(error));
     r->logged = error;
@@ -295,7 +295,7 @@ static bool swap_rules(struct alerts *a, struct rules *other)
             continue;
         }
         if (r->watch.message.rule)
-            log_line("warn", "rule %s is gone, and so is its message %s", old.list[i].name,
+            log_line("warn", "rule %s was removed; discarding its message %s", old.list[i].name,
                      r->watch.id);
         runner_free(r);
     }
@@ -309,7 +309,7 @@ static void reload_rules(struct alerts *a)
 {
     struct rules rules;
     if (rules_load_and_print_faults(a->options->file, &rules, true) || !swap_rules(a, &rules)) {
-        log_line("error", "%s was not reloaded; the old rules stay in force", a->options->file);
+        log_line("error", "%s was not reloaded; the old rules remain in effect", a->options->file);
     } else {
         state_save(a);
         metrics_save(a, monotonic_unix_ms(a));
@@ -386,7 +386,7 @@ static int alerts_init(struct alerts *a, char *why, size_t why_size)
 {
     int error = zones_new(&a->zones, NULL);
     if (error) {
-        (void)snprintf(why, why_size, "cannot use the time zones: %s", err_text(error));
+        (void)snprintf(why, why_size, "cannot load the time zones: %s", err_text(error));
         return error;
     }
     a->clock_offset_ms = clock_wall_ms() - clock_ms();

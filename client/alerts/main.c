@@ -78,7 +78,7 @@ static int send_test_message(const struct rule *rule, muster_client_t *client,
         .queue = slice_str("default"),
         .kind = slice_str("example"),
         .code = slice_str("test"),
-        .error = slice_str("This is from muster alerts test. Nothing has failed."),
+        .error = slice_str("This is a test message from muster alerts. Nothing has failed."),
         .args = slice_str("\x80"), /* an empty map in msgpack */
     };
     const struct message m = {.rule = rule,

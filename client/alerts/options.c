@@ -65,7 +65,7 @@ static void check_and_trim_page_url(char *url)
     size_t len = strlen(url);
     if ((strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0) ||
         len > PAGE_URL_MAX || strpbrk(url, " <>|&?#"))
-        program_exit_usage_error(&program, "page: an address such as https://jobs.example.org");
+        program_exit_usage_error(&program, "page must be a URL such as https://jobs.example.org");
     if (url[len - 1] == '/')
         url[len - 1] = '\0';
 }

@@ -181,7 +181,7 @@ int web_run(struct web *w, int signal_fd, char *why, size_t why_size)
 {
     int error = init_loop(w, signal_fd);
     if (error) {
-        (void)snprintf(why, why_size, "the loop cannot be made: %s", err_text(error));
+        (void)snprintf(why, why_size, "cannot create the event loop: %s", err_text(error));
     } else {
         /* so that the first request does not find the client still connecting */
         (void)muster_client_ready(w->client, FIRST_ANSWER_MS, NULL);

@@ -31,7 +31,7 @@ static int append_keys_to_redact(struct options *o, const char *keys, char *why,
 {
     char *all;
     if (!*keys) {
-        (void)snprintf(why, why_size, "hide is empty");
+        (void)snprintf(why, why_size, "hide must not be empty");
         return MUSTER_EINVAL;
     }
     if (asprintf(&all, "%s,%s", o->hide ? o->hide : "", keys) < 0)
@@ -76,8 +76,8 @@ static void normalize_base_path(struct options *o)
     if (!path)
         return;
     if (*path != '/' || len >= BASE_PATH_BYTES || strspn(path, plain) != len || strstr(path, "//"))
-        program_exit_usage_error(&program,
-                                 "base-path: a path such as /muster, of A-Z a-z 0-9 - . _ ~ /");
+        program_exit_usage_error(
+            &program, "base-path must be a path such as /muster, using only A-Z a-z 0-9 - . _ ~ /");
     if (path[len - 1] == '/')
         path[len - 1] = '\0';
 }

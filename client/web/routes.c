@@ -110,7 +110,7 @@ static bool find_route_or_answer(struct request *r)
             r->route = route;
             if (decode_path_variable(r, name)) {
                 answer_problem(r, MUSTER_EINVAL,
-                               "the path has a %% without two hexadecimal digits");
+                               "invalid path: %% must be followed by two hexadecimal digits");
                 return false;
             }
             return true;
@@ -123,12 +123,12 @@ static bool find_route_or_answer(struct request *r)
         (void)snprintf(allow + used, sizeof allow - used, "%s%s", used ? ", " : "", route->method);
     }
     if (*allow) {
-        answer_problem_with_status(r, 405, "method_not_allowed", "%s takes %s, not %s", r->path,
+        answer_problem_with_status(r, 405, "method_not_allowed", "%s accepts %s, not %s", r->path,
                                    allow, r->method);
         http_add_header(r, "Allow", allow);
     } else {
-        answer_problem(r, MUSTER_ENOTFOUND, "there is no %s; /v1/openapi.json describes all calls",
-                       r->path);
+        answer_problem(r, MUSTER_ENOTFOUND,
+                       "no such endpoint: %s; see /v1/openapi.json for all endpoints", r->path);
     }
     return false;
 }
@@ -176,15 +176,15 @@ static bool check_params(struct request *r)
             return false;
         }
         if (known && !utf8_is_text(slice_str(r->params[i].value))) {
-            answer_problem(r, MUSTER_EINVAL, "the parameter %s is not UTF-8", name);
+            answer_problem(r, MUSTER_EINVAL, "the parameter %s is not valid UTF-8", name);
             return false;
         }
         if (known)
             continue;
         const char *near = nearest_close(&best);
-        answer_problem(r, MUSTER_EINVAL, "unknown parameter \"%.100s\"%s%s%s", name,
-                       nearest_hint(near, hint), !near && *r->route->params ? "; there are: " : "",
-                       near ? "" : r->route->params);
+        answer_problem(
+            r, MUSTER_EINVAL, "unknown parameter \"%.100s\"%s%s%s", name, nearest_hint(near, hint),
+            !near && *r->route->params ? "; valid parameters: " : "", near ? "" : r->route->params);
         return false;
     }
     return true;
@@ -255,7 +255,7 @@ static void answer_as_standby(struct request *r)
         http_answer_without_copy(r, 200, "text/event-stream", slice_str(STREAM_RETRY));
     else
         answer_problem(r, MUSTER_ENOBROKER,
-                       "this muster stands by until the other one has stopped");
+                       "this muster instance is on standby until the active one stops");
     http_add_header(r, "Connection", "close"); /* The next request may be for the successor. */
 }
 
@@ -287,7 +287,7 @@ void routes_handle(struct request *r)
         pending_ask(r, &a, dispatch_if_job_in_scope);
     } else if (limited && route_has_prefix(r, "/v1/schedules/") &&
                r->route->right != RIGHT_SCHEDULE) { /* a PUT may create the schedule */
-        if (param_check_path_name(r, "a schedule's name"))
+        if (param_check_path_name(r, "the schedule name"))
             schedule_fetch_named_in_url(r, dispatch_if_schedule_in_scope);
     } else {
         r->route->handle(r);
@@ -304,15 +304,16 @@ void routes_on_request_end(struct request *r)
 void routes_answer_error(struct request *r, int error)
 {
     if (error == MUSTER_ETOOBIG)
-        answer_problem(r, error, "the body may have %llu bytes (max-body%s)",
+        answer_problem(r, error, "the body must be at most %llu bytes (max-body%s)",
                        (unsigned long long)body_limit(r->web),
-                       r->web->options.max_body ? "" : ", which follows the broker's max-payload");
+                       r->web->options.max_body ? "" : ", derived from the broker's max-payload");
     else if (error == MUSTER_ENOBROKER)
-        answer_broker_error(r, error, NULL, "a body of this size needs the broker's max-payload");
+        answer_broker_error(r, error, NULL,
+                            "cannot check the body size against the broker's max-payload");
     else if (error == MUSTER_EINVAL)
         answer_problem(r, error,
-                       "the address cannot be read: a %% needs two hexadecimal digits, and "
-                       "there may be %d parameters",
+                       "invalid URL: %% must be followed by two hexadecimal digits, and at most %d "
+                       "parameters are allowed",
                        HTTP_PARAMS_MAX);
     else
         answer_problem(r, error, "%s", "");

@@ -91,7 +91,7 @@ static void report_unknown_word(struct reader *r, const struct yaml_node *node, 
 
 static void read_trigger(struct reader *r, const struct yaml_node *node)
 {
-    static const char all[] = "; there are"
+    static const char all[] = "; expected one of:"
 #define TRIGGER(NAME, name, ...) " " name
 #include "client/alerts/rules/triggers.def"
         ;
@@ -115,12 +115,12 @@ static const char *parse_name_patterns(struct reader *r, const struct yaml_node 
     uint32_t count = list ? node->count : 1;
     const struct yaml_node *each = NULL;
     if (!count || count > RULE_PATTERNS_MAX)
-        return "a list has 1 to 64 names";
+        return "a list must have 1 to 64 names";
     for (uint32_t i = 0; i < count; i++) {
         each = list ? yaml_next(r->tree, node, each) : node;
         patterns[i] = yaml_text(r->tree, each);
         if (!patterns[i].len || !access_pattern_valid(patterns[i]))
-            return "write a name, its beginning followed by *, or a list such as [mail, report.*]";
+            return "expected a name, a prefix followed by *, or a list such as [mail, report.*]";
     }
     access_fini(ret);
     return access_set(ret, patterns, count) ? "out of memory" : NULL;
@@ -132,7 +132,7 @@ static void read_rule_value(struct reader *r, const struct setting *row,
     const unsigned key = 1u << (row - keys);
     const char *wrong = NULL;
     if (yaml_is_null(r->tree, node))
-        wrong = "its value is missing";
+        wrong = "a value is required";
     else if (key == KEY_WEBHOOK || key == KEY_SLACK)
         wrong = secret_read_url(r->tree, node, r->rule);
     else if (key == KEY_SECRET)
@@ -140,7 +140,7 @@ static void read_rule_value(struct reader *r, const struct setting *row,
     else if (key == KEY_QUEUE || key == KEY_KIND)
         wrong = parse_name_patterns(r, node, key == KEY_QUEUE ? &r->rule->queues : &r->rule->kinds);
     else if (node->kind != YAML_TEXT)
-        wrong = "it takes one value, not a list or map";
+        wrong = "expected a single value, not a list or map";
     else if (key != KEY_COMMAND && strstr(yaml_cstr(r->tree, node), "://"))
         wrong = "a URL belongs under webhook or slack";
     else if (key == KEY_ON)
@@ -159,12 +159,12 @@ static void read_rule_pair(struct reader *r, const struct yaml_pair *pair)
     if (!row) {
         for (size_t i = 0; i < table.count; i++)
             nearest_offer(&near, keys[i].key);
-        report_unknown_word(r, pair->key, "key", &near, "; a rule has `on`, and " ACTIONS);
+        report_unknown_word(r, pair->key, "key", &near, "; a rule needs `on` and one of " ACTIONS);
         return;
     }
     const unsigned key = 1u << (row - keys);
     if (key & KEYS_ACTION && r->given & KEYS_ACTION)
-        FAULT(r, pair->key, "a rule has one action; write a second rule for %s", row->key);
+        FAULT(r, pair->key, "a rule can have only one action; add a second rule for %s", row->key);
     if (key & KEYS_ACTION)
         r->rule->action = (enum rule_action)(row - keys);
     r->given |= key;
@@ -186,7 +186,8 @@ static void check_keys_have_effect(struct reader *r, const struct yaml_node *map
             FAULT(r, pair.key, "`%s` has no effect with %s; remove it", row->key,
                   key & (KEY_SECRET | KEY_JOB_QUEUE) ? rule_action_name(r->rule) : on->name);
         if (key == KEY_JOB && r->rule->on == ON_BROKER_DOWN)
-            FAULT(r, pair.key, "a broker that is down takes no job; use webhook, slack or command");
+            FAULT(r, pair.key,
+                  "cannot submit a job while the broker is down; use webhook, slack or command");
     }
 }
 
@@ -199,9 +200,10 @@ static void read_rule(struct reader *r, const struct yaml_pair *named)
     r->given = 0;
     rule->name = slice_dup(yaml_text(r->tree, named->key));
     if (!rule->name || !name_valid(slice_str(rule->name)))
-        FAULT(r, named->key, "a rule's name is " NAME_RULE);
+        FAULT(r, named->key, "a rule name must be " NAME_RULE);
     if (map->kind != YAML_MAP) {
-        FAULT(r, named->key, "a rule is a name, with `on: EVENT` and an action indented below it");
+        FAULT(r, named->key,
+              "expected a rule name, with `on: EVENT` and an action indented below it");
         return;
     }
     for (struct yaml_pair pair = {0}; yaml_next_pair(r->tree, map, &pair);)
@@ -223,11 +225,11 @@ static void read_alerts_section(struct reader *r, struct rules *ret)
     sections_check(r->tree, r->faults);
     if (!map || !map->count) {
         if (!yaml_faults_any(r->faults))
-            yaml_faults_add(r->faults, 0, 0, "there are no rules; write them under `alerts:`");
+            yaml_faults_add(r->faults, 0, 0, "no rules found; add them under `alerts:`");
         return;
     }
     if (map->count / 2 > RULES_MAX) {
-        FAULT(r, map, "there may be %d rules, not %u", RULES_MAX, map->count / 2);
+        FAULT(r, map, "at most %d rules are allowed, got %u", RULES_MAX, map->count / 2);
         return;
     }
     ret->list = calloc(map->count / 2, sizeof *ret->list);

@@ -19,7 +19,7 @@ static const char *read_secret_file(const char *path, struct buf *out)
     if (error == MUSTER_EIO && errno == ENOENT)
         return "this file does not exist";
     if (error == MUSTER_EIO && errno == EACCES)
-        return "this user may not read the file";
+        return "the file is not readable by this user";
     return error ? file_error_text(error) : NULL;
 }
 
@@ -33,12 +33,12 @@ static const char *read_inline_file_or_env(const struct yaml_tree *t, const stru
         if (one && slice_is(yaml_text(t, pair.key), "file"))
             return read_secret_file(yaml_cstr(t, pair.value), out);
         if (!one || !slice_is(yaml_text(t, pair.key), "env"))
-            return "write {file: PATH} or {env: NAME}";
+            return "expected {file: PATH} or {env: NAME}";
         text = getenv(yaml_cstr(t, pair.value));
         if (!text || !*text)
             return "this variable is not set; export it, because .env files are not read";
     }
-    return buf_append(out, text, strlen(text)) ? "it is longer than 4096 bytes" : NULL;
+    return buf_append(out, text, strlen(text)) ? "the value is longer than 4096 bytes" : NULL;
 }
 
 static bool skip_prefix(struct slice *text, const char *prefix)
@@ -54,10 +54,10 @@ static const char *check_and_store_url(struct slice text, struct rule *rule)
 {
     struct slice rest = text;
     if (!(skip_prefix(&rest, "https://") || skip_prefix(&rest, "http://")) || !rest.len)
-        return "a URL begins with https:// or http://; or write {file: PATH} or {env: NAME}";
+        return "expected a URL that starts with https:// or http://, {file: PATH} or {env: NAME}";
     for (size_t i = 0; i < rest.len; i++)
         if (rest.data[i] <= ' ' || rest.data[i] > '~')
-            return "a URL is one line of ASCII without spaces";
+            return "the URL must be a single line of ASCII without spaces";
     free(rule->target);
     rule->target = slice_dup(text);
     return rule->target ? NULL : "out of memory";
@@ -70,8 +70,9 @@ static const char *parse_signing_key(struct slice text, struct rule *rule)
         sodium_base642bin(rule->secret, sizeof rule->secret, (const char *)text.data, text.len,
                           "\r\n", &rule->secret_bytes, NULL, sodium_base64_VARIANT_ORIGINAL) ||
         rule->secret_bytes < KEY_BYTES_MIN)
-        return "a secret is " KEY_PREFIX " and 24 to 64 bytes in base64; make one with "
-               "echo " KEY_PREFIX "$(head -c 32 /dev/urandom | base64)";
+        return "the secret must be " KEY_PREFIX
+               " followed by 24 to 64 bytes in base64; generate one with echo " KEY_PREFIX
+               "$(head -c 32 /dev/urandom | base64)";
     return NULL;
 }
 
@@ -108,6 +109,6 @@ const char *secret_read_key(const struct yaml_tree *t, const struct yaml_node *n
                             struct rule *rule)
 {
     if (node->kind == YAML_TEXT)
-        return "keep it out of this file: write {file: PATH} or {env: NAME}";
+        return "do not put the secret in this file; use {file: PATH} or {env: NAME}";
     return read_and_parse_secret(t, node, parse_signing_key, rule);
 }

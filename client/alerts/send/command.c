@@ -73,7 +73,7 @@ void command_start(struct delivery *d)
     if (d->pid)
         d->result.refused = REFUSED_MAYBE;
     else
-        delivery_fail(d, "the command cannot be started: %s", strerror(error));
+        delivery_fail(d, "cannot start the command: %s", strerror(error));
 }
 
 /* Reads only once per call, so that a command with endless output cannot hold up the loop. */

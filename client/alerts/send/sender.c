@@ -103,8 +103,8 @@ static void log_missing_shards(const struct sender *s, const struct delivery *d,
             continue;
         if (shard >= 0)
             (void)snprintf(name, sizeof name, "shard %d", shard);
-        log_line("warn", "rule %s: %s goes to another broker; %s at %s is missing", d->rule->name,
-                 id, name, endpoint);
+        log_line("warn", "rule %s: sending %s to another broker because %s at %s is unavailable",
+                 d->rule->name, id, name, endpoint);
     }
 }
 
@@ -135,7 +135,7 @@ static void submit_as_job(const struct sender *s, struct delivery *d, const char
         d->result.refused = REFUSED_SIZE;
     if (error)
         delivery_fail(d, "the job was not submitted: %s",
-                      error == MUSTER_EFULL ? "no broker takes it" : err_text(error));
+                      error == MUSTER_EFULL ? "no broker is accepting jobs" : err_text(error));
 }
 
 int sender_start_delivery(struct sender *s, const struct message *m, sender_done_fn *done,
@@ -155,7 +155,7 @@ int sender_start_delivery(struct sender *s, const struct message *m, sender_done
     if (written.group_count)
         d->result.shorter_bytes = d->body.len > SMALL_BYTES ? SMALL_BYTES : d->body.len / 2;
     if (error)
-        delivery_fail(d, "the message cannot be written: %s", err_text(error));
+        delivery_fail(d, "cannot write the message: %s", err_text(error));
     else if (action == ACTION_JOB)
         submit_as_job(s, d, m->id);
     else if (action == ACTION_COMMAND)
@@ -190,7 +190,7 @@ static void finish_if_ended_or_overdue(const struct sender *s, struct delivery *
         d->submitted = false; /* the next attempt may go to another broker */
     buf_clear(&d->body, 0);
     duration_format(d->timeout_ms, time);
-    delivery_fail(d, "no answer within %s", time);
+    delivery_fail(d, "no response within %s", time);
     d->done = NULL;
     d->result.why = *d->why ? d->why : NULL;
     done(d->user, &d->result);

@@ -165,7 +165,7 @@ static void apply_http_status(struct delivery *d)
         d->result.refused = REFUSED_MAYBE;
     bool explained = copy_response_if_loggable(d, reason, sizeof reason);
     if (status >= 300)
-        delivery_fail(d, "the receiver answered %ld%s%s%s", status, explained ? " " : "",
+        delivery_fail(d, "the webhook returned HTTP %ld%s%s%s", status, explained ? " " : "",
                       explained ? reason : "", status < 400 ? "; redirects are not followed" : "");
     d->ended = d->ended || status >= 200;
 }

@@ -90,7 +90,8 @@ static void answer_error(struct request *r, int error, const muster_reply_t *rep
         answer_broker_error(r, error, reply, f->run.paging ? "" : r->name);
     else
         answer_problem(r, error,
-                       "%s: %s; some may have been fired: the same call again fires nothing twice",
+                       "%s: %s; some runs may have been created; it is safe to repeat the request, "
+                       "which creates no duplicates",
                        r->name, err_text(error));
 }
 
@@ -163,15 +164,18 @@ void web_backfill(struct request *r)
         .until_ms = UINT64_MAX,
         .run = {.overlap = OVERLAP_ALLOW, .on_time = append_dry_run_time, .pages_max = TIMES_MAX}};
     const char *overlap = http_param(r, "overlap");
-    if (!param_check_path_name(r, "a schedule's name") || !param_time(r, "from", &parsed.from_ms) ||
+    if (!param_check_path_name(r, "the schedule name") || !param_time(r, "from", &parsed.from_ms) ||
         !param_time(r, "until", &parsed.until_ms) || !param_flag(r, "dry_run", &parsed.run.dry_run))
         return;
     if (!http_param(r, "from") || parsed.from_ms > parsed.until_ms) {
-        answer_problem(r, MUSTER_EINVAL, "from is the first time to be fired, and not after until");
+        answer_problem(
+            r, MUSTER_EINVAL,
+            "from (the start of the backfill) is required and must not be later than until");
         return;
     }
     if (overlap && backfill_parse_overlap(overlap, &parsed.run.overlap)) {
-        answer_problem(r, MUSTER_EINVAL, "overlap is " BACKFILL_OVERLAPS " here, not \"%.100s\"",
+        answer_problem(r, MUSTER_EINVAL,
+                       "overlap must be " BACKFILL_OVERLAPS " for a backfill, not \"%.100s\"",
                        overlap);
         return;
     }

@@ -123,7 +123,7 @@ static void batch_wait_free(struct request *r)
 void web_batch(struct request *r)
 {
     uint64_t wait_ms = 0;
-    if (!param_check_path_name(r, "a batch's name") ||
+    if (!param_check_path_name(r, "the batch name") ||
         !param_duration(r, "wait", REPLY_HOLD_MS, &wait_ms))
         return;
     struct batch_wait *w = malloc(sizeof *w);
@@ -185,6 +185,6 @@ static void on_results_batch_reply(struct request *r, int error, muster_reply_t 
 
 void web_batch_results(struct request *r)
 {
-    if (param_check_path_name(r, "a batch's name"))
+    if (param_check_path_name(r, "the batch name"))
         ask_one_batch(r, on_results_batch_reply);
 }

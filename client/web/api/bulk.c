@@ -312,7 +312,8 @@ static void refuse_remaining_lines(struct bulk *b, int error, const char *why)
     char text[128];
     struct entry *e = b->closed ? NULL : append_line_result(b);
     b->closed = true;
-    (void)snprintf(text, sizeof text, "%s: nothing from this line on was submitted", why);
+    (void)snprintf(text, sizeof text, "%s: this line and the following lines were not submitted",
+                   why);
     if (e)
         set_line_error(b, e, error, text);
 }
@@ -332,9 +333,9 @@ static bool process_line(struct bulk *b, struct slice text)
     } else if (b->closed || ndjson_is_blank(text)) {
         return true;
     } else if (b->count >= LINES_MAX) {
-        refuse_remaining_lines(b, MUSTER_EFULL, "a request may have 1000000 jobs");
+        refuse_remaining_lines(b, MUSTER_EFULL, "a request can contain at most 1000000 jobs");
     } else if (!admission_token_still_valid(b->request)) {
-        refuse_remaining_lines(b, MUSTER_EDENIED, "the token was revoked, or has ended");
+        refuse_remaining_lines(b, MUSTER_EDENIED, "the token was revoked or has expired");
     } else {
         error = submit_line_job(b, text);
     }
@@ -509,7 +510,7 @@ void web_bulk(struct request *r)
     size_t share = small_upload_budget_share(r);
     struct bulk *b = share || r->web->bulks.large < LARGE_MAX ? calloc(1, sizeof *b) : NULL;
     if (!b) {
-        answer_problem(r, MUSTER_EBUSY, "too many uploads of jobs are under way");
+        answer_problem(r, MUSTER_EBUSY, "too many job uploads are in progress");
         return;
     }
     if (!submit_parse_idempotency_key(r, KEY_MAX_BYTES - IDEMPOTENCY_KEY_PLACE_BYTES, b->key) ||

@@ -114,7 +114,8 @@ static bool parse_group_param(struct request *r, uint64_t *ret)
     *ret = strspn(text, "0123456789abcdef") == 16 && !text[16] ? strtoull(text, NULL, 16) : 0;
     if (!*ret)
         answer_problem(r, MUSTER_EINVAL,
-                       "group must be a group's name, 16 hexadecimal digits, not \"%.100s\"", text);
+                       "group must be an error group name (16 hexadecimal digits), not \"%.100s\"",
+                       text);
     return *ret != 0;
 }
 

@@ -36,10 +36,10 @@ static void answer_job_or_conflict(struct request *r, int error, muster_reply_t 
 static void on_cancel_reply(struct request *r, int error, muster_reply_t *reply)
 {
     bool unfinished = field_job_state(field_first_entry(reply)) <= JOB_RUNNING;
-    answer_job_or_conflict(r, error, reply, 1u << JOB_CANCELLED,
-                           unfinished
-                               ? "a worker has it, or may have; cancel it without unless_running"
-                               : "there is nothing to cancel");
+    answer_job_or_conflict(
+        r, error, reply, 1u << JOB_CANCELLED,
+        unfinished ? "a worker may already be running it; cancel it without unless_running"
+                   : "there is nothing to cancel");
 }
 
 void web_cancel(struct request *r)
@@ -64,7 +64,7 @@ static unsigned retry_success_states(const muster_reply_t *reply)
 static void on_run_now_reply(struct request *r, int error, muster_reply_t *reply)
 {
     answer_job_or_conflict(r, error, reply, retry_success_states(reply),
-                           "it does not wait for a time");
+                           "it is not scheduled for later");
 }
 
 void web_run_now(struct request *r)
@@ -95,9 +95,9 @@ static bool parse_retry_params(struct request *r, enum muster_parked_action *ret
         return false;
     *ret = actions[state != NULL][from_start + new_keys];
     if (new_keys && !from_start)
-        answer_problem(r, MUSTER_EINVAL, "new_keys needs from_start=true");
+        answer_problem(r, MUSTER_EINVAL, "new_keys requires from_start=true");
     else if (state && strcmp(state, "parked") != 0)
-        answer_problem(r, MUSTER_EINVAL, "state is parked, or is left out, not \"%.100s\"", state);
+        answer_problem(r, MUSTER_EINVAL, "state must be parked or omitted, not \"%.100s\"", state);
     else
         return true;
     return false;
@@ -252,8 +252,7 @@ static void order_by_ids_or_filter(struct request *r, enum muster_parked_action 
                        "set queue, kind, group_key or batch, or all=true for all jobs");
         return;
     }
-    if (!filter.queue &&
-        !token_scope_require_all_queues(r, "without queue= this is an order for jobs"))
+    if (!filter.queue && !token_scope_require_all_queues(r, "a request without queue="))
         return;
     struct filter_order *o = malloc(sizeof *o);
     if (!o) {
@@ -270,7 +269,8 @@ static void order_by_ids_or_filter(struct request *r, enum muster_parked_action 
 void web_cancel_all(struct request *r)
 {
     if (!r->body.len && http_param(r, "unless_running"))
-        answer_problem(r, MUSTER_EINVAL, "unless_running needs ids; with a filter, use state");
+        answer_problem(r, MUSTER_EINVAL,
+                       "unless_running requires ids; with a filter, use state instead");
     else
         order_by_ids_or_filter(r, 0);
 }
@@ -326,7 +326,7 @@ static void on_resume_reply(struct request *r, int error, muster_reply_t *reply)
 void web_pause(struct request *r)
 {
     bool create = false;
-    if (!param_check_path_name(r, "a queue's name") || !param_flag(r, "create", &create))
+    if (!param_check_path_name(r, "the queue name") || !param_flag(r, "create", &create))
         return;
     struct ask a = ask_pause(r->name, true);
     a.request.pause.create = create;
@@ -335,7 +335,7 @@ void web_pause(struct request *r)
 
 void web_resume(struct request *r)
 {
-    if (!param_check_path_name(r, "a queue's name"))
+    if (!param_check_path_name(r, "the queue name"))
         return;
     struct ask a = ask_pause(r->name, false);
     pending_ask(r, &a, on_resume_reply);
@@ -360,7 +360,7 @@ static void delete_queue_unless_refused(struct request *r, int error, muster_rep
 
 void web_queue_delete(struct request *r)
 {
-    if (!param_check_path_name(r, "a queue's name"))
+    if (!param_check_path_name(r, "the queue name"))
         return;
     struct ask a = ask_queue_delete(r->name, true);
     pending_ask(r, &a, delete_queue_unless_refused);

@@ -59,7 +59,7 @@ static bool parse_and_add_id(struct request *r, struct id_order *c, struct wire_
         return false;
     }
     (void)snprintf(text, sizeof text, "%.*s", SLICE_FMT(token.bytes));
-    if (!param_parse_job_id(r, "each of ids", text, &id))
+    if (!param_parse_job_id(r, "each entry in ids", text, &id))
         return false;
     if (!has_id(c, id))
         c->ids[c->count++] = id;
@@ -159,8 +159,8 @@ void answer_order_incomplete(struct request *r, int error, const muster_reply_t 
                              uint64_t count, enum muster_parked_action action)
 {
     char about[128];
-    (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the call for the rest", count,
-                   order_action_past_tense(action));
+    (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the request for the remaining jobs",
+                   count, order_action_past_tense(action));
     answer_broker_error(r, error, reply, about);
 }
 
@@ -265,7 +265,8 @@ static struct id_order *parse_and_audit_ids(struct request *r, enum muster_parke
                             (http_param(r, "new_keys") ? 1u : 0u) +
                             (http_param(r, "unless_running") ? 1u : 0u);
     if (r->param_count > allowed_params) {
-        answer_problem(r, MUSTER_EINVAL, "name jobs in the body, or by parameters, not both");
+        answer_problem(r, MUSTER_EINVAL,
+                       "select jobs either in the body or with query parameters, not both");
         return NULL;
     }
     if (!parse_ids_body(r))

@@ -80,7 +80,7 @@ void web_job(struct request *r)
         if (wait_ms || !utf8_is_text(step) || !step_name_valid(step)) {
             answer_problem(r, MUSTER_EINVAL, "%s",
                            wait_ms ? "use either wait or step, not both"
-                                   : "step must be UTF-8 of " STEP_NAME_RULE);
+                                   : "step must be a UTF-8 string of " STEP_NAME_RULE);
             return;
         }
         a.request.get.step = step;
@@ -170,8 +170,8 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
-        answer_problem(r, MUSTER_EINVAL, "text is %d words and %d bytes at most", TEXT_SEARCH_WORDS,
-                       TEXT_SEARCH_BYTES - 1);
+        answer_problem(r, MUSTER_EINVAL, "text must be at most %d words and %d bytes",
+                       TEXT_SEARCH_WORDS, TEXT_SEARCH_BYTES - 1);
         return false;
     }
     /* The broker must search only the token's queues. Otherwise, others' jobs could fill the

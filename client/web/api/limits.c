@@ -30,11 +30,10 @@ static void check_and_send_limit(struct request *r, const struct limit_texts *li
         answer_problem(r, MUSTER_EINVAL, "%s", why);
         return;
     }
-    if (limit->kind && !token_scope_require_operator(r, "the limit of a kind"))
+    if (limit->kind && !token_scope_require_operator(r, "changing a kind's limit"))
         return;
-    bool allowed = limit->kind
-                       ? token_scope_require_all_queues(r, "the limit of a kind is for jobs")
-                       : token_scope_require_queue(r, limit->queue);
+    bool allowed = limit->kind ? token_scope_require_all_queues(r, "changing a kind's limit")
+                               : token_scope_require_queue(r, limit->queue);
     if (!allowed)
         return;
     struct ask a = ask_limit_set(&set);
@@ -77,11 +76,10 @@ static bool parse_limit_field(struct request *r, const char *name, const json_t 
     while (i < count && strcmp(keys[i].name, name) != 0)
         i++;
     if (i == count) {
-        answer_problem(
-            r, MUSTER_EINVAL,
-            "unknown key \"%.100s\"; there are: queue kind group_key each_group concurrency "
-            "rate burst max_waiting hold",
-            name);
+        answer_problem(r, MUSTER_EINVAL,
+                       "unknown key \"%.100s\"; valid keys: queue kind group_key each_group "
+                       "concurrency rate burst max_waiting hold",
+                       name);
         return false;
     }
     if (json_is_null(value)) {
@@ -90,7 +88,7 @@ static bool parse_limit_field(struct request *r, const char *name, const json_t 
         (void)snprintf(numbers[i], NUMBER_BYTES, "%lld", json_integer_value(value));
         text = numbers[i];
     } else if (!text || strlen(text) != json_string_length(value)) {
-        answer_problem(r, MUSTER_EINVAL, "%s must be text%s", name,
+        answer_problem(r, MUSTER_EINVAL, "%s must be a string%s", name,
                        i < LIMIT_SETTINGS ? " or a whole number" : " without NUL characters");
         return false;
     }
@@ -144,7 +142,7 @@ void web_groups(struct request *r)
     const char *group_key, *after;
     bool limited = false;
     uint64_t limit = LIST_DEFAULT;
-    if (!param_check_path_name(r, "a queue's name") ||
+    if (!param_check_path_name(r, "the queue name") ||
         !param_parse_key_string(r, "group_key", &group_key) ||
         !param_parse_key_string(r, "after", &after) || !param_flag(r, "limited", &limited) ||
         !param_number(r, "limit", 1, LIST_MAX, &limit))

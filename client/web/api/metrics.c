@@ -145,7 +145,7 @@ static void apply_scrape_timeout(struct scrape *s)
 void web_metrics(struct request *r)
 {
     struct muster_client_status status;
-    if (!token_scope_require_all_queues(r, "these figures are"))
+    if (!token_scope_require_all_queues(r, "reading metrics"))
         return;
     int error = muster_client_status(r->web->client, &status);
     struct scrape *s = calloc(1, sizeof *s + status.brokers * METRICS_ASKS * sizeof *s->parts);

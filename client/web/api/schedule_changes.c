@@ -120,11 +120,10 @@ static void check_and_send_changes(struct request *r)
     }
     c->next_obsolete = json_object_iter(c->obsolete);
     if (!*r->name && !c->entries.count && c->next_obsolete && !c->allow_empty)
-        answer_problem(
-            r, MUSTER_EINVAL,
-            "the set is empty, which would delete all schedules of the source %s (%zu); if you "
-            "mean that, set allow_empty",
-            c->source, json_object_size(c->obsolete));
+        answer_problem(r, MUSTER_EINVAL,
+                       "the set is empty, which would delete all schedules from the source %s "
+                       "(%zu); if this is intended, set allow_empty",
+                       c->source, json_object_size(c->obsolete));
     else
         send_next_change(r, 0, NULL);
 }
@@ -146,7 +145,7 @@ static int check_conflict_or_mark_obsolete(void *request, const struct schedule_
         return 0;
     if (!reached) {
         (void)snprintf(c->why, sizeof c->why,
-                       "schedule %s is in a queue that this token is not for", name);
+                       "this token has no access to the queue of schedule %s", name);
         admission_log_refusal(r, c->why);
         return MUSTER_EDENIED;
     }
@@ -224,7 +223,7 @@ static bool parse_schedule_entries(struct request *r, struct slice set)
     struct field_list pairs = field_pairs_of(set);
     bool valid = pairs.left.data;
     if (!valid)
-        answer_problem(r, MUSTER_EINVAL, "the body must be an object of names and their schedules");
+        answer_problem(r, MUSTER_EINVAL, "the body must be an object that maps names to schedules");
     for (struct slice name, object; valid && field_pair_next(&pairs, &name, &object);)
         valid = parse_schedule_entry(r, name, object);
     return valid;
@@ -239,7 +238,8 @@ static bool parse_body(struct request *r)
     buf_init(&packed, r->body.len * 3 + 64);
     int error = json_to_msgpack((const char *)r->body.data, r->body.len, &packed, why, sizeof why);
     if (error)
-        answer_problem(r, error, "the body is not JSON: %s", r->body.len ? why : "it is empty");
+        answer_problem(r, error, "the body is not valid JSON: %s",
+                       r->body.len ? why : "it is empty");
     bool valid =
         !error && (*r->name ? parse_schedule_entry(r, slice_str(r->name), buf_slice(&packed))
                             : parse_schedule_entries(r, buf_slice(&packed)));
@@ -252,7 +252,7 @@ static bool parse_body(struct request *r)
 static bool parse_params_into_new_change(struct request *r)
 {
     const char *source;
-    if ((*r->name && !param_check_path_name(r, "a schedule's name")) ||
+    if ((*r->name && !param_check_path_name(r, "the schedule name")) ||
         !param_name(r, "source", &source))
         return false;
     if (source ? !source_is_application(source) : !*r->name) {

@@ -82,7 +82,7 @@ void schedule_fetch_named_in_url(struct request *r, pending_reply_fn *then)
 
 void web_schedule(struct request *r)
 {
-    if (param_check_path_name(r, "a schedule's name"))
+    if (param_check_path_name(r, "the schedule name"))
         schedule_fetch_named_in_url(r, on_schedule_reply);
 }
 
@@ -219,7 +219,7 @@ static void on_runs_reply(struct request *r, int error, muster_reply_t *reply)
 void web_runs(struct request *r)
 {
     uint64_t from_ms = 0, before_ms = 0, limit = RUNS_LIMIT;
-    if (!param_check_path_name(r, "a schedule's name") ||
+    if (!param_check_path_name(r, "the schedule name") ||
         !param_number(r, "limit", 1, LIST_MAX, &limit) || !param_time(r, "before", &before_ms) ||
         !param_time(r, "from", &from_ms))
         return;
@@ -296,10 +296,10 @@ static void on_fire_reply(struct request *r, int error, muster_reply_t *reply)
     struct manual_run *t = r->state;
     if (!reply &&
         (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_ESHUTDOWN))
-        answer_problem(
-            r, MUSTER_ETIMEOUT,
-            "%s: %s; it may run all the same: look at its runs before you trigger it again",
-            r->name, pending_error_text(r, error));
+        answer_problem(r, MUSTER_ETIMEOUT,
+                       "%s: %s; the run may still start, so check the schedule's runs before "
+                       "triggering it again",
+                       r->name, pending_error_text(r, error));
     else if (error)
         answer_broker_error(r, error, reply, r->name);
     else
@@ -330,19 +330,19 @@ static void fetch_schedule_and_fire(struct request *r)
 static void answer_trigger_gave_up(struct request *r, int error)
 {
     answer_problem(r, error, "%s: %s", r->name,
-                   error == MUSTER_EBUSY ? "the broker keeps postponing it" : problem_text(error));
+                   error == MUSTER_EBUSY ? "the broker is still busy; try again later"
+                                         : problem_text(error));
 }
 
 /* Starts a manual run of the schedule, and answers with its job's ID. */
 void web_trigger(struct request *r)
 {
-    if (!param_check_path_name(r, "a schedule's name"))
+    if (!param_check_path_name(r, "the schedule name"))
         return;
     if (http_header(r, "Idempotency-Key")) {
-        answer_problem(
-            r, MUSTER_EINVAL,
-            "a trigger accepts no Idempotency-Key: each call starts another run; check its "
-            "runs before repeating a call");
+        answer_problem(r, MUSTER_EINVAL,
+                       "triggers do not support Idempotency-Key: each request starts a new run, so "
+                       "check the schedule's runs before retrying");
         return;
     }
     struct manual_run *t = calloc(1, sizeof *t);
@@ -391,7 +391,7 @@ static void send_schedule_action(struct request *r, enum schedule_action action,
 {
     struct slice name = slice_str(r->name);
     struct msg m = {.type = MSG_SCHEDULE_ACT};
-    if (!param_check_path_name(r, "a schedule's name"))
+    if (!param_check_path_name(r, "the schedule name"))
         return;
     m.schedule_act.action = action;
     m.schedule_act.names = (struct strs){.items = &name, .count = 1};

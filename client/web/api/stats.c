@@ -72,7 +72,7 @@ static void answer_all_stats(struct request *r, int error, muster_reply_t *reply
 void web_stats(struct request *r)
 {
     bool all = false;
-    if (!token_scope_require_all_queues(r, "these figures are") || !param_flag(r, "all", &all))
+    if (!token_scope_require_all_queues(r, "reading statistics") || !param_flag(r, "all", &all))
         return;
     struct ask a = ask_stats();
     a.whom = all ? ASK_CONNECTED : ASK_ANY;
@@ -124,7 +124,7 @@ void web_waiting(struct request *r)
 void web_workers(struct request *r)
 {
     if (!worker_scope_has_control_queue(&r->grant) &&
-        !token_scope_require_all_queues(r, "workers are"))
+        !token_scope_require_all_queues(r, "viewing or managing workers"))
         return;
     struct ask a = ask_workers();
     pending_ask(r, &a, worker_scope_answer_list);
@@ -134,7 +134,7 @@ void web_workers(struct request *r)
  * that name. */
 static void set_workers_drained(struct request *r, bool drained)
 {
-    if (!token_scope_require_all_queues(r, "workers are"))
+    if (!token_scope_require_all_queues(r, "viewing or managing workers"))
         return;
     struct ask a = ask_drain(r->name, drained);
     pending_ask(r, &a, answer_reply_body);

@@ -67,7 +67,7 @@ static bool check_allowed_keys(const struct body *b, const char *what, struct sl
         return refuse_body(b, "%s must be a JSON object with the keys %s", what, keys);
     for (struct slice key, value; field_pair_next(&pairs, &key, &value);)
         if (!is_key_in_list(key, keys))
-            return refuse_body(b, "%s has the unknown key \"%.*s\"; there are: %s", what,
+            return refuse_body(b, "%s has an unknown key \"%.*s\"; valid keys: %s", what,
                                key.len < 100 ? (int)key.len : 100, (const char *)key.data, keys);
     return true;
 }
@@ -89,7 +89,7 @@ static bool parse_body_object(struct body *b, const char *keys)
     struct slice name = field_text(buf_slice(&b->packed), "name");
     b->name = step_name_valid(name) ? name : SLICE_EMPTY;
     if (error || (*why && body_field(b, "error").kind == WIRE_NIL))
-        return refuse_body(b, "not JSON: %s", why);
+        return refuse_body(b, "not valid JSON: %s", why);
     return check_allowed_keys(b, "the body", buf_slice(&b->packed), keys);
 }
 
@@ -241,11 +241,11 @@ static bool parse_signal_body(struct body *b, struct msg *m)
         !parse_error_field(b, &s->code, &s->message))
         return false;
     if (s->code.len && body_field(b, "value").kind != WIRE_NIL)
-        return refuse_body(b, "a signal has either a value or an error, not both");
+        return refuse_body(b, "a signal can have either a value or an error, not both");
     s->origin = field_text(buf_slice(&b->packed), "origin");
     if (body_field(b, "origin").kind != WIRE_NIL &&
         (!s->origin.len || s->origin.len >= STEP_ORIGIN_BYTES || !utf8_is_text(s->origin)))
-        return refuse_body(b, "origin must be that of the step, such as \"1.2\"");
+        return refuse_body(b, "origin must be the step's origin, such as \"1.2\"");
     s->name = b->name;
     s->value = s->code.len ? SLICE_EMPTY : field_value(buf_slice(&b->packed), "value");
     char why[512];

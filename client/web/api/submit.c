@@ -190,7 +190,7 @@ bool submit_parse_idempotency_key(struct request *r, size_t most, char ret[KEY_M
     }
     ret[len] = '\0';
     if (len == 0 || at < end) {
-        answer_problem(r, MUSTER_EINVAL, "Idempotency-Key must have 1 to %zu bytes", most);
+        answer_problem(r, MUSTER_EINVAL, "Idempotency-Key must be 1 to %zu bytes long", most);
         return false;
     }
     if (!job_option_set(&any, JOB_OPTION_idempotency_key, ret, why))

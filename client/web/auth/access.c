@@ -107,13 +107,12 @@ static bool authenticate_signed_token(const struct access_rules *rules, enum sig
     const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
     v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
     if (!signer && rules->open)
-        return set_denial_verdict(
-            v, 401,
-            "this %s is not known: it was damaged, or muster web was started again since; "
-            "with %s or --data it would last",
-            what, NAME_OF_SETTING("web", "tokens"));
+        return set_denial_verdict(v, 401,
+                                  "unknown %s: it is corrupt, or muster web has restarted since it "
+                                  "was issued; use %s or --data to keep it valid across restarts",
+                                  what, NAME_OF_SETTING("web", "tokens"));
     if (!signer || (kind == SIGNED_TOKEN_WATCH) != (content.job != 0))
-        return set_denial_verdict(v, 401, "this %s is not known: it was damaged, or revoked", what);
+        return set_denial_verdict(v, 401, "unknown %s: it is corrupt or has been revoked", what);
     if (content.until_unix <= now_unix)
         return set_denial_verdict(v, 401, "this %s has expired; get a new one", what);
     v->grant = (struct grant){token_add_ref(signer), content.job, content.until_unix};
@@ -130,8 +129,8 @@ static bool authenticate_header(const struct access_rules *rules, struct slice t
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
     if (!token)
         return set_denial_verdict(v, 401,
-                                  "this token is not known: it begins with " TOKEN_PREFIX
-                                  ", and its hash has to be in the file of tokens");
+                                  "unknown token: a token must start with " TOKEN_PREFIX
+                                  ", and its hash must be in the tokens file");
     v->grant.token = token_add_ref(token);
     return true;
 }
@@ -154,8 +153,8 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
         if (token_has_secret_prefix(r->token))
             return set_denial_verdict(
                 v, 401,
-                "addresses are written into logs: only a watch token may stand "
-                "there, others in \"Authorization: Bearer TOKEN\"");
+                "only watch tokens are allowed in the URL, because URLs are logged; send other "
+                "tokens in \"Authorization: Bearer TOKEN\"");
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
     case CREDENTIAL_COOKIE:
         return authenticate_signed_token(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
@@ -165,9 +164,8 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
     v->challenge = CHALLENGE;
     return set_denial_verdict(
         v, 401,
-        "a token is missing: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or "
-        "send \"Authorization: Bearer TOKEN\"; `muster web token NAME --role %s` "
-        "makes one",
+        "a token is required: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or send "
+        "\"Authorization: Bearer TOKEN\"; create one with `muster web token NAME --role %s`",
         least_role_name(r->right));
 }
 
@@ -180,24 +178,22 @@ static bool check_same_origin(const struct access_rules *rules, const struct acc
 {
     bool same = slice_is(r->fetch_site, "same-origin") || slice_is(r->fetch_site, "none");
     if (r->fetch_site.len && !same)
-        return set_denial_verdict(v, 403, "pages of other sites cannot change anything here");
+        return set_denial_verdict(v, 403, "cross-site requests cannot make changes");
     if (!r->origin.len && !r->fetch_site.len && credential == CREDENTIAL_COOKIE)
-        return set_denial_verdict(
-            v, 403,
-            "with a cookie, the Origin header is required; programs should send "
-            "\"Authorization: Bearer TOKEN\"");
+        return set_denial_verdict(v, 403,
+                                  "cookie authentication requires the Origin header; programs "
+                                  "should send \"Authorization: Bearer TOKEN\"");
     /* A page that hides its address with a referrer policy sends no Origin, or "null". */
     if (!r->origin.len || (same && slice_is(r->origin, "null")))
         return true;
     if (origin_matches_host(r->origin, r->host) ||
         (rules->public_url && origin_matches_url(r->origin, rules->public_url)))
         return true;
-    return set_denial_verdict(
-        v, 403,
-        "pages of %.*s cannot change anything here; if that is the address of muster web "
-        "behind a proxy, set it with %s",
-        (int)(r->origin.len < 100 ? r->origin.len : 100), (const char *)r->origin.data,
-        NAME_OF_SETTING("web", "public-url"));
+    return set_denial_verdict(v, 403,
+                              "cross-origin requests from %.*s cannot make changes; if that is the "
+                              "address of muster web behind a proxy, set it with %s",
+                              (int)(r->origin.len < 100 ? r->origin.len : 100),
+                              (const char *)r->origin.data, NAME_OF_SETTING("web", "public-url"));
 }
 
 /* ---- authorization ---- */
@@ -207,7 +203,7 @@ static bool check_role_or_watch_token(const struct access_request *r, struct acc
     const struct token *token = v->grant.token;
     if (v->grant.job && !rights[r->right].watch)
         return set_denial_verdict(
-            v, 403, "a watch token allows only reading one job and its events, or one batch");
+            v, 403, "a watch token can only read one job and its events, or one batch");
     if (v->grant.job &&
         v->grant.job != (r->batch.len ? signed_token_hash_batch_name(token, r->batch) : r->job))
         return set_denial_verdict(v, 403, "this watch token is for another job or batch");
@@ -224,11 +220,11 @@ static bool check_role_or_watch_token(const struct access_request *r, struct acc
     if (r->right == RIGHT_SCHEDULE || r->right == RIGHT_MANAGE)
         return set_denial_verdict(
             v, 403,
-            "the token %s has the role %s, and this needs operate, or a token from "
+            "the token %s has the role %s, but this request requires operate, or a token from "
             "`muster web token NAME --role submit --manage-%s`",
             token->name, web_role_names[token->role],
             r->right == RIGHT_MANAGE ? "queues" : "schedules");
-    return set_denial_verdict(v, 403, "the token %s has the role %s, and this needs %s",
+    return set_denial_verdict(v, 403, "the token %s has the role %s, but this request requires %s",
                               token->name, web_role_names[token->role], least_role_name(r->right));
 }
 
@@ -246,16 +242,16 @@ static bool check_queue_and_schedule_scope(const struct access_request *r, struc
         return true;
     if (r->about != ABOUT_SCHEDULES && !access_is_whole(&token->schedules)) {
         const char *first = first_pattern(&token->schedules, &len);
-        return set_denial_verdict(v, 403, "the token %s is for schedules alone (%.*s%s)",
+        return set_denial_verdict(v, 403, "the token %s is restricted to schedules (%.*s%s)",
                                   token->name, len, first,
                                   token->schedules.count > 1 ? " ..." : "");
     }
     if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
-        return set_denial_verdict(v, 403, "the token %s is not for the schedule %.*s", token->name,
-                                  SLICE_FMT(r->schedule));
+        return set_denial_verdict(v, 403, "the token %s has no access to the schedule %.*s",
+                                  token->name, SLICE_FMT(r->schedule));
     if (r->queue.len && !access_covers(&token->queues, r->queue))
-        return set_denial_verdict(v, 403, "the token %s is not for the queue %.*s", token->name,
-                                  SLICE_FMT(r->queue));
+        return set_denial_verdict(v, 403, "the token %s has no access to the queue %.*s",
+                                  token->name, SLICE_FMT(r->queue));
     return true;
 }
 
@@ -265,12 +261,11 @@ static bool authenticate_and_authorize(const struct access_rules *rules,
 {
     enum credential credential = CREDENTIAL_NONE;
     if (rules->open && !host_is_loopback(r->host))
-        return set_denial_verdict(
-            v, 421,
-            "without tokens, only this machine is served, as localhost, 127.0.0.1 or "
-            "[::1], not as \"%.*s\"",
-            (int)(r->host.len < 100 ? r->host.len : 100),
-            r->host.len ? (const char *)r->host.data : "");
+        return set_denial_verdict(v, 421,
+                                  "without tokens, only local requests are allowed: the host must "
+                                  "be localhost, 127.0.0.1 or [::1], not \"%.*s\"",
+                                  (int)(r->host.len < 100 ? r->host.len : 100),
+                                  r->host.len ? (const char *)r->host.data : "");
     if (rules->open && !r->token.len) {
         size_t cursor = 0;
         v->grant.token = token_add_ref(strmap_next(&rules->tokens->by_name, &cursor));
@@ -328,14 +323,16 @@ int access_check_server_exposure(const struct access_rules *rules, const struct 
     const char *use =
         flag_or_key("start muster web with --tokens FILE", "set `tokens: FILE` under `web`");
     if (rules->public_url && !url_valid(rules->public_url))
-        (void)snprintf(why, why_size,
-                       "public-url: \"%s\" is not an address such as https://jobs.example.org",
-                       rules->public_url);
+        (void)snprintf(
+            why, why_size,
+            "public-url: invalid URL \"%s\"; expected a URL such as https://jobs.example.org",
+            rules->public_url);
     else if (rules->open && !is_local_address(address))
-        (void)snprintf(why, why_size, "serving other machines needs tokens: %s, and %s", make, use);
+        (void)snprintf(why, why_size, "serving other machines requires tokens: %s, and %s", make,
+                       use);
     else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
         (void)snprintf(why, why_size,
-                       "public-url: %s is not this machine, which needs tokens: %s, and %s",
+                       "public-url: %s is not a local address, so tokens are required: %s, and %s",
                        rules->public_url, make, use);
     else
         return 0;

@@ -13,7 +13,7 @@
 #include "proto/conn/curve.h"
 #include "proto/settings/access_file.h"
 
-#define LINE_FORMAT  "a line is NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]"
+#define LINE_FORMAT  "expected NAME ROLE HASH [QUEUE-PATTERN...] [schedule=PATTERN...]"
 #define SCHEDULE     "schedule="
 #define SECRET_BYTES 32
 #define SECRET_FILE  "watch-secret"
@@ -112,7 +112,7 @@ static int parse_token_scope(struct access_file *f, struct slice line, struct to
                                                               : NULL;
         if (right) {
             if (token->role == WEB_ROLE_READ)
-                return access_file_refuse(f, "%s: %.*s needs the role submit", token->name,
+                return access_file_refuse(f, "%s: %.*s requires the submit role", token->name,
                                           SLICE_FMT(word));
             *right = true;
             continue;
@@ -136,8 +136,8 @@ static int parse_token_line(struct reader *r, struct slice line, struct token *t
     struct slice name = word_take(&line), role = word_take(&line), hash = word_take(&line);
     if (!name_valid(name))
         return access_file_refuse(f,
-                                  "a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a "
-                                  "letter or digit; " LINE_FORMAT,
+                                  "a name must be 1 to %d characters from [A-Za-z0-9._:/-], "
+                                  "starting with a letter or digit; " LINE_FORMAT,
                                   NAME_MAX_BYTES);
     memcpy(token->name, name.data, name.len);
     if (!role.len || !hash.len)
@@ -149,12 +149,13 @@ static int parse_token_line(struct reader *r, struct slice line, struct token *t
     token->role = (enum web_role)which;
     if (token_has_secret_prefix(hash))
         return access_file_refuse(
-            f, "%s: this is the token itself, but its hash is needed: printf %%s TOKEN | sha256sum",
+            f,
+            "%s: expected the token's hash, not the token itself; run printf %%s TOKEN | sha256sum",
             token->name);
     if (curve_parse(hash, token->hash))
-        return access_file_refuse(f, "%s: its hash must have 64 hex digits", token->name);
+        return access_file_refuse(f, "%s: the hash must be 64 hex digits", token->name);
     if (strmap_get(&r->tokens->by_name, name))
-        return access_file_refuse(f, "there is another %s above", token->name);
+        return access_file_refuse(f, "duplicate token name %s", token->name);
     const struct token *other = strmap_get(&r->by_hash, slice_of(token->hash, sizeof token->hash));
     if (other)
         return access_file_refuse(f, "%s has the same hash as %s above", token->name, other->name);
@@ -186,8 +187,7 @@ static int check_file_is_private(struct access_file *f)
     if (stat(f->path, &info) || !(info.st_mode & S_IRWXO))
         return 0;
     (void)snprintf(f->why, f->why_size,
-                   "%s says who may do what, and every user of this machine may open it: "
-                   "chmod 600 %s",
+                   "%s controls access but is open to every user on this machine; run chmod 600 %s",
                    f->path, f->path);
     return MUSTER_EINVAL;
 }
@@ -220,9 +220,10 @@ int tokens_read_nonempty(const char *path, struct tokens **ret, char *why, size_
     int error = tokens_read_allow_empty(path, ret, why, why_size);
     if (error || (*ret)->by_name.count)
         return error;
-    (void)snprintf(why, why_size,
-                   "%s: it has no tokens; `muster web token NAME --role ROLE --tokens %s` adds one",
-                   path, path);
+    (void)snprintf(
+        why, why_size,
+        "%s: no tokens found; add one with `muster web token NAME --role ROLE --tokens %s`", path,
+        path);
     tokens_free(ret);
     return MUSTER_EINVAL;
 }

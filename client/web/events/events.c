@@ -263,10 +263,9 @@ static struct reader *reader_new(struct request *request)
 
 static void answer_feed_refused(struct request *request)
 {
-    answer_problem_with_status(
-        request, 502, err_code(MUSTER_EDENIED),
-        "the broker's feed refuses this server's key; it needs a monitor's or admin's "
-        "key for all queues");
+    answer_problem_with_status(request, 502, err_code(MUSTER_EDENIED),
+                               "the broker's feed rejected this server's key; use a monitor or "
+                               "admin key with access to all queues");
 }
 
 /* Streams events. The stream starts once the feed is live, so a client that then fetches the state

@@ -47,7 +47,7 @@ void calendar_save(const struct calendar *c, const char *path)
     buf_init(&out, FILE_MAX);
     serialize_calendar(c, &out);
     if (!file_replace(path, &out, false))
-        log_line("warn", "%s cannot be written: %s", path, strerror(errno));
+        log_line("warn", "cannot write %s: %s", path, strerror(errno));
     buf_fini(&out);
 }
 
@@ -106,10 +106,10 @@ void calendar_load(struct calendar *c, const char *path)
             while (all.len && load_schedule_record(c, &all, first_format))
                 ;
         } else {
-            log_line("warn", "%s is damaged, or of another version: a new one begins", path);
+            log_line("warn", "%s is corrupt or from another version; starting a new file", path);
         }
     } else if (errno != ENOENT) {
-        log_line("warn", "%s cannot be read: %s", path, strerror(errno));
+        log_line("warn", "cannot read %s: %s", path, strerror(errno));
     }
     buf_fini(&text);
 }

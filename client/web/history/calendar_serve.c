@@ -250,7 +250,8 @@ static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_st
     if (!due_ms || status->now_ms - due_ms < OVERDUE_MS || s->warned == s->reading)
         return;
     s->warned = s->reading;
-    log_line("warn", "schedule %.*s is overdue: no scheduler runs it; start `muster scheduler`",
+    log_line("warn",
+             "schedule %.*s is overdue: no scheduler is running it; start `muster scheduler`",
              SLICE_FMT(status->stored.name));
 }
 

@@ -94,7 +94,7 @@ void queue_history_file_fini(struct queue_history_file *f)
 /* Logs why the file cannot be used, and closes it. From then on, the history is only in memory. */
 static void continue_without_file(struct queue_history_file *f, const char *why)
 {
-    log_line("warn", "the history is lost when this program ends: %s: %s", f->path, why);
+    log_line("warn", "the history will be lost when this program exits: %s: %s", f->path, why);
     queue_history_file_fini(f);
 }
 
@@ -115,7 +115,7 @@ static bool write_at(struct queue_history_file *f, const void *data, size_t byte
         return true;
     }
     if (!f->failing)
-        log_line("warn", "%s cannot be written: %s", f->path,
+        log_line("warn", "cannot write %s: %s", f->path,
                  written < 0 ? strerror(errno) : "the disk is full");
     f->failing = true;
     return false;
@@ -176,7 +176,7 @@ static void read_columns_and_rows(const struct queue_history_file *f, struct que
             if (!read_row_section(f, &h->rows[i], s, row_offset(s, i)))
                 damaged++;
     if (damaged)
-        log_line("warn", "%s: %zu parts are damaged and left out", f->path, damaged);
+        log_line("warn", "%s: skipped %zu corrupt sections", f->path, damaged);
 }
 
 /* ---- opening ---- */
@@ -189,7 +189,7 @@ static bool move_file_aside(struct queue_history_file *f, const char *why)
         return false;
     bool moved = rename(f->path, aside) == 0;
     if (moved)
-        log_line("warn", "%s %s: it is %s now, and a new one begins", f->path, why, aside);
+        log_line("warn", "%s %s and was renamed to %s; starting a new file", f->path, why, aside);
     free(aside);
     (void)close(f->fd);
     f->fd = -1;
@@ -204,10 +204,10 @@ static const char *describe_header_fault(const struct queue_history_file *f,
     if (info->st_size == 0)
         return NULL;
     if (!read_at(f, &header, sizeof header, 0) || memcmp(header.magic, MAGIC, sizeof MAGIC) != 0)
-        return "is no history of muster web";
+        return "is not a muster web history file";
     if (header.check != crc32c(0, &header, offsetof(struct header, check)))
-        return "is damaged";
-    return memcmp(&header, &ours, sizeof ours) == 0 ? NULL : "is of another version";
+        return "is corrupt";
+    return memcmp(&header, &ours, sizeof ours) == 0 ? NULL : "is from another version";
 }
 
 /* Returns 0, EWOULDBLOCK (another process uses it), or an errno. */
@@ -230,7 +230,10 @@ bool queue_history_file_load(struct queue_history_file *f, struct queue_history 
     int error = open_and_lock(f, &info);
     if (error == EWOULDBLOCK) {
         if (!f->warned_locked)
-            log_line("warn", "another muster web has %s: no history until that ends", f->path);
+            log_line(
+                "warn",
+                "%s is in use by another muster web process; history is unavailable until it exits",
+                f->path);
         f->warned_locked = true;
         (void)close(f->fd);
         f->fd = -1;

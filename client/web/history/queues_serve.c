@@ -224,7 +224,7 @@ static const struct queue_history_span *parse_span(struct request *r)
     for (int i = 0; i < QUEUE_HISTORY_SPANS; i++)
         if (!name || strcmp(name, queue_history_spans[i].name) == 0)
             return &queue_history_spans[i];
-    answer_problem(r, MUSTER_EINVAL, "span is 1h or 3d, not \"%.100s\"", name);
+    answer_problem(r, MUSTER_EINVAL, "span must be 1h or 3d, not \"%.100s\"", name);
     return NULL;
 }
 
@@ -233,11 +233,10 @@ static bool check_figure_name(struct request *r, const char *name)
     for (int i = 0; i < QUEUE_HISTORY_FIGURES; i++)
         if (!name || strcmp(name, figure_keys[i].key) == 0)
             return true;
-    answer_problem(
-        r, MUSTER_EINVAL,
-        "figure is ready, blocked, running, submitted_per_s, completed_per_s, failed_per_s, "
-        "wait_ms or run_ms, not \"%.100s\"",
-        name);
+    answer_problem(r, MUSTER_EINVAL,
+                   "figure must be ready, blocked, running, submitted_per_s, completed_per_s, "
+                   "failed_per_s, wait_ms or run_ms, not \"%.100s\"",
+                   name);
     return false;
 }
 

@@ -146,7 +146,7 @@ void web_workers_history(struct request *r)
     const struct worker_sampler *s = r->web->samplers[SAMPLER_WORKERS];
     const struct worker_history *history = &s->history;
     size_t cursor = 0;
-    if (!token_scope_require_all_queues(r, "workers are"))
+    if (!token_scope_require_all_queues(r, "viewing or managing workers"))
         return;
     json_t *workers = json_array();
     for (struct worker_history_entry *w; (w = strmap_next(&history->workers, &cursor));)

@@ -476,7 +476,7 @@ int http_new(const struct http_options *options, struct http **ret, char *why, s
     if (!error) {
         error = start_daemon(h);
         if (error) {
-            (void)snprintf(why, why_size, "the HTTP server cannot be started: %s", strerror(errno));
+            (void)snprintf(why, why_size, "cannot start the HTTP server: %s", strerror(errno));
             (void)close(h->listener);
         }
     }

@@ -17,14 +17,14 @@
 static bool answer_invalid_param(struct request *r, const char *what, const char *text,
                                  const char *rule)
 {
-    answer_problem(r, MUSTER_EINVAL, "%s is %s, not \"%.200s\"", what, rule, text);
+    answer_problem(r, MUSTER_EINVAL, "%s must be %s, not \"%.200s\"", what, rule, text);
     return false;
 }
 
 bool param_parse_job_id(struct request *r, const char *what, const char *text, uint64_t *ret)
 {
     return !muster_id_parse(text, ret) ||
-           answer_invalid_param(r, what, text, "a job's id: 13 letters and digits");
+           answer_invalid_param(r, what, text, "a job ID (13 letters and digits)");
 }
 
 /* An ID of 0 becomes 1, since 0 would make the broker list the oldest jobs first. */
@@ -41,7 +41,7 @@ bool param_parse_before(struct request *r, uint64_t *ret)
 
 bool param_parse_path_id(struct request *r, uint64_t *ret)
 {
-    return param_parse_job_id(r, "the path's ID", r->name, ret);
+    return param_parse_job_id(r, "the ID in the path", r->name, ret);
 }
 
 bool param_check_path_name(struct request *r, const char *what)
@@ -62,8 +62,8 @@ bool param_number(struct request *r, const char *name, uint64_t least, uint64_t 
         return true;
     }
     answer_problem(r, MUSTER_EINVAL,
-                   "%s is a number from %" PRIu64 " to %" PRIu64 ", not \"%.100s\"", name, least,
-                   most, text);
+                   "%s must be a number from %" PRIu64 " to %" PRIu64 ", not \"%.100s\"", name,
+                   least, most, text);
     return false;
 }
 
@@ -85,8 +85,9 @@ bool param_duration(struct request *r, const char *name, uint64_t most_ms, uint6
     if (!text || (!duration_parse(text, ret_ms) && *ret_ms <= most_ms))
         return true;
     duration_format(most_ms, most);
-    answer_problem(r, MUSTER_EINVAL, "%s is a duration such as 10s, at most %s, not \"%.100s\"",
-                   name, most, text);
+    answer_problem(r, MUSTER_EINVAL,
+                   "%s must be a duration such as 10s (at most %s), not \"%.100s\"", name, most,
+                   text);
     return false;
 }
 
@@ -107,7 +108,7 @@ bool param_batch_pattern(struct request *r, const char *name, const char **ret)
 {
     *ret = http_param(r, name);
     return !*ret || (**ret && access_pattern_valid(slice_str(*ret))) ||
-           answer_invalid_param(r, name, *ret, NAME_RULE ", and may end with *");
+           answer_invalid_param(r, name, *ret, NAME_RULE ", optionally followed by *");
 }
 
 bool param_parse_key_string(struct request *r, const char *name, const char **ret)
@@ -132,9 +133,8 @@ bool param_job_filter(struct request *r, struct muster_filter *ret)
     enum job_state state;
     ret->state = http_param(r, "state");
     if (ret->state && job_state_parse(slice_str(ret->state), &state))
-        return answer_invalid_param(
-            r, "state", ret->state,
-            "scheduled, ready, running, completed, cancelled, expired or parked (failed "
-            "for good)");
+        return answer_invalid_param(r, "state", ret->state,
+                                    "scheduled, ready, running, completed, cancelled, expired or "
+                                    "parked (failed permanently)");
     return param_name(r, "queue", &ret->queue) && param_name(r, "kind", &ret->kind);
 }

@@ -56,8 +56,8 @@ const char *problem_text(int error)
     if (error == MUSTER_EGONE) /* the broker does not know which */
         return "it was deleted, finished too long ago to be kept, or was never submitted";
     if (error == MUSTER_EUNKNOWN_TYPE)
-        return "the broker is too old for that; upgrade it";
-    return error == MUSTER_EPROTO ? "the broker's answer cannot be read" : err_text(error);
+        return "the broker is too old for this request; upgrade it";
+    return error == MUSTER_EPROTO ? "cannot parse the broker's response" : err_text(error);
 }
 
 static const char *status_title(unsigned status)

@@ -47,7 +47,7 @@ void admission_reload_tokens(struct web *w)
         return;
     }
     if (tokens_load(w->options.tokens, &newer, why, sizeof why)) {
-        log_line("error", "the tokens stay unchanged: %s", why);
+        log_line("error", "cannot reload the tokens, keeping the current ones: %s", why);
         return;
     }
     tokens_replace(w->rules.tokens, &newer);
@@ -117,7 +117,7 @@ static bool consume_log_quota(struct quota *quota, const char *who)
     if (quota_take(quota, LINES_PER_S, clock_ms()))
         return true;
     if (quota->refused == 1)
-        log_line("warn", "audit: more entries in this second were not logged token=%s", who);
+        log_line("warn", "audit: further entries suppressed for this second token=%s", who);
     return false;
 }
 

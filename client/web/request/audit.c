@@ -125,7 +125,7 @@ void web_orders(struct request *r)
     uint32_t count = 0;
     struct buf list, array;
     if (!param_number(r, "limit", 1, ORDERS_MAX, &limit) ||
-        !token_scope_require_all_queues(r, "orders are"))
+        !token_scope_require_all_queues(r, "reading the audit log"))
         return;
     buf_init(&list, ORDERS_MAX * (sizeof(struct order) + 128));
     buf_init(&array, ORDERS_MAX * (sizeof(struct order) + 128) + 16);

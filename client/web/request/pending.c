@@ -240,14 +240,14 @@ const char *pending_error_text(struct request *r, int error)
         return problem_text(error);
     pending_set_missing_shards_header(r);
     for (size_t i = 0; used < size && (endpoint = brokers_endpoint_at(r->web->client, i)); i++) {
-        const char *lead = used ? "," : "no answer from";
+        const char *lead = used ? "," : "no response from";
         size_t room = (size_t)(size - used);
         if (brokers_is_shard_unreachable(r->web->client, i, &shard))
             used += shard < 0
                         ? snprintf(text + used, room, "%s %s", lead, endpoint)
                         : snprintf(text + used, room, "%s shard %d (%s)", lead, shard, endpoint);
     }
-    return used ? text : "no answer from the shard that this request needs";
+    return used ? text : "no response from the shard needed for this request";
 }
 
 void answer_broker_error(struct request *r, int error, const muster_reply_t *reply,
@@ -260,10 +260,10 @@ void answer_broker_error(struct request *r, int error, const muster_reply_t *rep
     if (!*text)
         text = pending_error_text(r, error);
     if (*why && !r->missing_shards.len && client_put_off(r->web->client))
-        text = "the broker cannot serve now";
+        text = "the broker is temporarily unavailable";
     answer_problem(r, r->in_doubt ? MUSTER_ETIMEOUT : error, "%s%s%s%s%s%s", about,
                    *about ? ": " : "", text, *why ? ": " : "", why,
-                   r->in_doubt ? "; it may have been done" : "");
+                   r->in_doubt ? "; the request may have taken effect" : "");
 }
 
 void answer_no_job(struct request *r, int error)

@@ -16,7 +16,7 @@ bool token_scope_allows_queue(const struct request *r, struct slice queue, char 
 {
     if (grant_reaches_queue(&r->grant, queue))
         return true;
-    (void)snprintf(why, why_size, "the token %s is not for the queue %.*s",
+    (void)snprintf(why, why_size, "the token %s has no access to the queue %.*s",
                    grant_token_name(&r->grant), SLICE_FMT(queue));
     admission_log_refusal(r, why);
     return false;
@@ -47,7 +47,7 @@ bool token_scope_require_batch(struct request *r, int error, const muster_reply_
     if (!error &&
         access_covers(&r->grant.token->queues, field_text(field_first_entry(reply), "queue")))
         return true;
-    (void)snprintf(why, sizeof why, "this token is not for the queue of this batch");
+    (void)snprintf(why, sizeof why, "this token has no access to the batch's queue");
     admission_log_refusal(r, why);
     answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;
@@ -69,7 +69,8 @@ bool token_scope_require_all_queues(struct request *r, const char *what)
     char why[ACCESS_WHY_BYTES];
     if (grant_is_unrestricted(&r->grant))
         return true;
-    (void)snprintf(why, sizeof why, "%s of all queues, and the token %s is not", what,
+    (void)snprintf(why, sizeof why,
+                   "%s requires access to all queues, which the token %s does not have", what,
                    grant_token_name(&r->grant));
     admission_log_refusal(r, why);
     answer_problem(r, MUSTER_EDENIED, "%s", why);
@@ -81,8 +82,9 @@ bool token_scope_require_operator(struct request *r, const char *what)
     char why[ACCESS_WHY_BYTES];
     if (r->grant.token->role == WEB_ROLE_OPERATE)
         return true;
-    (void)snprintf(why, sizeof why, "%s needs the role operate; the token %s manages only queues",
-                   what, grant_token_name(&r->grant));
+    (void)snprintf(why, sizeof why,
+                   "%s requires the operate role; the token %s can only manage queues", what,
+                   grant_token_name(&r->grant));
     admission_log_refusal(r, why);
     answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;

@@ -14,7 +14,7 @@ bool token_scope_require_batch(struct request *r, int error, const muster_reply_
 /* Requires that the token covers a queue that the request's body names. */
 bool token_scope_require_queue(struct request *r, const char *queue);
 /* Requires an unrestricted token, for statistics and orders that belong to no queue, or to all.
- * `what` begins the error message, for example "workers are". */
+ * `what` begins the error message, for example "reading metrics". */
 bool token_scope_require_all_queues(struct request *r, const char *what);
 /* Requires the role operate, for the part of a route that --manage-queues does not allow. */
 bool token_scope_require_operator(struct request *r, const char *what);
