@@ -89,7 +89,8 @@ static enum conn_event on_dns_failed(struct conn *c, int error)
     (void)hosts_split(c->endpoint, &hosts);
     const char *name = hosts.count == 1 ? hosts.list[0].host : c->endpoint + strlen("tcp://");
     (void)snprintf(text, sizeof text,
-                   error == EAI_AGAIN ? "no name server answers for \"%s\"" : "unknown host \"%s\"",
+                   error == EAI_AGAIN ? "no response from the name server for \"%s\""
+                                      : "unknown host \"%s\"",
                    name);
     record_error(c, CONN_DNS_FAILED, text);
     return CONN_DOWN;
@@ -284,7 +285,7 @@ static enum conn_event on_handshake(struct conn *c, enum handshake what, uint64_
 static enum conn_event on_attempt_timeout(struct conn *c, uint64_t now)
 {
     if (c->reached)
-        record_error(c, CONN_HANDSHAKE, "connected, but there is no response");
+        record_error(c, CONN_HANDSHAKE, "connected, but received no response");
     else
         record_error(c, CONN_UNREACHABLE, "no response");
     return try_next_key_or_address(c, false, now);

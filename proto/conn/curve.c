@@ -208,8 +208,8 @@ static int read_server_keys(const char *given, const char *from, struct curve_cl
     const char *other = encoding_check_and_skip_bom(&words);
     if (error)
         refuse(error, why, why_size,
-               "%s: \"%s\" is neither a public key (64 hex digits) nor a file with one: %s", from,
-               given, file_error_text(error));
+               "%s: \"%s\" is neither a public key (64 hex digits) nor a file containing one: %s",
+               from, given, file_error_text(error));
     else if (other)
         error = refuse(MUSTER_EINVAL, why, why_size, "%s: %s is %s", from, given, other);
     else if (words.len == 0)
@@ -218,8 +218,8 @@ static int read_server_keys(const char *given, const char *from, struct curve_cl
     else if (!take_server_lines(words, ret))
         error =
             refuse(MUSTER_EINVAL, why, why_size,
-                   ret->server_count ? "%s: %s has a damaged key, or more than 8: each has 64 hex "
-                                       "digits, and a line of its own"
+                   ret->server_count ? "%s: %s contains an invalid key or more than 8 keys; each "
+                                       "key must be 64 hex digits on its own line"
                                      : "%s: %s does not begin with a public key (64 hex digits)",
                    from, given);
     buf_fini(&text);

@@ -57,7 +57,7 @@ static const char *check_ipc_path(const char *path)
     size_t len = strlen(path);
     return len && len < sizeof((struct sockaddr_un *)NULL)->sun_path
                ? NULL
-               : "the path after ipc:// has 1 to 107 bytes";
+               : "the path after ipc:// must be 1 to 107 bytes long";
 }
 
 static bool is_port(const char *text, unsigned long least)
@@ -81,9 +81,9 @@ static const char *check_one_address(const char *endpoint, bool bind)
     if (bind)
         return is_port(of.port, 0) || strcmp(of.port, "*") == 0
                    ? NULL
-                   : "the port must be a number up to 65535, or * for any free one";
+                   : "the port must be a number up to 65535, or * for any free port";
     if (strcmp(of.host, "*") == 0)
-        return "* cannot be connected to; name a host";
+        return "cannot connect to *; specify a host";
     return is_port(of.port, 1) ? NULL : "the port must be a number from 1 to 65535";
 }
 
@@ -96,7 +96,7 @@ static const char *check_all_addresses(const char *endpoint, bool bind)
     if (bind || strncmp(endpoint, "tcp://", strlen("tcp://")) != 0 || !strchr(endpoint, ','))
         return check_one_address(endpoint, bind);
     for (int count = 0; !fault && hosts_next(&rest, host); count++)
-        fault = count == HOSTS_MAX ? "a broker can have 8 addresses at most"
+        fault = count == HOSTS_MAX ? "a broker can have at most 8 addresses"
                                    : check_one_address(host, false);
     return fault;
 }

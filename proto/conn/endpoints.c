@@ -81,7 +81,7 @@ int endpoints_add_or_default(struct endpoints *e, const char *const *given, size
         return endpoints_add(e, value && *value ? value : otherwise, why, why_size);
     for (size_t i = 0; i < count; i++) {
         if (!given || !given[i])
-            return fail_with_reason(why, why_size, "a broker is missing: NULL");
+            return fail_with_reason(why, why_size, "a broker address is NULL");
         int error = endpoints_add(e, given[i], why, why_size);
         if (error)
             return error;

@@ -77,13 +77,12 @@ enum handshake handshake_next(struct handshake_watch *w)
 const char *handshake_text(enum handshake what, bool has_key)
 {
     if (what == HANDSHAKE_REFUSED)
-        return "the broker refuses this key; check that it is in the keys file, that the file was "
+        return "the broker rejected this key; check that it is in the keys file, that the file was "
                "reloaded, and that its role may use this socket";
     if (what != HANDSHAKE_FAILED)
         return "the connection failed";
-    return has_key
-               ? "the handshake fails; check that server-key is the broker's public key, that "
-                 "the broker uses keys, and that it accepts connections (see its log)"
-               : "the handshake fails; does the broker require keys (key, server-key), or is this "
-                 "its feed?";
+    return has_key ? "the handshake failed; check that server-key is the broker's public key, that "
+                     "the broker uses keys, and that it accepts connections (see its log)"
+                   : "the handshake failed; check whether the broker requires keys (key, "
+                     "server-key), or whether this is its feed address";
 }

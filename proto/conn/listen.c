@@ -93,10 +93,10 @@ int listen_at(const struct listen_options *o, int *ret_fd, char *ret_url, size_t
     if (in_use)
         (void)snprintf(
             why, why_size,
-            "cannot listen at %.200s: %s; choose another port with %s, such as 127.0.0.1:*",
+            "cannot listen on %.200s: %s; choose another port with %s, such as 127.0.0.1:*",
             address, strerror(errno), o->flag);
     else if (!error && *ret_fd < 0)
-        (void)snprintf(why, why_size, "cannot listen at %.200s: %s", address, strerror(errno));
+        (void)snprintf(why, why_size, "cannot listen on %.200s: %s", address, strerror(errno));
     else if (!error)
         format_bound_url(*ret_fd, o->scheme, listen_address.host, ret_url, url_size);
     freeaddrinfo(found);

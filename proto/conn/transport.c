@@ -53,7 +53,7 @@ void *transport_context(void)
 const char *transport_error_text(int error)
 {
     return error == MUSTER_EIO && errno == EMFILE
-               ? "there are too few file descriptors: raise their limit (ulimit -n)"
+               ? "not enough file descriptors; raise the limit (ulimit -n)"
                : err_text(error);
 }
 

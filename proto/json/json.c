@@ -29,7 +29,7 @@
 
 _Static_assert(1 + MARK_BYTES + DIGITS + 1 == MASK_MIN, "a mask has quotes, too");
 
-static const char misplaced[] = "an integer above 2^63-1 in a place where it cannot be read";
+static const char misplaced[] = "an integer above 2^63-1 is not supported in this position";
 
 struct writer {
     struct buf *out;
@@ -204,7 +204,7 @@ static int write_tree(const json_t *tree, const char *mark, struct buf *out, cha
         snprintf(why, why_size, "arrays and objects nested more than %d deep", VALUE_DEPTH_MAX);
     if (error == MUSTER_EFULL) {
         error = MUSTER_ETOOBIG;
-        snprintf(why, why_size, "larger than %zu bytes as msgpack", out->max);
+        snprintf(why, why_size, "larger than %zu bytes when encoded as msgpack", out->max);
     }
     if (!error && w.key_masked) {
         error = MUSTER_EINVAL;
@@ -238,11 +238,10 @@ static struct place place_of(struct slice text, size_t end)
 static int refuse_byte(struct slice text, char *why, size_t why_size)
 {
     struct place p = place_of(text, text.len);
-    snprintf(
-        why, why_size,
-        "line %u, column %u: byte 0x%02x is not UTF-8; text in a Windows code page is converted "
-        "by iconv -f WINDOWS-1252 -t UTF-8",
-        p.line, p.column, p.at < text.len ? text.data[p.at] : 0u);
+    snprintf(why, why_size,
+             "line %u, column %u: byte 0x%02x is not UTF-8; if the text uses a Windows code page, "
+             "convert it with iconv -f WINDOWS-1252 -t UTF-8",
+             p.line, p.column, p.at < text.len ? text.data[p.at] : 0u);
     return MUSTER_EINVAL;
 }
 
@@ -305,7 +304,7 @@ static int parse_text(const char *text, size_t len, size_t flags, struct buf *ou
 {
     json_error_t problem = {0};           /* jansson does not always set its code */
     if (len && memchr(text, '\0', len)) { /* jansson would stop there */
-        snprintf(why, why_size, "a NUL byte; inside a string it is written as \\u0000");
+        snprintf(why, why_size, "unexpected NUL byte; inside a string, write it as \\u0000");
         return MUSTER_EINVAL;
     }
     json_t *tree;

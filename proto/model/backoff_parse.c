@@ -36,7 +36,8 @@ static int take_duration(struct part part, uint64_t *ret_ms, char *why)
 {
     char text[DURATION_TEXT_BYTES];
     if (part.len == 0)
-        return refuse(why, "a delay is missing; write it as in fixed:30s or exponential:2s:1h");
+        return refuse(why,
+                      "a delay is missing; use a value such as fixed:30s or exponential:2s:1h");
     if (part.len >= sizeof text)
         return refuse(why, "\"%.*s\" is not a duration such as 30s, 5m or 1h30m", PART(part));
     memcpy(text, part.text, part.len);
@@ -50,7 +51,7 @@ static int take_kind(struct part part, uint8_t *ret, char *why)
         if (slice_is(slice_of(part.text, part.len), backoff_kind_name(*ret)))
             return 0;
     return refuse(why,
-                  "\"%.*s\" is not a kind of backoff; write exponential, linear or fixed, and a "
+                  "unknown backoff type \"%.*s\"; use exponential, linear or fixed followed by a "
                   "delay, as in fixed:30s",
                   PART(part));
 }
@@ -60,8 +61,8 @@ int backoff_read(const char *text, struct backoff *ret, char why[BACKOFF_WHY_SIZ
     struct backoff b = BACKOFF_DEFAULT;
     const char *rest = text;
     if (*text == '{')
-        return refuse(why, "write it as text, not as an object: \"fixed:30s\", or with the first "
-                           "and the longest delay, \"exponential:2s:1h\"");
+        return refuse(why, "expected a string, not an object: use \"fixed:30s\", or "
+                           "\"exponential:2s:1h\" for an initial and a maximum delay");
     int error = take_kind(cut(&rest), &b.kind, why);
     struct part base = cut(&rest);
     bool capped = base.text[base.len] == ':';
@@ -73,12 +74,12 @@ int backoff_read(const char *text, struct backoff *ret, char why[BACKOFF_WHY_SIZ
     if (error)
         return error;
     if (cap.text[cap.len] == ':')
-        return refuse(why, "there are more than two delays; write the first and the longest, as in "
+        return refuse(why, "too many delays; give only the initial delay and the maximum, as in "
                            "exponential:2s:1h");
     if (b.cap_ms < b.base_ms && capped)
         return refuse(why,
-                      "the longest delay, %.*s, is shorter than the first, %.*s; write the "
-                      "first one first, as in exponential:2s:1h",
+                      "the maximum delay (%.*s) is shorter than the initial delay (%.*s); put the "
+                      "initial delay first, as in exponential:2s:1h",
                       PART(cap), PART(base));
     if (b.cap_ms < b.base_ms)
         b.cap_ms = b.base_ms;

@@ -63,13 +63,13 @@ int job_batch_name_check(struct slice name, char why[JOB_BATCH_WHY_SIZE])
     if (!name.len)
         return format_error(why, MUSTER_EINVAL, "a name must not be empty");
     if (!name_valid(name))
-        return format_error(why, MUSTER_EINVAL, "\"%.*s\" is not a name: use " NAME_RULE,
+        return format_error(why, MUSTER_EINVAL, "\"%.*s\" is not a valid name: use " NAME_RULE,
                             SHOWN(name));
     if (is_job_id(name))
         return format_error(
             why, MUSTER_EINVAL,
-            "%.*s is a job's ID, but jobs wait for batches: give the first job a batch, "
-            "such as order-17/pay, and the next one that name in \"after\"",
+            "%.*s is a job ID, but jobs can only wait for batches: add the first job to a batch, "
+            "such as order-17/pay, and use that name in the next job's \"after\"",
             SHOWN(name));
     return 0;
 }
@@ -85,7 +85,7 @@ int job_batch_names_check(struct slice names, char why[JOB_BATCH_WHY_SIZE])
         if (job_batch_name_check(name, why))
             return MUSTER_EINVAL;
         if (job_batch_names_contain(names, name))
-            return format_error(why, MUSTER_EINVAL, "%.*s is there twice", SHOWN(name));
+            return format_error(why, MUSTER_EINVAL, "%.*s is listed twice", SHOWN(name));
     }
     return 0;
 }
@@ -95,14 +95,13 @@ static int explain_too_few_members(struct slice after, uint64_t expect, char *wh
     const char *which = job_batch_names_count(after) > 1 ? "one of the batches" : "batch";
     if (expect > 1)
         return format_error(why, MUSTER_EEXPECT,
-                            "%s %.*s has had fewer than the %" PRIu64
-                            " members expected; submit the missing ones first",
+                            "%s %.*s has fewer than the expected %" PRIu64
+                            " members; submit the missing ones first",
                             which, SHOWN(after), expect);
-    return format_error(
-        why, MUSTER_EEXPECT,
-        "%s %.*s has no members; check the name and submit them first, or set expect to 0 "
-        "if it may be empty",
-        which, SHOWN(after));
+    return format_error(why, MUSTER_EEXPECT,
+                        "%s %.*s has no members; check the name and submit its jobs first, or set "
+                        "expect to 0 if it may be empty",
+                        which, SHOWN(after));
 }
 
 int job_batch_explain_refusal(enum submit_outcome outcome, struct slice batch, struct slice after,
@@ -111,26 +110,25 @@ int job_batch_explain_refusal(enum submit_outcome outcome, struct slice batch, s
     struct slice named = batch.len ? batch : after;
     switch (outcome) {
     case SUBMIT_BATCH_ENDED:
-        return format_error(
-            why, MUSTER_EBATCH_ENDED,
-            "batch %.*s has ended, and takes no more members; use a new name, such as one "
-            "with the date",
-            SHOWN(named));
+        return format_error(why, MUSTER_EBATCH_ENDED,
+                            "batch %.*s has ended and accepts no more members; use a new name, "
+                            "such as one that includes the date",
+                            SHOWN(named));
     case SUBMIT_TOO_FEW_MEMBERS:
         return explain_too_few_members(after, expect, why);
     case SUBMIT_BATCH_CYCLE:
-        return format_error(
-            why, MUSTER_EBATCH_CYCLE,
-            "a job already waits for batch %.*s, so its new members can wait only for "
-            "completed or newer batches; put this job into a new batch",
-            SHOWN(named));
+        return format_error(why, MUSTER_EBATCH_CYCLE,
+                            "a job is already waiting for batch %.*s, so its new members can wait "
+                            "only for completed or newer batches; put this job into a new batch",
+                            SHOWN(named));
     case SUBMIT_BATCH_CONFLICT:
         return format_error(why, MUSTER_EBATCH_CONFLICT,
-                            "batch %.*s was made from another input; use a new name", SHOWN(named));
+                            "batch %.*s was created from different input; use a new name",
+                            SHOWN(named));
     case SUBMIT_DENIED:
-        return format_error(
-            why, MUSTER_EDENIED,
-            "one of its batches belongs to a queue that you may not use; use other names");
+        return format_error(why, MUSTER_EDENIED,
+                            "one of the job's batches belongs to a queue that you have no access "
+                            "to; use different batch names");
     default:
         return 0;
     }

@@ -34,8 +34,8 @@ enum submit_outcome {
 
 /* For printf(), with the queue's name. */
 #define QUEUE_FULL_TEXT                                                                            \
-    "queue %.*s is full: it has reached its max_waiting; submit again when fewer jobs wait, or "   \
-    "raise that limit"
+    "queue %.*s is full: it has reached its max_waiting; submit again when fewer jobs are "        \
+    "waiting, or raise that limit"
 
 /* SUBMIT.run_if */
 enum run_if { RUN_IF_COMPLETED, RUN_IF_ENDED, RUN_IF_FAILED };

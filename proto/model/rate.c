@@ -39,12 +39,14 @@ int rate_parse(const char *text, uint64_t *ret_count, uint64_t *ret_period_ms,
         return fail_with_reason(text, "is not a rate such as 5/s, 600/1m or 1/10s", why);
     if (!count)
         return fail_with_reason(
-            text, "allows no starts; to start nothing, set the concurrency to 0", why);
+            text, "would never start a job; to stop jobs from starting, set the concurrency to 0",
+            why);
     if (!period_ms)
         return fail_with_reason(text, "has a period of 0; write a rate such as 5/s or 600/1m", why);
     if (count > RATE_COUNT_MAX || period_ms > RATE_PERIOD_MAX_MS) {
         duration_format(RATE_PERIOD_MAX_MS, longest);
-        (void)snprintf(what, sizeof what, "is out of range: at most %d starts, in at most %s",
+        (void)snprintf(what, sizeof what,
+                       "is out of range: the maximum is %d starts and a period of %s",
                        RATE_COUNT_MAX, longest);
         return fail_with_reason(text, what, why);
     }

@@ -31,10 +31,10 @@ static bool are_all_digits_equal_to(struct slice text, size_t at, size_t digits,
 const char *traceparent_check(struct slice text)
 {
     if (!matches_traceparent_format(text))
-        return "must be version-traceid-parentid-flags with 2, 32, 16 and 2 hexadecimal digits in "
-               "lower case, as 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+        return "must be version-traceid-parentid-flags with 2, 32, 16 and 2 lowercase hexadecimal "
+               "digits, such as 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     if (are_all_digits_equal_to(text, 0, 2, 'f'))
-        return "there is no version ff";
+        return "version ff is not allowed";
     if (are_all_digits_equal_to(text, TRACE_AT, TRACE_DIGITS, '0'))
         return "the trace id must not be all zeros";
     if (are_all_digits_equal_to(text, PARENT_AT, PARENT_DIGITS, '0'))

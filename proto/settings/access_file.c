@@ -130,8 +130,9 @@ int access_file_check_final_newline(struct access_file *f)
 {
     if (f->text.len && f->text.data[f->text.len - 1] == '\n')
         return 0;
-    (void)snprintf(f->why, f->why_size,
-                   "%s: its last line is incomplete; if the file was not cut off, add a line break",
-                   f->path);
+    (void)snprintf(
+        f->why, f->why_size,
+        "%s: the last line is incomplete; if the file was not truncated, add a final newline",
+        f->path);
     return MUSTER_EINVAL;
 }

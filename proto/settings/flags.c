@@ -156,7 +156,7 @@ static enum flags_result refuse_long_option(const struct parser *p, const char *
         (void)snprintf(p->why, p->why_size, "--%s takes no value", matches[0]);
     else
         (void)snprintf(p->why, p->why_size,
-                       "--%.*s is ambiguous; write the whole name, such as --%s or --%s", len,
+                       "--%.*s is ambiguous; use the full name, such as --%s or --%s", len,
                        word + 2, matches[0], matches[1]);
     return FLAGS_WRONG;
 }

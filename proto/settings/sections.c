@@ -89,7 +89,8 @@ static void check_top_level_pair(const struct yaml_tree *t, const struct yaml_pa
     const char *meant = nearest_close(&near);
     yaml_faults_add(faults, pair->key->line, pair->key->column, "unknown section \"%.64s\"%s",
                     yaml_cstr(t, pair->key),
-                    meant ? nearest_hint(meant, hint) : "; " ALL ", and their keys are indented");
+                    meant ? nearest_hint(meant, hint)
+                          : "; " ALL ", with their keys indented below them");
 }
 
 void sections_check(const struct yaml_tree *t, struct yaml_faults *faults)

@@ -31,7 +31,7 @@ static void warn_of_lookalike(const struct reader *r, const struct yaml_node *va
     if (value->style != YAML_PLAIN || !lookalike_find(yaml_text(r->tree, value), 0, &found))
         return;
     (void)snprintf(what, sizeof what,
-                   "U+%04X (%s) is kept as it is; if you mean it, put the value in quotes",
+                   "U+%04X (%s) is used literally; if this is intended, put the value in quotes",
                    found.code, found.name);
     struct yaml_fault warning = {value->line, value->column, what};
     yaml_warning_print(&warning, r->path, line, sizeof line);
@@ -97,7 +97,7 @@ static int store_setting(struct reader *r, const struct yaml_pair *pair)
     struct slice key = yaml_text(r->tree, pair->key);
     const struct setting *row = settings_find(r->table, key);
     if (!row) {
-        (void)snprintf(what, sizeof what, "unknown key \"%.64s\"; the nearest is \"%s\"",
+        (void)snprintf(what, sizeof what, "unknown key \"%.64s\"; the closest match is \"%s\"",
                        yaml_cstr(r->tree, pair->key), settings_nearest_key(r->table, key));
         return report_fault(r, pair->key, what);
     }
@@ -120,7 +120,7 @@ static int store_all_settings(struct reader *r)
     if (!root || error)
         return error;
     if (root->kind != YAML_MAP)
-        return report_fault(r, root, "the file must consist of lines with `key: value`");
+        return report_fault(r, root, "the file must consist of `key: value` lines");
     while (!error && yaml_next_pair(r->tree, root, &pair))
         error = store_setting(r, &pair);
     return error;

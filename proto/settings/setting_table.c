@@ -95,7 +95,7 @@ static int set_text(char **field, const struct setting *row, const char *value, 
         return MUSTER_EINVAL;
     }
     if (row->kind == SETTING_NAME && !name_valid(slice_str(value))) {
-        snprintf(why, why_size, "%s is " NAME_RULE ", not \"%.200s\"", row->key, value);
+        snprintf(why, why_size, "%s must be " NAME_RULE ", not \"%.200s\"", row->key, value);
         return MUSTER_EINVAL;
     }
     char *copy = strdup(value);
@@ -118,7 +118,7 @@ static int set_choice(uint64_t *field, const struct setting *row, const char *va
             return 0;
         }
     }
-    snprintf(why, why_size, "%s is %s, not \"%s\"", row->key, kind->rule, value);
+    snprintf(why, why_size, "%s must be %s, not \"%s\"", row->key, kind->rule, value);
     return MUSTER_EINVAL;
 }
 
@@ -130,7 +130,7 @@ static void explain_parse_error(const struct setting *row, const char *text, cha
     if (row->kind == SETTING_DURATION && duration_read(text, UINT64_MAX, &ignored, fault))
         snprintf(why, why_size, "%s %s", row->key, fault);
     else
-        snprintf(why, why_size, "%s is %s, not \"%s\"", row->key, kinds[row->kind].rule, text);
+        snprintf(why, why_size, "%s must be %s, not \"%s\"", row->key, kinds[row->kind].rule, text);
 }
 
 static int set_number(uint64_t *field, const struct setting *row, const char *text, char *why,
@@ -146,7 +146,7 @@ static int set_number(uint64_t *field, const struct setting *row, const char *te
         bool low = value < row->least;
         char limit[DURATION_TEXT_BYTES];
         kind->format(low ? row->least : row->most, limit, sizeof limit);
-        snprintf(why, why_size, "%s is %s %s, not %s", row->key, low ? "at least" : "at most",
+        snprintf(why, why_size, "%s must be %s %s, not %s", row->key, low ? "at least" : "at most",
                  limit, text);
         return MUSTER_EINVAL;
     }

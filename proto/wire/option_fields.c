@@ -110,19 +110,20 @@ static const struct rule {
     {                                                                                              \
         JOB_OPTION_##first, JOB_OPTION_##second, false, "cannot be combined with", rest            \
     }
-    NEEDS(idempotency_until, idempotency_key, ", the key that the job is to hold"),
+    NEEDS(idempotency_until, idempotency_key, ", the key that it applies to"),
     NEEDS(ordered, group_key, ": jobs are ordered within a group"),
     NEEDS(skip_parked, ordered, ": only an ordered job holds up its group when it is parked"),
-    NEEDS(unique_until, unique_key, ", which says which submits are merged"),
-    NEEDS(debounce, unique_key, ", which says which submits are merged"),
+    NEEDS(unique_until, unique_key, ", which determines which submits are merged"),
+    NEEDS(debounce, unique_key, ", which determines which submits are merged"),
     NEEDS(debounce_max, debounce, ""),
     EXCLUDES(debounce, unique_until, " ended: a job that has started cannot get new args"),
-    EXCLUDES(debounce, delay, ": both say when the job starts"),
-    EXCLUDES(debounce, at, ": both say when the job starts"),
+    EXCLUDES(debounce, delay, ": both set the job's start time"),
+    EXCLUDES(debounce, at, ": both set the job's start time"),
     NEEDS(run_if, after, ", which names the batches to wait for"),
     NEEDS(expect, after, ", which names the batches to wait for"),
     NEEDS(keep_result, batch, ": the batch keeps the result"),
-    EXCLUDES(unique_key, batch, ": a merged submit would be no member; use an idempotency key"),
+    EXCLUDES(unique_key, batch,
+             ": a merged submit would not join the batch; use an idempotency key"),
     EXCLUDES(unique_key, after, ": a merged submit would not wait; use an idempotency key"),
 };
 
@@ -145,7 +146,7 @@ int job_options_check_given(struct job_options_given given, bool flags,
         JOB_OPTION_unique_key, JOB_OPTION_group_key, true, "needs",
         " if the job is not ordered: without one, jobs with the same key run one at a time"};
     static const struct rule circle = {JOB_OPTION_after, JOB_OPTION_batch, false,
-                                       "cannot have the name in",
+                                       "cannot include the name given in",
                                        ": the job would wait for itself"};
     uint32_t has = given.options, group = JOB_OPTION_BIT(JOB_OPTION_group_key);
     has |= given.own & (JOB_OPTION_BIT(JOB_OPTION_run_if) | JOB_OPTION_BIT(JOB_OPTION_expect));

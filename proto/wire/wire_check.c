@@ -57,7 +57,7 @@ static int at_least(const struct rule *rule, const uint8_t *message, const struc
     uint64_t number = num_of(message, rule->a);
     if (number >= rule->value)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "%llu is below %llu",
+    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "%llu is below the minimum of %llu",
                        (unsigned long long)number, (unsigned long long)rule->value);
 }
 
@@ -66,7 +66,7 @@ static int ordered(const struct rule *rule, const uint8_t *message, const struct
 {
     if (num_of(message, rule->a) <= num_of(message, rule->b))
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "above %s", rule->b.name);
+    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "must not exceed %s", rule->b.name);
 }
 
 /* a (NUM, absent: 0) is below b (NUM, absent: 1). */
@@ -75,7 +75,7 @@ static int part_of(const struct rule *rule, const uint8_t *message, const struct
     uint64_t parts = has(message, rule->b) ? num_of(message, rule->b) : 1;
     if (num_of(message, rule->a) < parts)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "not below %s", rule->b.name);
+    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "must be less than %s", rule->b.name);
 }
 
 /* a (BIN) has exactly `value` bytes. */
@@ -84,7 +84,7 @@ static int exact(const struct rule *rule, const uint8_t *message, const struct w
     struct slice bytes = bytes_of(message, rule->a);
     if (bytes.len == rule->value)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "%zu bytes, not %llu", bytes.len,
+    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "got %zu bytes, expected %llu", bytes.len,
                        (unsigned long long)rule->value);
 }
 
@@ -92,7 +92,7 @@ static int magic(const struct rule *rule, const uint8_t *message, const struct w
 {
     if (slice_is(bytes_of(message, rule->a), PROTOCOL_MAGIC))
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "not " PROTOCOL_MAGIC);
+    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "must be " PROTOCOL_MAGIC);
 }
 
 /* Every column of the message (whose type is `value`) has as many entries as a (NUM). */
@@ -122,10 +122,10 @@ static int ids(const struct rule *rule, const uint8_t *message, const struct wir
     uint64_t count = num_of(message, count_field);
     bool first = has(message, rule->a);
     if (first == has(message, rule->b) && (first || count > 0))
-        return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "one of it and %s must be there",
-                           rule->b.name);
+        return wire_refuse(why, MUSTER_EPROTO, rule->a.name,
+                           "exactly one of this field and %s is required", rule->b.name);
     if (first && count > 0 && num_of(message, rule->a) > UINT64_MAX - 256 * (count - 1))
-        return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "the last id is beyond 64 bits");
+        return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "the last id does not fit in 64 bits");
     return 0;
 }
 
@@ -136,7 +136,7 @@ static int lengths(const struct rule *rule, const uint8_t *message, const struct
     size_t len = bytes_of(message, rule->b).len;
     if (sum == len)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "the sum is %llu, and %s has %zu bytes",
+    return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "the sum is %llu, but %s has %zu bytes",
                        (unsigned long long)sum, rule->b.name, len);
 }
 
@@ -147,8 +147,8 @@ static int beside(const struct rule *rule, const uint8_t *message, const struct 
     size_t b = bytes_of(message, rule->b).len / rule->value;
     if (!has(message, rule->b) || a == b)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->b.name, "%zu entries beside %zu of %s", b, a,
-                       rule->a.name);
+    return wire_refuse(why, MUSTER_EPROTO, rule->b.name,
+                       "got %zu entries, expected %zu to match %s", b, a, rule->a.name);
 }
 
 /* If b (a column with entries of `value` bytes) is present, it has as many entries as a (STRS). */
@@ -158,8 +158,9 @@ static int beside_strs(const struct rule *rule, const uint8_t *message, const st
     size_t b = bytes_of(message, rule->b).len / rule->value;
     if (!has(message, rule->b) || a == b)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->b.name, "%zu entries beside %lu of %s", b,
-                       (unsigned long)a, rule->a.name);
+    return wire_refuse(why, MUSTER_EPROTO, rule->b.name,
+                       "got %zu entries, expected %lu to match %s", b, (unsigned long)a,
+                       rule->a.name);
 }
 
 /* a and b (STRS) have the same number of entries, at least `value`. */
@@ -168,8 +169,9 @@ static int pairs(const struct rule *rule, const uint8_t *message, const struct w
     uint32_t a = entries_of(message, rule->a), b = entries_of(message, rule->b);
     if (a == b && a >= rule->value)
         return 0;
-    return wire_refuse(why, MUSTER_EPROTO, rule->b.name, "%lu entries beside %lu of %s",
-                       (unsigned long)b, (unsigned long)a, rule->a.name);
+    return wire_refuse(why, MUSTER_EPROTO, rule->b.name,
+                       "got %lu entries, expected %lu to match %s", (unsigned long)b,
+                       (unsigned long)a, rule->a.name);
 }
 
 /* The entries of a (COL8: codes) are in the range from the low to the high byte of `value`. */
@@ -179,8 +181,8 @@ static int codes(const struct rule *rule, const uint8_t *message, const struct w
     uint8_t low = (uint8_t)rule->value, high = (uint8_t)(rule->value >> 8);
     for (size_t i = 0; i < column.len; i++) {
         if (column.data[i] < low || column.data[i] > high)
-            return wire_refuse(why, MUSTER_EPROTO, rule->a.name, "entry %zu is %u, not %u to %u", i,
-                               column.data[i], low, high);
+            return wire_refuse(why, MUSTER_EPROTO, rule->a.name,
+                               "entry %zu is %u, expected %u to %u", i, column.data[i], low, high);
     }
     return 0;
 }

@@ -9,7 +9,7 @@
 #define PAIRS_MAX   128 /* pairs in a message's map */
 #define UNKNOWN_MAX 64  /* how many of them may be unknown */
 
-static const char malformed[] = "not well-formed msgpack, or cut short";
+static const char malformed[] = "malformed or truncated msgpack";
 
 int wire_refuse(const struct wire_why *why, int error, const char *field, const char *format, ...)
 {
@@ -48,11 +48,12 @@ static int decode_str(const struct wire_field *field, const struct wire_token *t
                       const struct wire_why *why)
 {
     if (token->kind != WIRE_STR)
-        return wire_refuse(why, MUSTER_EPROTO, field->name, "not a str");
+        return wire_refuse(why, MUSTER_EPROTO, field->name, "expected a msgpack str");
     if (token->bytes.len > field->max)
         return over_limit(field, token->bytes.len, " bytes", why);
     if (!utf8_is_text(token->bytes))
-        return wire_refuse(why, MUSTER_EPROTO, field->name, "not UTF-8 without NUL");
+        return wire_refuse(why, MUSTER_EPROTO, field->name,
+                           "must be valid UTF-8 without NUL bytes");
     *(msg_STR *)to = token->bytes;
     return 0;
 }
@@ -61,11 +62,12 @@ static int decode_bin(const struct wire_field *field, const struct wire_token *t
                       const struct wire_why *why)
 {
     if (token->kind != WIRE_BIN)
-        return wire_refuse(why, MUSTER_EPROTO, field->name, "not a bin");
+        return wire_refuse(why, MUSTER_EPROTO, field->name, "expected a msgpack bin");
     size_t width = wire_column_width(field->kind);
     if (width && token->bytes.len % width)
         return wire_refuse(why, MUSTER_EPROTO, field->name,
-                           "%zu bytes are no column of %zu-byte entries", token->bytes.len, width);
+                           "the column size (%zu bytes) is not a multiple of the entry size (%zu)",
+                           token->bytes.len, width);
     size_t size = width ? token->bytes.len / width : token->bytes.len;
     if (size > field->max)
         return over_limit(field, size, width ? " entries" : " bytes", why);
@@ -87,7 +89,8 @@ static int decode_strs(const struct wire_field *field, const struct wire_token *
             return wire_refuse(why, MUSTER_EPROTO, field->name, "%s", malformed);
         if (entry.kind != WIRE_STR || !utf8_is_text(entry.bytes))
             return wire_refuse(why, MUSTER_EPROTO, field->name,
-                               "entry %lu is not a str of UTF-8 without NUL", (unsigned long)i);
+                               "entry %lu must be a UTF-8 string without NUL bytes",
+                               (unsigned long)i);
         if (entry.bytes.len > STRS_ENTRY_MAX_BYTES)
             return wire_refuse(why, MUSTER_ETOOBIG, field->name,
                                "entry %lu has %zu bytes, over the limit of %d", (unsigned long)i,
@@ -141,10 +144,11 @@ static int skip_unknown(uint64_t key, struct unknown *unknown, struct wire_reade
 {
     if (key < 64)
         return wire_refuse(why, MUSTER_EUNKNOWN_FIELD, NULL,
-                           "key %u is not known and must be understood", (unsigned)key);
+                           "key %u is unknown and cannot be ignored", (unsigned)key);
     for (size_t i = 0; i < unknown->count; i++) {
         if (unknown->keys[i] == key)
-            return wire_refuse(why, MUSTER_EPROTO, NULL, "key %llu twice", (unsigned long long)key);
+            return wire_refuse(why, MUSTER_EPROTO, NULL, "duplicate key %llu",
+                               (unsigned long long)key);
     }
     if (unknown->count == UNKNOWN_MAX)
         return wire_refuse(why, MUSTER_EPROTO, NULL, "more than %d unknown keys", UNKNOWN_MAX);
@@ -171,7 +175,7 @@ static int decode_map(const struct wire_desc *desc, struct wire_reader *r, uint8
 {
     struct wire_token token;
     if (wire_read(r, &token) || token.kind != WIRE_MAP || token.count > PAIRS_MAX)
-        return wire_refuse(why, MUSTER_EPROTO, NULL, "the fields are not a map of at most %d pairs",
+        return wire_refuse(why, MUSTER_EPROTO, NULL, "the fields must be a map of at most %d pairs",
                            PAIRS_MAX);
     uint32_t pairs = token.count;
     uint64_t has = 0;
@@ -202,7 +206,7 @@ static int decode_header(struct wire_reader *r, struct msg *msg, uint64_t *ret_t
 {
     struct wire_token array, type, version, request;
     if (wire_read(r, &array) || array.kind != WIRE_ARRAY || array.count != 4)
-        return wire_refuse(why, MUSTER_EPROTO, NULL, "not a msgpack array of four");
+        return wire_refuse(why, MUSTER_EPROTO, NULL, "expected a msgpack array of four elements");
     if (wire_read(r, &type) || type.kind != WIRE_UINT)
         return wire_refuse(why, MUSTER_EPROTO, NULL, "the type is not an unsigned integer");
     if (type.uint < MSG_TYPE_MAX)
@@ -214,7 +218,7 @@ static int decode_header(struct wire_reader *r, struct msg *msg, uint64_t *ret_t
         return wire_refuse(why, MUSTER_EPROTO, NULL, "the request is not an unsigned integer");
     msg->request = request.uint;
     if (version.uint != PROTOCOL_VERSION)
-        return wire_refuse(why, MUSTER_EVERSION, NULL, "version %llu, and this side speaks %d",
+        return wire_refuse(why, MUSTER_EVERSION, NULL, "unsupported version %llu, expected %d",
                            (unsigned long long)version.uint, PROTOCOL_VERSION);
     return 0;
 }
@@ -240,7 +244,8 @@ int wire_decode(struct slice frame, struct msg *msg, char *why, size_t why_size)
     if (error)
         return error;
     if (r.left.len)
-        return wire_refuse(&reason, MUSTER_EPROTO, NULL, "%zu bytes after its end", r.left.len);
+        return wire_refuse(&reason, MUSTER_EPROTO, NULL, "%zu unexpected trailing bytes",
+                           r.left.len);
     return wire_check(msg->type, message, &reason);
 }
 
@@ -253,7 +258,7 @@ static int decode_nested(const struct wire_desc *desc, struct slice bytes, void 
     memcpy(message, desc->blank, desc->size);
     int error = decode_map(desc, &r, message, why);
     if (!error && r.left.len)
-        error = wire_refuse(why, MUSTER_EPROTO, NULL, "%zu bytes after its end", r.left.len);
+        error = wire_refuse(why, MUSTER_EPROTO, NULL, "%zu unexpected trailing bytes", r.left.len);
     return error;
 }
 

@@ -139,7 +139,7 @@ int duration_read(const char *text, uint64_t most, uint64_t *ret_ms, char why[DU
     }
     if (ms > most) {
         format_limit(most, limit);
-        (void)snprintf(why, DURATION_WHY_SIZE, "\"%.*s\" is too long; the longest is %s", SHOWN_MAX,
+        (void)snprintf(why, DURATION_WHY_SIZE, "\"%.*s\" is too long; the maximum is %s", SHOWN_MAX,
                        text, limit);
         return MUSTER_EINVAL;
     }

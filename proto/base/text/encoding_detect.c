@@ -5,8 +5,8 @@
 
 #define UTF8_MARK "\xef\xbb\xbf"
 
-static const char utf16[] = "UTF-16: save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8";
-static const char utf32[] = "UTF-32: save it as UTF-8, or convert it: iconv -f UTF-32 -t UTF-8";
+static const char utf16[] = "UTF-16; save it as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8";
+static const char utf32[] = "UTF-32; save it as UTF-8, or convert it with iconv -f UTF-32 -t UTF-8";
 
 #define BYTES(text) (text), sizeof(text) - 1
 
@@ -18,15 +18,15 @@ static const struct {
     const char *what;
     size_t at;
 } signatures[] = {
-    {BYTES("\xfd\x37zXZ\0"), "compressed by xz: unpack it first: xz -dc", 0},
-    {BYTES("1AY&SY"), "compressed by bzip2: unpack it first: bzip2 -dc", 4},
+    {BYTES("\xfd\x37zXZ\0"), "compressed with xz; decompress it first with xz -dc", 0},
+    {BYTES("1AY&SY"), "compressed with bzip2; decompress it first with bzip2 -dc", 4},
     {BYTES("\xff\xfe\0\0"), utf32, 0},
     {BYTES("\0\0\xfe\xff"), utf32, 0},
     {BYTES("PK\x03\x04"), "a zip archive or a spreadsheet: export it as text", 0},
-    {BYTES("\x28\xb5\x2f\xfd"), "compressed by zstd: unpack it first: zstd -dc", 0},
+    {BYTES("\x28\xb5\x2f\xfd"), "compressed with zstd; decompress it first with zstd -dc", 0},
     {BYTES("\xff\xfe"), utf16, 0},
     {BYTES("\xfe\xff"), utf16, 0},
-    {BYTES("\x1f\x8b"), "compressed by gzip: unpack it first: gunzip -c", 0},
+    {BYTES("\x1f\x8b"), "compressed with gzip; decompress it first with gunzip -c", 0},
 };
 
 static bool has_bytes_at(struct slice text, size_t at, const char *bytes, size_t len)

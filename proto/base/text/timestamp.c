@@ -129,7 +129,7 @@ int time_read(const char *text, uint64_t *ret_unix_ms, char why[TIME_WHY_SIZE])
         (void)snprintf(whole, sizeof whole, "%s%s", text, endings[i].end);
         if (!time_parse(whole, &ignored))
             (void)snprintf(why, TIME_WHY_SIZE,
-                           "\"%s\" is not a time: it has no %s; write it as in %s", text,
+                           "\"%s\" is not a time: it has no %s; write it like %s", text,
                            endings[i].missing, whole);
     }
     return MUSTER_EINVAL;

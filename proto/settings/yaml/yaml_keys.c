@@ -75,7 +75,7 @@ static void note_doubles(const struct yaml_keys *k, const struct yaml_tree *t,
         const struct yaml_node *again = &t->nodes[k->numbers[i]];
         if (same_key(t, k->numbers[i - 1], k->numbers[i]))
             yaml_faults_add(faults, again->line, again->column,
-                            "\"%.128s\" is already set in line %u", yaml_cstr(t, again),
+                            "\"%.128s\" is already set on line %u", yaml_cstr(t, again),
                             first->line);
     }
 }

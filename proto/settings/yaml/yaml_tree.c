@@ -14,8 +14,8 @@
 #define FIRST_NODES 256
 #define UTF8_BOM    "\xef\xbb\xbf"
 #define NOT_UTF8                                                                                   \
-    "this is not UTF-8: save the file as UTF-8, or convert it from its code page, such as by "     \
-    "iconv -f WINDOWS-1252 -t UTF-8"
+    "invalid UTF-8; save the file as UTF-8, or convert it with a command such as iconv -f "        \
+    "WINDOWS-1252 -t UTF-8"
 
 /* How much a walk over the tree so far would cover: nodes, and bytes of text, with aliases
  * expanded. */
@@ -138,7 +138,7 @@ static int refuse_character(struct builder *b, yaml_mark_t at)
     uint8_t byte = byte_at(b->bytes, at.index);
     char what[96] = "YAML does not allow this character here";
     if (byte == '\t')
-        (void)snprintf(what, sizeof what, "a tab; indent with spaces");
+        (void)snprintf(what, sizeof what, "unexpected tab; indent with spaces");
     else if (byte == '`' && at.column == 0)
         (void)snprintf(what, sizeof what, "``` is Markdown; delete this line");
     else if (byte && strchr("@`%", byte))
@@ -195,7 +195,7 @@ static bool refuse_lookalike(struct builder *b)
 static int refuse_syntax(struct builder *b)
 {
     const yaml_parser_t *p = &b->parser;
-    const char *problem = p->problem ? p->problem : "not YAML";
+    const char *problem = p->problem ? p->problem : "invalid YAML";
     char what[256];
     if (p->error == YAML_MEMORY_ERROR)
         return no_memory(b->faults);
@@ -220,7 +220,7 @@ static int refuse_depth(struct builder *b, yaml_mark_t at)
 
 static int refuse_count(struct builder *b, yaml_mark_t at)
 {
-    return refuse(b, at, "more than 8388607 values in one file, aliases written out");
+    return refuse(b, at, "more than 8388607 values in one file after expanding aliases");
 }
 
 /* ---- nodes ---- */
@@ -286,11 +286,13 @@ static int refuse_alias(struct builder *b, const yaml_event_t *event, bool open)
     const char *name = (const char *)event->data.alias.anchor;
     char what[256];
     if (open)
-        (void)snprintf(what, sizeof what, "*%.64s is inside the value of &%.64s", name, name);
-    else
-        (void)snprintf(what, sizeof what,
-                       "*%.64s: there is no &%.64s above; put text that begins with * in quotes",
+        (void)snprintf(what, sizeof what, "the alias *%.64s is used inside its own anchor &%.64s",
                        name, name);
+    else
+        (void)snprintf(
+            what, sizeof what,
+            "*%.64s: no anchor &%.64s is defined above; put text that begins with * in quotes",
+            name, name);
     return refuse(b, event->start_mark, what);
 }
 
@@ -301,7 +303,7 @@ static int take_extent(struct builder *b, yaml_mark_t at, const struct yaml_anch
     if (error)
         return error;
     if (b->extent.bytes > YAML_FILE_MAX)
-        return refuse(b, at, "more than 64 MiB of text, aliases written out");
+        return refuse(b, at, "more than 64 MiB of text after expanding aliases");
     if (b->depth + anchor->height > YAML_DEPTH_MAX)
         return refuse_depth(b, at);
     if (b->depth && b->open[b->depth - 1].height < anchor->height)
@@ -349,7 +351,7 @@ static int take_text(struct builder *b, const yaml_event_t *event)
                              .count = (uint32_t)len};
     struct yaml_anchor anchor = {.nodes = 1, .bytes = (uint32_t)len}, *named;
     if (memchr(value, '\0', len))
-        return refuse(b, event->start_mark, "a NUL in a text");
+        return refuse(b, event->start_mark, "a string must not contain a NUL character");
     int error = count_in(b, event->start_mark, (struct extent){1, len});
     if (!error)
         error = add_node(b, event->start_mark, node, &anchor.number);
@@ -478,7 +480,7 @@ static int check_text(struct slice bytes, struct yaml_faults *faults)
         if (length == 0)
             return refuse_byte(faults, bytes, at, NOT_UTF8);
         if (bytes.data[at] == '\0')
-            return refuse_byte(faults, bytes, at, "a NUL byte");
+            return refuse_byte(faults, bytes, at, "unexpected NUL byte");
         at += length;
     }
     return 0;

@@ -106,7 +106,7 @@ static int write_plain(struct writer *w, const char *text)
     if (base)
         return write_integer(w, text, first, base);
     if (is_no_number(text))
-        return refuse(w, "is not a number in JSON; put it in quotes to keep it as text");
+        return refuse(w, "is not a valid JSON number; put it in quotes to keep it as text");
     if (is_float(text)) {
         double value = strtod(text, NULL);
         if (!isfinite(value))

@@ -27,7 +27,7 @@ static bool format_read_as_text_warning(const char *text, const char *in_yaml_1_
 {
     (void)snprintf(
         ret, TEXT_SIZE,
-        "%s is the text \"%s\" here, not %s as in YAML 1.1; write %s, or \"%s\" in quotes", text,
+        "%s is the string \"%s\" here, not %s as in YAML 1.1; write %s, or \"%s\" in quotes", text,
         text, in_yaml_1_1, in_yaml_1_1, text);
     return true;
 }
@@ -73,7 +73,7 @@ static bool format_read_as_number_warning(const char *text, const char *value, c
                                           char *ret)
 {
     (void)snprintf(ret, TEXT_SIZE,
-                   "%s is the number %s here%s; write \"%s\" in quotes to keep it as it is", text,
+                   "%s is the number %s here%s; write \"%s\" in quotes to keep it as text", text,
                    value, note, text);
     return true;
 }
