@@ -6,7 +6,7 @@
 
 #define STEP_NO_TIMEOUT UINT64_MAX
 #define STEP_NOT_RUNNING_TEXT                                                                      \
-    "this run is not going on: the job has ended, waits, or has a later run"
+    "this run is no longer active: the job has ended, is waiting, or has started a later run"
 
 /* By how many jobs calls may exceed their queue's max_waiting. */
 #define CALL_ROOM(max_waiting) (10000 + 10 * (uint64_t)(max_waiting))

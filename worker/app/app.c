@@ -179,7 +179,7 @@ static void app_begin_draining(struct pool *pool)
 void app_reload_processes(struct app *a)
 {
     if (!a->options.command) {
-        command_log(&a->command, false, ": SIGHUP changes nothing; restart the application");
+        command_log(&a->command, false, ": SIGHUP has no effect; restart the application");
         return;
     }
     command_log(&a->command, false, ": reloading");

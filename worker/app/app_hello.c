@@ -12,25 +12,28 @@
 #include "proto/json/json.h"
 #include "worker/app/start_marks.h"
 
-static const char hello_rule[] = "the first line is like {\"hello\":1,\"kinds\":[\"email.send\"]}";
-static const char version_rule[] = "this worker only knows \"hello\":1; update muster-worker";
-static const char token_rule[] = "the token is not the worker's MUSTER_CHANNEL_TOKEN";
-static const char slots_rule[] = "\"slots\" is a number from 1 to 65536";
-static const char kinds_rule[] = "\"kinds\" is a list of 1 to 1024 names, each " NAME_RULE;
-static const char queues_rule[] = "\"queues\" is a list of up to 256 names, each " NAME_RULE;
+static const char hello_rule[] =
+    "the first line must look like {\"hello\":1,\"kinds\":[\"email.send\"]}";
+static const char version_rule[] = "this worker only supports \"hello\":1; update muster-worker";
+static const char token_rule[] = "the token does not match the worker's MUSTER_CHANNEL_TOKEN";
+static const char slots_rule[] = "\"slots\" must be a number from 1 to 65536";
+static const char kinds_rule[] = "\"kinds\" must be a list of 1 to 1024 names, each " NAME_RULE;
+static const char queues_rule[] = "\"queues\" must be a list of up to 256 names, each " NAME_RULE;
 static const char queue_slots_rule[] =
-    "\"queue_slots\" is like {\"video\":1}: names of queues, each with 1 to 65536 slots";
+    "\"queue_slots\" must map queue names to 1 to 65536 slots, as in {\"video\":1}";
 static const char weights_rule[] =
-    "\"weights\" is like {\"mail\":3}: names in \"queues\", each with a weight from 1 to 1000000";
-static const char strict_rule[] = "\"strict\" is true or false";
+    "\"weights\" must map names in \"queues\" to weights from 1 to 1000000, as in {\"mail\":3}";
+static const char strict_rule[] = "\"strict\" must be true or false";
 static const char drain_rule[] =
-    "\"drain_timeout\" is a duration from 1ms to 3650d, such as \"2h\"";
-static const char silence_rule[] = "\"max_silence\" is a duration from 1ms to 1h, such as \"5m\"";
+    "\"drain_timeout\" must be a duration from 1ms to 3650d, such as \"2h\"";
+static const char silence_rule[] =
+    "\"max_silence\" must be a duration from 1ms to 1h, such as \"5m\"";
 static const char max_silence_floor_rule[] =
-    "\"max_silence_floor\" is a duration from 1ms to 1h, such as \"90s\"";
-static const char stop_rule[] = "\"stop_timeout\" is a duration from 1ms to 1h, such as \"30s\"";
+    "\"max_silence_floor\" must be a duration from 1ms to 1h, such as \"90s\"";
+static const char stop_rule[] =
+    "\"stop_timeout\" must be a duration from 1ms to 1h, such as \"30s\"";
 static const char marks_rule[] =
-    "\"start_marks\" is like {\"fd\":20,\"key\":KEY}, where KEY is a string of 32 bytes";
+    "\"start_marks\" must look like {\"fd\":20,\"key\":KEY}, where KEY is a string of 32 bytes";
 static const char memory_rule[] = "out of memory";
 
 static struct slice json_string_slice(const json_t *value)

@@ -28,7 +28,7 @@ void parent_set_slots(struct app *a, uint32_t slots, struct slice line)
     uint32_t total = queue_list_total_slots(&a->hello.queues, shared);
 
     if (slots > SLOTS_MAX || total > SLOTS_MAX) {
-        channel_close_for_bad_line(a->parent, "\"slots\" is a number from 0 to 65536", line);
+        channel_close_for_bad_line(a->parent, "\"slots\" must be a number from 0 to 65536", line);
         return;
     }
     a->paused = slots == 0;

@@ -175,8 +175,8 @@ static const char *describe_fallback(const struct app *a)
     if (c.outdated)
         return "the old code keeps running until the next reload";
     if (a->hello.rerun_alone && c.serving >= a->options.processes)
-        return "the interrupted jobs take turns in a main process instead";
-    return "trying again, while its jobs wait";
+        return "the interrupted jobs will run one at a time in a main process instead";
+    return "retrying; its jobs stay queued";
 }
 
 static void on_start_failed(struct app *a, const char *why)
@@ -199,7 +199,7 @@ static void on_exit_before_hello(const struct app_process *p)
 
     if (a->options.command) {
         snprintf(why, sizeof why, "it %s%s", p->why,
-                 p->cause == CAUSE_ITSELF ? " before it said hello on the channel" : "");
+                 p->cause == CAUSE_ITSELF ? " before it sent its hello message" : "");
         if (p->has_status && WIFEXITED(p->end.status))
             script_hint_append(a->command.text, exec_not_executable(p->end.status), why,
                                sizeof why);
@@ -219,7 +219,7 @@ static void log_process_end(const struct app_process *p)
         command_log(&p->app->command, true, ": a process with %u running job%s %s", p->run_count,
                     p->run_count == 1 ? "" : "s", p->why);
     else if (!planned && !p->app->draining)
-        command_log(&p->app->command, true, ": a process without jobs %s", p->why);
+        command_log(&p->app->command, true, ": an idle process %s", p->why);
 }
 
 static void remove_ended_process(struct app_process *p)
@@ -253,7 +253,8 @@ static void on_drain_request(struct app_process *p)
     if (a->parent)
         a->offer.stage = OFFER_DRAINING;
     else
-        command_log(&a->command, false, ": a process wants no more jobs, as after SIGTERM");
+        command_log(&a->command, false,
+                    ": a process has stopped accepting jobs, for example after SIGTERM");
     if (!p->had_job)
         delay_next_start(a, RESTART_US);
     process_retire(p);
@@ -416,9 +417,9 @@ static void on_hello_timeout(struct app_process *p)
     p->due_us = NEVER;
     if (p->app->options.command)
         command_log(&p->app->command, true,
-                    " has not said hello on the channel after 10 s, and gets no jobs until it "
-                    "does; it is still loading, or a start hook hangs, or it does not call its "
-                    "library's function that runs jobs, such as work()");
+                    " has not sent its hello message after 10 s and will get no jobs until it "
+                    "does; check whether it is still loading, is stuck in a start hook, or never "
+                    "calls the library function that runs jobs, such as work()");
     else
         process_retire(p);
 }

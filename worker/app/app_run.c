@@ -371,8 +371,8 @@ static void on_stop_ignored(struct app *a, struct app_run *r)
         return;
     job_id_format(r->job->id, id);
     command_log(&a->command, true,
-                ": job %s (%.*s) does not stop; its process gets no new jobs, and is ended when "
-                "its other jobs are done",
+                ": job %s (%.*s) is not stopping; its process gets no new jobs and will be "
+                "terminated when its other jobs finish",
                 id, SLICE_FMT(r->job->lane->kind));
 }
 

@@ -291,7 +291,7 @@ static void reply_or_refuse_size(struct core *core, const struct request *r, con
     }
     struct action *a = core_emit(core, ACT_REPLY_CODE, r->route, r->request);
     a->reply.error = MUSTER_ETOOBIG;
-    a->reply.text = "the answer is too large; ask for fewer jobs at a time";
+    a->reply.text = "the response is too large; request fewer jobs at a time";
 }
 
 void on_stored_jobs(struct core *core, struct op *op)

@@ -187,14 +187,14 @@ static void answer_backup(struct broker *b, const struct action *a)
         hold(b, t, a, m);
     } else if (t->phase == PHASE_RUNNING) {
         char text[DIRECTORY_MAX + 64];
-        snprintf(text, sizeof text, "another backup is being made, into %.900s", t->directory);
+        snprintf(text, sizeof text, "another backup to %.900s is in progress", t->directory);
         decline(b, a, MUSTER_EBUSY, text);
     } else if (b->stopping) {
         decline(b, a, MUSTER_ESHUTDOWN, "the broker is stopping");
     } else if (m->directory.len >= DIRECTORY_MAX) {
         decline(b, a, MUSTER_EINVAL, "directory: the path is too long");
     } else if (begin(t, b->store, m) != 0) {
-        decline(b, a, MUSTER_EIO, "no thread can be started");
+        decline(b, a, MUSTER_EIO, "cannot start a thread");
     } else {
         hold(b, t, a, m);
     }
@@ -206,7 +206,7 @@ int take_backup(struct translation *r)
     set_audit_text(r, "backup to %.*s", SLICE_FMT(directory));
     if (directory.len && directory.data[0] == '/')
         return set_answer_fn(r, answer_backup);
-    return record_refusal(r, MUSTER_EINVAL, "directory: it must be an absolute path");
+    return record_refusal(r, MUSTER_EINVAL, "directory: must be an absolute path");
 }
 
 /* ---- turns ---- */

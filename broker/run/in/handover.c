@@ -12,10 +12,9 @@ static void reply_to_handover(struct broker *b, const struct action *a)
     buf_reset(&b->body);
     if (!standbys_count_ready(&standbys)) {
         apply_reply(b, a->route, a->request, MUSTER_ENOTFOUND,
-                    standbys.count
-                        ? standby_watch_why_unready(&standbys)
-                        : "no standby is there to take over; start another musterd with the same "
-                          "store");
+                    standbys.count ? standby_watch_why_unready(&standbys)
+                                   : "no standby is available to take over; start another musterd "
+                                     "with the same store");
         return;
     }
     apply_reply(b, a->route, a->request, 0, NULL);

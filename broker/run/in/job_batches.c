@@ -16,7 +16,7 @@ static void reply_with_refusal(struct broker *b, const struct action *a, struct 
                    error == MUSTER_ENOTFOUND
                        ? "does not exist; a batch is kept for 24 hours after its last job"
                    : error == MUSTER_EDENIED
-                       ? "belongs to a queue that this key is not for"
+                       ? "belongs to a queue that this key has no access to"
                        : "has not kept all results, because the disk was nearly full");
     apply_reply(b, a->route, a->request, error, text);
 }
@@ -110,7 +110,7 @@ int translate_job_batches(struct translation *r)
     }
     if (m->state.len && state == JOB_BATCH_STATE_COUNT)
         return record_refusal(r, MUSTER_EINVAL,
-                              "state: a batch is open, running, parked, failed or completed");
+                              "state: must be open, running, parked, failed or completed");
     int error = check_name_or_pattern(r, "name", m->name);
     if (error)
         return error;

@@ -105,7 +105,8 @@ int take_cancel(struct translation *r)
     if ((cancel->ids.len != 0) == (cancel->all != 0))
         return record_refusal(r, MUSTER_EINVAL, "CANCEL needs either ids or a filter, not both");
     if (cancel->all && cancel->unless_running)
-        return record_refusal(r, MUSTER_EINVAL, "unless_running needs ids; a filter has state");
+        return record_refusal(r, MUSTER_EINVAL,
+                              "unless_running requires ids; with a filter, use state instead");
     if (cancel->all)
         return take_cancel_all(r);
     r->event->ids.ids = cancel->ids;
@@ -175,11 +176,12 @@ static int take_search(struct translation *r, const struct msg_list *list)
                                   .blocked = (enum blocked_filter)list->blocked};
     if (list->unique_key.len && (!list->queue.len || !list->kind.len || list->key.len))
         return record_refusal(r, MUSTER_EINVAL,
-                              "a unique key needs a queue and a kind, and no idempotency key");
+                              "a unique key requires a queue and a kind, and cannot be combined "
+                              "with an idempotency key");
     if (list->queues.count)
         search->within = take_patterns(r->translator, &list->queues);
     if (!text_search_begin(&words, list->text))
-        return record_refusal(r, MUSTER_EINVAL, "text: at most %d words can be looked for",
+        return record_refusal(r, MUSTER_EINVAL, "text: a search can have at most %d words",
                               TEXT_SEARCH_WORDS);
     return 0;
 }
@@ -222,7 +224,7 @@ int take_parked(struct translation *r)
         return record_refusal(r, MUSTER_EINVAL, "PARKED needs either ids or a filter, not both");
     if (parked->all && parked->action == PARKED_RUN_DELAYED)
         return record_refusal(r, MUSTER_EINVAL,
-                              "delayed jobs are run now by their ids, not by a filter");
+                              "to run delayed jobs now, select them by ID, not with a filter");
     r->event->parked.action = (uint8_t)parked->action;
     r->event->parked.all = parked->all != 0;
     r->event->parked.ids = parked->ids;
@@ -319,7 +321,8 @@ static int check_sender(struct translation *r, const struct row *row)
                               principal_role(key), msg_type_name(r->msg->type));
     if (row->whole && !access_is_whole(&key->access))
         return record_refusal(r, MUSTER_EDENIED,
-                              "the key %s is for some queues only, and this concerns all (%s)",
+                              "the key %s is restricted to some queues, but this request requires "
+                              "access to all queues (%s)",
                               key->name, msg_type_name(r->msg->type));
     return 0;
 }

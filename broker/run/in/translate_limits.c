@@ -29,10 +29,10 @@ static int parse_and_authorize_scope(struct translation *r, const struct msg_lim
                    what, SLICE_FMT(to->name), part, SLICE_FMT(to->group));
     if (!m->kind.len == !m->queue.len)
         return record_refusal(r, MUSTER_EINVAL,
-                              "a limit is for either a queue or a kind: name one");
+                              "a limit applies to either a queue or a kind; specify exactly one");
     if (m->kind.len && (of_group || m->each_group))
         return record_refusal(r, MUSTER_EINVAL,
-                              "groups belong to a queue: name it instead of the kind");
+                              "groups belong to a queue; specify a queue instead of a kind");
     if (of_group && m->each_group)
         return record_refusal(r, MUSTER_EINVAL, "use either group_key or each_group, not both");
     if (of_group && (!m->group_key.len || !utf8_is_text(m->group_key)))
@@ -45,7 +45,7 @@ static int parse_and_authorize_scope(struct translation *r, const struct msg_lim
         return check_queue_access(r, m->queue);
     return record_refusal(
         r, MUSTER_EDENIED,
-        "the key %s is for some queues only, and the limit of a kind concerns all",
+        "the key %s is restricted to some queues, but a kind's limit applies to all queues",
         r->sender->name);
 }
 
@@ -54,20 +54,19 @@ static int check_limit_values(struct translation *r, const struct msg_limit_set 
     if (!fields_to_limit_parts(m->has | m->unset))
         return record_refusal(r, MUSTER_EINVAL, "nothing to set or unset");
     if (m->has & RATE_BITS && (!m->rate_count || !m->rate_period_ms))
-        return record_refusal(
-            r, MUSTER_EINVAL,
-            "rate: needs a count and a period, both above 0; to start nothing, set the "
-            "concurrency to 0");
+        return record_refusal(r, MUSTER_EINVAL,
+                              "rate: needs a count and a period, both above 0; to stop jobs from "
+                              "starting, set the concurrency to 0");
     if (m->has & BIT(burst) && !m->burst)
         return record_refusal(r, MUSTER_EINVAL, "burst: must be at least 1");
     if (m->has & BIT(max_waiting) && !m->max_waiting)
         return record_refusal(r, MUSTER_EINVAL, "max_waiting: must be at least 1");
     if (m->max_waiting && r->event->limit_set.to.scope != LIMIT_OF_QUEUE)
         return record_refusal(r, MUSTER_EINVAL,
-                              "max_waiting: is for a queue, not for kinds or groups");
+                              "max_waiting: applies only to queues, not to kinds or groups");
     if (m->each_group && m->hold_ms)
         return record_refusal(r, MUSTER_EINVAL,
-                              "hold: cannot be for each group; hold the queue instead");
+                              "hold: cannot be set for each group; hold the queue instead");
     return 0;
 }
 

@@ -42,8 +42,8 @@ static int parse_number_option(struct translation *r, enum job_option option, ui
     const struct job_option_row *row = &job_option_rows[option];
     uint32_t small = (uint32_t)value;
     if (value < row->least)
-        return record_refusal(r, MUSTER_EINVAL, "%s: at least %" PRIu64 "%s", row->key, row->least,
-                              row->kind == JOB_OPTION_IS_DURATION ? " ms" : "");
+        return record_refusal(r, MUSTER_EINVAL, "%s: must be at least %" PRIu64 "%s", row->key,
+                              row->least, row->kind == JOB_OPTION_IS_DURATION ? " ms" : "");
     if (members[option].bytes == sizeof small)
         memcpy(ret, &small, sizeof small);
     else

@@ -25,11 +25,10 @@ int check_name(struct translation *r, const char *field, struct slice name)
 {
     if (name_valid(name))
         return 0;
-    return record_refusal(
-        r, MUSTER_EINVAL,
-        "%s: a name has 1 to %d bytes of [A-Za-z0-9._:/-] and begins with a letter or "
-        "digit",
-        field, NAME_MAX_BYTES);
+    return record_refusal(r, MUSTER_EINVAL,
+                          "%s: a name must be 1 to %d characters from [A-Za-z0-9._:/-], starting "
+                          "with a letter or digit",
+                          field, NAME_MAX_BYTES);
 }
 
 int check_optional_name(struct translation *r, const char *field, struct slice name)
@@ -46,7 +45,7 @@ int check_queue_access(struct translation *r, struct slice queue)
 {
     if (access_covers(&r->sender->access, queue))
         return 0;
-    return record_refusal(r, MUSTER_EDENIED, "queue: the key %s is not for \"%.*s\"",
+    return record_refusal(r, MUSTER_EDENIED, "queue: the key %s has no access to \"%.*s\"",
                           r->sender->name, SLICE_FMT(queue));
 }
 

@@ -25,13 +25,13 @@ static const char *find_problem(const struct step_request *step)
     if (step->value.len && wire_value_check(step->value))
         return "its value is not exactly one msgpack value";
     if (step->state == STEP_DONE ? has_error : step->value.len > 0)
-        return "a step that is done has no error, and others have no value";
+        return "a step that is done cannot have an error, and other steps cannot have a value";
     if (step->signals.len && (step->type != STEP_WAIT || step->state != STEP_OPEN))
-        return "only an open wait has signals";
+        return "only an open wait can have signals";
     if (step->signals.len && !step_signals_valid(step->signals))
         return "signals must be " STEP_SIGNALS_RULE;
     if (step_signals_include(step->signals, step->name))
-        return "it has the name of its signal; give the wait another name";
+        return "the wait has the same name as its signal; rename the wait";
     return NULL;
 }
 
@@ -39,7 +39,7 @@ static int check_step_content(struct translation *r, const struct step_request *
 {
     uint32_t max = r->translator->max_payload;
     if (!step_name_valid(step->name))
-        return record_refusal(r, MUSTER_EINVAL, "name: the name of a step has " STEP_NAME_RULE);
+        return record_refusal(r, MUSTER_EINVAL, "name: a step name must be " STEP_NAME_RULE);
     if (slice_is(step->name, STEP_KEYS_NAME))
         return record_refusal(r, MUSTER_EINVAL,
                               "name: " STEP_KEYS_NAME " is reserved; use another");

@@ -288,8 +288,9 @@ static void reply(struct broker *b, const struct action *a, struct msg *msg)
         msg->reply.text = slice_str(a->reply.text ? a->reply.text : err_text(a->reply.error));
     }
     if (b->body.error) {
-        msg->reply = (struct msg_reply){.code = slice_str(err_code(MUSTER_ETOOBIG)),
-                                        .text = slice_str("the answer is too large; ask for less")};
+        msg->reply =
+            (struct msg_reply){.code = slice_str(err_code(MUSTER_ETOOBIG)),
+                               .text = slice_str("the response is too large; request less data")};
     } else {
         msg->reply.body = buf_slice(&b->body);
     }

@@ -95,7 +95,7 @@ int verify_schedule_gone(struct verify *v, struct slice key, struct slice value)
         v->schedule_seen = number;
     int error = is_in(v, TABLE_SCHEDULE, number, &exists);
     if (!error && exists)
-        verify_problem(v, TABLE_SCHEDULE_GONE, key, "a schedule that is there cannot be gone");
+        verify_problem(v, TABLE_SCHEDULE_GONE, key, "an existing schedule is marked as deleted");
     return error;
 }
 

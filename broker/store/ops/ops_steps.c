@@ -194,8 +194,8 @@ static int save_step(struct step_edit *x)
     if (has_new_value && totals->value_bytes + x->step->value.len > x->request->max_bytes)
         return refuse_step_request(
             x, MUSTER_ETOOBIG,
-            "the values of a job's steps can have at most 4 MiB together (or max-payload, "
-            "if that is more); store large data elsewhere, and return its name");
+            "a job's step values can total at most 4 MiB (or max-payload, if that is more); store "
+            "large data elsewhere, and return its name");
     if (x->step->number == 0)
         x->step->number = ++totals->count;
     totals->value_bytes += x->step->value.len;
@@ -245,8 +245,8 @@ static const char *choose_signal(const struct step_list *list, struct slice name
         if (signal && signal->signal_hash && (!*ret || signal->number < (*ret)->number))
             *ret = signal;
     }
-    return all_taken ? "an earlier wait has taken its signal, and a job gets each signal only "
-                       "once; put a number into the signal's name"
+    return all_taken ? "an earlier wait has consumed its signal, and a job gets each signal only "
+                       "once; add a number to the signal's name"
                      : NULL;
 }
 
@@ -304,10 +304,9 @@ static int write_step_for_run(struct step_edit *x)
     if (error || x->op->result)
         return error;
     if (!is_step_type_compatible(step, x->request->type))
-        return refuse_step_request(
-            x, MUSTER_EINVAL,
-            "the job has a step of another type with this name, or has got a signal "
-            "with it; rename the step");
+        return refuse_step_request(x, MUSTER_EINVAL,
+                                   "the job already has a signal or a step of another type with "
+                                   "this name; rename the step");
     /* A closed step stays as it is, but the job is updated: if only signals came before, it still
      * has its expiry. */
     if (step->state != STEP_OPEN)
@@ -346,17 +345,17 @@ static int answer_signal_without_change(struct step_edit *x, const struct step *
 {
     if (step->signals.len && slice_eq(step->name, x->request->name))
         return refuse_step_request(x, MUSTER_ECONFLICT,
-                                   "it takes signals of other names; send one of those");
+                                   "it is waiting for signals with other names; send one of those");
     x->op->step.duplicate = step->signal_hash == hash;
     if (x->op->step.duplicate)
         return 0;
     if (step->type == STEP_RUN)
         return refuse_step_request(x, MUSTER_ECONFLICT,
-                                   "it is a step that runs code, and takes no signal");
+                                   "this step runs code and does not accept signals");
     if (step->signal_hash)
         return refuse_step_request(x, MUSTER_ECONFLICT,
-                                   "it has already got a signal with another value");
-    return refuse_step_request(x, MUSTER_ETOOLATE, "its time was over before the signal came");
+                                   "it has already received a signal with a different value");
+    return refuse_step_request(x, MUSTER_ETOOLATE, "the wait timed out before the signal arrived");
 }
 
 /* A sender whose answer was lost repeats the signal, and the job may have ended meanwhile. */
@@ -377,7 +376,8 @@ static int answer_signal_for_ended_job(struct step_edit *x, uint64_t hash)
     if (!error && step && step->state != STEP_OPEN)
         return answer_signal_without_change(x, step, hash);
     return error ? error
-                 : refuse_step_request(x, MUSTER_ESTATE, "the job has ended, and takes no signal");
+                 : refuse_step_request(x, MUSTER_ESTATE,
+                                       "the job has ended and no longer accepts signals");
 }
 
 static bool is_array(struct slice value)
@@ -453,7 +453,7 @@ static int apply_signal(struct step_edit *x)
         !is_array(x->request->value))
         return refuse_step_request(
             x, MUSTER_ECONFLICT,
-            "it waits for other jobs, and takes only the list of their results");
+            "it is waiting for other jobs and accepts only the list of their results");
     error = close_step_by_signal(x, hash);
     x->copies_signal = true;
     return error || x->op->result ? error : pass_signal_to_wait(x, hash);
