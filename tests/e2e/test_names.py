@@ -134,7 +134,7 @@ class Servers(NamesCase):
         answer = self.muster("--broker", "tcp://lost.example:7670", "--timeout", "1s", "queues",
                              status=4)
         self.assertLess(quiet_time() - begun, 1 + SECOND, answer)
-        self.assertIn('no name server answers for "lost.example"', answer.err)
+        self.assertIn('no response from the name server for "lost.example"', answer.err)
         shown = self.json("wait", job)[0]
         self.assertEqual((shown["state"], shown["losses"], len(shown["attempts"])),
                          ("completed", 0, 1))

@@ -55,7 +55,7 @@ await runInBrowser(`${address}/jobs`, async page => {
     await runPythonStep("approve elsewhere");
     await heading(/^order is waiting for the signal “paid”$/);
     await button("Send signal").click();
-    await alert(/approved.*another value/);
+    await alert(/approved.*a different value/);
     await value.press("Escape");
 
     // The keyboard reopens the form, because the focus is back on its button.

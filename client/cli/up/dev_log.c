@@ -39,8 +39,8 @@ static const struct {
  * printed its error. */
 static const char *reword_if_start_failure(const char *text)
 {
-    if (fnmatch("--app * cannot be started: it ended (exit status 1) before it said hello*", text,
-                0))
+    if (fnmatch("--app * cannot be started: it ended (exit status 1) before it sent its hello*",
+                text, 0))
         return text;
     return strstr(text, "; the old code keeps running")
                ? "your new code did not start; the previous version runs until you save a fix"

@@ -85,21 +85,22 @@ class Actions(UpCase):
             "on: job.parkd, command: x": '11: unknown event "job.parkd"; did you mean "job.parked"',
             "on: job.parked": "3: the rule has no action",
             "command: x": "3: the rule has no event",
-            "on: job.parked, command: x, job: y": "35: a rule has one action",
+            "on: job.parked, command: x, job: y": "35: a rule can have only one action",
             "on: job.parked, command: x, for: 5m": "35: `for` has no effect with job.parked",
-            "on: broker.down, job: y": "24: a broker that is down takes no job",
+            "on: broker.down, job: y": "24: cannot submit a job while the broker is down",
             "on: job.parked, command: x, every: 5": "42: every ",
-            "on: job.parked, command: x, queue: []": "42: queue: a list has",
-            "on: job.parked, command: x, queue: {a: b}": "42: queue: write a name",
-            "on: job.parked, command: x, queue: ''": "42: queue: write a name",
+            "on: job.parked, command: x, queue: []": "42: queue: a list must have",
+            "on: job.parked, command: x, queue: {a: b}": "42: queue: expected a name",
+            "on: job.parked, command: x, queue: ''": "42: queue: expected a name",
             "on: job.parked, slack: {env: UNSET}": "30: slack: this variable is not set; export",
             "on: job.parked, slack: {file: none}": "30: slack: this file does not exist",
-            "on: job.parked, slack: {env: SECRET}": "30: slack: a URL begins with",
-            f"on: job.parked, slack: '{url} x'": "30: slack: a URL is one line",
+            "on: job.parked, slack: {env: SECRET}": "30: slack: expected a URL that starts with",
+            f"on: job.parked, slack: '{url} x'": "30: slack: the URL must be a single line",
             f"on: job.parked, 'slack:{url}'": '23: unknown key "..."',
             f"job: '{url}', on: job.parked": "12: job: a URL belongs under",
-            f"secret: {SECRET}, on: job.parked, webhook: '{url}'": "15: secret: keep it out",
-            f"secret: {{env: SLACK_URL}}, on: job.parked, webhook: '{url}'": "15: secret: a secret",
+            f"secret: {SECRET}, on: job.parked, webhook: '{url}'": "15: secret: do not put the",
+            f"secret: {{env: SLACK_URL}}, on: job.parked, webhook: '{url}'":
+                "15: secret: the secret",
         }
         self.save_file("a.yaml", "alerts:\n" + "".join(
             f"  {chr(97 + i)}: {{{rule}}}\n" for i, rule in enumerate(mistakes)))
@@ -118,7 +119,7 @@ class Actions(UpCase):
         self.assertEqual((data["id"], data["url"]), (headers["webhook-id"], "http://page/errors"))
         self.save_and_test_rule(webhook=self.webhook_url("endlessly"))
         self.assertNotIn("webhook-signature", self.got.pop()[1])
-        for how, said in (("503", "answered 503"), ("302", "redirects are not followed")):
+        for how, said in (("503", "returned HTTP 503"), ("302", "redirects are not followed")):
             self.assertIn(said, self.save_and_test_rule(1, webhook=self.webhook_url(how)))
         self.assertEqual(len(self.got), 2)
         self.assertIn("within 100ms",
@@ -132,7 +133,7 @@ class Actions(UpCase):
                             (f"Cannot POST /410/{TOKEN}", ""), ("letters", ""), ("é" * 9999, "")):
             self.server.answer = lambda *_, text=text: (None, {}, text)
             said = self.save_and_test_rule(1, slack=self.webhook_url("410") + "/letters")
-            self.assertTrue(said.endswith(f"answered 410{shown}\n"), said)
+            self.assertTrue(said.endswith(f"returned HTTP 410{shown}\n"), said)
 
     def start_broker_and_prime_alerts(self, **rules: dict[str, Any]) -> Alerts:
         """Starts a broker, and runs muster-alerts once with these rules on job.parked. Returns it

@@ -45,10 +45,10 @@ class Reload(Case):
         program = alerts.start()
         alerts.write_rules(parked={"on": "job.parkd"})
         alerts.reload()
-        self.assertRegex(program.log(), r"alerts.yaml:1:\d+: unknown event.*\n.*old rules stay")
+        self.assertRegex(program.log(), r"alerts.yaml:1:\d+: unknown event.*\n.*old rules remain")
         (self.cluster.folder / "alerts.yaml").unlink()
         alerts.reload()
-        self.assertRegex(program.log(), r"cannot be read.*\n.*old rules stay")
+        self.assertRegex(program.log(), r"cannot be read.*\n.*old rules remain")
         park_new_jobs(self.cluster)
         alerts.wait_message("parked")
 
@@ -67,7 +67,7 @@ class Reload(Case):
         self.muster("parked", "delete", "--all")  # Now only the pending messages know of the job.
         alerts.write_rules(wrong=PARKED, gated=gated)
         alerts.reload()
-        self.assertIn("rule gone is gone, and so is its message", program.log())
+        self.assertIn("rule gone was removed; discarding its message", program.log())
         wait_for(lambda: not any("sleep 987" in words for _, words in marked(self.cluster.marker)),
                  "the end of its command")
         self.assertEqual(kinds_in([alerts.wait_message("wrong")]), ["first"])

@@ -25,7 +25,7 @@ class ShardAway(ShardsCase):
     def count_alerts_until_failover(self) -> int:
         """Delivers alerts until one is sent to another broker, and returns how many that took."""
         count = 0
-        while "goes to another broker" not in self.program.log():
+        while "to another broker because" not in self.program.log():
             self.park_and_await_alert()
             count += 1
         return count
@@ -37,7 +37,7 @@ class ShardAway(ShardsCase):
         self.brokers[2].kill()
         before = len(self.alert_ids_stored_in(0, 1))
         count = self.count_alerts_until_failover()
-        self.assertRegex(self.program.log(), r"goes to another broker; shard 2 at tcp")
+        self.assertRegex(self.program.log(), r"to another broker because shard 2 at tcp")
         self.assertEqual(len(set(self.alert_ids_stored_in(0, 1))), before + count)
         self.assertEqual(len(self.alert_ids_stored_in(0, 1)), before + count)
 
@@ -45,7 +45,7 @@ class ShardAway(ShardsCase):
         self.brokers[2].kill()
         self.start_alerts()
         count = self.count_alerts_until_failover()
-        self.assertIn(f"the broker at {self.endpoint_list(2)} is missing", self.program.log())
+        self.assertIn(f"the broker at {self.endpoint_list(2)} is unavailable", self.program.log())
         self.start_shard(2)
         while not self.alert_ids_stored_in(2):
             self.park_and_await_alert()

@@ -194,7 +194,7 @@ class Events(Case):
         refuse.unlink()
         self.assertEqual(alerts.wait_message("parked")["id"],
                          alerts.wait_message("parked", how="refused")["id"])
-        self.assertRegex(program.log(), r"(?s)it is damaged.*not delivered: .*503.*attempt in 1 s")
+        self.assertRegex(program.log(), r"(?s)is corrupt.*not delivered: .*503.*attempt in 1 s")
 
 
 class Conditions(Case):

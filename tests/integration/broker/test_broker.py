@@ -67,8 +67,8 @@ class Starting(Case):
     def test_wrong_settings(self):
         path = self.file("lease: 10s\nheartbeet: 1s\n")
         for flags, words in (
-                ([f"--config={path}"], f"{path}:2:1: unknown key \"heartbeet\"; the nearest is "
-                                       "\"heartbeat\""),
+                ([f"--config={path}"],
+                 f"{path}:2:1: unknown key \"heartbeet\"; the closest match is \"heartbeat\""),
                 (["--lease=10"], 'lease "10" is not a duration'),
                 (["--no-such-flag"], "unknown option --no-such-flag"),
                 (["--frontend=tcp://*:*"], "set `insecure: true`"),

@@ -164,7 +164,7 @@ class Defaults(Case):
                 ("--kind=k", "--idempotency-key=x"): "--idempotency-key"}.items():
             with self.subTest(words=words):
                 self.assertIn(text, self.muster("defaults", "set", *words, status=2).err)
-        for fields, text in (({"kind": "k", "max_attempts": 0}, "max_attempts: at least 1"),
+        for fields, text in (({"kind": "k", "max_attempts": 0}, "max_attempts: must be at least 1"),
                              ({"kind": "k", "queue": "q", "priority": 1}, "either kind or queue"),
                              ({"priority": 1}, "queue: a name"),
                              ({"kind": "k"}, "nothing to set")):

@@ -198,13 +198,14 @@ class Flow(WebCase):
                 ({"keep_result": True}, "{keep_result} needs {batch}"),
                 ({"unique_key": "a", "batch": "b"}, "{unique_key} cannot be combined with {batch}"),
                 ({"unique_key": "a", "after": "b"}, "{unique_key} cannot be combined with {after}"),
-                ({"batch": "b", "after": "a,b"}, "{after} cannot have the name in {batch}"),
+                ({"batch": "b", "after": "a,b"},
+                 "{after} cannot include the name given in {batch}"),
                 ({"after": "a", "run_if": "done"}, "must be completed, ended or failed"),
-                ({"batch": "a*"}, '{batch}: "a*" is not a name'),
+                ({"batch": "a*"}, '{batch}: "a*" is not a valid name'),
                 ({"after": "a,"}, "{after}: a name must not be empty"),
-                ({"after": "a,b,a"}, "{after}: a is there twice"),
+                ({"after": "a,b,a"}, "{after}: a is listed twice"),
                 ({"after": ",".join(map(str, range(33)))}, "{after}: more than 32 batches"),
-                ({"after": "6h097rrsr0000"}, "is a job's ID, but jobs wait for batches"),
+                ({"after": "6h097rrsr0000"}, "is a job ID, but jobs can only wait for batches"),
                 ({"after": "a"}, "batch a has no members")):
             for way in self.submit_by_flags, self.submit_by_post, self.submit_by_library:
                 names = self.FLAGS if way == self.submit_by_flags else {
@@ -217,7 +218,7 @@ class Flow(WebCase):
                                ({"ordered": "yes"}, "ordered: must be false or true"),
                                ({"unique_key": "a", "ordered": False}, "if the job is not ordered"),
                                ({"after": ["a", 1]}, "after: not an array of strings"),
-                               ({"after": ["a,b"]}, '"a,b" is not a name'),
+                               ({"after": ["a,b"]}, '"a,b" is not a valid name'),
                                ({"after": ["a" * 128] * 40}, "more than 32 batches"),
                                ({"idempotency_until": "ended"}, "needs idempotency_key"),
                                ({"after": [], "expect": 2}, "expect needs after"),
@@ -264,7 +265,8 @@ class Flow(WebCase):
                 waiter = self.show(way({"after": ",".join(after), "run_if": "ended",
                                         "expect": "0"}))
                 self.assertEqual((waiter["after"], waiter["run_if"]), (after, "ended"))
-                self.assertIn("fewer than the 2 members", way({"after": name, "expect": "2"}))
+                self.assertIn("fewer than the expected 2 members",
+                              way({"after": name, "expect": "2"}))
                 self.assertIn(f"batch {after[0]} has ended", way({"batch": after[0]}))
         ended = self.json("batch", "show", after[0])["ended_at"]
         self.assertIn(f"ended at {ended}", self.submit_by_flags({"batch": after[0]}))

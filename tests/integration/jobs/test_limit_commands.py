@@ -99,7 +99,7 @@ class Commands(Case):
             "set --queue q --concurrency 1 --rate 5": '--rate: "5" has no period; write 5/s',
             "set --queue q --rate 5/0s": "has a period of 0",
             "set --queue q --concurrency -1": "is not a number from 0 to 1000000",
-            "set --queue q --hold 25h": "the longest is 1d",
+            "set --queue q --hold 25h": "the maximum is 1d",
             "set --queue q --rate none --burst 5": "--burst needs a rate",
             "set --queue q": "nothing to set",
             "set --rate 5/s": "needs --queue or --kind",

@@ -48,8 +48,8 @@ class Limits(KeyCase):
                 ({"queue": "q", "each_group": 1, "group_key": "g", **RATE}, "not both"),
                 ({"queue": "q", "group_key": "", **RATE}, "group_key: must be 1 to 256 bytes"),
                 ({"queue": "q", "max_waiting": 0}, "max_waiting: must be at least 1"),
-                ({"kind": "k", "max_waiting": 5}, "not for kinds or groups"),
-                ({"queue": "q", "group_key": "g", "max_waiting": 5}, "not for kinds or groups"),
+                ({"kind": "k", "max_waiting": 5}, "not to kinds or groups"),
+                ({"queue": "q", "group_key": "g", "max_waiting": 5}, "not to kinds or groups"),
                 ({"queue": "q"}, "nothing to set"),
                 ({"queue": "q", "rate_count": 5}, "a count and a period"),
                 ({"queue": "q", "rate_count": 0, "rate_period_ms": 1}, "concurrency to 0"),
@@ -63,7 +63,7 @@ class Limits(KeyCase):
                 self.assertEqual(answer.code, "invalid")
                 self.assertIn(text, answer.text)
         some = self.cluster.client(key=self.some)
-        self.assertIn("concerns all", self.assertDenied(some, "LIMIT_SET", kind="k", **RATE))
+        self.assertIn("to all queues", self.assertDenied(some, "LIMIT_SET", kind="k", **RATE))
         self.assertDenied(some, "LIMIT_SET", queue="other", **RATE)
         self.assertEqual(self.admin.ask("LIMITS")[0], [])
         self.assertIsNone(some.ask("LIMIT_SET", queue="mine", **RATE)[1].code)

@@ -129,7 +129,7 @@ class Shards(Case):
         for command in "cancel", "wait":
             answer = self.muster(*hurry, command, there, here, status=4)
             self.assertEqual(answer.out.split(), [here, "cancelled"])
-            self.assertIn(f"job {there}: no broker answers", answer.err)
+            self.assertIn(f"job {there}: cannot reach the broker", answer.err)
             self.assertIn(away, answer.err)
 
     def test_one_that_refuses(self):
@@ -156,10 +156,10 @@ class Shards(Case):
         self.json("submit", "k")
         queues = self.muster("--broker", self.both, "queues", status=0)
         self.assertIn("default", queues.out)
-        self.assertIn(f"the broker at {refuses} is missing from this result: the broker refuses "
+        self.assertIn(f"the broker at {refuses} is missing from this result: the broker rejected "
                       "this key", queues.err)
         answer = self.muster("--broker", self.both, "--timeout=3s", "cancel", "--all", status=5)
-        self.assertIn(f"muster: {refuses}: the broker refuses this key", answer.err)
+        self.assertIn(f"muster: {refuses}: the broker rejected this key", answer.err)
 
     def test_commands_about_one_broker(self):
         """They name the one whose answer it is, the first to be connected, or ask for one."""

@@ -150,7 +150,7 @@ class Away(Shared):
 class Monitored(Told, PairCase):
     def test_the_broker_is_not_blamed(self):
         self.postgres.stop()
-        long_enough = re.compile(r"cannot serve now: nothing can be stored for (?![12] s)")
+        long_enough = re.compile(r"temporarily unavailable: nothing can be stored for (?![12] s)")
         wait_for(lambda: long_enough.search(self.ask("GET", "/readyz").body), self.web.log)
         metrics = self.metrics()
         self.assertEqual((metrics["up"], metrics["unhealthy_reason database_away"]), (1, 1))

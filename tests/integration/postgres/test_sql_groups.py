@@ -114,7 +114,7 @@ class Groups(FromSql):
         self.wait_inbox_empty(timeout=30)
         self.assertRegex(self.sql("SELECT refused FROM muster.inbox ORDER BY id"),
                          r"^batch empty has ended.*\n.*limit is 1024.*\n"
-                         r"batch d has had fewer than the 2 members.*$")
+                         r"batch d has fewer than the expected 2 members.*$")
         last = self.job_by_key("last")
         self.assertEqual((last["after"], last["run_if"]), (["b", "c"], "failed"))
         wait_for(lambda: self.sql("SELECT batch FROM muster.jobs WHERE 'a' = ANY (after)") == "b",

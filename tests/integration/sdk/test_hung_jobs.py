@@ -287,7 +287,7 @@ class RealWorker(Case):
         process = Process(self, "patient", drain_timeout="1m")
         other, late = process.start_job(), process.start_job("--run-timeout=1s")
         process.expect_stop("timeout", late)
-        wait_for(lambda: "does not stop" in process.worker.log(), "the job counts as stuck")
+        wait_for(lambda: "is not stopping" in process.worker.log(), "the job counts as stuck")
         process.send(other, ok=True)
         process.expect_stop("timeout", late, interrupt=True)
         self.wait_state(other.id, "completed")

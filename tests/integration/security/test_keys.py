@@ -150,7 +150,7 @@ class Programs(KeyCase):
         other = self.keys.make("other", "broker").line
         for name, environment, words in (
                 ("a", {**self.worker.environment(), "MUSTER_SERVER_KEY": other}, "server-key"),
-                ("b", self.ann.environment(), "refuses this key"), ("c", {}, "require keys")):
+                ("b", self.ann.environment(), "rejected this key"), ("c", {}, "requires keys")):
             worker = self.cluster.start_worker(name=name, kinds={"work": "true"}, wait=False,
                                                environment=environment)
             wait_for(lambda worker=worker, words=words: words in worker.log(), words)

@@ -101,7 +101,7 @@ class Roles(TokenCase):
         stored, refused = Answer(response).json_lines()
         self.assertEqual((stored["line"], stored["duplicate"]), (1, False))
         self.assertEqual((refused["line"], refused["error"]["code"]), (2, "denied"))
-        self.assertIn("from this line on", refused["error"]["message"])
+        self.assertIn("this line and the following lines", refused["error"]["message"])
 
     def test_waiting_ends_with_its_token(self):
         """A request that waits for a job gets no result if its token is revoked before the job
@@ -125,7 +125,7 @@ class Roles(TokenCase):
         self.revoke_token("operate")
         self.cluster.broker.signal(signal.SIGCONT)
         self.assert_problem(Answer(self.connection.getresponse()), 403, "denied",
-                            "repeat the call for the rest")
+                            "repeat the request for the remaining jobs")
 
     def test_a_browser(self):
         """A browser exchanges its token for a cookie, which stays valid after a restart."""
@@ -230,8 +230,8 @@ class Reach(TokenCase):
         shop = self.auth_header("shop")
         self.post("/v1/jobs", {"kind": "none", "queue": "shop.b"}, 201, **shop)
         self.post("/v1/jobs", {"kind": "none"}, 403, **shop)
-        self.assertIn('audit: refused order="POST /v1/jobs" text="the token shop is not for the '
-                      'queue default"', self.web.log())
+        self.assertIn('audit: refused order="POST /v1/jobs" text="the token shop has no access '
+                      'to the queue default"', self.web.log())
         lines = self.ask("POST", "/v1/jobs/bulk", '{"kind":"none","queue":"shop.b"}\n'
                          '{"kind":"none","queue":"other"}\n', **shop).json_lines()
         self.assertNotIn("error", lines[0])
@@ -353,14 +353,14 @@ class Start(WebCase):
         self.connection.close()
         self.web.stop()
         self.start_web()
-        self.assert_problem(self.ask("GET", path), 401, "denied", "started again", "--tokens")
+        self.assert_problem(self.ask("GET", path), 401, "denied", "has restarted", "--tokens")
 
     def test_refused(self):
         """muster web refuses to serve other machines without tokens. The address here is reserved
         for examples, and the check comes before the bind."""
         for flag, said in (("--listen=192.0.2.1:*", "serving other machines"),
-                           ("--public-url=https://jobs.example", "which needs tokens"),
-                           ("--public-url=jobs.example", "not an address such as"),
+                           ("--public-url=https://jobs.example", "tokens are required"),
+                           ("--public-url=jobs.example", "expected a URL such as"),
                            ("--tokens=/nowhere/tokens", "cannot read /nowhere/tokens")):
             refused = self.cluster.start("refused", [bin_folder() / "muster-web",
                                                      "--listen=127.0.0.1:*", flag])

@@ -90,7 +90,7 @@ class Groups(Case):
 
     def test_faults(self):
         for query, words in (("look=0", "1 to 100000"), ("group=x", "16 hexadecimal digits"),
-                             ("since=yesterday", "a time such as"), ("before=1", "a job's id"),
+                             ("since=yesterday", "a time such as"), ("before=1", "a job ID"),
                              ("state=ready", "unknown parameter")):
             with self.subTest(query=query):
                 self.assert_problem(self.ask("GET", f"/v1/errors?{query}"), 400, "invalid", words)
@@ -154,7 +154,7 @@ class Orders(Case):
     def test_faults(self):
         job = "6h8jeybb000r0"
         for body, words in (({"ids": []}, "1 to 1000"), ({"ids": [job] * 1001}, "1 to 1000"),
-                            ({"ids": [5]}, "the body must be"), ({"ids": ["x"]}, "a job's id"),
+                            ({"ids": [5]}, "the body must be"), ({"ids": ["x"]}, "a job ID"),
                             ({"id": [job]}, "the body must be"), ("{", "line 1")):
             with self.subTest(body=str(body)[:40]):
                 for what in ("retry", "export"):

@@ -28,7 +28,7 @@ class Far(WebCase):
         self.assertGreaterEqual(times[-2], created)
         self.assertEqual(self.get(f"/v1/jobs?text=ada&until={created}")["jobs"], [])
         self.assert_problem(self.ask("GET", "/v1/jobs?text=M%FCller"), 400, "invalid",
-                            "text is not UTF-8")
+                            "text is not valid UTF-8")
         [found] = self.get("/v1/jobs?text=ada&after=0000000000000&limit=1")["jobs"]
         self.assertEqual(found["id"], job)
 
@@ -64,7 +64,7 @@ class Keys(WebCase):
         self.assertEqual(self.search_ids(**key), [])
         self.assertEqual(self.search_ids(**{**key, "queue": "other"}), [elsewhere])
         self.assert_problem(self.ask("GET", "/v1/jobs?unique_key=a&kind=hold"), 400, "invalid",
-                            "needs a queue and a kind")
+                            "requires a queue and a kind")
         self.assert_problem(self.ask("GET", "/v1/jobs?unique_key="), 400, "invalid",
                             "must not be empty")
         self.assertIn("needs --queue", self.muster("list", "--unique=a", status=2).err)

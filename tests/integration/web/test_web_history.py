@@ -110,7 +110,7 @@ class History(WebCase):
         self.data.mkdir()
         (self.data / "history").write_text("a letter to Ada\n")
         self.restart_web()
-        self.assertIn("history is no history of muster web", self.web.log())
+        self.assertIn("history is not a muster web history file", self.web.log())
         self.assertEqual((self.data / "history.old").read_text(), "a letter to Ada\n")
         self.submit("nobody")
         wait_for(lambda: self.read_queue_figure_history("default"), "a sample")
@@ -125,7 +125,7 @@ class History(WebCase):
         first = self.web
         self.connection.close()
         self.start_web(f"--data={self.data}")
-        self.assertIn("another muster web has", self.web.log())
+        self.assertIn("in use by another muster web", self.web.log())
         self.assertFalse(self.read_queue_figure_history("default"))
         first.kill()
         wait_for(lambda: self.read_queue_figure_history("default"), "the second one has the file")

@@ -30,7 +30,7 @@ class Requests(WebCase):
         self.assert_problem(self.ask("GET", "/v1/jobs?queue=a&queue=b"), 400, "invalid", "twice")
         self.assert_problem(self.ask("POST", "/v1/jobs/retry?queue=a&from_start=yes"), 400,
                             "invalid",
-                            "from_start is true or false")
+                            "from_start must be true or false")
         self.assert_problem(self.ask("GET", "/v1/jobs/%zz"), 400, "invalid", "hexadecimal")
         self.assert_problem(self.ask("POST", "/v1/queues/a%00b/pause"), 400, "invalid")
         head = self.ask("HEAD", "/healthz")

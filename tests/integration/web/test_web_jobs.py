@@ -62,7 +62,7 @@ class Submit(WebCase):
         wait_for(lambda: self.get(f"/v1/jobs/{job}")["failures"] == 1, "it has failed")
         self.assertEqual(self.post("/v1/jobs/retry?all=true&state=parked"), {"retried": 0})
         self.assert_problem(self.ask("POST", "/v1/jobs/retry?all=true&state=ready"), 400, "invalid",
-                            "state is parked")
+                            "state must be parked")
         self.assertEqual(self.post("/v1/jobs/retry?all=true"), {"retried": 1})
 
     def test_key_of_a_trigger(self):
@@ -70,7 +70,7 @@ class Submit(WebCase):
         prevent a second run."""
         self.assert_problem(self.ask("POST", "/v1/schedules/nightly/trigger",
                                      Idempotency_Key="t-1"),
-                            400, "invalid", "no Idempotency-Key", "its runs")
+                            400, "invalid", "not support Idempotency-Key", "schedule's runs")
 
     def test_trace(self):
         """The request's traceparent reaches the handler. An invalid one is ignored."""
@@ -129,7 +129,7 @@ class Trigger(WebCase):
         """The answer is 504, because the run may have started. A 503 would invite a retry that runs
         it twice."""
         self.assert_problem(self.ask("POST", "/v1/schedules/nightly/trigger"), 504, "timeout",
-                            "look at its runs")
+                            "check the schedule's runs")
 
 
 class Crowd(WebCase):

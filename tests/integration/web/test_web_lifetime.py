@@ -102,16 +102,16 @@ class Lifetime(WebCase):
         runs = worker.jobs(1)
         self.assertEqual([wire.id_text(job) for job in runs], [first])
         spare = f"/v1/jobs/{first}/cancel?unless_running=true"
-        self.assert_problem(self.ask("POST", spare), 409, "wrong_state", "a worker has it")
+        self.assert_problem(self.ask("POST", spare), 409, "wrong_state", "a worker may already")
         many = "/v1/jobs/cancel?unless_running=true"
         counts = self.post(many, {"ids": [first, self.submit("k", "--queue=new")]})
         self.assertEqual((counts["cancelled"], counts["refused"][0]["id"]), (1, first))
-        self.assert_problem(self.ask("POST", f"{many}&queue=new"), 400, "invalid", "needs ids")
+        self.assert_problem(self.ask("POST", f"{many}&queue=new"), 400, "invalid", "requires ids")
         cancelled = self.post(f"/v1/jobs/{second}/cancel?unless_running=true")
         self.assertEqual((cancelled["state"], self.show(first)["state"]), ("cancelled", "running"))
         self.cluster.restart_broker(restart_grace="1h")  # Now the job is in doubt.
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "muster web is connected")
-        self.assert_problem(self.ask("POST", spare), 409, "wrong_state", "or may have")
+        self.assert_problem(self.ask("POST", spare), 409, "wrong_state", "may already be running")
 
 
 class Copies(WebCase):

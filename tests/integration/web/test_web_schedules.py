@@ -80,7 +80,8 @@ class Schedules(Changes, WebCase):
         for path, body, said in (
                 (SHOP, {"a b": DAILY}, "a name is"), (SHOP, {"": DAILY}, "a name is"),
                 (SHOP, {"a": 1}, "is an object"), (SHOP, [], "must be an object"),
-                (SHOP, None, "it is empty"), (SHOP, "{", "not JSON"), (SHOP, {}, "allow_empty"),
+                (SHOP, None, "it is empty"), (SHOP, "{", "not valid JSON"),
+                (SHOP, {}, "allow_empty"),
                 ("/v1/schedules", {"new": DAILY}, "source must be"),
                 ("/v1/schedules/manual?source=cli", DAILY, "source must be"),
                 ("/v1/schedules/new?source=apple", DAILY, "source must be")):
@@ -181,7 +182,7 @@ class NoScheduler(Changes, WebCase):
         self.clock.set(time.time() + 180)
         wait_for(lambda: self.get("/v1/schedules/a")["owed_since"], "the broker's clock")
         self.get("/v1/calendar")
-        self.assertIn("schedule a is overdue: no scheduler runs it", self.web.log())
+        self.assertIn("schedule a is overdue: no scheduler is running it", self.web.log())
         self.assertNotIn("schedule b is overdue", self.web.log())
 
 

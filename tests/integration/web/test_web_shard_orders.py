@@ -28,10 +28,10 @@ class Orders(ShardsCase):
     def assert_shard_away_error(self, shard, path, *words, body=None, method="POST"):
         answer = self.ask(method, path, body)
         self.assert_problem(answer, 503, "no_broker",
-                            f"no answer from shard {shard} ({self.endpoint_list(shard)})")
+                            f"no response from shard {shard} ({self.endpoint_list(shard)})")
         for word in words:
             self.assertIn(word, answer.json()["detail"])
-        self.assertNotIn("may have been", answer.json()["detail"])
+        self.assertNotIn("may have", answer.json()["detail"])
         self.assertEqual(answer.headers["Muster-Missing-Shards"],
                          f"{self.endpoint_list(shard)};shard={shard}")
 
@@ -109,8 +109,8 @@ class Orders(ShardsCase):
         self.brokers[0].signal(signal.SIGSTOP)
         try:
             self.assert_problem(self.ask("POST", "/v1/jobs/cancel?kind=k"), 504, "timeout",
-                                f"1 cancelled; repeat the call for the rest: no answer from "
-                                f"shard 0 ({self.endpoint_list(0)})")
+                                "1 cancelled; repeat the request for the remaining jobs: "
+                                f"no response from shard 0 ({self.endpoint_list(0)})")
         finally:
             self.brokers[0].signal(signal.SIGCONT)
         self.get(f"/v1/jobs/{job}")
@@ -118,7 +118,7 @@ class Orders(ShardsCase):
         self.brokers[0].signal(signal.SIGSTOP)
         try:
             self.assert_problem(self.ask("POST", f"/v1/jobs/{job}/cancel"), 504, "timeout",
-                                "it may have been done")
+                                "the request may have taken effect")
         finally:
             self.brokers[0].signal(signal.SIGCONT)
 

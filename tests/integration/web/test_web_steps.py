@@ -152,8 +152,8 @@ class Steps(StepsCase):
                 ({"type": "nap"}, "step pay: type must be"),
                 ({"state": "timeout"}, "step pay: state must be"),
                 *(({"timeout_ms": ms}, "step pay: timeout_ms") for ms in (-1, "1s", 1e12)),
-                ({"value": 1}, 'step pay: the body has the unknown key "value"'),
-                *(({"result": value}, "step pay: not JSON")
+                ({"value": 1}, 'step pay: the body has an unknown key "value"'),
+                *(({"result": value}, "step pay: not valid JSON")
                   for value in (float("nan"), 2**64, "\ud800")),
                 ({"error": {"code": "x"}}, "step pay: a step that is done cannot"),
                 ({"state": "open", "result": 1}, "step pay: only a step that is done"),
@@ -164,7 +164,7 @@ class Steps(StepsCase):
                 self.assert_problem(self.post_to_job("steps", {**good, **change}), 400, "invalid",
                                     words)
         for route in "replay", "steps", "signals":
-            for body, words in ("", "JSON object"), ("[]", "JSON object"), ("{", "not JSON"):
+            for body, words in ("", "JSON object"), ("[]", "JSON object"), ("{", "not valid JSON"):
                 self.assert_problem(self.post_to_job(route, body), 400, "invalid", words)
             self.assert_problem(self.post_to_job(route, {}, job="x"), 400, "invalid")
         both = {"name": "pay", "value": 1, "error": {"code": "x"}}

@@ -37,7 +37,7 @@ class Token(unittest.TestCase):
     def test_refused(self):
         self.run_token_command("shop", "--role", "read")
         before = self.file.read_text()
-        self.assertIn("already has a token shop",
+        self.assertIn("already has a token named shop",
                       self.run_token_command("shop", "--role", "read", status=5).err)
         for words, said in ((["x"], "--role is required"),
                             (["x", "--role", "raed"], "did you mean read?"),

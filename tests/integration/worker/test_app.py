@@ -235,7 +235,7 @@ class Queues(App):
                            ("weights", {"other": 2}), ("strict", 1)):
             self.write_hello_file(queues=["x"], **{key: value})
             worker = self.launch_worker(APP)
-            self.wait_for_log_text(worker, "true or false" if key == "strict" else "with a weight")
+            self.wait_for_log_text(worker, "true or false" if key == "strict" else "to weights")
             worker.kill()
 
 
@@ -279,12 +279,12 @@ class Trouble(App):
         cancelled, _ = self.submit_and_wait_for_start(gate="never", deaf=True)
         self.json("cancel", cancelled)
         self.wait_for_log_text(worker,
-                               f"job {cancelled} (a) does not stop; its process gets no new jobs")
+                               f"job {cancelled} (a) is not stopping; its process gets no new jobs")
         second_neighbour, second_pid = self.submit_and_wait_for_start(gate="gate")
         self.assertNotEqual(second_pid, pid)
         late, _ = self.submit_and_wait_for_start("--run-timeout=100ms", "--max-attempts=1",
                                                  gate="never", deaf=True)
-        self.wait_for_log_text(worker, f"job {late} (a) does not stop")
+        self.wait_for_log_text(worker, f"job {late} (a) is not stopping")
         self.assertEqual(self.show(late)["state"], "running")
         self.cluster.open_gate()
         self.assertEqual(self.wait_parked_error(late)[0], "timeout")
@@ -411,7 +411,8 @@ class Replacing(App):
         worker = self.launch_worker(APP)
         waiting = self.submit_with_args()
         self.wait_for_log_text(worker,
-                               "cannot be started: it ended (exit status 1) before it said hello")
+                               "cannot be started: it ended (exit status 1) "
+                               "before it sent its hello")
         self.wait_handled("start", count=2)
         self.assertEqual(worker.log().count("cannot be started"), 1)
         self.write_hello_file()
@@ -422,7 +423,7 @@ class Replacing(App):
         saved, _ = self.submit_and_wait_for_start(gate="gate", say=[{"checkpoint": {"page": 7}}])
         self.write_hello_file(slots=0)
         worker.signal(signal.SIGHUP)
-        self.wait_for_log_text(worker, '"slots" is a number from 1 to 65536')
+        self.wait_for_log_text(worker, '"slots" must be a number from 1 to 65536')
         self.wait_for_log_text(worker, "the old code keeps running")
         self.assertEqual(self.run_for_result()["pid"], old)
 
@@ -453,7 +454,7 @@ class Replacing(App):
         job, _ = self.submit_and_wait_for_start(gate="gate")
         for pid in worker.tree()[1:]:
             os.kill(pid, signal.SIGTERM)
-        self.wait_for_log_text(worker, "a process wants no more jobs")
+        self.wait_for_log_text(worker, "a process has stopped accepting jobs")
         worker.signal(signal.SIGTERM)
         self.wait_for_log_text(worker, "waiting up to")
         self.cluster.open_gate()

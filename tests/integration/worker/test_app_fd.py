@@ -220,9 +220,10 @@ class Parent(Case):
         self.assertEqual(len(self.wait_state(job, "scheduled")["attempts"]), 1)
 
     def test_wrong_lines_and_options_are_named(self):
-        for hello, line, rule in (({"drain_timeout": 5}, None, '"drain_timeout" is a duration'),
-                                  ({}, {"slots": -1}, '"slots" is a number from 0'),
-                                  ({}, {"slots": 65537}, '"slots" is a number from 0')):
+        for hello, line, rule in (({"drain_timeout": 5}, None,
+                                   '"drain_timeout" must be a duration'),
+                                  ({}, {"slots": -1}, '"slots" must be a number from 0'),
+                                  ({}, {"slots": 65537}, '"slots" must be a number from 0')):
             self.launch()
             self.channel.sendall(b"".join(json.dumps(one).encode() + b"\n" for one in (
                 {"hello": 1, "kinds": ["a"], **hello}, line)))

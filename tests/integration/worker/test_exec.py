@@ -381,7 +381,7 @@ class Files(Case):
             self.assertRegex(self.failure(kind), r"invoice.py: not found; write \./invoice\.py$")
         for kind in ("no-line", "no-line-exec"):
             self.assertIn("; ./invoice.py has no #! line", self.failure(kind))
-        self.assertIn("./wide.sh is UTF-16: save it as UTF-8", self.failure("wide"))
+        self.assertIn("./wide.sh is UTF-16; save it as UTF-8", self.failure("wide"))
         self.assertIn("./foreign needs /opt/lang/bin/lang, which is not installed",
                       self.failure("foreign"))
 

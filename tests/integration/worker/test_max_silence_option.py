@@ -61,7 +61,8 @@ class MaxSilence(Case):
     def test_a_hello_above_the_maximum_is_refused(self) -> None:
         self.write_hello("61m")
         worker = self.start(APP)
-        wait_for(lambda: '"max_silence" is a duration from 1ms to 1h' in worker.log(), worker.log)
+        wait_for(lambda: '"max_silence" must be a duration from 1ms to 1h' in worker.log(),
+                 worker.log)
 
 
 if __name__ == "__main__":

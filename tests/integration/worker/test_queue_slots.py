@@ -86,7 +86,7 @@ class QueueSlots(Case):
             worker = self.launch_worker("--exec=a=true", f"--queue-slots={value}")
             self.assertEqual(worker.wait(), 2)
             self.assertIn(why, worker.log())
-        for value, why in (({"video": 0}, "1 to 65536 slots"), ([], "is like"),
+        for value, why in (({"video": 0}, "1 to 65536 slots"), ([], "must map"),
                            ({"video": 40000}, "add up to more than 65536")):
             worker = self.launch_worker(APP, "--processes=2", queue_slots=value)
             wait_for(lambda worker=worker, why=why: why in worker.log(), worker.log)

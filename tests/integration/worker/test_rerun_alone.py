@@ -80,7 +80,7 @@ class RerunAlone(App):
         self.wait_handled("job", count=3 + 1)
         self.assert_complete_at_second_start(jobs)
         self.assertEqual(self.wait_parked_error(culprit)[0], "process_died")
-        self.assertIn("take turns in a main process", worker.log())
+        self.assertIn("one at a time in a main process", worker.log())
 
     def test_they_are_still_isolated_after_everything_has_restarted(self):
         first = self.start_app_worker("--name=first", hello=HELLO)

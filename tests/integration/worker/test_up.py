@@ -149,7 +149,8 @@ class Up(UpCase):
             "lease: 10s\n": '1:1: unknown section "lease"; the sections are',
             "web:\n  timeout:\u00a05s\n": "2:3: U+00A0",
             "web: 5\n": "1:6: the section web must be a map",
-            "web: {}\nbroker:\n  leese: 1s\n": '3:3: unknown key "leese"; the nearest is "lease"',
+            "web: {}\nbroker:\n  leese: 1s\n":
+                '3:3: unknown key "leese"; the closest match is "lease"',
             "broker: {}\nweb:\n  timeout: 5\n": "3:12: ",
             "web: {}\nworker:\n  exec: {a: b}\n  slots: many\n": "4:10: ",
             "web: {}\nschedules:\n  a: {cron: x, kind: a}\n": "3:13: a: ",

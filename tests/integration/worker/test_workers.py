@@ -326,7 +326,7 @@ class Start(Case):
         self.assertEqual((shown["queues"], shown["kinds"]), (["mail", "other"], ["work"]))
         self.json("submit", "work", "--queue", "other", "--wait")
         for text, words in (("slots: 3\nquueue: [a]\n", r"worker\.yaml:2:1.*queue"),
-                            ("slots: many\n", r"worker\.yaml:1:8.*slots is a whole number")):
+                            ("slots: many\n", r"worker\.yaml:1:8.*slots must be a whole number")):
             with self.subTest(text):
                 config.write_text(text)
                 worker = self.cluster.start("wrong", command)
@@ -336,7 +336,7 @@ class Start(Case):
                           "exec: {work: \u201cecho hi\u201d}\n")
         curly = self.cluster.start("curly", command)
         curly.wait_ready(WORKER_READY)
-        self.assertRegex(curly.log(), r"worker\.yaml:2:14: warning: U\+201C .* is kept as it")
+        self.assertRegex(curly.log(), r"worker\.yaml:2:14: warning: U\+201C .* is used literally")
 
     def test_few_descriptors(self):
         """It says what is lacking, wherever it is that they end."""

@@ -131,7 +131,7 @@ static void wrong_use_is_status_2(void **state)
         {{"--exec=a=b", "--no-such-flag", NULL}, "no-such-flag"},
         {{"--exec=a=b", "word", NULL}, "unexpected argument"},
         {{"--config", "/nonexistent", NULL}, "No such file"},
-        {{"--exec=a=b", "--slots", "0", NULL}, "slots is at least 1"},
+        {{"--exec=a=b", "--slots", "0", NULL}, "slots must be at least 1"},
         {{"--exec=a=b", "--drain-timeout=9", NULL}, "write 9s for seconds"},
         {{"--config=/dev/null", NULL}, "nothing to run: /dev/null sets no command"},
     };

@@ -53,8 +53,8 @@ static void values_are_checked(void **state)
         {"queue", "-x", "name"},
         {"queue", "", "name"},
         {"slots", "4", NULL},
-        {"slots", "0", "slots is at least 1, not 0"},
-        {"slots", "65537", "slots is at most 65536"},
+        {"slots", "0", "slots must be at least 1, not 0"},
+        {"slots", "65537", "slots must be at most 65536"},
         {"slots", "4x", "whole number"},
         {"slots", "", "whole number"},
         {"drain-timeout", "2h30m", NULL},
@@ -191,10 +191,10 @@ static void wrong_files_are_explained(void **state)
     static const struct {
         const char *text, *place, *part;
     } rows[] = {
-        {"slot: 3\n", ":1:1: ", "nearest is \"slots\""},
-        {"name: n\nqueues: a\n", ":2:1: ", "nearest is \"queue\""},
-        {"name: n\nname: m\n", ":2:1: ", "\"name\" is already set in line 1"},
-        {"slots: -1\n", ":1:8: ", "slots is a whole number"},
+        {"slot: 3\n", ":1:1: ", "closest match is \"slots\""},
+        {"name: n\nqueues: a\n", ":2:1: ", "closest match is \"queue\""},
+        {"name: n\nname: m\n", ":2:1: ", "\"name\" is already set on line 1"},
+        {"slots: -1\n", ":1:8: ", "slots must be a whole number"},
         {"queue:\n  - a\n  - 'b c'\n", ":3:5: ", "a name is"},
         {"slots: [1]\n", ":1:8: ", "takes one value"},
         {"queue: {mail: 3}\n", ":1:8: ", "queue takes a value or a list of values"},

@@ -125,7 +125,7 @@ static void faults_have_their_line(void **state)
             fail_msg("not \"%s\": %s", cases[i].said, why);
     }
     assert_null(read_file("a client " KEY("a") " shop.", false));
-    assert_non_null(strstr(why, "its last line is incomplete"));
+    assert_non_null(strstr(why, "the last line is incomplete"));
     struct keyring *keys;
     assert_int_equal(keyring_read("/nowhere/keys", &keys, why, sizeof why), MUSTER_EIO);
     assert_non_null(strstr(why, "cannot read /nowhere/keys: No such file"));
@@ -141,9 +141,9 @@ static void a_file_that_was_saved_anew(void **state)
     keyring_free(&keys);
     assert_null(read_text("\xff\xfe"
                           "a"));
-    assert_non_null(strstr(why, "is UTF-16: save it as UTF-8"));
+    assert_non_null(strstr(why, "is UTF-16; save it as UTF-8"));
     assert_null(read_text("\x1f\x8b\x08"));
-    assert_non_null(strstr(why, "is compressed by gzip"));
+    assert_non_null(strstr(why, "is compressed with gzip"));
 }
 
 static void note_gone(void *user, struct principal *key)

@@ -169,15 +169,15 @@ static void test_says_what_is_wrong(void **state)
         {"--wait", "1h 30m", "write 1h30m"},
         {"--wait", "2w", "write 14d"},
         {"--wait", "5 months", "such as 250ms"},
-        {"--wait", "2m", "--wait: \"2m\" is too long; the longest is 1m"},
+        {"--wait", "2m", "--wait: \"2m\" is too long; the maximum is 1m"},
         {"--count", "0", "a number from 1 to 9"},
         {"--count", "3x", "a number from 1 to 9"},
         {"--count", "-1", "a number from 1 to 9"},
         {"--count", "99999999999999999999", "a number from 1 to 9"},
         {"--at", "noon", "--at: \"noon\" is not a time"},
-        {"--at", "2030-01-31", "it has no time of day; write it as in 2030-01-31T09:00:00Z"},
-        {"--at", "2030-01-31 09:00", "it has no time zone; write it as in 2030-01-31 09:00Z"},
-        {"--at", "2030-01-31T09:00:00", "it has no time zone; write it as in 2030-01-31T09:00:00Z"},
+        {"--at", "2030-01-31", "it has no time of day; write it like 2030-01-31T09:00:00Z"},
+        {"--at", "2030-01-31 09:00", "it has no time zone; write it like 2030-01-31 09:00Z"},
+        {"--at", "2030-01-31T09:00:00", "it has no time zone; write it like 2030-01-31T09:00:00Z"},
     };
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
         if (take(bad[i].one, bad[i].two) != -1 || !strstr(why, bad[i].why))

@@ -240,7 +240,7 @@ static void test_no_broker(void **state)
     char text[64];
     assert_int_equal(muster_submit_wait(lonely, &job, 50, &ack, text, sizeof text),
                      MUSTER_ENOBROKER);
-    assert_string_equal(text, "no broker answers");
+    assert_string_equal(text, "cannot reach the broker");
     muster_client_destroy(&lonely);
     endpoint = "nonsense";
     assert_int_equal(muster_client_new(&options, &lonely, why, sizeof why), MUSTER_EINVAL);

@@ -89,8 +89,8 @@ static void each_doubtful_value_gets_one_warning(void **state)
         "Quartz and EventBridge, where \"?\" comes from; write the names that you mean\n"
         "4:15: a: timezone: \"EST\" is 5 hours behind UTC all year, without daylight saving time; "
         "for the local time of a place, name it, such as \"America/New_York\"\n"
-        "6:17: a: args: 08901 is the number 8901 here; write \"08901\" in quotes to keep it as it "
-        "is\n"
+        "6:17: a: args: 08901 is the number 8901 here; write \"08901\" in quotes to keep it as "
+        "text\n"
         "7:25: b: timezone: \"Etc/GMT+5\" is 5 hours behind UTC, because its sign is reversed; if "
         "5 hours ahead of UTC is meant, write \"Etc/GMT-5\", or name a place\n");
     assert_int_equal(load_schedules_text("schedules:\n  a: {every: 5m, kind: x, args: no}\n  b:\n"),

@@ -350,11 +350,11 @@ static const struct {
     {"{cron: 0 9 * * *, kind: x, timezone: Europe/Berlin\u200b}",
      "2:56: e: timezone: position 14: U+200B (zero width space) is not allowed here; delete it"},
     {"{every: 5m, kind: x, backoff: fast}",
-     "2:36: e: backoff: \"fast\" is not a kind of backoff; write exponential, linear or fixed, and "
-     "a delay, as in fixed:30s"},
+     "2:36: e: backoff: unknown backoff type \"fast\"; use exponential, linear or fixed followed "
+     "by a delay, as in fixed:30s"},
     {"{every: 5m, kind: x, backoff: 'linear:10m:5s'}",
-     "2:36: e: backoff: the longest delay, 5s, is shorter than the first, 10m; write the first one "
-     "first, as in exponential:2s:1h"},
+     "2:36: e: backoff: the maximum delay (5s) is shorter than the initial delay (10m); put the "
+     "initial delay first, as in exponential:2s:1h"},
     {"{every: 5m, kind: x, run_timeout: 0s}", "2:40: e: run_timeout is at least 1ms, not \"0s\""},
     {"{every: 5m, kind: x, run_timeout: 50d}",
      "2:40: e: run_timeout is at most 49d17h2m47s294ms, not \"50d\""},
@@ -396,16 +396,16 @@ static const struct {
      "2:3: e: it never runs: cron matches no time after its start"},
     {"{every: 5m, kind: x, paused: yes}", "2:35: e: paused is true or false, not \"yes\""},
     {"{every: 5m, kind: x, args: [1, .nan]}",
-     "2:37: e: args: .nan is not a number in JSON; put it in quotes to keep it as text"},
+     "2:37: e: args: .nan is not a valid JSON number; put it in quotes to keep it as text"},
     {"{every: 5m, kind: x, args: {a: 99999999999999999999}}",
      "2:37: e: args: 99999999999999999999 does not fit into 64 bits; put it in quotes to keep it "
      "as text"},
     {"{every: 5m, kind: x, args: *a}",
-     "2:33: *a: there is no &a above; put text that begins with * in quotes"},
+     "2:33: *a: no anchor &a is defined above; put text that begins with * in quotes"},
     {"{every: 5m, kind: &k x, timezone: *k}",
      "2:40: e: timezone: there is no time zone \"x\" in /usr/share/zoneinfo; abbreviations are "
      "ambiguous and ignore daylight saving time; name a place, as Region/City"},
-    {"{every: 5m, kind: x, kind: y}", "2:27: \"kind\" is already set in line 2"},
+    {"{every: 5m, kind: x, kind: y}", "2:27: \"kind\" is already set on line 2"},
 };
 
 static void faults_name_field_and_place(void **state)
@@ -447,7 +447,7 @@ static void all_faults_of_a_file_are_told(void **state)
                                 "3:3: b c: a name is 1 to 128 characters from A-Z a-z 0-9 . _ : / "
                                 "-, starting with a letter or digit\n"
                                 "3:29: b c: unknown field \"prio\"; the nearest is \"priority\"\n"
-                                "4:3: \"a\" is already set in line 2\n"
+                                "4:3: \"a\" is already set on line 2\n"
                                 "4:43: a: timezone: there is no time zone \"Tokyo\" in "
                                 "/usr/share/zoneinfo; the nearest is \"Asia/Tokyo\"\n"
                                 "6:1: unknown key \"schedule\"; the nearest is \"schedules\"\n");

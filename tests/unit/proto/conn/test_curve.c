@@ -132,12 +132,12 @@ static void files_that_were_saved_anew(void **state)
                "7",
                0644);
     expect_refused(curve_client_read(path, other, &client, &given, why, sizeof why),
-                   "pub is UTF-16: save it as UTF-8");
+                   "pub is UTF-16; save it as UTF-8");
     write_text(path,
                "\xff\xfe"
                "a",
                0600);
-    expect_refused(curve_read(path, &read, why, sizeof why), "a.key is UTF-16: save it as UTF-8");
+    expect_refused(curve_read(path, &read, why, sizeof why), "a.key is UTF-16; save it as UTF-8");
 }
 
 static void what_a_client_is_told(void **state)
@@ -162,7 +162,7 @@ static void what_a_client_is_told(void **state)
     expect_refused(curve_client_read(NULL, text, &client, &given, why, sizeof why),
                    "key is missing");
     expect_refused(curve_client_read(path, "abc", &client, &given, why, sizeof why),
-                   "neither a public key (64 hex digits) nor a file with one: No such file");
+                   "neither a public key (64 hex digits) nor a file containing one: No such file");
     write_text(other, "", 0644);
     expect_refused(curve_client_read(path, other, &client, &given, why, sizeof why), "is empty");
     write_text(other, "hello", 0644);
@@ -197,7 +197,7 @@ static void several_server_keys(void **state)
     } cases[] = {
         {"", "\n", "\n", 64, NULL},
         {"# old, new\n", " # old\n\n  ", "", 64, NULL},
-        {"", "\n", "\n", 63, "damaged key"}, /* missed only when the broker has that one */
+        {"", "\n", "\n", 63, "invalid key"}, /* missed only when the broker has that one */
         {"", ",", "\n", 64, "begin with"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

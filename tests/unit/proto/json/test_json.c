@@ -131,9 +131,9 @@ static void test_encodings(void **state)
     round_trip("\xef\xbb\xbf{\"name\":\"J\xc3\xb6rg\"}", "{\"name\":\"J\xc3\xb6rg\"}");
     round_trip("\xef\xbb\xbf\r\n[18446744073709551615]\r\n", "[18446744073709551615]");
     static const char utf16[] = "\xff\xfe{\0}\0", bare[] = "{\0}\0", packed[] = "\x1f\x8b\x08\0";
-    refused(utf16, sizeof utf16 - 1, "it is UTF-16: save it as UTF-8");
-    refused(bare, sizeof bare - 1, "it is UTF-16: save it as UTF-8");
-    refused(packed, sizeof packed - 1, "it is compressed by gzip: unpack it first");
+    refused(utf16, sizeof utf16 - 1, "it is UTF-16; save it as UTF-8");
+    refused(bare, sizeof bare - 1, "it is UTF-16; save it as UTF-8");
+    refused(packed, sizeof packed - 1, "it is compressed with gzip; decompress it first");
     static const char latin[] = "{\n  \"\xc3\xa9t\xc3\xa9\": \"J\xf6rg\"}";
     refused(latin, sizeof latin - 1, "line 2, column 12: byte 0xf6 is not UTF-8");
 }

@@ -100,19 +100,19 @@ static void test_reasons(void **state)
     static const struct {
         const char *text, *why;
     } rows[] = {
-        {"exponential:10s:5s", "the longest delay, 5s, is shorter than the first, 10s; write the "
-                               "first one first, as in exponential:2s:1h"},
-        {"fixed", "a delay is missing; write it as in fixed:30s or exponential:2s:1h"},
-        {"fixed:1s:", "a delay is missing; write it as in fixed:30s or exponential:2s:1h"},
+        {"exponential:10s:5s", "the maximum delay (5s) is shorter than the initial delay (10s); "
+                               "put the initial delay first, as in exponential:2s:1h"},
+        {"fixed", "a delay is missing; use a value such as fixed:30s or exponential:2s:1h"},
+        {"fixed:1s:", "a delay is missing; use a value such as fixed:30s or exponential:2s:1h"},
         {"fixed:3000", "\"3000\" is not a duration: it has no unit; write 3000s for seconds, or "
                        "3000ms for milliseconds"},
         {"fixed:soon", "\"soon\" is not a duration such as 250ms, 10s, 1h30m or 2d"},
         {"fixed:1s1s1s1s1s1s1s1s1s1s1s1s1s1s1s1s",
          "\"1s1s1s1s1s1s1s1s1s1s1s1s1s1s1s1s\" is not a duration such as 30s, 5m or 1h30m"},
-        {"linear:1s:4000d", "\"4000d\" is too long; the longest is 3650d"},
-        {"linear:1s:2s:3s", "there are more than two delays; write the first and the longest, as "
-                            "in exponential:2s:1h"},
-        {"30s", "\"30s\" is not a kind of backoff; write exponential, linear or fixed, and a "
+        {"linear:1s:4000d", "\"4000d\" is too long; the maximum is 3650d"},
+        {"linear:1s:2s:3s",
+         "too many delays; give only the initial delay and the maximum, as in exponential:2s:1h"},
+        {"30s", "unknown backoff type \"30s\"; use exponential, linear or fixed followed by a "
                 "delay, as in fixed:30s"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

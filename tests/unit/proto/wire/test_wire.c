@@ -325,7 +325,7 @@ static void test_schedule(void **state)
     assert_false(got.has & (MSG_BIT(schedule, cron) | MSG_BIT(schedule, overlap)));
     assert_int_equal(buf_append(&out, "\xc0", 1), 0);
     assert_int_equal(wire_decode_schedule(buf_slice(&out), &got, why, sizeof(why)), MUSTER_EPROTO);
-    assert_string_equal(why, "SCHEDULE: 1 bytes after its end");
+    assert_string_equal(why, "SCHEDULE: 1 unexpected trailing bytes");
     assert_int_equal(wire_decode_schedule(slice_str("\x81\x01\xa1x"), &got, why, sizeof(why)),
                      MUSTER_EPROTO);
     assert_string_equal(why, "SCHEDULE.queue: missing");
@@ -351,7 +351,7 @@ static void test_refusal_names(void **state)
         {"\x94\x1c\x01\x05\x81\x01\xa1q", 8, MSG_PAUSE, 5, MUSTER_EPROTO, "PAUSE.paused: missing"},
         {"\x94\x1c\x01\x05\x82\x01\xa1q\x02\x02", 10, MSG_PAUSE, 5, MUSTER_ETOOBIG,
          "PAUSE.paused: 2 is over the limit of 1"},
-        {"\x94\x1c\x02\x05\x80", 5, MSG_PAUSE, 5, MUSTER_EVERSION, "frame: version 2"},
+        {"\x94\x1c\x02\x05\x80", 5, MSG_PAUSE, 5, MUSTER_EVERSION, "frame: unsupported version 2"},
         {"\x94\x3f\x01\x05\x80", 5, 63, 5, MUSTER_EUNKNOWN_TYPE, "type 63"},
         {"\x94\x1c\x01\xff\x80", 5, MSG_PAUSE, 0, MUSTER_EPROTO, "frame: "},
         {"\x94", 1, MSG_NONE, 0, MUSTER_EPROTO, "frame: "},

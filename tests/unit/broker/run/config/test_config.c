@@ -155,15 +155,15 @@ static void errors_in_files_name_their_place(void **state)
     static const struct {
         const char *text, *why;
     } cases[] = {
-        {"leese: 10s\n", ":1:1: unknown key \"leese\"; the nearest is \"lease\""},
+        {"leese: 10s\n", ":1:1: unknown key \"leese\"; the closest match is \"lease\""},
         {"lease: 10s\n\n  \nmax_payload: 1MiB\n",
-         ":4:1: unknown key \"max_payload\"; the nearest is \"max-payload\""},
+         ":4:1: unknown key \"max_payload\"; the closest match is \"max-payload\""},
         {"lease: 10s\nheartbeat:   fast\n", ":2:14: heartbeat \"fast\" is not a duration"},
-        {"lease: 10s\nlease: 11s\n", ":2:1: \"lease\" is already set in line 1"},
+        {"lease: 10s\nlease: 11s\n", ":2:1: \"lease\" is already set on line 1"},
         {"lease: [10s]\n", ":1:8: lease takes one value"},
         {"lease: {a: 1}\n", ":1:8: lease takes one value"},
-        {"- lease\n", ":1:1: the file must consist of lines"},
-        {"lease\n", ":1:1: the file must consist of lines"},
+        {"- lease\n", ":1:1: the file must consist of `key: value` lines"},
+        {"lease\n", ":1:1: the file must consist of `key: value` lines"},
         {"? [a]\n: b\n", ":1:3: a key must be a plain word"},
         {"? {a: b}\n: b\n", ":1:3: a key must be a plain word"},
         {"lease: 'open\n", ":2:1: "},

@@ -100,7 +100,7 @@ static void a_file_can_be_checked(void **state)
     assert_int_equal(write(fd, "feeed: x\n", 9), 9);
     close(fd);
     assert_int_equal(read_args("--check-config", file, NULL), OPTIONS_WRONG);
-    assert_non_null(strstr(said, ":4:1: unknown key \"feeed\"; the nearest is \"feed\""));
+    assert_non_null(strstr(said, ":4:1: unknown key \"feeed\"; the closest match is \"feed\""));
 }
 
 static void quotes_that_are_none_are_told(void **state)
@@ -110,7 +110,7 @@ static void quotes_that_are_none_are_told(void **state)
     assert_true(write(fd, "data: \u201cd\u201d\n", 14) == 14);
     close(fd);
     assert_int_equal(read_args("--check-config", file, NULL), OPTIONS_DONE);
-    assert_non_null(strstr(said, ":4:7: warning: U+201C (left double quotation mark) is kept"));
+    assert_non_null(strstr(said, ":4:7: warning: U+201C (left double quotation mark) is used"));
     assert_non_null(strstr(said, ": ok\n"));
     config_fini(&config);
     fd = open(file, O_WRONLY | O_TRUNC);

@@ -301,10 +301,10 @@ static void what_a_schedule_may_not_be(void **state)
         int error;
         const char *why;
     } cases[] = {
-        {no_name, MUSTER_EINVAL, "schedule 1 of the message: name: a name has 1 to 128"},
+        {no_name, MUSTER_EINVAL, "schedule 1 of the message: name: a name must be 1 to 128"},
         {spaced_name, MUSTER_EINVAL, "schedule 1 of the message: name: "},
-        {spaced_queue, MUSTER_EINVAL, "schedule bad: queue: a name has"},
-        {dashed_kind, MUSTER_EINVAL, "schedule bad: kind: a name has"},
+        {spaced_queue, MUSTER_EINVAL, "schedule bad: queue: a name must be"},
+        {dashed_kind, MUSTER_EINVAL, "schedule bad: kind: a name must be"},
         {two_rules, MUSTER_EINVAL, "schedule bad: use exactly one of cron and every"},
         {no_rule, MUSTER_EINVAL, "schedule bad: use exactly one of cron and every"},
         {never, MUSTER_EINVAL, "schedule bad: every: must be at least 1 s"},
@@ -317,9 +317,9 @@ static void what_a_schedule_may_not_be(void **state)
         {two_args, MUSTER_EINVAL, "schedule bad: args: not exactly one msgpack value"},
         {empty_args, MUSTER_EINVAL, "schedule bad: args: not exactly one msgpack value"},
         {large_args, MUSTER_ETOOBIG, "schedule bad: args: 101 bytes, more than max-payload"},
-        {no_attempt, MUSTER_EINVAL, "schedule bad: max_attempts: at least 1"},
-        {no_time, MUSTER_EINVAL, "schedule bad: run_timeout: at least 1 ms"},
-        {expired, MUSTER_EINVAL, "schedule bad: expires_in: at least 1 ms"},
+        {no_attempt, MUSTER_EINVAL, "schedule bad: max_attempts: must be at least 1"},
+        {no_time, MUSTER_EINVAL, "schedule bad: run_timeout: must be at least 1 ms"},
+        {expired, MUSTER_EINVAL, "schedule bad: expires_in: must be at least 1 ms"},
         {late_start, MUSTER_EINVAL, "schedule bad: start: must be before the year 10000"},
         {late_end, MUSTER_EINVAL, "schedule bad: end: must be before the year 10000"},
         {early_end, MUSTER_EINVAL, "schedule bad: end: must be after start"},
@@ -343,7 +343,7 @@ static void names_and_sources(void **state)
     (void)state;
     struct msg_schedule s = plain("one");
     add(&s);
-    expect_refused(put("my file.yaml"), MUSTER_EINVAL, "source: a name has");
+    expect_refused(put("my file.yaml"), MUSTER_EINVAL, "source: a name must be");
     add(&s);
     s = plain("two");
     add(&s);
@@ -387,7 +387,7 @@ static void schedules_are_asked_for(void **state)
     assert_int_equal(event.schedules.limit, 5);
     assert_int_equal(event.schedules.hold_ms, 6);
     m.schedules.name = slice_str("a b");
-    expect_refused(take(&m), MUSTER_EINVAL, "name: a name has");
+    expect_refused(take(&m), MUSTER_EINVAL, "name: a name must be");
 }
 
 static void schedules_are_acted_upon(void **state)
@@ -404,9 +404,9 @@ static void schedules_are_acted_upon(void **state)
     assert_true(slice_is(event.schedule_act.names[1], "two"));
     assert_int_equal(event.schedule_act.source.len, 0);
     m.schedule_act.source = slice_str("a b");
-    expect_refused(take(&m), MUSTER_EINVAL, "source: a name has");
+    expect_refused(take(&m), MUSTER_EINVAL, "source: a name must be");
     m.schedule_act.names.count = 3;
-    expect_refused(take(&m), MUSTER_EINVAL, "names: a name has");
+    expect_refused(take(&m), MUSTER_EINVAL, "names: a name must be");
     m.schedule_act.names.count = 0;
     expect_refused(take(&m), MUSTER_EINVAL, "names: at least one is required");
 }
@@ -429,7 +429,7 @@ static void the_ledger_is_asked_for(void **state)
     assert_int_equal(event.ask.read->ledger.from_ms, 8);
     assert_int_equal(event.ask.read->ledger.limit, 7);
     m.ledger.name = SLICE_EMPTY;
-    expect_refused(take(&m), MUSTER_EINVAL, "name: a name has");
+    expect_refused(take(&m), MUSTER_EINVAL, "name: a name must be");
 }
 
 static void notices_are_one_line(void **state)
@@ -451,7 +451,7 @@ static void notices_are_one_line(void **state)
     }
     m.notice.text = slice_str("ok");
     m.notice.code = slice_str("no code");
-    expect_refused(take(&m), MUSTER_EINVAL, "code: a name has");
+    expect_refused(take(&m), MUSTER_EINVAL, "code: a name must be");
 }
 
 static void a_file_is_told_of(void **state)
@@ -466,7 +466,7 @@ static void a_file_is_told_of(void **state)
     assert_true(event.schedule_file.hash == UINT64_MAX);
     assert_true(event.schedule_file.changed);
     m.schedule_file.source = slice_str("two words");
-    expect_refused(take(&m), MUSTER_EINVAL, "source: a name has");
+    expect_refused(take(&m), MUSTER_EINVAL, "source: a name must be");
 }
 
 /* ---- FIRE ---- */

@@ -221,7 +221,7 @@ static void a_bad_submit_is_answered_by_its_number(void **state)
         int error;
         const char *words;
     } cases[] = {
-        {empty_queue, MUSTER_EINVAL, "queue: a name has 1 to 128 bytes"},
+        {empty_queue, MUSTER_EINVAL, "queue: a name must be 1 to 128 characters"},
         {spaced_queue, MUSTER_EINVAL, "queue: a name"},
         {dashed_kind, MUSTER_EINVAL, "kind: a name"},
         {long_kind, MUSTER_ETOOBIG, "SUBMIT.kind"},
@@ -343,14 +343,14 @@ static void introductions_are_checked(void **state)
     assert_memory_equal(event.client_hello.session, "0123456789abcde", SESSION_ID_BYTES);
     expect_refused(take(SIDE_WORKER, &m), MUSTER_EDENIED, "clients connect to the frontend");
     m.hello.name = slice_str("no good");
-    expect_refused(take(SIDE_CLIENT, &m), MUSTER_EINVAL, "name: a name has");
+    expect_refused(take(SIDE_CLIENT, &m), MUSTER_EINVAL, "name: a name must be");
     m = hello(2);
     m.hello.version_min = 2;
     m.hello.version_max = 3;
     expect_refused(take(SIDE_CLIENT, &m), MUSTER_EVERSION, "this broker speaks version 1");
     m = hello(1);
     m.hello.queues = (struct strs){.items = star, .count = 1};
-    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queues: a name has");
+    expect_refused(take(SIDE_WORKER, &m), MUSTER_EINVAL, "queues: a name must be");
     m = hello(1);
     expect_refused(take(SIDE_CLIENT, &m), MUSTER_EDENIED, "workers connect to the backend");
 }

@@ -72,10 +72,10 @@ static void markup_is_escaped_for_slack(void **state)
                                         .error = slice_str("<!channel> *a* & \x1b[31mb\xff"),
                                         .job = 1};
     json_t *slack = render_groups_as_json(&rule, &group, 1);
-    assert_string_equal(json_text(slack, "text"), "A job failed for good");
+    assert_string_equal(json_text(slack, "text"), "A job failed permanently");
     assert_string_equal(
         json_text(slack_block_text(slack, 0), "text"),
-        "*A job failed for good* · rule `failed` · <http://page/job?id=0000000000001|Show>");
+        "*A job failed permanently* · rule `failed` · <http://page/job?id=0000000000001|Show>");
     assert_string_equal(json_text(slack_block_text(slack, 1), "type"), "plain_text");
     assert_string_equal(json_text(slack_block_text(slack, 1), "text"),
                         "send in mail\n&lt;!channel&gt; *a* &amp; b\xef\xbf\xbd");
@@ -130,7 +130,7 @@ static void a_shortened_message_loses_text_before_groups(void **state)
             json_t *json = render_as_json(&m);
             char *all = json_dumps(json, 0);
             assert_in_range(m.group_count, sizes[i][1], sizes[i][2]);
-            assert_non_null(strstr(all, "30 jobs failed for good"));
+            assert_non_null(strstr(all, "30 jobs failed permanently"));
             assert_non_null(strstr(all, action == ACTION_SLACK ? "shortened" : "ened\": true"));
             assert_null(strstr(all, "args"));
             free(all);

@@ -117,21 +117,21 @@ static void errors_in_the_file_name_their_line(void **state)
     static const struct {
         const char *text, *said;
     } cases[] = {
-        {"", "it has no tokens"},
-        {"# nobody\n", "it has no tokens"},
+        {"", "no tokens found"},
+        {"# nobody\n", "no tokens found"},
         {"a\n", ":1: a: the role is missing"},
         {"\na read\n", ":2: a: the hash is missing"},
         {"a raed " HASH("a") "\n",
          ":1: invalid role \"raed\": use read, submit or operate; did you"},
-        {"a read abc\n", ":1: a: its hash must have 64 hex digits"},
-        {"a read muster_" HASH("a") "\n", ":1: a: this is the token itself"},
-        {"a read " HASH("a") "\na read " HASH("b") "\n", ":2: there is another a above"},
+        {"a read abc\n", ":1: a: the hash must be 64 hex digits"},
+        {"a read muster_" HASH("a") "\n", ":1: a: expected the token's hash"},
+        {"a read " HASH("a") "\na read " HASH("b") "\n", ":2: duplicate token name a"},
         {"a read " HASH("a") "\nb read " HASH("a") "\n", ":2: b has the same hash as a above"},
         {"a read " HASH("a") " *x\n", ":1: \"*x\" is not a queue pattern"},
         {"a read " HASH("a") " schedule=*x\n", ":1: \"*x\" is not a schedule pattern"},
         {"a read " HASH("a") " schedul=x\n", ":1: \"schedul=x\" is not a queue pattern"},
-        {"-a read " HASH("a") "\n", ":1: a name has 1 to 128 bytes"},
-        {"a read " HASH("a") " mai", "its last line is incomplete"},
+        {"-a read " HASH("a") "\n", ":1: a name must be 1 to 128 characters"},
+        {"a read " HASH("a") " mai", "the last line is incomplete"},
         {"a\u00a0read " HASH("a") "\n", ":1: U+00A0 (no-break space)"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -215,7 +215,7 @@ static void tokens_are_added(void **state)
     assert_int_equal(about.st_mode & 0777, 0600);
     assert_int_equal(add_token("b", "mail.*"), 0);
     assert_int_equal(add_token("a", NULL), MUSTER_EINUSE);
-    assert_non_null(strstr(why, "already has a token a"));
+    assert_non_null(strstr(why, "already has a token named a"));
     assert_int_equal(tokens_read_nonempty(path, &tokens, why, sizeof why), 0);
     assert_int_equal(tokens->by_name.count, 2);
     assert_true(access_covers(&token_named(tokens, "b")->queues, slice_str("mail.x")));

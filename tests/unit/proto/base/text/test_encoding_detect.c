@@ -52,9 +52,9 @@ static void other_encodings_are_named(void **state)
         {BYTES("\0\0\xfe\xff\0\0\0{"), "UTF-32"},
         {BYTES("\x1f\x8b\x08\0"), "gzip"},
         {BYTES("\x28\xb5\x2f\xfd\0"), "zstd"},
-        {BYTES("\xfd\x37zXZ\0\0\x04"), "compressed by xz"},
-        {BYTES("BZh91AY&SY\x94"), "compressed by bzip2"},
-        {BYTES("BZh11AY&SY\x94"), "compressed by bzip2"},
+        {BYTES("\xfd\x37zXZ\0\0\x04"), "compressed with xz"},
+        {BYTES("BZh91AY&SY\x94"), "compressed with bzip2"},
+        {BYTES("BZh11AY&SY\x94"), "compressed with bzip2"},
         {BYTES("PK\x03\x04\x14"), "spreadsheet"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -292,13 +292,13 @@ static void test_traceparents(void **state)
         {"ff-" TRACE "-b7ad6b7169203331-01", "version ff"},
         {"00-00000000000000000000000000000000-b7ad6b7169203331-01", "trace id"},
         {"00-" TRACE "-0000000000000000-01", "parent id"},
-        {"", "lower case"},
-        {"00-" TRACE "-b7ad6b7169203331-0", "lower case"},
-        {"00-" TRACE "-b7ad6b7169203331-01-", "lower case"},
-        {"00-0AF7651916CD43DD8448EB211C80319C-b7ad6b7169203331-01", "lower case"},
-        {"00_" TRACE "-b7ad6b7169203331-01", "lower case"},
-        {"00-" TRACE "0b7ad6b7169203331-01", "lower case"},
-        {"0g-" TRACE "-b7ad6b7169203331-01", "lower case"},
+        {"", "lowercase"},
+        {"00-" TRACE "-b7ad6b7169203331-0", "lowercase"},
+        {"00-" TRACE "-b7ad6b7169203331-01-", "lowercase"},
+        {"00-0AF7651916CD43DD8448EB211C80319C-b7ad6b7169203331-01", "lowercase"},
+        {"00_" TRACE "-b7ad6b7169203331-01", "lowercase"},
+        {"00-" TRACE "0b7ad6b7169203331-01", "lowercase"},
+        {"0g-" TRACE "-b7ad6b7169203331-01", "lowercase"},
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
         const char *fault = traceparent_check(slice_str(rows[i].text));

@@ -117,26 +117,26 @@ static void what_is_wrong_is_told_with_its_place(void **state)
         struct slice text;
         const char *told;
     } cases[] = {
-        {BYTES("a: 1\nb: 2\na: 3\n"), "3:1: \"a\" is already set in line 1"},
-        {BYTES("x: {a: 1, b: 2, a: 3}\n"), "1:17: \"a\" is already set in line 1"},
+        {BYTES("a: 1\nb: 2\na: 3\n"), "3:1: \"a\" is already set on line 1"},
+        {BYTES("x: {a: 1, b: 2, a: 3}\n"), "1:17: \"a\" is already set on line 1"},
         {BYTES("a: !!str 1\n"),
          "1:4: tags (!name) are not supported; put text that begins with ! in quotes"},
         {BYTES("a: ! [1]\n"),
          "1:4: tags (!name) are not supported; put text that begins with ! in quotes"},
         {BYTES("a: 1\nb: *x\n"),
-         "2:4: *x: there is no &x above; put text that begins with * in quotes"},
+         "2:4: *x: no anchor &x is defined above; put text that begins with * in quotes"},
         {BYTES("cron: *5 * * * *\n"),
-         "1:7: *5: there is no &5 above; put text that begins with * in quotes"},
+         "1:7: *5: no anchor &5 is defined above; put text that begins with * in quotes"},
         {BYTES("a: [*x]\nb: &x 1\n"),
-         "1:5: *x: there is no &x above; put text that begins with * in quotes"},
-        {BYTES("a: &x [1, {b: *x}]\n"), "1:15: *x is inside the value of &x"},
-        {BYTES("&x a: &y {*x : *y}\n"), "1:16: *y is inside the value of &y"},
-        {BYTES("&r a: &x {b: 1, <<: *x}\n"), "1:21: *x is inside the value of &x"},
+         "1:5: *x: no anchor &x is defined above; put text that begins with * in quotes"},
+        {BYTES("a: &x [1, {b: *x}]\n"), "1:15: the alias *x is used inside its own anchor &x"},
+        {BYTES("&x a: &y {*x : *y}\n"), "1:16: the alias *y is used inside its own anchor &y"},
+        {BYTES("&r a: &x {b: 1, <<: *x}\n"), "1:21: the alias *x is used inside its own anchor &x"},
         {BYTES("a: &x [1]\n*x : 2\n"), "2:1: a key must be a plain word"},
-        {BYTES("a: &x k\nb: {k: 1, *x : 2}\n"), "2:11: \"k\" is already set in line 2"},
+        {BYTES("a: &x k\nb: {k: 1, *x : 2}\n"), "2:11: \"k\" is already set on line 2"},
         {BYTES("a: &x {k: 1}\nb: {<<: *x, c: 1, <<: *x}\n"),
-         "2:19: \"<<\" is already set in line 2"},
-        {BYTES("a: &x {k: 1}\nb: {<<: *x, j: 1, j: 2}\n"), "2:19: \"j\" is already set in line 2"},
+         "2:19: \"<<\" is already set on line 2"},
+        {BYTES("a: &x {k: 1}\nb: {<<: *x, j: 1, j: 2}\n"), "2:19: \"j\" is already set on line 2"},
         {BYTES("a: &x 1\nb: {<<: *x}\n"), "2:9: << takes a map or a list of maps: <<: *name"},
         {BYTES("a: &x {k: 1}\nb: {<<: [*x, [*x]]}\n"),
          "2:14: << takes a map or a list of maps: <<: *name"},
@@ -147,22 +147,22 @@ static void what_is_wrong_is_told_with_its_place(void **state)
          "1:7: put text that begins with * in quotes, as in cron: \"*/5 * * * *\""},
         {BYTES("cron: @daily\n"), "1:7: put text that begins with @ in quotes: \"@...\""},
         {BYTES("```yaml\na: 1\n```\n"), "1:1: ``` is Markdown; delete this line"},
-        {BYTES("a:\n\tb: 1\n"), "2:1: a tab; indent with spaces"},
+        {BYTES("a:\n\tb: 1\n"), "2:1: unexpected tab; indent with spaces"},
         {BYTES("\xef\xbb\xbf"
                "a:\n  \xc3\xa9: 1\n\tb: 1\n"),
          "3:1: found a tab character that violates indentation while scanning a plain scalar"},
         {BYTES("a: 1\n---\nb: 2\n"), "2:1: a second document begins here; only one is allowed"},
         {BYTES("? [a]\n: b\n"), "1:3: a key must be a plain word"},
-        {BYTES("a: \"x\\0y\"\n"), "1:4: a NUL in a text"},
-        {BYTES("a: x\0y\n"), "1:5: a NUL byte"},
-        {BYTES("a: 1\nb: \xc3\xa9\xff\n"), "2:5: this is not UTF-8: save the file as UTF-8, or "
-                                           "convert it from its code page, such as "
-                                           "by iconv -f WINDOWS-1252 -t UTF-8"},
+        {BYTES("a: \"x\\0y\"\n"), "1:4: a string must not contain a NUL character"},
+        {BYTES("a: x\0y\n"), "1:5: unexpected NUL byte"},
+        {BYTES("a: 1\nb: \xc3\xa9\xff\n"),
+         "2:5: invalid UTF-8; save the file as UTF-8, or convert it with a command such as iconv "
+         "-f WINDOWS-1252 -t UTF-8"},
         {BYTES("\xff\xfe"
                "a\0:\0 \0b\0"),
-         " the file is UTF-16: save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8"},
+         " the file is UTF-16; save it as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8"},
         {BYTES("a\0:\0 \0b\0"),
-         " the file is UTF-16: save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8"},
+         " the file is UTF-16; save it as UTF-8, or convert it with iconv -f UTF-16 -t UTF-8"},
         {BYTES("a: 1\nb: x\x07\n"), "2:5: control characters are not allowed"},
         {BYTES("a: [1, 2\nb: 3\n"),
          "2:2: did not find expected ',' or ']' while parsing a flow sequence"},
@@ -184,7 +184,7 @@ static void characters_that_look_like_others(void **state)
     } cases[] = {
         {BYTES("a:\n  b:\n\u00a0 \u00a0 c: \"d\"\n    e: f\n"),
          "3:1: U+00A0 (no-break space) is not allowed here; write a space"},
-        {BYTES("a: \"b\u2028c\xc2\x85 d\"\nb: 1\nb: 2\n"), "3:1: \"b\" is already set in line 2"},
+        {BYTES("a: \"b\u2028c\xc2\x85 d\"\nb: 1\nb: 2\n"), "3:1: \"b\" is already set on line 2"},
         {BYTES("a: \"b\u2029c\"\nd: e: f\n"),
          "2:5: mapping values are not allowed in this context"},
         {BYTES("a:\u00a0b\nc: d\n"),
@@ -213,26 +213,25 @@ static void values_in_doubt(void **state)
     static const struct {
         const char *text, *told; /* "": no doubt */
     } cases[] = {
-        {"08901", "1:4: 08901 is the number 8901 here; write \"08901\" in quotes to keep it as it "
-                  "is\n"},
+        {"08901",
+         "1:4: 08901 is the number 8901 here; write \"08901\" in quotes to keep it as text\n"},
         {"0755", "1:4: 0755 is the number 755 here, not 493 as in YAML 1.1; write \"0755\" in "
-                 "quotes to keep it as it is\n"},
+                 "quotes to keep it as text\n"},
         {"-010", "1:4: -010 is the number -10 here, not -8 as in YAML 1.1; write \"-010\" in "
-                 "quotes to keep it as it is\n"},
-        {"007", "1:4: 007 is the number 7 here; write \"007\" in quotes to keep it as it is\n"},
+                 "quotes to keep it as text\n"},
+        {"007", "1:4: 007 is the number 7 here; write \"007\" in quotes to keep it as text\n"},
         {"+4930123", "1:4: +4930123 is the number 4930123 here; write \"+4930123\" in quotes to "
-                     "keep it as it is\n"},
-        {"1.10",
-         "1:4: 1.10 is the number 1.1 here; write \"1.10\" in quotes to keep it as it is\n"},
-        {"12e4", "1:4: 12e4 is the number 120000 here; write \"12e4\" in quotes to keep it as it "
-                 "is\n"},
-        {"No", "1:4: No is the text \"No\" here, not false as in YAML 1.1; write false, or \"No\" "
-               "in quotes\n"},
-        {"[on]", "1:5: on is the text \"on\" here, not true as in YAML 1.1; write true, or \"on\" "
-                 "in quotes\n"},
-        {"{no: 1_000}", "1:9: 1_000 is the text \"1_000\" here, not 1000 as in YAML 1.1; write "
+                     "keep it as text\n"},
+        {"1.10", "1:4: 1.10 is the number 1.1 here; write \"1.10\" in quotes to keep it as text\n"},
+        {"12e4",
+         "1:4: 12e4 is the number 120000 here; write \"12e4\" in quotes to keep it as text\n"},
+        {"No", "1:4: No is the string \"No\" here, not false as in YAML 1.1; write false, or "
+               "\"No\" in quotes\n"},
+        {"[on]", "1:5: on is the string \"on\" here, not true as in YAML 1.1; write true, or "
+                 "\"on\" in quotes\n"},
+        {"{no: 1_000}", "1:9: 1_000 is the string \"1_000\" here, not 1000 as in YAML 1.1; write "
                         "1000, or \"1_000\" in quotes\n"},
-        {"0b101", "1:4: 0b101 is the text \"0b101\" here, not 5 as in YAML 1.1; write 5, or "
+        {"0b101", "1:4: 0b101 is the string \"0b101\" here, not 5 as in YAML 1.1; write 5, or "
                   "\"0b101\" in quotes\n"},
         {"['no', \"0755\", 0, -1, 0.5, 1.0, 1.5, 0x1F, 12:30, true, ~, none, 2026-01-31, 1_a]", ""},
     };
@@ -261,7 +260,7 @@ static void further_faults_are_counted(void **state)
 {
     (void)state;
     assert_string_equal(parse(slice_str("a: 1\na: 2\na: 3\nb: {c: 1, c: 1, c: 1, c: 1, c: 1}\n")),
-                        "2:1: \"a\" is already set in line 1");
+                        "2:1: \"a\" is already set on line 1");
     assert_int_equal(faults.count, 5);
     assert_int_equal(faults.more, 1);
     assert_int_equal(faults.list[1].line, 4);
@@ -379,8 +378,8 @@ static void laughs_are_bounded(void **state)
 {
     (void)state;
     static char mebibyte[(1 << 20) + 1];
-    const char *values = "more than 8388607 values in one file, aliases written out";
-    const char *texts = "more than 64 MiB of text, aliases written out";
+    const char *values = "more than 8388607 values in one file after expanding aliases";
+    const char *texts = "more than 64 MiB of text after expanding aliases";
     assert_string_equal(laugh(6, 10, "x", false), "");
     assert_int_equal(walk(yaml_root(&tree)), 234574);
     assert_non_null(strstr(laugh(9, 10, "x", false), values));
@@ -405,7 +404,7 @@ static void large_maps_are_quick(void **state)
     for (int i = 0; i < 100000; i++)
         assert_int_equal(buf_printf(&text, "key-%d: {a: 1}\n", i), 0);
     assert_int_equal(buf_printf(&text, "key-77: x\n"), 0);
-    assert_string_equal(parse(buf_slice(&text)), "100001:1: \"key-77\" is already set in line 78");
+    assert_string_equal(parse(buf_slice(&text)), "100001:1: \"key-77\" is already set on line 78");
     assert_int_equal(yaml_root(&tree)->count, 200002);
     buf_fini(&text);
 }
@@ -504,9 +503,9 @@ static void values_without_msgpack_or_json_are_refused(void **state)
          "18446744073709551616 does not fit into 64 bits; put it in quotes to keep it as text"},
         {"[-9223372036854775809]", 2,
          "-9223372036854775809 does not fit into 64 bits; put it in quotes to keep it as text"},
-        {"[1, .inf]", 5, ".inf is not a number in JSON; put it in quotes to keep it as text"},
-        {"-.INF", 1, "-.INF is not a number in JSON; put it in quotes to keep it as text"},
-        {".NaN", 1, ".NaN is not a number in JSON; put it in quotes to keep it as text"},
+        {"[1, .inf]", 5, ".inf is not a valid JSON number; put it in quotes to keep it as text"},
+        {"-.INF", 1, "-.INF is not a valid JSON number; put it in quotes to keep it as text"},
+        {".NaN", 1, ".NaN is not a valid JSON number; put it in quotes to keep it as text"},
         {"1e999", 1, "1e999 does not fit into 64 bits; put it in quotes to keep it as text"},
         {"[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]", 33,
          "lists and maps nested more than 32 deep"},
