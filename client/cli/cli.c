@@ -138,8 +138,8 @@ void cli_note(const struct cli *cli, const char *format, ...)
 void cli_put_absence(const struct cli *cli, const char *endpoint, char ret[CLI_ABSENCE_BYTES])
 {
     (void)snprintf(ret, CLI_ABSENCE_BYTES,
-                   client_put_off(cli->client) ? "the broker at %.*s cannot serve now"
-                                               : "no broker answers at %.*s",
+                   client_put_off(cli->client) ? "the broker at %.*s is unavailable"
+                                               : "cannot reach the broker at %.*s",
                    CLI_ABSENCE_BYTES - 32, endpoint);
 }
 
@@ -174,16 +174,16 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
         cli_put_absence(cli, absent ? absent : cli->broker, absence);
         if (!*why && client_reached_broker(cli->client))
             (void)snprintf(start, sizeof start,
-                           "; if its store is slow, `muster health` will say so");
+                           "; run `muster health` to check whether its store is slow");
         else if (!cli->broker_of_up)
             put_start(cli->broker, why, start, sizeof start);
         else if (strcmp(cli->broker_of_up, cli->broker) != 0)
-            (void)snprintf(start, sizeof start, "; the muster up here %s%s",
+            (void)snprintf(start, sizeof start, "; the local muster up %s%s",
                            *cli->broker_of_up ? "needs --broker "
-                                              : "is a standby: ask the one that serves",
+                                              : "is a standby; connect to the active one",
                            cli->broker_of_up);
         return cli_error(cli, error, "%s%s%s%s%s", absence, *why ? ": " : "", why,
-                         absent ? "; the others answer" : "", start);
+                         absent ? "; the other brokers are reachable" : "", start);
     }
     if (error == MUSTER_EDENIED && !*text && !*about && absent)
         about = absent;
@@ -195,7 +195,7 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
                    ? handshake_text(HANDSHAKE_REFUSED, true)
                    : "this is the backend, where workers connect; clients connect to the frontend";
     if (error == MUSTER_EUNKNOWN_TYPE && !*text)
-        text = "this broker is too old for that; upgrade it";
+        text = "this broker is too old for this command; upgrade it";
     if (status == EXIT_USAGE)
         status = EXIT_REFUSED; /* this comes from the broker, not the command line */
     return cli_error_code(cli, status, *code ? code : err_code(error), "%s%s%s", about,
@@ -279,7 +279,7 @@ uint64_t cli_wait_ms(const struct cli *cli)
 
 int cli_unreadable(const struct cli *cli)
 {
-    return cli_error(cli, MUSTER_EPROTO, "the broker's answer cannot be read");
+    return cli_error(cli, MUSTER_EPROTO, "invalid response from the broker");
 }
 
 void cli_tell_absent(const struct cli *cli)
@@ -289,7 +289,7 @@ void cli_tell_absent(const struct cli *cli)
     size_t cursor = 0;
     while ((endpoint = brokers_next_absent(cli->client, &cursor, why, sizeof why)))
         cli_remark(cli, "the broker at %s is missing from this result: %s", endpoint,
-                   *why ? why : "it does not answer");
+                   *why ? why : "it is not responding");
 }
 
 void cli_tell_alike(const struct cli *cli)
@@ -299,8 +299,8 @@ void cli_tell_alike(const struct cli *cli)
     if (brokers_find_duplicate_shard(cli->client, alike, &shard))
         cli_remark(cli,
                    "the brokers at %s and %s have the same shard, %" PRIu32
-                   ", so their jobs cannot be told apart; give each broker its own shard, or write "
-                   "a broker and its standby as one: tcp://HOST1:PORT,HOST2:PORT",
+                   ", so their jobs cannot be told apart; give each broker its own shard, or list "
+                   "a broker and its standby in one address: tcp://HOST1:PORT,HOST2:PORT",
                    alike[0], alike[1], shard);
 }
 
@@ -314,7 +314,7 @@ void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms)
 void cli_tell_one(const struct cli *cli, const char *endpoint)
 {
     if (endpoint)
-        cli_remark(cli, "this is the broker at %s; choose another one with --broker", endpoint);
+        cli_remark(cli, "showing the broker at %s; choose another one with --broker", endpoint);
 }
 
 /* ---- output ---- */

@@ -103,7 +103,7 @@ int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, u
 /* Reports the error of a request, with the broker's own message if there is one. */
 int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *reply,
                     const char *about);
-/* Writes "no broker answers at ENDPOINT", or that the broker there cannot serve now. */
+/* Writes "cannot reach the broker at ENDPOINT", or that the broker there is unavailable. */
 #define CLI_ABSENCE_BYTES 320
 void cli_put_absence(const struct cli *cli, const char *endpoint, char ret[CLI_ABSENCE_BYTES]);
 /* Reports an answer that is not understood. Returns the exit status. */

@@ -5,7 +5,7 @@
 #include "proto/base/limits.h"
 #include "proto/json/json.h"
 
-#define MORE_HINT "there are more; use a higher --limit, or --after with the last %s"
+#define MORE_HINT "more results are available; use a higher --limit, or --after with the last %s"
 
 int list_pages_read(const struct cli *cli, struct list_pages *list, json_t *rows)
 {

@@ -157,7 +157,7 @@ static int run(struct cli *cli, struct line *l, int argc, char **argv)
     if ((cli->version || at == argc) && print_info(cli, l))
         return EXIT_DONE;
     if (at == argc)
-        return cli_usage(cli, "", "no command");
+        return cli_usage(cli, "", "no command given");
     status = parse_command(cli, l, &at, argc, argv);
     if (status)
         return status < 0 ? EXIT_DONE : status;

@@ -52,7 +52,7 @@ static int unknown(const struct option_set *sets, size_t set_count, const char *
     bool args = !near && slice_is(best.word, "args");
     (void)snprintf(why, why_size, "unknown option --%.*s%s%s%s", (int)len, word,
                    near   ? "; did you mean --"
-                   : args ? "; ARGS follows KIND without an option"
+                   : args ? "; pass ARGS as a positional argument after KIND"
                           : "",
                    near ? near : "", near ? "?" : "");
     return -1;
@@ -97,7 +97,7 @@ static int add_text(const struct option_row *row, struct option_texts *to, const
                     char *why, size_t why_size)
 {
     if (to->count == OPTION_TEXTS_MAX)
-        return bad_text(row, "it is given too often", why, why_size);
+        return bad_text(row, "specified too many times", why, why_size);
     to->list[to->count++] = value;
     return 0;
 }
@@ -113,7 +113,7 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
         return 0;
     case OPTION_NAME:
         if (!name_valid(slice_str(value)))
-            return bad_value(row, value, "a name: use " NAME_RULE, why, why_size);
+            return bad_value(row, value, "a valid name: use " NAME_RULE, why, why_size);
         *(const char **)to = value;
         return 0;
     case OPTION_TEXT:

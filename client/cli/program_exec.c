@@ -16,8 +16,8 @@ int program_exec(const struct cli *cli, char **words)
     (void)execvp(words[0], words);
     if (errno != ENOENT)
         return cli_error(cli, MUSTER_EIO, "%s cannot be started: %s", words[0], strerror(errno));
-    return cli_error(cli, MUSTER_ENOTFOUND,
-                     "there is no %s beside this program or on PATH; it is a package of its own: "
-                     "apt install %s",
-                     words[0], words[0]);
+    return cli_error(
+        cli, MUSTER_ENOTFOUND,
+        "%s not found next to this program or on PATH; it is packaged separately: apt install %s",
+        words[0], words[0]);
 }

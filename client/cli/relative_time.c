@@ -107,7 +107,9 @@ int relative_time_parse(const char *text, uint64_t now_ms, uint64_t *ret_unix_ms
     struct tm asked = at;
     time_t found = mktime(&at);
     if (date && at.tm_mday != asked.tm_mday) {
-        (void)snprintf(why, TIME_WHY_SIZE, "\"%.60s\" is not a date: that month is shorter", text);
+        (void)snprintf(why, TIME_WHY_SIZE,
+                       "\"%.60s\" is not a valid date: the day is out of range for the month",
+                       text);
         return MUSTER_EINVAL;
     }
     if (clock && found > now) { /* "23:00", typed in the morning, means yesterday. */

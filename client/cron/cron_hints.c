@@ -93,8 +93,8 @@ static void remove_trailing_newline(struct rewrite *a)
         return;
     a->certain = true;
     set_reason_if_unset(a, end,
-                        last ? "the expression ends with a newline, as | makes one in YAML"
-                             : "a second line begins here; each expression needs its own schedule");
+                        last ? "the expression ends with a newline, which a YAML | block adds"
+                             : "unexpected second line; each expression needs its own schedule");
     end = last ? end : 0; /* Of several lines, none is the obvious one to suggest. */
     replace_range(a, end, a->len - end, "");
 }
@@ -122,7 +122,7 @@ static void remove_surrounding_quotes(struct rewrite *a)
     if (!first && !last)
         return;
     set_reason_if_unset(a, first ? 0 : a->len - 1,
-                        "remove the quotes; they are part of the expression here");
+                        "remove the quotes; they are being read as part of the expression");
     if (last)
         replace_range(a, a->len - 1, 1, "");
     if (first)
@@ -178,7 +178,7 @@ static void unwrap_eventbridge_call(struct rewrite *a)
          rate = starts_with_any_case(a->text, "rate(");
     if ((!cron && !rate) || a->text[a->len - 1] != ')')
         return;
-    set_reason_if_unset(a, 0, "%.4s(...) is EventBridge's syntax", a->text);
+    set_reason_if_unset(a, 0, "%.4s(...) is EventBridge syntax", a->text);
     a->quartz = a->years = cron;
     replace_range(a, a->len - 1, 1, "");
     replace_range(a, 0, 5, "");
@@ -225,8 +225,7 @@ static void replace_jenkins_hashes(struct rewrite *a)
         return;
     for (size_t i = 0; i < count; i++)
         if (a->text[at[i]] == 'H')
-            set_reason_if_unset(a, at[i],
-                                "H is a value that Jenkins chooses; here jitter spreads the runs");
+            set_reason_if_unset(a, at[i], "H is Jenkins syntax; use jitter to spread out runs");
     for (size_t i = count; i-- > 0;) {
         char *field = a->text + at[i], *close = memchr(field, ')', len[i]);
         if (*field != 'H')
@@ -253,7 +252,8 @@ static void remove_crontab_command(struct rewrite *a)
     bool day = len[5] >= 3 && cron_field_word(CRON_WEEKDAY, slice_of(word, 3)) >= 0;
     if (!strchr("#/.~", *word) && (!letter || len[5] < 2 || day))
         return;
-    set_reason_if_unset(a, at[5], "an expression only says when; set what runs with kind");
+    set_reason_if_unset(a, at[5],
+                        "a cron expression cannot include a command; use kind to specify the job");
     replace_range(a, at[5], a->len - at[5], "");
     trim_blanks(a);
 }

@@ -110,13 +110,13 @@ static int take_number(struct parser *p, int min, int max, const char *what, int
     size_t begin = p->at;
     int value = 0;
     if (!at_digit(p))
-        return fail(p, begin, "a number from %d to %d is missing%s%s", min, max, *what ? " " : "",
+        return fail(p, begin, "expected a number from %d to %d%s%s", min, max, *what ? " " : "",
                     what);
     for (; at_digit(p); p->at++)
         value = value < NUMBER_MAX ? value * 10 + (p->text[p->at] - '0') : value;
     if (value < min || value > max)
-        return fail(p, begin, "\"%s\" is not within %d to %d%s%s", quote(p, begin, p->at).text, min,
-                    max, *what ? " " : "", what);
+        return fail(p, begin, "\"%s\" is out of range; expected %d to %d%s%s",
+                    quote(p, begin, p->at).text, min, max, *what ? " " : "", what);
     *ret = value;
     return 0;
 }
@@ -197,10 +197,10 @@ static int fail_backwards(struct parser *p, size_t begin, int first, int last)
     const struct cron_field_rule *rule = cron_field_rule(p->field);
     int top = p->field == CRON_WEEKDAY ? WEEK - 1 : rule->max;
     if (first > top) /* Sunday as 7 */
-        return fail(p, begin, "\"%s\" runs backwards; write 0-%d", quote(p, begin, p->at).text,
+        return fail(p, begin, "\"%s\" is a reversed range; write 0-%d", quote(p, begin, p->at).text,
                     last);
-    return fail(p, begin, "\"%s\" runs backwards; write %d-%d,%d-%d", quote(p, begin, p->at).text,
-                first, top, rule->min, last);
+    return fail(p, begin, "\"%s\" is a reversed range; write %d-%d,%d-%d",
+                quote(p, begin, p->at).text, first, top, rule->min, last);
 }
 
 /* "L", "LW" and "L-3" of a month's days. */
@@ -212,7 +212,7 @@ static int take_last_day(struct parser *p)
         return 0;
     }
     int back = 0;
-    int error = take(p, '-') ? take_number(p, 0, 30, "days before the last one", &back) : 0;
+    int error = take(p, '-') ? take_number(p, 0, 30, "days before the last day", &back) : 0;
     if (!error)
         p->cron->before_last |= 1u << back;
     return error;
@@ -271,9 +271,12 @@ static int take_item(struct parser *p, size_t end)
     if (begin == end)
         return fail(p, begin, "a value is missing");
     if (at_char(p, '?'))
-        return fail(p, begin, "\"?\" stands alone, for the day of month or the day of week");
+        return fail(p, begin,
+                    "\"?\" is only valid on its own, in the day of month or day of week field");
     if (p->field == CRON_WEEKDAY && at_letter(p, 'l'))
-        return fail(p, begin, "\"L\" follows a day here: 5L is the last Friday of the month");
+        return fail(
+            p, begin,
+            "\"L\" must follow a day in this field, as in 5L for the last Friday of the month");
     if (p->field == CRON_DAY && at_letter(p, 'l'))
         error = take_last_day(p);
     else if (take(p, '*'))
@@ -352,7 +355,7 @@ static int fail_count(struct parser *p, size_t count)
     e->position = 0;
     (void)snprintf(e->text, sizeof e->text,
                    "the expression has %zu field%s; it needs 5 (minute, hour, day of month, month, "
-                   "day of week), or 6 with the second first",
+                   "day of week), or 6 with seconds first",
                    count, count == 1 ? "" : "s");
     return MUSTER_EINVAL;
 }
@@ -398,7 +401,8 @@ static int take_fields(struct parser *p, struct slice text)
         return last;
     for (size_t i = 0; count > FIELDS_MIN && i < FIELDS_MIN; i++)
         if (p->text[ends[i] - 1] == ',' || p->text[begins[i + 1]] == ',')
-            return fail(p, ends[i], "a space begins the next field; remove it next to a comma");
+            return fail(p, ends[i],
+                        "spaces separate fields, so remove the space next to the comma");
     if (count < FIELDS_MIN || count > CRON_FIELDS)
         return fail_count(p, count);
     p->cron->seconds = count == FIELDS_MIN;
@@ -413,9 +417,9 @@ static int take_fields(struct parser *p, struct slice text)
         return 0;
     size_t day = count - FIELDS_MIN + (CRON_DAY - CRON_MINUTE);
     p->field = CRON_DAY;
-    return fail(p, begins[day], "\"%s\" never comes in month \"%s\", so it would never fire",
-                quote(p, begins[day], ends[day]).text,
-                quote(p, begins[day + 1], ends[day + 1]).text);
+    return fail(
+        p, begins[day], "\"%s\" never occurs in month \"%s\", so the schedule would never fire",
+        quote(p, begins[day], ends[day]).text, quote(p, begins[day + 1], ends[day + 1]).text);
 }
 
 /* ---- macros ---- */
@@ -438,8 +442,8 @@ static int take_macro(struct parser *p, const char *text, size_t begin, size_t e
     if (word.len >= 6 && strncasecmp(text + begin, "@every", 6) == 0)
         return fail(p, begin, "this is an interval; use \"every\" instead");
     return fail(p, begin,
-                "there is no \"%s\"; there are @yearly, @annually, @monthly, @weekly, @daily, "
-                "@midnight and @hourly",
+                "unknown macro \"%s\"; expected @yearly, @annually, @monthly, @weekly, @daily, "
+                "@midnight or @hourly",
                 quote(p, begin, end).text);
 }
 
@@ -461,7 +465,8 @@ int cron_read(struct slice text, struct cron *ret, struct cron_error *ret_error)
     const char *equals = memchr(bytes, '=', end);
     p.text = bytes;
     if (equals)
-        return fail(&p, (size_t)(equals - bytes), "set the time zone separately, \"timezone\"");
+        return fail(&p, (size_t)(equals - bytes),
+                    "set the time zone separately, with \"timezone\"");
     return take_fields(&p, slice_of(text.data, end));
 }
 

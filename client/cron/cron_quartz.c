@@ -110,10 +110,9 @@ bool cron_detect_ambiguous_weekdays(struct slice text, const struct cron *cron,
     if (strcmp(here, there) == 0)
         return false;
     *ret = (struct cron_error){.field = CRON_WEEKDAY, .position = at + 1};
-    (void)snprintf(
-        ret->text, sizeof ret->text,
-        "day of week field, position %zu: \"%.*s\" is %.100s here, but %.100s in Quartz and "
-        "EventBridge, where \"?\" comes from; write the names that you mean",
-        at + 1, (int)(end - at), (const char *)text.data + at, here, there);
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "day of week field, position %zu: \"%.*s\" is %.100s here, but %.100s in Quartz "
+                   "and EventBridge, which also use \"?\"; use day names to avoid ambiguity",
+                   at + 1, (int)(end - at), (const char *)text.data + at, here, there);
     return true;
 }

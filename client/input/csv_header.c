@@ -169,10 +169,11 @@ static int find_delimiter(struct rows *r)
                             "%" PRIu64 ", or --delimiter if the file is CSV",
                             s.json_line, s.records[0].line, s.json_line - 1);
     if (rival != best)
-        return decoder_fail(&r->in, MUSTER_EPROTO,
-                            "line %" PRIu64 ": both %s and %s could separate the columns; say "
-                            "which with --delimiter",
-                            s.records[0].line, delimiters[best].name, delimiters[rival].name);
+        return decoder_fail(
+            &r->in, MUSTER_EPROTO,
+            "line %" PRIu64
+            ": both %s and %s could separate the columns; choose one with --delimiter",
+            s.records[0].line, delimiters[best].name, delimiters[rival].name);
     return 0;
 }
 
@@ -197,9 +198,9 @@ static void report_detected_columns(const struct rows *r, const char *names)
 static int refuse_possible_title(struct rows *r, const struct shape *at)
 {
     return decoder_fail(&r->in, MUSTER_EPROTO,
-                        "line %" PRIu64 " could be a title or the header; say how many lines "
-                        "precede the header with --skip (%" PRIu64 " if this is the header), or "
-                        "give --columns if there is none",
+                        "line %" PRIu64 " could be a title or the header; specify the number of "
+                        "lines before the header with --skip (%" PRIu64
+                        " if this is the header), or use --columns if there is no header",
                         at->line, at->line - 1);
 }
 
@@ -257,7 +258,7 @@ static int skip_title_rows(struct rows *r, const struct sample *s, bool guessed)
     if (unsure && first->count > 1)
         return refuse_possible_title(r, first);
     for (const struct shape *title = first; title < at; title++)
-        rows_remark(r, "skipped the title in line %" PRIu64 "; the header is line %" PRIu64,
+        rows_remark(r, "skipped the title on line %" PRIu64 "; the header is line %" PRIu64,
                     title->line, at->line);
     r->in.at += at->at;
     r->line = at->line;
@@ -296,7 +297,8 @@ static int add_column(struct rows *r, struct column_names *column_names, struct 
     size_t index = r->all_columns;
     if (written.len > COLUMN_BYTES || index == CSV_FIELDS_MAX || !utf8_is_text(written))
         return decoder_fail(&r->in, MUSTER_EPROTO,
-                            "the header may have %d columns, with names of %d bytes of UTF-8",
+                            "the header must have at most %d columns, and each name must be valid "
+                            "UTF-8 of at most %d bytes",
                             CSV_FIELDS_MAX, COLUMN_BYTES);
     int len = written.len ? snprintf(name, sizeof name, "%.*s", SLICE_FMT(written))
                           : snprintf(name, sizeof name, "column_%zu", index + 1);
@@ -304,8 +306,8 @@ static int add_column(struct rows *r, struct column_names *column_names, struct 
     while (last && idmap_get(&column_names->by_hash, hash_column_name(name)))
         (void)snprintf(name + len, sizeof name - (size_t)len, "_%u", ++*last);
     if (!spare && (last || !written.len))
-        rows_remark(r, "column %zu has %s, and is called %s", index + 1,
-                    written.len ? "the name of an earlier one" : "no name", name);
+        rows_remark(r, "column %zu has %s; naming it %s", index + 1,
+                    written.len ? "a duplicate name" : "no name", name);
     size_t shown = strlen(column_names->shown);
     if (!spare && index < SHOWN_COLUMNS)
         (void)snprintf(column_names->shown + shown, sizeof column_names->shown - shown, "%s%.*s",
@@ -345,15 +347,16 @@ static int read_column_names(struct rows *r, struct column_names *column_names,
         else if (spare)
             break;
         if (r->options.skip && cell_looks_like_data(name) && !warned) {
-            rows_remark(r, "line %" PRIu64 " is the header now; if it is a row, add --columns",
+            rows_remark(r,
+                        "using line %" PRIu64 " as the header; if it is a data row, add --columns",
                         header.line);
             warned = true;
         }
         if (!r->options.skips && cell_looks_like_data(name))
             return decoder_fail(&r->in, MUSTER_EPROTO,
-                                "line %" PRIu64 ": \"%.*s\" looks like data, not like the name of "
-                                "a column; give the names with --columns, or add --skip %" PRIu64
-                                " if this is the header",
+                                "line %" PRIu64
+                                ": \"%.*s\" looks like data, not a column name; specify the names "
+                                "with --columns, or add --skip %" PRIu64 " if this is the header",
                                 header.line, SLICE_FMT(name), header.line - 1);
         error = add_column(r, column_names, name, spare);
     }

@@ -165,8 +165,8 @@ static int fail_listing_known_encodings(struct decoder *d, const char *encoding)
         (void)snprintf(known + len, sizeof known - len, ", %s", common[i]);
     }
     return decoder_fail(d, MUSTER_EIO,
-                        "unknown encoding \"%.60s\"; this program reads %s and some others. If "
-                        "yours is missing, convert the file: iconv -f %.60s -t UTF-8",
+                        "unknown encoding \"%.60s\"; supported encodings include %s. If yours is "
+                        "not supported, convert the file: iconv -f %.60s -t UTF-8",
                         encoding, known, encoding);
 }
 
@@ -213,12 +213,12 @@ static int inflate_or_copy_input(struct decoder *d)
         int code = inflate(z, Z_NO_FLUSH);
         u->inside = code != Z_STREAM_END;
         if ((u->inside ? code : inflateReset(z)) != Z_OK)
-            return decoder_fail(d, MUSTER_EIO, "its gzip data is cut or damaged");
+            return decoder_fail(d, MUSTER_EIO, "the gzip data is truncated or corrupt");
     } else if (*z->next_in == 0) {
         consumed = 1;
     } else {
         return decoder_fail(d, MUSTER_EIO,
-                            "other data follows its gzip data; remove that, or compress it, too");
+                            "unexpected data after the gzip stream; remove it, or compress it too");
     }
     z->next_in += consumed;
     z->avail_in -= consumed;
@@ -259,7 +259,7 @@ static int convert_to_utf8(struct decoder *d)
         if (errno == EINVAL && !d->end)
             break;
         if (errno == E2BIG || !room)
-            return decoder_fail(d, MUSTER_EIO, "%s cannot be converted", d->encoding);
+            return decoder_fail(d, MUSTER_EIO, "cannot convert from %s", d->encoding);
         size_t skipped = left < d->unit ? left : d->unit;
         from += skipped;
         left -= skipped;
@@ -267,7 +267,7 @@ static int convert_to_utf8(struct decoder *d)
         room--;
     }
     if (d->encoding && d->end && iconv(d->converter, NULL, NULL, &to, &room) == (size_t)-1)
-        return decoder_fail(d, MUSTER_EIO, "%s cannot be converted", d->encoding);
+        return decoder_fail(d, MUSTER_EIO, "cannot convert from %s", d->encoding);
     *to = '\n';
     d->text.len = (size_t)(to - (char *)d->text.data);
     drop_front(&d->raw, d->raw.len - left);
@@ -385,9 +385,9 @@ int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line)
 {
     char shown[SAMPLE_BYTES];
     if (memchr(line.data, 0, line.len))
-        return decoder_fail(d, MUSTER_EINVAL, "a NUL byte, which text does not have");
+        return decoder_fail(d, MUSTER_EINVAL, "unexpected NUL byte in text");
     if (d->encoding)
-        return decoder_fail(d, MUSTER_EINVAL, "bytes that are not %s; check --encoding",
+        return decoder_fail(d, MUSTER_EINVAL, "invalid byte sequence for %s; check --encoding",
                             d->encoding);
     size_t first = 0;
     while (first < line.len && line.data[first] < 0x80)
@@ -396,10 +396,12 @@ int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line)
     const char *likely = guess_encoding(line);
     scan_for_utf8_letter(d, d->at);
     if (strcmp(likely, "WINDOWS-1252") == 0 && d->has_utf8_letter)
-        return decoder_fail(d, MUSTER_EINVAL, "not UTF-8, though other lines are; correct it");
+        return decoder_fail(d, MUSTER_EINVAL,
+                            "not valid UTF-8, unlike other lines in the file; fix this line");
     (void)convert_sample_to_utf8(
         likely, slice_of(line.data, line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES), shown);
-    return decoder_fail(d, MUSTER_EINVAL,
-                        "not UTF-8; in %s it reads \"%s\". If that is right, add --encoding %s",
-                        likely, shown, likely);
+    return decoder_fail(
+        d, MUSTER_EINVAL,
+        "not valid UTF-8; in %s it reads \"%s\". If that is right, add --encoding %s", likely,
+        shown, likely);
 }

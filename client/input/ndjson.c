@@ -64,7 +64,7 @@ static int copy_string(struct parser *p, const struct wire_token *t, char *to, s
     if (t->bytes.len >= size)
         return set_error(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
     if (t->bytes.len && memchr(t->bytes.data, 0, t->bytes.len))
-        return set_error(p, MUSTER_EINVAL, "has a NUL character");
+        return set_error(p, MUSTER_EINVAL, "contains a NUL character");
     if (t->bytes.len)
         memcpy(to, t->bytes.data, t->bytes.len);
     to[t->bytes.len] = '\0';
@@ -76,10 +76,10 @@ static int set_kind(struct parser *p, const struct wire_token *t)
     char *kind = p->line->kind;
     int error = copy_string(p, t, kind, sizeof p->line->kind);
     if (!error && !name_valid(slice_str(kind)))
-        return set_error(
-            p, MUSTER_EINVAL,
-            "\"%s\" is not a name (use A-Z a-z 0-9 . _ : / -, starting with a letter or digit)",
-            kind);
+        return set_error(p, MUSTER_EINVAL,
+                         "\"%s\" is not a valid name (use A-Z a-z 0-9 . _ : / -, starting with a "
+                         "letter or digit)",
+                         kind);
     p->line->job.kind = kind;
     return error;
 }
@@ -129,7 +129,7 @@ static int format_option_value(struct parser *p, enum job_option option, const s
         return copy_string(p, t, text, size);
     buf_reset(&p->line->meta);
     if (msgpack_to_json(value, &p->line->meta))
-        return set_error(p, MUSTER_EINVAL, "cannot be written as JSON");
+        return set_error(p, MUSTER_EINVAL, "cannot be encoded as JSON");
     if (p->line->meta.len >= size)
         return set_error(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
     memcpy(text, p->line->meta.data, p->line->meta.len);
@@ -266,10 +266,11 @@ static void reword_json_error(char *why, size_t why_size, bool body)
         const char *parser, *ours;
     } rows[] = {
         {"end of file expected near '{'",
-         body ? "a second object; put each job on its own line (with curl, use --data-binary)"
-              : "a second object; put each job on its own line"},
+         body ? "unexpected second object; put each job on its own line (with curl, use "
+                "--data-binary)"
+              : "unexpected second object; put each job on its own line"},
         {"end of file expected near ','",
-         "a comma after the object; a line must have only the object"},
+         "unexpected comma after the object; each line must contain only one object"},
         {"string or '}' expected near '\''", "JSON needs double quotes"},
     };
     if (strncmp(why, only_line, sizeof only_line - 1) == 0)
@@ -319,6 +320,6 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
     if (job_options_check_conflicts(&checked, false, conflict))
         return set_error(&p, MUSTER_EINVAL, "%s", conflict);
     return l->job.kind ? 0
-                       : set_error(&p, MUSTER_EINVAL, "no \"kind\"%s",
-                                   l->only ? "" : " here or on the command line");
+                       : set_error(&p, MUSTER_EINVAL, "missing \"kind\"%s",
+                                   l->only ? "" : "; set it in this line or on the command line");
 }

@@ -40,7 +40,7 @@ static int read_more_of_row(struct rows *r)
     if (!is_row_too_long(r))
         return decoder_read_more(&r->in);
     return decoder_fail(&r->in, MUSTER_ETOOBIG,
-                        "line %" PRIu64 ": the row does not end within %zu bytes", r->line,
+                        "line %" PRIu64 ": the row is longer than %zu bytes", r->line,
                         r->options.max_bytes * JSON_GROWTH);
 }
 
@@ -74,11 +74,11 @@ static int read_line(struct rows *r, struct row *ret)
 static int report_quote_error(struct rows *r, uint64_t line)
 {
     const struct csv_record *c = &r->record;
-    const char *hint = " (if quotes are plain text: --quoting off)";
+    const char *hint = " (if quotes are plain text, use --quoting off)";
     if (c->fault == CSV_AFTER_QUOTE && c->quote_line + 1 == c->lines)
         return decoder_fail(&r->in, MUSTER_EINVAL,
-                            "text follows the closing quote of field %zu; within quotes, a quote "
-                            "is written twice%s",
+                            "unexpected text after the closing quote of field %zu; escape a quote "
+                            "inside a quoted field by doubling it%s",
                             c->count, hint);
     return decoder_fail(&r->in, MUSTER_EPROTO,
                         "line %" PRIu64 ": the quote that opens field %zu is not closed%s",
@@ -139,7 +139,7 @@ static int check_joined_rows(struct rows *r, uint64_t line)
     int error = decoder_fail(&r->in, MUSTER_EPROTO,
                              "line %" PRIu64 ": a quote joins lines %" PRIu64 " to %" PRIu64
                              " into one row. If that is right, add --quoting on; if quotes are "
-                             "plain text, --quoting off",
+                             "plain text, add --quoting off",
                              line, line, r->line - 1);
     if (r->options.delimiter == '\t' || r->options.delimiter == '|')
         return error;
@@ -151,10 +151,10 @@ static int check_joined_rows(struct rows *r, uint64_t line)
 static int fail_wrong_field_count(struct rows *r)
 {
     size_t count = r->record.count;
-    const char *hint = " (if the header is wrong: --skip, --columns or --delimiter)";
+    const char *hint = " (if the header is wrong, use --skip, --columns or --delimiter)";
     if (r->all_columns == 1 || r->last_line)
-        hint = r->all_columns == 1 ? " (for a single column: --delimiter none)" : "";
-    return decoder_fail(&r->in, MUSTER_EINVAL, "%zu field%s instead of %zu%s", count,
+        hint = r->all_columns == 1 ? " (for a single column, use --delimiter none)" : "";
+    return decoder_fail(&r->in, MUSTER_EINVAL, "found %zu field%s, expected %zu%s", count,
                         count == 1 ? "" : "s", count < r->columns ? r->columns : r->all_columns,
                         hint);
 }
@@ -197,7 +197,7 @@ static int json_row_to_msgpack(struct rows *r, struct slice text, struct row *re
         const char *column = strstr(why, ", column "),
                    *reason = column ? strchr(column, ':') : NULL;
         return decoder_fail(&r->in, MUSTER_EINVAL, "not JSON: %s%s", reason ? reason + 2 : why,
-                            r->last_line ? "" : " (if the file is CSV: --delimiter)");
+                            r->last_line ? "" : " (if the file is CSV, use --delimiter)");
     }
     if (wire_value_check(buf_slice(&r->value)))
         return decoder_fail(&r->in, MUSTER_EINVAL, "arrays and objects are nested too deeply");
@@ -272,14 +272,15 @@ static int read_json_row(struct rows *r, struct row *ret)
         advance_input(r, 1, 0);
         error = skip_bytes_in_set(r, " \t\r\n");
         if (!error)
-            return decoder_fail(&r->in, MUSTER_EPROTO,
-                                "line %" PRIu64 ": text follows the JSON array (if the file is "
-                                "CSV: --delimiter)",
-                                r->line);
+            return decoder_fail(
+                &r->in, MUSTER_EPROTO,
+                "line %" PRIu64
+                ": unexpected text after the JSON array (if the file is CSV, use --delimiter)",
+                r->line);
     }
     if (error == MUSTER_ENOTFOUND && r->format == ROWS_ARRAY && !r->closed)
         return decoder_fail(&r->in, MUSTER_EPROTO,
-                            "line %" PRIu64 ": the file ends within the JSON array", r->line);
+                            "line %" PRIu64 ": unexpected end of file in the JSON array", r->line);
     size_t bytes = 0;
     while (!error) {
         bytes = json_value_length(decoder_unread_text(&r->in));
@@ -334,11 +335,11 @@ static int refuse_if_object_wraps_rows(struct rows *r)
     struct slice key = guess_key_of_row_array(text);
     if (key.data)
         return decoder_fail(&r->in, MUSTER_EPROTO,
-                            "it is a single JSON object; if that is the only row, add --skip 0. "
-                            "Otherwise extract the rows with jq; the first candidate, at any "
-                            "depth, is the array under \"%.*s\"",
+                            "the input is a single JSON object; if that is the only row, add "
+                            "--skip 0. Otherwise extract the rows with jq; the first candidate, at "
+                            "any depth, is the array under \"%.*s\"",
                             SLICE_FMT(key));
-    rows_remark(r, "it is a single JSON object, so it has one row");
+    rows_remark(r, "the input is a single JSON object; treating it as one row");
     return 0;
 }
 
@@ -380,9 +381,11 @@ int rows_open(struct rows *r, int fd, const struct rows_options *options)
         return error == MUSTER_ENOTFOUND ? 0 : error;
     if (!options->skips && looks_like_html_or_xml(blanks_trim(decoder_unread_text(&r->in))))
         return decoder_fail(&r->in, MUSTER_EPROTO,
-                            "it is HTML or XML; convert it to CSV (if it is CSV: --skip 0)");
+                            "the input looks like HTML or XML; convert it to CSV (if it is already "
+                            "CSV, use --skip 0)");
     if (!options->skips && slice_is(blanks_trim(decoder_unread_text(&r->in)), "null"))
-        return decoder_fail(&r->in, MUSTER_EPROTO, "it is only null, as jq prints for a wrong key");
+        return decoder_fail(&r->in, MUSTER_EPROTO,
+                            "the input contains only null; if it came from jq, check the key name");
     r->format = detect_format(r);
     if (r->format == ROWS_CSV)
         return rows_read_header(r);
@@ -410,8 +413,9 @@ int rows_next(struct rows *r, struct row *ret)
     if (r->value.error || r->scratch.error)
         return decoder_fail(&r->in, MUSTER_ENOMEM, "out of memory");
     if (!error && ret->value.len > r->options.max_bytes)
-        return decoder_fail(&r->in, MUSTER_EINVAL,
-                            "%zu bytes are too many for a job (the broker's max-payload)",
-                            ret->value.len);
+        return decoder_fail(
+            &r->in, MUSTER_EINVAL,
+            "the row is too large for a job: %zu bytes (see the broker's max-payload)",
+            ret->value.len);
     return error;
 }

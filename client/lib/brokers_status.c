@@ -170,10 +170,10 @@ static const char *shard_order_warning(const struct client *c)
     if (!lowest->welcomed)
         return NULL;
     if (lowest->broker.shard != 0)
-        return "the list of brokers lacks shard 0, so groups, batches and schedules may be split "
-               "between brokers; name all brokers, shard 0 first";
-    return first->welcomed ? "the list of brokers does not begin with its lowest shard, so "
-                             "schedules may be missing or run twice; name shard 0 first"
+        return "the list of brokers does not include shard 0, so groups, batches and schedules may "
+               "be split between brokers; list all brokers, starting with shard 0";
+    return first->welcomed ? "the list of brokers does not begin with the lowest shard, so "
+                             "schedules may be missing or run twice; list shard 0 first"
                            : NULL;
 }
 

@@ -199,7 +199,7 @@ static int take_options(struct client *c, const struct muster_client_options *o,
 {
     const char *name = o->name ? o->name : "";
     if (*name && !name_valid(slice_str(name))) {
-        (void)snprintf(why, why_bytes, "not a client name: \"%s\"", name);
+        (void)snprintf(why, why_bytes, "invalid client name \"%s\"", name);
         return MUSTER_EINVAL;
     }
     if (o->batch > BATCH_JOBS_MAX) {

@@ -273,7 +273,7 @@ static void on_submit_ack(struct client_core *c, const struct msg *m, uint64_t n
     unanswered_on_answer(&c->unanswered, &s->unanswered, now_ms);
     if (m->submit_ack.count != s->count) {
         client_core_refuse(c, s, MUSTER_EPROTO,
-                           slice_str("SUBMIT_ACK has another count than its SUBMIT"));
+                           slice_str("SUBMIT_ACK count does not match its SUBMIT"));
         return;
     }
     unlink_submit(c, s);

@@ -72,7 +72,7 @@ static int parse_duration(const struct job_option_row *row, const char *text, ui
     int error = duration_read(text, row->most, ret, why);
     if (error || *ret >= row->least)
         return error;
-    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be above 0");
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be greater than 0");
     return MUSTER_EINVAL;
 }
 
@@ -98,7 +98,8 @@ static int check_name(const char *text, char *why)
 {
     if (name_valid(slice_str(text)))
         return 0;
-    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "\"%.140s\" is not a name: use " NAME_RULE, text);
+    (void)snprintf(why, JOB_OPTION_WHY_SIZE, "\"%.140s\" is not a valid name: use " NAME_RULE,
+                   text);
     return MUSTER_EINVAL;
 }
 
@@ -223,19 +224,19 @@ const char *job_options_why_unsupported(const struct job_options *options, uint6
 {
     uint32_t group_options = options->flow & (JOB_OPTION_BIT(JOB_OPTION_BATCHES) - 1);
     if (options->flow != group_options && !(capabilities & CAN_BATCHES))
-        return "the broker is too old for batches; upgrade it";
+        return "the broker is too old to support batches; upgrade it";
     if (group_options && !(capabilities & CAN_FLOW))
-        return "the broker is too old for groups and unique jobs; upgrade it";
+        return "the broker is too old to support groups and unique jobs; upgrade it";
     bool has_failure_options = options->values[JOB_OPTION_on_failure].number ||
                                options->values[JOB_OPTION_discard_failed].number;
     if (has_failure_options && !(capabilities & CAN_ON_FAILURE))
-        return "the broker is too old for on_failure and discard_failed; upgrade it";
+        return "the broker is too old to support on_failure and discard_failed; upgrade it";
     if (options->values[JOB_OPTION_handle_cancelled].number && !(capabilities & CAN_SAGAS))
-        return "the broker is too old for handle_cancelled; upgrade it";
+        return "the broker is too old to support handle_cancelled; upgrade it";
     bool has_lifetime = options->values[JOB_OPTION_idempotency_until].number ||
                         options->values[JOB_OPTION_retain_for].number != RETAIN_FOR_UNSET;
     if (has_lifetime && !(capabilities & CAN_LIFETIME))
-        return "the broker is too old for idempotency_until and retain_for; upgrade it";
+        return "the broker is too old to support idempotency_until and retain_for; upgrade it";
     return NULL;
 }
 

@@ -71,7 +71,7 @@ int limit_parse_setting(struct msg_limit_set *to, enum limit_setting setting, co
         return set_error(why, "%s: %s", name, mistake);
     if (!none && setting == LIMIT_MAX_WAITING &&
         (to->kind.len || to->group_key.len || to->each_group))
-        return set_error(why, "%s is for a queue, not for kinds or groups", name);
+        return set_error(why, "%s applies only to queues, not to kinds or groups", name);
     if (!none || setting == LIMIT_HOLD) /* A hold is lifted by setting it to 0. */
         to->has |= setting_bits[setting];
     else if (setting == LIMIT_RATE)
@@ -99,19 +99,22 @@ static int check_scope(const struct limit_texts *l, bool flags, char *why)
     const char *each = flags ? "--each-group" : "each_group";
     const char *fault = l->group_key ? group_key_why_invalid(l->group_key) : NULL;
     if ((l->group_key || l->each_group) && (l->kind || !l->queue))
-        return set_error(why, "%s needs %squeue%s: a group belongs to a queue, across its kinds",
-                         l->group_key ? group : each, dashes, l->kind ? ", and no kind" : "");
+        return set_error(
+            why, "%s needs %squeue%s: a group belongs to a queue and spans all of its kinds",
+            l->group_key ? group : each, dashes,
+            l->kind ? " and cannot be combined with a kind" : "");
     if (!name)
         return set_error(why, "a limit needs %squeue or %skind", dashes, dashes);
     if (l->queue && l->kind)
         return set_error(why,
-                         "a limit takes either %squeue or %skind, not both; the limit of a kind "
-                         "applies in all queues",
+                         "a limit takes either %squeue or %skind, not both; a kind's limit applies "
+                         "across all queues",
                          dashes, dashes);
     if (!name_valid(slice_str(name)))
         return set_error(why, "\"%.140s\" is not a valid name", name);
     if (l->group_key && l->each_group)
-        return set_error(why, "%s cannot be combined with %s; set one limit for each", group, each);
+        return set_error(why, "%s cannot be combined with %s; set a separate limit for each", group,
+                         each);
     return fault ? set_error(why, "%s: %s", group, fault) : 0;
 }
 
@@ -136,8 +139,10 @@ int limit_parse(const struct limit_texts *limit, bool flags, struct msg_limit_se
     if (ret->burst && ret->unset & RATE_BITS)
         return set_error(why, "%sburst needs a rate", dashes);
     if (ret->each_group && ret->hold_ms)
-        return set_error(why, "%shold is for one group, a kind or a queue, not for each group",
-                         dashes);
+        return set_error(
+            why,
+            "%shold applies to a single group, kind or queue, and cannot be set for each group",
+            dashes);
     if (ret->each_group)
         ret->has &= ~setting_bits[LIMIT_HOLD]; /* A limit for each group has no hold to lift. */
     return 0;

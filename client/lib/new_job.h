@@ -51,7 +51,7 @@ struct muster_new_job {
 /* The message for args or a step's value that are too large. It is a printf format for their size
  * and the limit. */
 #define ARGS_TOO_BIG                                                                               \
-    "%zu bytes are over the broker's limit of %u (max-payload); store large data elsewhere "       \
-    "and pass a reference to it, or raise the limit"
+    "%zu bytes exceeds the broker's limit of %u (max-payload); store large data elsewhere and "    \
+    "pass a reference to it, or raise the limit"
 
 #endif

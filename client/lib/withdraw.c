@@ -10,7 +10,7 @@
 #include "client/lib/placement/sequence.h"
 #include "proto/base/os/clock.h"
 
-#define FOLLOWER_TEXT "the job must follow an earlier one that was refused"
+#define FOLLOWER_TEXT "the job is ordered after an earlier job that was refused"
 #define HELD          UINT64_MAX /* as retry_at_ms */
 
 static struct outbox_batch *batch_of(struct list *link)

@@ -36,7 +36,7 @@ static int check_owners(const struct job *job)
             continue;
         (void)snprintf(job->why, PUBLISH_WHY_SIZE,
                        "schedule %.*s belongs to the source %s, not %s; use another name, or "
-                       "delete that one (muster schedule delete %.*s)",
+                       "delete the existing schedule (muster schedule delete %.*s)",
                        SLICE_FMT(name), owner, job->source, SLICE_FMT(name));
         return MUSTER_EDENIED;
     }
@@ -55,8 +55,9 @@ int publish_claim(struct session *s, const char *source, uint64_t hash, char why
     m.schedule_file.hash = hash;
     m.schedule_file.changed = s->has_file ? s->file != hash : s->force;
     (void)snprintf(waiting, sizeof waiting,
-                   "%s: the broker is checking whether another scheduler has a newer one", source);
-    int error = ask(&job, &m, "the broker refuses the file", &reply);
+                   "%s: the broker is checking whether another scheduler has a newer version",
+                   source);
+    int error = ask(&job, &m, "the broker rejected the file", &reply);
     muster_reply_destroy(&reply);
     if (error == MUSTER_EUNKNOWN_TYPE)
         error = 0; /* an older broker, which always accepts the latest scheduler */
@@ -77,7 +78,7 @@ static int put_nonzero(const struct job *job, uint32_t max_payload)
     muster_reply_t *reply;
     struct msg m =
         entries_message(job->entries, job->source, (uint32_t)job->told->put, max_payload, lengths);
-    int error = ask(job, &m, "the broker refuses the schedules", &reply);
+    int error = ask(job, &m, "the broker rejected the schedules", &reply);
     if (!error) {
         job->told->put += m.schedule_put.count;
         job->told->changed += field_number(buf_slice(&reply->body), "changed");
@@ -100,8 +101,8 @@ static int put_all(const struct job *job)
         size_t bytes = entries_at(job->entries, from).len;
         if (bytes > bytes_max) { /* such a frame would cost the connection */
             (void)snprintf(job->why, PUBLISH_WHY_SIZE,
-                           "schedule %.*s has %zu bytes, and the broker takes %" PRIu32
-                           " bytes of args (its max-payload)",
+                           "schedule %.*s is %zu bytes, but the broker limits args to %" PRIu32
+                           " bytes (max-payload)",
                            SLICE_FMT(entries_decode(job->entries, from).name), bytes,
                            info.max_payload);
             return MUSTER_ETOOBIG;
@@ -120,7 +121,7 @@ static int delete_some(const struct job *job, const struct slice *names, uint32_
     m.schedule_act.action = SCHEDULE_DELETE;
     m.schedule_act.names = (struct strs){.items = names, .count = count};
     m.schedule_act.source = slice_str(job->source);
-    int error = ask(job, &m, "the broker does not delete former schedules", &reply);
+    int error = ask(job, &m, "the broker failed to delete obsolete schedules", &reply);
     job->told->deleted += error ? 0 : count;
     muster_reply_destroy(&reply);
     return error;

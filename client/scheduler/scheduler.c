@@ -48,7 +48,7 @@ static void tell_faults(struct scheduler *s, const struct yaml_faults *faults)
         log_line("error", "%s", line);
     }
     if (faults->more)
-        log_line("error", "%s: %u more", s->options->file, faults->more);
+        log_line("error", "%s: %u more errors", s->options->file, faults->more);
     yaml_faults_print(faults, s->options->file, line, sizeof line);
     session_notice(&s->session, s->options->source, line);
 }
@@ -100,8 +100,8 @@ static void tell_old_copy(struct scheduler *s)
     char line[LINE_BYTES], host[HOST_BYTES] = "this host";
     (void)gethostname(host, sizeof host - 1);
     (void)snprintf(line, sizeof line,
-                   "%s on %s is an old copy and has no effect: another scheduler runs with a newer "
-                   "file; copy that one here",
+                   "%s on %s is an old copy and has no effect: another scheduler is running with a "
+                   "newer file; copy that file to this host",
                    s->options->file, host);
     tell(s, "warn", line);
 }
@@ -179,7 +179,7 @@ static void reload(struct scheduler *s, bool zones)
     s->again_at_ms = passes(error) ? clock_ms() + AGAIN_MS : UINT64_MAX;
     if (!error || error == MUSTER_ECLOSED || error == MUSTER_ESTATE || s->session.failed)
         return;
-    log_line("warn", "%s: the schedules stay unchanged", s->options->file);
+    log_line("warn", "%s: keeping the current schedules", s->options->file);
     if (s->session.in_force) /* after a restart, the broker must know who has the file */
         (void)!publish_claim(&s->session, s->options->source, s->session.file, why);
 }

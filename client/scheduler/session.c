@@ -139,7 +139,7 @@ static void start_over(struct session *s, uint64_t epoch)
 static void tell_unreadable(struct session *s, const struct told_schedule *told, const char *why)
 {
     char text[SESSION_NOTICE_TEXT], source[NAME_MAX_BYTES + 1];
-    (void)snprintf(text, sizeof text, "schedule %.*s of %.*s cannot be run here: %s",
+    (void)snprintf(text, sizeof text, "schedule %.*s from %.*s cannot be run by this scheduler: %s",
                    SLICE_FMT(told->name), SLICE_FMT(told->source), why);
     (void)snprintf(source, sizeof source, "%.*s", SLICE_FMT(told->source));
     log_line("error", "%s", text);
@@ -166,8 +166,8 @@ static void hear_outdated(struct session *s, bool outdated)
 {
     if (outdated && !s->outdated)
         log_line("warn",
-                 "another scheduler has an old copy of %s, which has no effect; the broker's log "
-                 "says on which host",
+                 "another scheduler has an old copy of %s, which has no effect; see the broker's "
+                 "log for its host",
                  s->source);
     s->outdated = outdated;
 }
@@ -317,13 +317,13 @@ static void look_at_connection(struct session *s, uint64_t now_ms)
 {
     bool connected = client_first_connected(s->client);
     if (connected && s->away_told)
-        log_line("info", "the broker at %s answers", s->broker);
+        log_line("info", "the broker at %s is reachable", s->broker);
     if (!connected && !s->away_told && (s->connected || now_ms >= s->begun_ms + AWAY_MS)) {
         char why[512];
         (void)client_trouble(s->client, why, sizeof why);
         log_line("warn",
-                 client_put_off(s->client) ? "the broker at %s cannot serve now%s%s; waiting"
-                                           : "no broker answers at %s%s%s; waiting",
+                 client_put_off(s->client) ? "the broker at %s is unavailable%s%s; waiting"
+                                           : "cannot reach the broker at %s%s%s; waiting",
                  s->broker, *why ? ": " : "", why);
         s->away_told = true;
         notify_state("READY=1"); /* startup should not wait for another machine */

@@ -93,9 +93,9 @@ void entries_unknown_field(struct slice key, char text[ENTRY_WHY_SIZE])
     const char *nearest = entry_field_nearest(key);
     key.len = key.len < 64 ? key.len : 64;
     size_t len = (size_t)snprintf(text, ENTRY_WHY_SIZE, "unknown field \"%.*s\"; %s",
-                                  SLICE_FMT(key), nearest ? "the nearest is \"" : "there are");
+                                  SLICE_FMT(key), nearest ? "did you mean \"" : "valid fields are");
     if (nearest)
-        (void)snprintf(text + len, ENTRY_WHY_SIZE - len, "%s\"", nearest);
+        (void)snprintf(text + len, ENTRY_WHY_SIZE - len, "%s\"?", nearest);
     for (unsigned i = 0; i < ENTRY_FIELDS && !nearest && len < ENTRY_WHY_SIZE; i++)
         len += (size_t)snprintf(text + len, ENTRY_WHY_SIZE - len, "%s %s", i ? "," : "",
                                 entry_rows[i].key);
@@ -112,14 +112,14 @@ static void fault_unknown_key(struct reader *r, const struct yaml_pair *pair)
     nearest_init(&near, yaml_text(r->tree, pair->key));
     nearest_offer(&near, TOP_KEY);
     if (nearest_close(&near))
-        (void)snprintf(text, sizeof text, "unknown key \"%.64s\"; the nearest is \"" TOP_KEY "\"",
+        (void)snprintf(text, sizeof text, "unknown key \"%.64s\"; did you mean \"" TOP_KEY "\"?",
                        key);
     else if (pair->value->kind == YAML_MAP && r->misplaced++)
         return;
     else
         (void)snprintf(text, sizeof text,
                        "unknown key \"%.64s\"; put schedules under the key " TOP_KEY
-                       "; only keys that begin with x- are allowed beside it",
+                       "; any other top-level key must begin with x-",
                        key);
     fault(r, pair->key, 0, text);
 }
@@ -168,8 +168,9 @@ static void take_field(struct reader *r, struct entry *e, const struct yaml_pair
         take_args(r, e, pair->value);
     } else if (pair->value->kind != YAML_TEXT || yaml_is_null(r->tree, pair->value)) {
         (void)snprintf(found.text, sizeof found.text, "%s %s", entry_field_name(e, field),
-                       pair->value->kind == YAML_TEXT ? "has no value"
-                                                      : "takes one value, not a list or map");
+                       pair->value->kind == YAML_TEXT
+                           ? "has no value"
+                           : "must be a single value, not a list or map");
         entry_set_wrong(e, field);
         fault(r, pair->value, 0, found.text);
     } else if (entry_set(e, field, yaml_text(r->tree, pair->value), &found)) {
@@ -203,7 +204,8 @@ static int take_entry(struct reader *r, const struct yaml_pair *pair)
     r->name = yaml_text(r->tree, pair->key);
     memset(r->values, 0, sizeof r->values);
     if (pair->value->kind != YAML_MAP) {
-        fault(r, pair->value, 0, "a schedule is a map of fields: {cron: \"0 9 * * *\", kind: ...}");
+        fault(r, pair->value, 0,
+              "a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}");
         return 0;
     }
     entry_init(&e, r->name, false);
@@ -234,9 +236,9 @@ static int take_entries(struct reader *r, const struct yaml_node *map)
     struct yaml_pair pair = {0};
     int error = 0;
     if (map->kind != YAML_MAP) {
-        yaml_faults_add(r->faults, map->line, map->column,
-                        TOP_KEY " must be a map of names and schedules%s",
-                        map->kind == YAML_LIST ? ": " FORM : "; without any: " TOP_KEY ": {}");
+        yaml_faults_add(
+            r->faults, map->line, map->column, TOP_KEY " must be a map of names to schedules%s",
+            map->kind == YAML_LIST ? ": " FORM : "; if you have none, write " TOP_KEY ": {}");
         return 0;
     }
     if (map->count / 2 > SCHEDULES_MAX) {
@@ -280,7 +282,7 @@ static int take_root(struct reader *r)
     }
     if (!error && !found && !yaml_faults_any(r->faults))
         yaml_faults_add(r->faults, 1, 1,
-                        "there is no " TOP_KEY " in this file; if you have none, write " TOP_KEY
+                        "the key " TOP_KEY " is missing; if you have no schedules, write " TOP_KEY
                         ": {}");
     return error;
 }

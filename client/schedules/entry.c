@@ -135,11 +135,11 @@ static const char *cstr(const struct reading *r)
     return r->text.len ? (const char *)r->text.data : "";
 }
 
-/* "priority is 0 to 9, not "x"", and a suggestion: "; the nearest is" and the word. */
+/* "priority must be 0 to 9, not "x"", and a suggestion: "; the closest match is" and the word. */
 static int refuse_for(const struct reading *r, const char *rule, const char *lead,
                       const char *instead)
 {
-    (void)snprintf(r->fault->text, sizeof r->fault->text, "%s is %s, not \"%.100s\"%s%s%s%s%s",
+    (void)snprintf(r->fault->text, sizeof r->fault->text, "%s must be %s, not \"%.100s\"%s%s%s%s%s",
                    called(r), rule, cstr(r), instead ? "; " : "", instead ? lead : "",
                    instead ? " \"" : "", instead ? instead : "", instead ? "\"" : "");
     return MUSTER_EINVAL;
@@ -147,7 +147,7 @@ static int refuse_for(const struct reading *r, const char *rule, const char *lea
 
 static int refuse(const struct reading *r, const char *rule, const char *nearest)
 {
-    return refuse_for(r, rule, "the nearest is", nearest);
+    return refuse_for(r, rule, "the closest match is", nearest);
 }
 
 static int store(const struct reading *r, uint64_t value)
@@ -198,7 +198,7 @@ static int refuse_duration(const struct reading *r)
     uint64_t value = digits > 0 && digits <= 12 ? strtoull(cstr(r), NULL, 10) : 0;
     if (digits == r->text.len && value >= 1000) {
         duration_format(value, instead);
-        return refuse_for(r, rule, "if these are milliseconds, write", instead);
+        return refuse_for(r, rule, "if you meant milliseconds, write", instead);
     }
     if (refuse_words(r, rule))
         return MUSTER_EINVAL;
@@ -227,7 +227,7 @@ static int take_every(const struct reading *r)
     uint64_t ms = *(const uint64_t *)((const char *)&r->entry->schedule + r->row->offset);
     if (error)
         return error;
-    return ms % 1000 ? refuse(r, "whole seconds", NULL) : store(r, ms / 1000);
+    return ms % 1000 ? refuse(r, "a whole number of seconds", NULL) : store(r, ms / 1000);
 }
 
 static int take_number(const struct reading *r)
@@ -328,8 +328,8 @@ static int refuse_time(const struct reading *r)
     (void)snprintf(midnight, sizeof midnight, "%.10sT00:00:00Z", cstr(r));
     if (!time_parse(midnight, &ms))
         return refuse_for(r, rule, "write", r->text.len == 10 ? midnight : NULL);
-    (void)snprintf(r->fault->text, sizeof r->fault->text, "%s: there is no such day: %.10s",
-                   called(r), cstr(r));
+    (void)snprintf(r->fault->text, sizeof r->fault->text, "%s: invalid date: %.10s", called(r),
+                   cstr(r));
     return MUSTER_EINVAL;
 }
 
@@ -484,15 +484,15 @@ static void check_fields(struct checking *c)
     if (!name_valid(e->schedule.name) && name_character("name", e->schedule.name, &odd))
         tell(c, ENTRY_FIELDS, "%s", odd.text);
     else if (!name_valid(e->schedule.name))
-        tell(c, ENTRY_FIELDS, "a name is " NAME_RULE);
+        tell(c, ENTRY_FIELDS, "the name must be " NAME_RULE);
     if (lacks(e, ENTRY_cron) && lacks(e, ENTRY_every))
-        tell(c, ENTRY_FIELDS, "%s or %s is required, to say when it runs", name(c, ENTRY_cron),
-             name(c, ENTRY_every));
+        tell(c, ENTRY_FIELDS, "%s or %s is required to specify when the schedule runs",
+             name(c, ENTRY_cron), name(c, ENTRY_every));
     if (!lacks(e, ENTRY_cron) && !lacks(e, ENTRY_every))
         tell(c, ENTRY_every, "use either %s or %s, not both", name(c, ENTRY_every),
              name(c, ENTRY_cron));
     if (lacks(e, ENTRY_kind))
-        tell(c, ENTRY_FIELDS, "%s is required, to say what runs, such as report.daily",
+        tell(c, ENTRY_FIELDS, "%s is required to specify which job to run, such as report.daily",
              name(c, ENTRY_kind));
     if (has(e, ENTRY_start) && has(e, ENTRY_end) && e->schedule.end_ms <= e->schedule.start_ms)
         tell(c, ENTRY_end, "%s must be after %s", name(c, ENTRY_end), name(c, ENTRY_start));
@@ -542,7 +542,8 @@ static void check_runs(struct checking *c, const struct zone *zone)
         return;
     enum entry_field when = has(e, ENTRY_cron) ? ENTRY_cron : ENTRY_every;
     bool bounded = has(e, ENTRY_start) || has(e, ENTRY_end);
-    tell(c, bounded ? ENTRY_end : when, "it never runs: %s matches no time%s%s%s", name(c, when),
+    tell(c, bounded ? ENTRY_end : when,
+         "the schedule would never run: %s does not match any time%s%s%s", name(c, when),
          has(e, ENTRY_start) ? " after its start" : "", has(e, ENTRY_end) ? " before its end" : "",
          bounded ? "" : " up to the year 2199");
 }

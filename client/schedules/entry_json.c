@@ -53,7 +53,7 @@ static int parse_field(struct entry *e, struct slice key, struct slice value, st
     if (error || buf_append(text, "", 1))
         return MUSTER_ENOMEM;
     if (strlen((const char *)text->data) < text->len - 1)
-        return format_key_error(why, key, "has a NUL character");
+        return format_key_error(why, key, "contains a NUL character");
     error = entry_set(e, field, slice_of(text->data, text->len - 1), &fault);
     if (error)
         entries_note_first(why, &fault);
@@ -71,7 +71,7 @@ int entries_add_json(struct entries *to, struct slice name, struct slice object,
     if (!pairs.left.data)
         return format_key_error(
             why, slice_str("a schedule"),
-            "is an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
+            "must be an object such as {\"cron\": \"0 9 * * *\", \"kind\": \"report\"}");
     entry_init(&e, name, false);
     for (struct slice key, value; !error && field_pair_next(&pairs, &key, &value);)
         error = parse_field(&e, key, value, texts, why);

@@ -120,7 +120,7 @@ static void end_with_broker(struct bench_cluster *c, const siginfo_t *about)
     if (!atomic_exchange(&c->sampling, false)) /* now nobody waits for this thread */
         return;
     print_log_tail(c);
-    int status = cli_error(c->cli, MUSTER_EIO, "the broker has ended: %s %d",
+    int status = cli_error(c->cli, MUSTER_EIO, "the broker exited with %s %d",
                            about->si_code == CLD_EXITED ? "status" : "signal", about->si_status);
     bench_cluster_fini(c);
     _exit(status);
@@ -369,7 +369,7 @@ static int await_submitters(struct bench_cluster *c, struct bench_pushed *ret_pu
         if (!read_line(c->submitter_output[i], "done ", -1, line, sizeof line) ||
             sscanf(line, "done %" SCNu64 " %llu", &one.begun_us, &one.refused) != 2) {
             print_log_tail(c);
-            return cli_error(c->cli, MUSTER_EIO, "a submitter ended before it was done");
+            return cli_error(c->cli, MUSTER_EIO, "a submitter exited before it finished");
         }
         if (one.begun_us < ret_pushed->begun_us)
             ret_pushed->begun_us = one.begun_us;
@@ -383,7 +383,7 @@ int bench_cluster_push(struct bench_cluster *c, const struct bench_load *load, u
 {
     int gate[2]; /* closing it starts all of them at once */
     if (pipe2(gate, O_CLOEXEC))
-        return cli_error(c->cli, MUSTER_EIO, "cannot make a pipe: %s", strerror(errno));
+        return cli_error(c->cli, MUSTER_EIO, "cannot create a pipe: %s", strerror(errno));
     int status = start_submitters(c, load, count, gate[0]);
     (void)close(gate[1]);
     (void)close(gate[0]);

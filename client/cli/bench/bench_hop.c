@@ -86,5 +86,5 @@ int bench_hop(struct cli *cli, struct bench_times *ret_times)
         zmq_close(dealer);
     if (context)
         zmq_ctx_term(context);
-    return well ? 0 : cli_error(cli, MUSTER_EIO, "the hop of a message could not be measured");
+    return well ? 0 : cli_error(cli, MUSTER_EIO, "cannot measure the message latency");
 }

@@ -109,7 +109,7 @@ static int await_acknowledgements(struct cli *cli)
             moved_ms = clock_ms();
         last = left;
         if (clock_ms() - moved_ms > BENCH_PATIENCE_MS)
-            return cli_error(cli, MUSTER_ETIMEOUT, "the broker has stopped acknowledging");
+            return cli_error(cli, MUSTER_ETIMEOUT, "the broker stopped acknowledging jobs");
     }
     return 0;
 }
@@ -153,8 +153,9 @@ int bench_push(struct cli *cli, const struct bench_load *load, struct bench_push
     uint8_t *args = bench_args(load->payload);
     char(*kinds)[BENCH_NAME_BYTES] = make_names(load, load->lanes, bench_kind_name);
     char(*queues)[BENCH_NAME_BYTES] = make_names(load, load->queues, bench_queue_name);
-    int status =
-        args && kinds && queues ? 0 : cli_error(cli, MUSTER_ENOMEM, "out of memory for the jobs");
+    int status = args && kinds && queues
+                     ? 0
+                     : cli_error(cli, MUSTER_ENOMEM, "out of memory while creating the jobs");
     refused = 0;
     job.args = args;
     job.args_bytes = load->payload;

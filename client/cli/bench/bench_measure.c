@@ -116,8 +116,7 @@ static int judge(struct cli *cli, const struct counters *c, uint64_t completed)
     if (c->completed <= completed && len == 0)
         return 0;
     return cli_error(cli, MUSTER_EDAMAGED,
-                     "the broker counts %" PRIu64 " completed%s where %" PRIu64
-                     " were submitted to be completed",
+                     "the broker reports %" PRIu64 " completed%s; expected %" PRIu64 " completed",
                      c->completed, text, completed);
 }
 
@@ -149,8 +148,8 @@ int bench_expect(struct cli *cli, uint64_t ready, uint64_t completed)
     if (status || (now.completed == completed && now.ready == ready && now.running == 0))
         return status;
     return cli_error(cli, MUSTER_EDAMAGED,
-                     "the broker counts %" PRIu64 " ready, %" PRIu64 " running and %" PRIu64
-                     " completed jobs instead of %" PRIu64 ", 0 and %" PRIu64,
+                     "the broker reports %" PRIu64 " ready, %" PRIu64 " running and %" PRIu64
+                     " completed jobs; expected %" PRIu64 ", 0 and %" PRIu64,
                      now.ready, now.running, now.completed, ready, completed);
 }
 
@@ -166,7 +165,7 @@ int bench_await_workers(struct cli *cli, uint32_t wanted)
         if (status || count >= wanted)
             return status;
         if (bench_now() - begun > BENCH_PATIENCE_MS / 1000.0)
-            return cli_error(cli, MUSTER_ETIMEOUT, "a worker has not joined the broker");
+            return cli_error(cli, MUSTER_ETIMEOUT, "a worker failed to connect to the broker");
         sleep_ns(COUNTER_TICK_NS);
     }
 }
@@ -209,7 +208,7 @@ static int probe_once(struct cli *cli, struct muster_job *job, struct probe *p)
         return cli_error(cli, error, "submit: %s", err_text(error));
     while (sem_timedwait(&p->over, &until) != 0)
         if (errno != EINTR)
-            return cli_error(cli, MUSTER_ETIMEOUT, "a job has not ended");
+            return cli_error(cli, MUSTER_ETIMEOUT, "timed out waiting for a job to finish");
     return p->error ? cli_error(cli, p->error, "submit: %s", err_text(p->error)) : 0;
 }
 

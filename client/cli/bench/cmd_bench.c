@@ -121,7 +121,7 @@ static int pile_up(struct bench *b)
     if (status)
         return status;
     b->result.store_bytes = bench_cluster_store_bytes(&b->cluster);
-    say(b, "killing and starting the broker");
+    say(b, "killing and restarting the broker");
     bench_cluster_stop_workers(&b->cluster);
     bench_cluster_kill_broker(&b->cluster);
     status = start_broker(b);
@@ -170,7 +170,7 @@ static int run_all(struct bench *b)
     status = run_rounds(b, piled ? &r->empty : &r->rates, piled ? &r->empty_cpu_us : &r->cpu_us);
     if (piled && !status) {
         status = pile_up(b);
-        say(b, "submitting and running the jobs beside the backlog");
+        say(b, "submitting and running the jobs alongside the backlog");
         status = status ? status : run_rounds(b, &r->rates, &r->cpu_us);
     }
     status = status ? status : measure_idle(b);

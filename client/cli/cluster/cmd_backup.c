@@ -44,7 +44,7 @@ static int make_absolute(struct cli *cli, const char *path, char ret[PATH_BYTES]
     else
         len = snprintf(ret, PATH_BYTES, "%s/%s", here, path);
     if (len >= PATH_BYTES)
-        return cli_usage(cli, "backup", "the path has more than %d bytes", PATH_BYTES - 1);
+        return cli_usage(cli, "backup", "the path is longer than %d bytes", PATH_BYTES - 1);
     return 0;
 }
 
@@ -104,7 +104,7 @@ static int follow(struct cli *cli, const char *directory, uint64_t token)
         if (passed_ms >= wait_ms) {
             progress_clear(&bar);
             return cli_error(cli, MUSTER_ETIMEOUT,
-                             "not finished yet; the broker continues the backup");
+                             "the backup has not finished yet; it continues on the broker");
         }
         if (hold_ms > wait_ms - passed_ms)
             hold_ms = wait_ms - passed_ms;
@@ -132,7 +132,7 @@ static int run_backup(struct cli *cli, const void *values, char **args, int coun
     if (status)
         return status;
     if (getrandom(&token, sizeof token, 0) != (ssize_t)sizeof token)
-        return cli_error(cli, MUSTER_EIO, "the system provides no random numbers");
+        return cli_error(cli, MUSTER_EIO, "cannot get random bytes from the system");
     status = cli_open_one(cli, "backup");
     return status ? status : follow(cli, directory, token);
 }

@@ -130,8 +130,9 @@ static int await_new_epoch(struct cli *cli, const json_t *before, json_t **ret)
 static int report_old_broker_resumed(const struct cli *cli, const json_t *after)
 {
     bool connected = json_is_number(json_object_get(after, "standby_lag_s"));
-    return cli_error(cli, MUSTER_ENOTFOUND, "%s serves again, because the standby %s; see its log",
-                     host_from_stats(after), connected ? "lags behind" : "is gone");
+    return cli_error(cli, MUSTER_ENOTFOUND,
+                     "%s is active again because the standby %s; see its log",
+                     host_from_stats(after), connected ? "is lagging behind" : "has disconnected");
 }
 
 /* No broker answers after the handover. That is the expected outcome if the user has named only the
@@ -139,12 +140,13 @@ static int report_old_broker_resumed(const struct cli *cli, const json_t *after)
 static int report_no_answer_after_handover(const struct cli *cli, const json_t *before)
 {
     if (strchr(cli->broker, ','))
-        return cli_error(cli, MUSTER_ETIMEOUT,
-                         "%s has stopped serving, but no broker serves yet; see the logs of both",
-                         host_from_stats(before));
+        return cli_error(
+            cli, MUSTER_ETIMEOUT,
+            "%s has stopped serving, but no standby has taken over yet; check both brokers' logs",
+            host_from_stats(before));
     cli_remark(cli,
-               "%s has stopped serving; to see whether the standby has taken over, name both: "
-               "--broker tcp://HOST1:PORT,HOST2:PORT",
+               "%s has stopped serving; to see whether the standby has taken over, specify both "
+               "brokers: --broker tcp://HOST1:PORT,HOST2:PORT",
                host_from_stats(before));
     return EXIT_DONE;
 }
@@ -155,7 +157,7 @@ static int report_handover_outcome(const struct cli *cli, const json_t *before, 
         return report_no_answer_after_handover(cli, before);
     if (epoch_from_stats(after) == epoch_from_stats(before))
         return cli_error(cli, MUSTER_ETIMEOUT,
-                         "%s has not handed over yet; muster brokers shows when it has",
+                         "%s has not handed over yet; run muster brokers to check its status",
                          host_from_stats(before));
     if (json_is_false(json_object_get(after, "took_over")) &&
         strcmp(host_from_stats(after), host_from_stats(before)) == 0)

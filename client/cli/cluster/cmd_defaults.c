@@ -107,10 +107,11 @@ static int report_defaults_request_error(const struct cli *cli, const char *endp
                                          const muster_reply_t *reply)
 {
     if (error == MUSTER_EUNKNOWN_TYPE)
-        return cli_error(cli, error, "the broker at %s is too old for defaults; upgrade it",
+        return cli_error(cli, error, "the broker at %s is too old to support defaults; upgrade it",
                          endpoint);
     if (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT)
-        return cli_error(cli, error, "no broker answers at %s; repeat this command when it is back",
+        return cli_error(cli, error,
+                         "cannot reach the broker at %s; rerun this command when it is back up",
                          endpoint);
     if (error == MUSTER_EHANDSHAKE)
         return cli_error(cli, error, "%s: %s", endpoint, err_text(error));
@@ -207,7 +208,8 @@ static int apply_to_all_brokers(struct cli *cli, const struct msg *sets, size_t 
         status = status ? status : failed;
     }
     if (status && change.done.len)
-        cli_remark(cli, "done at %.*s, but not at all brokers", SLICE_FMT(buf_slice(&change.done)));
+        cli_remark(cli, "the change was applied to %.*s, but not to all brokers",
+                   SLICE_FMT(buf_slice(&change.done)));
     if (change.rows)
         print_defaults_table(cli, change.rows);
     json_decref(change.rows);
@@ -222,10 +224,10 @@ static int require_and_store_scope(const struct cli *cli, const char *command, c
                                    const char *queue, struct msg_defaults_set *ret)
 {
     if (kind && queue)
-        return cli_usage(cli, command,
-                         "%s takes either --kind or --queue, not both; the defaults of a kind "
-                         "apply in all queues",
-                         command);
+        return cli_usage(
+            cli, command,
+            "%s takes either --kind or --queue, not both; a kind's defaults apply to all queues",
+            command);
     if (!kind && !queue)
         return cli_usage(cli, command, "%s needs --kind or --queue", command);
     ret->kind = slice_str(kind);
@@ -309,8 +311,8 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     }
     json_t *rows = first ? msgpack_to_jansson(reply_body(first)) : NULL;
     if (rows && json_array_size(rows) == 0)
-        cli_note(cli, "no defaults; jobs have the options they were submitted with, or muster's "
-                      "own defaults");
+        cli_note(cli, "no defaults are set; jobs use the options they were submitted with, or the "
+                      "built-in defaults");
     if (rows)
         print_defaults_table(cli, rows);
     json_decref(rows);

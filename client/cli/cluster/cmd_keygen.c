@@ -71,8 +71,9 @@ static int run_keygen(struct cli *cli, const void *values, char **args, int coun
     if (v.queues && strcmp(v.role, BROKER) == 0)
         return cli_usage(cli, "keygen", "--queue: not allowed for a broker");
     if (!out && strchr(args[0], '/'))
-        return cli_usage(cli, "keygen",
-                         "a name with / cannot be a file name; choose one with --out");
+        return cli_usage(
+            cli, "keygen",
+            "a name that contains / cannot be used as a file name; specify a file with --out");
     (void)snprintf(file, sizeof file, "%s.key", args[0]);
     out = out ? out : file;
     if (curve_make(args[0], &identity))

@@ -66,7 +66,7 @@ static int ask_and_append_rows(const struct cli *cli, struct ask a, json_t *rows
     if (json_is_array(body) ? json_array_extend(rows, body) : json_array_append(rows, body))
         status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
     if (error && a.whom == ASK_EVERYBODY && brokers_endpoint_at(cli->client, 1))
-        cli_remark(cli, "the limit may have changed at some brokers; repeat the command");
+        cli_remark(cli, "the limit may have changed on only some brokers; rerun the command");
     json_decref(body);
     muster_reply_destroy(&reply);
     return status;
@@ -151,7 +151,7 @@ static int remove_unlisted_limits(const struct cli *cli, const struct msg *sets,
             continue;
         status = ask_and_append_rows(cli, ask_limit_set(&set), removed);
         if (!status)
-            cli_remark(cli, "removed the limit of %s%s %.*s, which is not in the file",
+            cli_remark(cli, "removed the limit for %s%s %.*s, which is not in the file",
                        set.each_group ? "each group of " : "", set.kind.len ? "kind" : "queue",
                        SLICE_FMT(set.kind.len ? set.kind : set.queue));
     }
@@ -167,7 +167,7 @@ static void warn_if_queue_mistyped(const struct cli *cli, struct slice queue)
     char name[NAME_MAX_BYTES + 1], meant[QUEUE_MEANT_BYTES];
     (void)snprintf(name, sizeof name, "%.*s", SLICE_FMT(queue));
     if (queue_is_missing(cli, name, meant) && *meant)
-        cli_remark(cli, "there is no queue %s yet%s", name, meant);
+        cli_remark(cli, "queue %s does not exist yet%s", name, meant);
 }
 
 static int set_and_print_limits(struct cli *cli, const struct msg *sets, size_t count, bool replace)
@@ -190,8 +190,8 @@ static int set_and_print_limits(struct cli *cli, const struct msg *sets, size_t 
     if (!status)
         print_limits(cli, rows);
     if (!status && at_each_broker && brokers_endpoint_at(cli->client, 1))
-        cli_remark(cli, "each broker applies the limit of a queue or kind to its own jobs, so "
-                        "together they allow more");
+        cli_remark(cli, "each broker enforces queue and kind limits separately, so the combined "
+                        "total can exceed the limit");
     json_decref(rows);
     return status;
 }
@@ -249,7 +249,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
         totals_merge_broker_rows(cli, rows, identity);
     if (!status) {
         print_limits(cli, rows);
-        cli_note(cli, "%sfor single groups, see muster groups QUEUE --limited",
+        cli_note(cli, "%sfor individual groups, see muster groups QUEUE --limited",
                  json_array_size(rows) ? "" : "no limits; ");
     }
     json_decref(rows);

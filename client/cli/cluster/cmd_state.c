@@ -132,10 +132,9 @@ static int set_paused(struct cli *cli, const char *command, const char *queue, b
     int error = create ? question_ask(cli->client, &everywhere, cli_timeout_ms(cli), &reply)
                        : muster_pause(cli->client, queue, paused, cli_timeout_ms(cli), &reply);
     if (error == MUSTER_ENOTFOUND && queue_is_missing(cli, queue, meant))
-        status = cli_error(cli, error,
-                           "there is no queue %s%s; a queue is created when its first job is "
-                           "submitted",
-                           queue, meant);
+        status = cli_error(
+            cli, error, "queue %s not found%s; a queue is created when its first job is submitted",
+            queue, meant);
     else if (error)
         status = cli_reply_error(cli, error, reply, queue);
     else if (cli->json)
@@ -179,7 +178,7 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
         error = question_ask(cli->client, &order, cli_timeout_ms(cli), &reply);
     }
     if (error == MUSTER_ENOTFOUND && queue_is_missing(cli, queue, meant))
-        status = cli_error(cli, error, "there is no queue %s%s", queue, meant);
+        status = cli_error(cli, error, "queue %s not found%s", queue, meant);
     else if (error)
         status = cli_reply_error(cli, error, reply, queue);
     else

@@ -46,8 +46,9 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
         return cli_usage(cli, COMMAND, "invalid name \"%s\": use " NAME_RULE, args[0]);
     if (!v->role || !v->file)
         return cli_usage(cli, COMMAND, "%s",
-                         v->role ? "--tokens is required: the file that muster web reads"
-                                 : "--role is required: read, submit or operate");
+                         v->role
+                             ? "--tokens is required; specify the token file that muster web reads"
+                             : "--role is required: read, submit or operate");
     int status = role_option_parse(cli, COMMAND, v->role, web_role_names, WEB_ROLE_COUNT, &role);
     if (!status)
         status = patterns_option_parse(cli, COMMAND, "queue", v->queues, &queues);
@@ -56,8 +57,10 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
     if (status)
         return status;
     if ((v->manage_schedules || v->manage_queues) && (role == WEB_ROLE_READ || v->schedules))
-        return cli_usage(cli, COMMAND, "--manage-%s needs --role submit, and no --schedule",
-                         v->manage_schedules ? "schedules" : "queues");
+        return cli_usage(
+            cli, COMMAND,
+            "--manage-%s requires --role submit and cannot be combined with --schedule",
+            v->manage_schedules ? "schedules" : "queues");
     token.manages_schedules = v->manage_schedules;
     token.manages_queues = v->manage_queues;
     (void)snprintf(token.name, sizeof token.name, "%s", args[0]);
@@ -65,7 +68,7 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
     token.queues = (struct access){.patterns = queues.each, .count = queues.count};
     token.schedules = (struct access){.patterns = schedules.each, .count = schedules.count};
     if (token_generate(text, token.hash))
-        return cli_error(cli, MUSTER_EIO, "the system provides no random numbers");
+        return cli_error(cli, MUSTER_EIO, "cannot get random bytes from the system");
     int error = tokens_append_to_file(v->file, &token, why, sizeof why);
     if (error)
         return cli_error(cli, error == MUSTER_EINVAL ? MUSTER_EIO : error, "%s", why);
@@ -74,7 +77,8 @@ static int run_create_token(struct cli *cli, const void *values, char **args, in
     else
         puts(text);
     explicit_bzero(text, sizeof text);
-    cli_note(cli, "this is shown only once; muster web accepts it after a reload (SIGHUP)");
+    cli_note(cli,
+             "the token is shown only once; muster web will accept it after a reload (SIGHUP)");
     return EXIT_DONE;
 }
 

@@ -245,7 +245,7 @@ static int report_drain_error(const struct cli *cli, const char *who, int error,
         return report_unknown_worker(cli, who);
     if (error == MUSTER_EUNKNOWN_TYPE)
         return cli_error(cli, error,
-                         "this broker is too old to drain single workers; upgrade it, or send "
+                         "this broker is too old to drain individual workers; upgrade it, or send "
                          "SIGTERM to the worker, which drains and stops it");
     return cli_reply_error(cli, error, reply, who);
 }

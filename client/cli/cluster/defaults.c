@@ -76,8 +76,8 @@ static enum job_option find_option_or_add_fault(struct scope_file *f, const stru
     }
     const char *best = nearest_close(&near);
     SCOPE_FAULT(f, key, "\"%.64s\" is not an option that can have a default%s%s%s",
-                yaml_cstr(&f->tree, key), best ? "; the nearest is \"" : "", best ? best : "",
-                best ? "\"" : "");
+                yaml_cstr(&f->tree, key), best ? "; did you mean \"" : "", best ? best : "",
+                best ? "\"?" : "");
     return JOB_OPTIONS;
 }
 
@@ -90,7 +90,7 @@ static void parse_option(struct scope_file *f, const struct yaml_pair *pair,
     if (option == JOB_OPTIONS)
         return;
     if (value->kind != YAML_TEXT || yaml_is_null(&f->tree, value))
-        SCOPE_FAULT(f, value, "%s takes one value", job_option_rows[option].key);
+        SCOPE_FAULT(f, value, "%s must be a single value", job_option_rows[option].key);
     else if (defaults_parse_option(to, option, yaml_cstr(&f->tree, value), false, why))
         SCOPE_FAULT(f, value, "%s", why);
 }

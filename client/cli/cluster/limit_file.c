@@ -13,11 +13,11 @@ static void parse_setting(struct scope_file *f, const struct yaml_pair *pair,
         i++;
     if (i == LIMIT_HOLD)
         SCOPE_FAULT(f, pair->key,
-                    "unknown key \"%.64s\"; a limit has concurrency, rate and burst, and a queue "
-                    "may have max_waiting, and a map each_group with the first three",
+                    "unknown key \"%.64s\"; expected concurrency, rate or burst; a queue also "
+                    "accepts max_waiting and each_group (a map of the first three)",
                     key);
     else if (pair->value->kind != YAML_TEXT)
-        SCOPE_FAULT(f, pair->value, "%s takes one value", key);
+        SCOPE_FAULT(f, pair->value, "%s must be a single value", key);
     else if (limit_parse_setting(to, i, yaml_cstr(&f->tree, pair->value), false, why))
         SCOPE_FAULT(f, pair->value, "%s", why);
 }
@@ -31,7 +31,8 @@ static void parse_limit(struct scope_file *f, const struct yaml_node *map, struc
         if (set.each_group || !slice_is(yaml_text(&f->tree, pair.key), "each_group"))
             parse_setting(f, &pair, &set);
         else if (!set.queue.len)
-            SCOPE_FAULT(f, pair.key, "each_group is for queues: a group belongs to a queue");
+            SCOPE_FAULT(f, pair.key,
+                        "each_group is only valid for queues, because groups belong to a queue");
         else if (pair.value->kind != YAML_MAP)
             SCOPE_FAULT(f, pair.key, "each_group must be a map, such as {concurrency: 2}");
         else

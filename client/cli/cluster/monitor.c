@@ -89,8 +89,7 @@ static void tell_trouble(struct monitor *m)
     if (trouble == m->told || trouble == CONN_BROKEN ||
         (trouble == CONN_UNREACHABLE && m->core.phase == MONITOR_LIVE))
         return;
-    cli_remark(m->cli, "no connection to the feed at %s yet, trying again: %s", m->endpoint,
-               m->conn.why);
+    cli_remark(m->cli, "cannot connect to the feed at %s, retrying: %s", m->endpoint, m->conn.why);
     m->told = trouble;
 }
 
@@ -107,7 +106,7 @@ static int look_at_connection(struct monitor *m, uint64_t now)
         if (m->conn.trouble == CONN_DENIED)
             return cli_error(
                 m->cli, MUSTER_EDENIED,
-                "the feed refuses this key; it needs a monitor's or admin's key for all queues");
+                "the feed rejected this key; use a monitor or admin key with access to all queues");
         tell_trouble(m);
         m->reopen_ms = now + RETRY_MS;
     }
@@ -134,7 +133,7 @@ static void load_snapshot(struct monitor *m)
     int error = muster_snapshot(m->cli->client, MUSTER_DEFAULT_TIMEOUT, &reply);
     if (error) {
         monitor_core_snapshot_failed(&m->core);
-        event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker gave no snapshot; asking again");
+        event_text_gap(m->cli, SLICE_EMPTY, 0, "no snapshot received from the broker; retrying");
     } else {
         muster_reply_turn(reply, &epoch, &turn);
         bool live = monitor_core_snapshot(&m->core, epoch, turn) == MONITOR_NOTHING;
@@ -237,7 +236,7 @@ static int turn(struct monitor *m)
         m->core.heard_ms = now;
     m->turn_ms = now;
     if (monitor_core_silent(&m->core, now))
-        event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker does not respond; waiting");
+        event_text_gap(m->cli, SLICE_EMPTY, 0, "the broker is not responding; waiting");
     if (m->core.away)
         return look_for_broker(m);
     if (monitor_core_round_due(&m->core, now))

@@ -8,7 +8,7 @@
 
 #define FAULTS_MAX   20
 #define MESSAGES_MAX DEFAULTS_MAX /* A broker keeps as many limits as defaults. */
-#define TWO_MAPS     "a file of %s has two maps: %s"
+#define TWO_MAPS     "expected a %s file of the form %s"
 
 void scope_file_add_message(struct scope_file *f, const struct yaml_node *map,
                             const struct msg *message)
@@ -34,7 +34,7 @@ static void parse_kinds_or_queues_map(struct scope_file *f, const struct scope_f
         if (!name_valid(name))
             SCOPE_FAULT(f, one.key, "\"%.64s\" is not a valid name", yaml_cstr(&f->tree, one.key));
         if (one.value->kind != YAML_MAP || one.value->count == 0)
-            SCOPE_FAULT(f, one.value, "this must be a map of options: %s", form->example);
+            SCOPE_FAULT(f, one.value, "expected a map of options, as in %s", form->example);
         else
             form->parse_scope(f, of_kinds ? name : SLICE_EMPTY, of_kinds ? SLICE_EMPTY : name,
                               one.value);
@@ -75,7 +75,7 @@ int scope_file_read_and_send(struct cli *cli, const char *name, const struct sco
         /* Any other error has added a fault. */
         status = cli_error(cli, MUSTER_ENOMEM, "out of memory");
     if (!status && !f.count && !replace)
-        status = cli_error(cli, MUSTER_EINVAL, "%s: there are no %s in it", path,
+        status = cli_error(cli, MUSTER_EINVAL, "%s: the file contains no %s", path,
                            section_names[form->section]);
     status = status || !send ? status : send(cli, f.messages, f.count, replace);
     yaml_tree_fini(&f.tree);

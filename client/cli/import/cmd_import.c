@@ -72,10 +72,11 @@ static int check_and_apply_options(struct import *im)
         : v->each && v->rows.given     ? "--each cannot be combined with --rows"
         : v->dry_run && v->submit.wait ? "--dry-run cannot be combined with --wait"
         : v->delimiter && !parse_delimiter(v->delimiter)
-            ? "--delimiter is one ASCII character other than a quote, or tab, or none"
-        : v->quoting && !parse_quoting(v->quoting) ? "--quoting is on or off"
+            ? "--delimiter must be tab, none, or a single ASCII character other than a quote"
+        : v->quoting && !parse_quoting(v->quoting) ? "--quoting must be on or off"
         : v->submit.asked[JOB_OPTION_idempotency_key] || v->submit.asked[JOB_OPTION_unique_key]
-            ? "import takes no --idempotency-key or --unique: its batch knows which jobs it has"
+            ? "import does not accept --idempotency-key or --unique; the batch already tracks "
+              "which jobs were submitted"
             : NULL;
     if (wrong)
         return cli_usage(im->cli, "import", "%s", wrong);
@@ -229,7 +230,7 @@ static int run_import(struct cli *cli, const void *values, char **args, int coun
     if (im.rejected && !closed)
         cli_remark(cli, "%" PRIu64 " rejected row%s%s%s%s", im.rejected, plural_suffix(im.rejected),
                    im.keeps_rejected ? "; " : ": see ", im.rejected_path,
-                   im.keeps_rejected ? " is from an earlier run, and was kept" : "");
+                   im.keeps_rejected ? " is from an earlier run and was kept" : "");
     return status ? status : closed;
 }
 
@@ -239,7 +240,7 @@ const struct cli_command cmd_import = {
     .min_args = 1,
     .max_args = 1,
     .run = run_import,
-    .surplus = "import takes one FILE, and the kind as --kind KIND",
+    .surplus = "import takes a single FILE; specify the kind with --kind KIND",
     .details =
         "FILE is CSV, TSV, NDJSON or a JSON array, and may be gzipped; - is standard input. Each\n"
         "job receives a slice of the rows as its args, {\"rows\": [...], \"line\": N}, and the\n"

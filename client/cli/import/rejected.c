@@ -14,7 +14,8 @@
 static int report_write_error(struct import *im)
 {
     progress_clear(&im->progress);
-    return cli_error(im->cli, MUSTER_EIO, "cannot write %s: %s; --rejected names another file",
+    return cli_error(im->cli, MUSTER_EIO,
+                     "cannot write %s: %s; use --rejected to choose another file",
                      im->rejected_path, strerror(errno));
 }
 
@@ -136,14 +137,14 @@ static const char *why_result_unreadable(struct slice member)
     struct slice text = field_text(member, "result");
     struct wire_token rejected = field_wire_token(field_value(member, "result"), "rejected");
     if (text_contains(text, "[cut: the output had "))
-        return "it was cut; return less, or import fewer --rows in a job";
+        return "the result was truncated; return less data, or use a lower --rows";
     if (text_contains(text, "[not stored: "))
-        return "it was not stored; see the job's log";
+        return "the result was not stored; see the job's log";
     if (text_contains(text, "rejected\":") || text_contains(text, "rejected':"))
-        return "it is not JSON; return nothing but one JSON object";
+        return "the result is not valid JSON; return exactly one JSON object";
     if ((rejected.kind == WIRE_MAP && rejected.count) ||
         (rejected.kind == WIRE_STR && rejected.bytes.len))
-        return "its \"rejected\" is not an array";
+        return "\"rejected\" in the result is not an array";
     return NULL;
 }
 
@@ -180,11 +181,11 @@ int import_collect_rejected_rows(struct import *im, bool all_completed)
     int status = job_batch_fetch_results(im->cli, im->batch, write_member_rejected_rows, &c);
     if (!status && all_completed && c.results < im->jobs)
         cli_remark(im->cli,
-                   "%" PRIu64 " results were not kept, so the rows that they reject are "
-                   "unknown; --each keeps them only with --wait, --then or --keep-result",
+                   "%" PRIu64 " results were not kept, so their rejected rows are unknown; --each "
+                   "keeps results only with --wait, --then or --keep-result",
                    im->jobs - c.results);
     if (c.counted)
-        cli_remark(im->cli, "the results count %" PRIu64 " rejected rows, but do not list them",
+        cli_remark(im->cli, "the results report %" PRIu64 " rejected rows, but do not list them",
                    c.counted);
     if (status || !c.unreadable)
         return status;

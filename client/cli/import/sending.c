@@ -64,7 +64,7 @@ static int fetch_batch_info(const struct import *im, const struct slicing *slici
     int error = muster_batches(im->cli->client, &filter, bulk_timeout_ms(im->cli), &reply);
     int status = 0;
     if (error == MUSTER_EDENIED && reply) /* another team has imported the same file */
-        status = cli_error(im->cli, error, "%s; --batch gives the import another name",
+        status = cli_error(im->cli, error, "%s; use --batch to give the import a different name",
                            muster_reply_text(reply));
     else if (error && error != MUSTER_ENOTFOUND)
         status = cli_reply_error(im->cli, error, reply, "");
@@ -111,7 +111,8 @@ int import_choose_max_payload(struct import *im, uint32_t *ret)
         return status;
     *ret = im->former.max_payload;
     cli_remark(im->cli,
-               "batch %s began under a max-payload of %" PRIu32 " bytes, and keeps that limit",
+               "batch %s was created with a max-payload of %" PRIu32
+               " bytes, so that limit still applies",
                im->batch, *ret);
     return 0;
 }
@@ -123,20 +124,25 @@ static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
     int status = find_batch(im, &im->slicing, &batch);
     *ret_had = batch.position;
     if (!status && batch.exists && !batch.same)
-        return cli_error(im->cli, MUSTER_EBATCH_CONFLICT,
-                         "batch %s was made from other rows, or with another kind, queue or size "
-                         "of slices; to import all of %s anyway, add --again or another --batch",
-                         im->batch, im->name);
+        return cli_error(
+            im->cli, MUSTER_EBATCH_CONFLICT,
+            "batch %s was created from different rows, or with a different kind, queue or slice "
+            "size; to import all of %s anyway, add --again or use a different --batch",
+            im->batch, im->name);
     if (!status && batch.closed && batch.position < im->jobs)
         return cli_error(im->cli, MUSTER_EBATCH_ENDED,
                          "batch %s was cancelled or sealed after %" PRIu64 " of %" PRIu64
                          " jobs; to import all of %s as a new batch, add --again",
                          im->batch, batch.position, im->jobs, im->name);
     if (!status && batch.exists && batch.position >= im->jobs)
-        cli_remark(im->cli, "all of %s was submitted before (its batch: %s); --again repeats it",
-                   im->name, batch.state);
+        cli_remark(
+            im->cli,
+            "all of %s was already submitted (batch state: %s); use --again to import it again",
+            im->name, batch.state);
     if (!status && batch.position > im->jobs && im->values->submit.then)
-        cli_remark(im->cli, "so was a job of --then; for another one: muster submit %s --after %s",
+        cli_remark(im->cli,
+                   "the --then job was also already submitted; to submit another, run: muster "
+                   "submit %s --after %s",
                    im->values->submit.then, im->batch);
     return status;
 }
@@ -180,8 +186,8 @@ static int report_send_error(struct import *im, int error, const char *why)
     progress_clear(&im->progress);
     if (error == MUSTER_EDENIED) /* Repeating the command would not help. */
         return cli_error(im->cli, error, "%s", why);
-    return cli_error(im->cli, error, "%s; repeat the command to add what batch %s lacks", why,
-                     im->batch);
+    return cli_error(im->cli, error, "%s; rerun the command to add the missing jobs to batch %s",
+                     why, im->batch);
 }
 
 /* Draws the progress bar. Fails if the broker has refused a job, or has acknowledged none in
@@ -203,10 +209,11 @@ static int show_progress_and_check_acks(struct sender *s)
         return 0;
     (void)muster_client_status(im->cli->client, &status);
     if (!status.connected)
-        return report_send_error(im, MUSTER_ENOBROKER, "the broker no longer answers");
+        return report_send_error(im, MUSTER_ENOBROKER, "the broker stopped responding");
     return status.error
                ? report_send_error(im, status.error, err_text(status.error))
-               : report_send_error(im, MUSTER_ETIMEOUT, "the broker did not acknowledge in time");
+               : report_send_error(im, MUSTER_ETIMEOUT,
+                                   "timed out waiting for the broker to acknowledge the jobs");
 }
 
 static int send_job(struct sender *s, struct new_job *job)
@@ -253,7 +260,7 @@ int import_submit_jobs(struct import *im)
     if (status)
         return status;
     uint64_t had = s.had < im->jobs ? s.had : im->jobs;
-    interrupt_install_sigint_message("repeat the command to add what is missing");
+    interrupt_install_sigint_message("rerun the command to submit the remaining rows");
     s.answered_ms = clock_ms();
     progress_begin(&im->progress, true, im->jobs - had, s.answered_ms);
     status = had < im->jobs ? send_members(&s) : 0;

@@ -78,9 +78,10 @@ static void finish_source_hash(const struct import *im, struct slicing *slicing)
 
 int import_report_spool_error(const struct import *im)
 {
-    return cli_error(im->cli, MUSTER_EIO,
-                     "cannot keep the jobs in %s: %s; TMPDIR names another place", spool_folder(),
-                     strerror(errno));
+    return cli_error(
+        im->cli, MUSTER_EIO,
+        "cannot write the jobs to a temporary file in %s: %s; set TMPDIR to another directory",
+        spool_folder(), strerror(errno));
 }
 
 static bool spool_slice_as_job(struct slicer *s)
@@ -145,7 +146,7 @@ static int write_rejected_row_or_fail(struct slicer *s, const struct row *row)
     (void)snprintf(rest, sizeof rest,
                    allowed ? ". Nothing was submitted: there are more than %" PRIu64
                              " bad rows (--max-rejected)"
-                           : ". Nothing was submitted; --max-rejected N sets bad rows aside",
+                           : ". Nothing was submitted; use --max-rejected N to set bad rows aside",
                    allowed);
     return report_input_error(s, line, rest);
 }

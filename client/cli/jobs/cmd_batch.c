@@ -123,9 +123,10 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
     if (prefix.len && prefix.data[prefix.len - 1] == '*')
         prefix.len--;
     if (prefix.len && !name_valid(prefix))
-        return cli_usage(cli, "batch list", "no name begins with \"%s\": use " NAME_RULE, args[0]);
+        return cli_usage(cli, "batch list", "invalid batch name prefix \"%s\": use " NAME_RULE,
+                         args[0]);
     if (v->state && job_batch_state_parse(slice_str(v->state)) == JOB_BATCH_STATE_COUNT)
-        return cli_usage(cli, "batch list", "--state is %s, not \"%s\"", list_rows[0].help,
+        return cli_usage(cli, "batch list", "--state must be %s, not \"%s\"", list_rows[0].help,
                          v->state);
     (void)snprintf(pattern, sizeof pattern, "%.*s*", SLICE_FMT(prefix));
     int status = cli_open(cli);
@@ -159,7 +160,8 @@ static int run_results(struct cli *cli, const void *values, char **args, int cou
     status =
         status ? status : job_batch_fetch_results(cli, args[0], print_result_entry_json, &printed);
     if (!status && !printed)
-        cli_note(cli, "no results; they are kept when a member with --keep-result completes");
+        cli_note(cli, "no results; a result is kept only when a member submitted with "
+                      "--keep-result completes");
     return status;
 }
 

@@ -96,7 +96,7 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
     uint64_t *named = NULL;
     struct buf ids;
     if (v->all == (count > 0))
-        return cli_usage(cli, "delete", "delete needs either ids or --all");
+        return cli_usage(cli, "delete", "delete needs either IDs or --all");
     if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
         return cli_usage(
             cli, "delete",

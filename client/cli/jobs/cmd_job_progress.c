@@ -73,12 +73,12 @@ static int send_control_line_to_worker(struct cli *cli, const char *command, cha
     int status = EXIT_DONE;
     if (!path || !*path)
         return cli_error(cli, MUSTER_EINVAL,
-                         "%s is for handlers: commands that muster-worker --exec runs report on "
-                         "their job with it. There is no job here (" CONTROL " is not set)",
+                         "%s can only be used in a handler run by muster-worker --exec; there is "
+                         "no current job (" CONTROL " is not set)",
                          command);
     buf_init(&line, LINE_MAX_BYTES);
     if (join_control_line(command + strlen("job "), words, count, &line))
-        status = cli_error(cli, MUSTER_ETOOBIG, "%s: that is too long", command);
+        status = cli_error(cli, MUSTER_ETOOBIG, "%s: the arguments are too long", command);
     else if (write_to_control_pipe(path, buf_slice(&line)))
         status = cli_error(cli, MUSTER_EIO, "cannot reach the worker: %s (" CONTROL "=%s)",
                            strerror(errno), path);
@@ -127,7 +127,7 @@ const struct cli_command cmd_job_progress = {
 const struct cli_command cmd_job_checkpoint = {
     .min_args = 1,
     .max_args = 1,
-    .surplus = "give the JSON as one word, in quotes",
+    .surplus = "quote the JSON so that it is a single argument",
     .run = run_save_checkpoint,
     .details = "Save a checkpoint after the work that it covers. The next attempt finds it in\n"
                "MUSTER_CHECKPOINT or, if it is larger than 32 KiB, in the file named by\n"

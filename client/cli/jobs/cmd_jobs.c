@@ -30,7 +30,7 @@ static int tell_one(const struct cli *cli, const muster_reply_t *reply, const ch
     }
     return jobs_print_one(cli, entry)
                ? EXIT_DONE
-               : cli_error(cli, MUSTER_EPROTO, "the broker's answer is not a job");
+               : cli_error(cli, MUSTER_EPROTO, "invalid response from the broker: expected a job");
 }
 
 static int show_id(struct cli *cli, uint64_t id, const char *word)
@@ -78,7 +78,7 @@ static int no_such_key(const struct cli *cli, const char *key)
                   : cli_error(
                         cli, MUSTER_ENOTFOUND,
                         "no job has the idempotency key \"%s\"; a finished job keeps its key for "
-                        "24 hours after the submit, or for 10 minutes if the key was generated",
+                        "24 hours after submission, or for 10 minutes if the key was generated",
                         key);
 }
 
@@ -100,7 +100,7 @@ static int show_by_key(struct cli *cli, const struct show_values *v)
     else if (count > 1)
         status = cli_usage(cli, "show", "%u queues have a job with this key: add --queue", count);
     else if (!id)
-        status = cli_error(cli, MUSTER_EPROTO, "the broker's answer is not a job");
+        status = cli_error(cli, MUSTER_EPROTO, "invalid response from the broker: expected a job");
     muster_reply_destroy(&reply);
     return status ? status : show_id(cli, id, v->key);
 }
@@ -109,7 +109,7 @@ static int run_show(struct cli *cli, const void *values, char **args, int count)
 {
     const struct show_values *v = values;
     if ((count == 1) == (v->key != NULL) || (v->queue && !v->key))
-        return cli_usage(cli, "show", "give either a job ID or --idempotency-key");
+        return cli_usage(cli, "show", "specify either a job ID or --idempotency-key");
     return v->key ? show_by_key(cli, v) : show(cli, "show", args);
 }
 
@@ -198,10 +198,11 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
     wait_display_begin(&waiting, cli, (size_t)count);
     waiting.preview = cli_list_preview(cli);
     if (wait_display_is_shown(&waiting) && count == 1)
-        interrupt_install_sigint_message("job %s continues; to wait again: muster wait %s", args[0],
-                                         args[0]);
+        interrupt_install_sigint_message(
+            "job %s was not cancelled; to keep waiting: muster wait %s", args[0], args[0]);
     else if (wait_display_is_shown(&waiting))
-        interrupt_install_sigint_message("the jobs continue; repeat the command to wait again");
+        interrupt_install_sigint_message(
+            "the jobs were not cancelled; rerun the command to keep waiting");
     return each(cli, "wait", wait_some, &waiting, cli_wait_ms(cli), args, count, JOBS_ANY_STATE);
 }
 
@@ -265,7 +266,7 @@ static int cancel_slices(struct cli *cli, const struct cancel_values *v, struct 
     muster_reply_destroy(&before);
     progress_clear(&c->progress);
     if (status)
-        cli_note(cli, "repeat the command to cancel the rest");
+        cli_note(cli, "rerun the command to cancel the rest");
     return status;
 }
 
@@ -323,7 +324,7 @@ static int cancel_found(struct cli *cli, const struct cancel_values *v, struct c
     status = status ? status : search_fail_if_broker_absent(cli, &v->found);
     progress_clear(&c->progress);
     if (status)
-        cli_note(cli, "repeat the command to cancel the rest");
+        cli_note(cli, "rerun the command to cancel the rest");
     return status;
 }
 
@@ -332,7 +333,7 @@ static int cancel_matching(struct cli *cli, const struct cancel_values *v)
     struct cancelled c = {.cli = cli};
     enum job_state state;
     if (v->state && (job_state_parse(slice_str(v->state), &state) || state > JOB_RUNNING))
-        return cli_usage(cli, "cancel", "--state is scheduled, ready or running, not \"%s\"",
+        return cli_usage(cli, "cancel", "--state must be scheduled, ready or running, not \"%s\"",
                          v->state);
     int status = search_check_and_connect(cli, "cancel", &v->found);
     if (status)

@@ -68,7 +68,7 @@ static void tell_more(const struct cli *cli, const struct list_values *v, bool n
 {
     char text[160];
     (void)snprintf(text, sizeof text,
-                   "there are more; use a higher --limit%s, or --%s with the last ID",
+                   "more results are available; use a higher --limit%s, or --%s with the last ID",
                    newest ? "" : ", --newest", newest ? "before" : "after");
     if (v->limit.given)
         cli_note(cli, "%s", text);
@@ -82,12 +82,14 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     struct muster_filter filter = {.state = state, .queue = v->queue, .kind = v->kind};
     enum job_state known;
     if (state && strcmp(state, "failed") != 0 && job_state_parse(slice_str(state), &known))
-        return cli_usage(cli, command, "--state is %s, not \"%s\"", list_rows[0].help, state);
+        return cli_usage(cli, command, "--state must be %s, not \"%s\"", list_rows[0].help, state);
     if (v->after && muster_id_parse(v->after, &filter.after))
         return cli_usage(cli, command, "--after: \"%s\" is not a job ID", v->after);
     const char *key = v->key ? v->key : v->unique_key;
     if (v->unique_key && (!v->queue || !v->kind || v->key))
-        return cli_usage(cli, command, "--unique needs --queue and --kind, and no other key");
+        return cli_usage(
+            cli, command,
+            "--unique requires --queue and --kind, and cannot be combined with another key");
     if (key && group_key_why_invalid(key))
         return cli_usage(cli, command, "--%s: %s", v->key ? "idempotency-key" : "unique",
                          group_key_why_invalid(key));

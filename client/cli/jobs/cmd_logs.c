@@ -161,7 +161,7 @@ static size_t account_for_missing_bytes(struct log_reader *r, const struct log_p
     else if (missed)
         cli_remark(r->cli, "the first %" PRIu64 " bytes are no longer kept", missed + cut);
     else
-        cli_remark(r->cli, "no more than the last %zu bytes are kept of this log", p->log.len);
+        cli_remark(r->cli, "only the last %zu bytes of this log are kept", p->log.len);
     report_missed_bytes(r, false);
     return cut;
 }
@@ -241,8 +241,8 @@ static int on_missing_attempt(struct log_reader *r, const struct log_part *p)
         return ASK_AGAIN;
     }
     if (r->one_attempt)
-        return cli_error(r->cli, MUSTER_ENOTFOUND, "job %s: there is no attempt %" PRIu32 " of it",
-                         r->id_text, r->attempt);
+        return cli_error(r->cli, MUSTER_ENOTFOUND, "job %s has no attempt %" PRIu32 "", r->id_text,
+                         r->attempt);
     if (has_job_ended(p) && r->follow)
         return follow_exit_status(r, p);
     if (!r->follow) {
@@ -265,9 +265,10 @@ static int on_missing_attempt(struct log_reader *r, const struct log_part *p)
 /* Explains why nothing is printed for this attempt. */
 static void explain_empty_log(const struct log_reader *r, const struct log_part *p)
 {
-    const char *why = !p->outcome.len                ? "runs, and has logged nothing yet"
-                      : slice_is(p->outcome, "lost") ? "was lost with its worker, and its log too"
-                                                     : "has logged nothing";
+    const char *why = !p->outcome.len ? "is running but has not logged anything yet"
+                      : slice_is(p->outcome, "lost")
+                          ? "was lost with its worker, so its log is unavailable"
+                          : "has logged nothing";
     if (!r->known && !r->cli->json)
         cli_remark(r->cli, "attempt %" PRIu32 " of job %s %s", p->attempt, r->id_text, why);
 }
@@ -284,8 +285,8 @@ static int on_ended_attempt(struct log_reader *r, const struct log_part *p)
     if (r->one_attempt)
         return follow_exit_status(r, p);
     if (!has_job_ended(p))
-        cli_remark(r->cli, "attempt %" PRIu32 " is over (%.*s); waiting for the next", p->attempt,
-                   SLICE_FMT(p->outcome));
+        cli_remark(r->cli, "attempt %" PRIu32 " ended (%.*s); waiting for the next attempt",
+                   p->attempt, SLICE_FMT(p->outcome));
     r->waits = true; /* Even a job that has ended may have later attempts. */
     r->attempt = p->attempt + 1;
     r->known = 0;
@@ -347,7 +348,8 @@ static int fetch_and_print_log(struct log_reader *r)
         }
         muster_reply_destroy(&reply);
         if (status == ASK_AGAIN && !ms_until_deadline(r))
-            status = cli_error(r->cli, MUSTER_ETIMEOUT, "job %s has not ended", r->id_text);
+            status = cli_error(r->cli, MUSTER_ETIMEOUT, "timed out waiting for job %s to finish",
+                               r->id_text);
     }
     report_missed_bytes(r, true);
     return status;

@@ -42,9 +42,9 @@ static const struct order retry = {MUSTER_PARKED_RUN_NOW, "retry", "it has not f
                                    "no failed jobs"};
 static const struct order parked_retry = {
     MUSTER_PARKED_RETRY, "parked retry",
-    "not parked (muster retry runs what waits after a failure)", "no parked jobs"};
+    "not parked (use muster retry for a job that is waiting to be retried)", "no parked jobs"};
 static const struct order run_now = {MUSTER_PARKED_RUN_DELAYED, "run-now",
-                                     "it does not wait for a time (muster show says more)", NULL};
+                                     "it is not delayed (see muster show for details)", NULL};
 static const struct order parked_delete = {MUSTER_PARKED_DELETE, "parked delete",
                                            "nothing to delete (muster delete is for finished jobs)",
                                            "no parked jobs"};
@@ -252,7 +252,7 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
     const struct parked_values *v = values;
     uint64_t *ids = NULL;
     if (v->all == (count > 0))
-        return cli_usage(cli, order->command, "%s needs either ids or --all", order->command);
+        return cli_usage(cli, order->command, "%s needs either IDs or --all", order->command);
     if (v->new_keys && !v->from_start)
         return cli_usage(cli, order->command, "--new-keys needs --from-start");
     if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))

@@ -40,7 +40,7 @@ static int run_signal(struct cli *cli, const void *values, char **args, int coun
     buf_init(&value, ARGS_INPUT_MAX);
     int status = cli_ids(cli, "signal", args, 1, &ids);
     if (!status && !(utf8_is_text(slice_str(args[1])) && step_name_valid(slice_str(args[1]))))
-        status = cli_usage(cli, "signal", "NAME must be UTF-8 of " STEP_NAME_RULE);
+        status = cli_usage(cli, "signal", "NAME must be valid UTF-8, " STEP_NAME_RULE);
     status = status ? status : args_input_read(cli, &input, &text);
     status = status ? status : args_input_convert(cli, &input, buf_slice(&text), &value);
     status = status ? status : cli_open(cli);
@@ -55,7 +55,7 @@ const struct cli_command cmd_signal = {
     .min_args = 2,
     .max_args = 3,
     .run = run_signal,
-    .surplus = "give the JSON as one word, in quotes",
+    .surplus = "quote the JSON so that it is a single argument",
     .details = "The step that waits for NAME returns the value, even if it starts waiting\n"
                "later. A sleep called NAME is skipped. The value is JSON, @FILE, or - for\n"
                "standard input; the default is true. It is safe to repeat a signal with the\n"

@@ -89,7 +89,7 @@ static void fetch_and_format_wait_reason(const struct waiting *w, char *text, si
     muster_reply_t *reply = NULL;
     uint64_t id;
     (void)snprintf(text, size, "%s",
-                   is_import_unfinished(w->batch) ? "its import has not ended" : "");
+                   is_import_unfinished(w->batch) ? "its import has not finished" : "");
     if (!job_id_parse(json_text(last, "id"), &id) &&
         !cli_get_previews(w->cli, &id, 1, PAUSE_MAX_MS, &reply))
         wait_display_format_stall_reason(field_first_entry(reply), text, size);
@@ -179,11 +179,11 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     progress_begin(&w.line, !cli->json, 0, clock_ms());
     if (w.line.shown && print)
         interrupt_install_sigint_message(
-            "the batch continues; to wait again: muster wait --batch %s", name);
+            "the batch was not cancelled; to keep waiting: muster wait --batch %s", name);
     /* The hint differs, because only the import collects the rejected rows. */
     else if (w.line.shown)
         interrupt_install_sigint_message(
-            "the batch continues; to wait again, repeat the import with --batch %s", name);
+            "the batch was not cancelled; to keep waiting, rerun the import with --batch %s", name);
     int error = poll_until_none_pending(&w, &reply);
     progress_clear(&w.line);
     if (print && w.batch && cli->json)
@@ -193,7 +193,9 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
                get_integer_field(w.batch, "completed"), get_integer_field(w.batch, "members"));
     (void)fflush(stdout);
     int status = error ? cli_reply_error(cli, error, reply,
-                                         error == MUSTER_ETIMEOUT ? "the batch has not ended" : "")
+                                         error == MUSTER_ETIMEOUT
+                                             ? "timed out waiting for the batch to finish"
+                                             : "")
                        : report_batch_outcome(cli, name, w.batch);
     muster_reply_destroy(&reply);
     json_decref(w.batch);

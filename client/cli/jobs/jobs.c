@@ -319,7 +319,8 @@ int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *
 {
     struct field_list jobs = field_list_of(reply);
     if (!jobs.left.data || (ids && jobs.count != count))
-        return cli_error(out->cli, MUSTER_EPROTO, "the broker's answer does not list these jobs");
+        return cli_error(out->cli, MUSTER_EPROTO,
+                         "the broker's response does not include these jobs");
     for (uint32_t i = 0; jobs.count; i++) {
         struct slice entry;
         int error;
@@ -400,9 +401,10 @@ int jobs_each(struct jobs_out *out, jobs_ask_fn *ask, void *user, const uint64_t
         if (reply && reply_body(reply).len)
             status = jobs_add(out, reply, ids + at, some);
         if (!status && error)
-            status =
-                cli_reply_error(out->cli, error, reply,
-                                reply && error == MUSTER_ETIMEOUT ? "not all jobs have ended" : "");
+            status = cli_reply_error(out->cli, error, reply,
+                                     reply && error == MUSTER_ETIMEOUT
+                                         ? "timed out waiting for the jobs to finish"
+                                         : "");
         muster_reply_destroy(&reply);
         if (status)
             return status;

@@ -31,10 +31,10 @@ static int check_search_values(const struct cli *cli, const char *command,
     if (v->batch && (!*v->batch || !access_pattern_valid(slice_str(v->batch))))
         return cli_usage(cli, command, "invalid batch name \"%s\": use " NAME_RULE, v->batch);
     if (v->text && !v->text[strspn(v->text, " \t\r\n")]) /* A blank text would match every job. */
-        return cli_usage(cli, command, "--text needs a word");
+        return cli_usage(cli, command, "--text must contain at least one word");
     if (!v->text || client_search_fits(v->text))
         return 0;
-    return cli_usage(cli, command, "--text takes %d words and %d bytes at most", TEXT_SEARCH_WORDS,
+    return cli_usage(cli, command, "--text is limited to %d words and %d bytes", TEXT_SEARCH_WORDS,
                      TEXT_SEARCH_BYTES - 1);
 }
 

@@ -44,6 +44,6 @@ bool queue_report_if_missing(const struct cli *cli, const char *queue)
     char meant[QUEUE_MEANT_BYTES];
     if (!queue || !queue_is_missing(cli, queue, meant))
         return false;
-    cli_remark(cli, "there is no queue %s%s", queue, meant);
+    cli_remark(cli, "queue %s not found%s", queue, meant);
     return true;
 }

@@ -147,9 +147,9 @@ static void show_single_job(struct wait_display *w, struct slice job)
     print_new_attempts(w, job);
     format_wait_reason(job, reason, sizeof reason);
     if (state == JOB_RUNNING)
-        (void)snprintf(text, sizeof text, "runs on %.*s", SLICE_FMT(field_text(job, "worker")));
+        (void)snprintf(text, sizeof text, "running on %.*s", SLICE_FMT(field_text(job, "worker")));
     else if (*reason && !waits_for_retry(job)) /* A retry was reported with the failed attempt. */
-        (void)snprintf(text, sizeof text, "waits: %s", reason);
+        (void)snprintf(text, sizeof text, "waiting: %s", reason);
     (void)snprintf(gist, sizeof gist, "%.150s", text);
     /* The numbers in this text change all the time, so only the reason is compared. */
     if (job_is_held_back(field_text(waits, "reason")))

@@ -109,8 +109,7 @@ static int tell(struct acting *a, const muster_reply_t *reply, uint32_t at, uint
         a->missed = true;
         if (strcmp(code, err_code(MUSTER_ENOTFOUND)) == 0)
             status = a->single ? schedules_not_found(a->cli, name)
-                               : cli_error(a->cli, MUSTER_ENOTFOUND,
-                                           "%s: there is no such schedule", name);
+                               : cli_error(a->cli, MUSTER_ENOTFOUND, "%s: no such schedule", name);
         else
             status = cli_error_code(a->cli, EXIT_REFUSED, code, "%s: %s", name, code);
     }
@@ -174,8 +173,7 @@ static int no_schedules(struct cli *cli, const char *source)
 {
     const char *slash = source_is_application(source) ? NULL : strrchr(source, '/');
     return cli_error(cli, MUSTER_ENOTFOUND, "the source %s has no schedules%s%s", source,
-                     slash ? "; the source of a file is its name without directories: " : "",
-                     slash ? slash + 1 : "");
+                     slash ? "; a file's source is its base name: " : "", slash ? slash + 1 : "");
 }
 
 static int delete_source(struct cli *cli, const char *source)
@@ -191,8 +189,8 @@ static int delete_source(struct cli *cli, const char *source)
         cli_remark(cli, "the application may create them again");
     else if (a.told && strcmp(source, SOURCE_OF_PEOPLE) != 0)
         cli_remark(cli,
-                   "a scheduler that reads the file of %s will create them again; stop it, or "
-                   "remove them from the file",
+                   "a scheduler that reads the file for source %s will create them again; stop it, "
+                   "or remove them from the file",
                    source);
     schedules_names_fini(&names);
     return status;

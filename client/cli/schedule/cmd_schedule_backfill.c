@@ -70,7 +70,7 @@ static int keep(struct filling *f, const struct schedule_status *seen)
         return 0;
     return cli_error(
         f->cli, MUSTER_ESTATE,
-        "%s was changed in the meantime; repeat the command to continue with the new version",
+        "%s was changed in the meantime; rerun the command to continue with the new version",
         f->run.name);
 }
 
@@ -123,9 +123,9 @@ static int wait_for_room(struct filling *f, bool full)
     if (f->cli->timeout.given && now_ms - f->stuck_ms >= f->cli->timeout.value) {
         progress_clear(&f->progress);
         return cli_error(f->cli, MUSTER_ETIMEOUT, "%s: %s", f->run.name,
-                         full ? "the broker has no room" : "the broker keeps postponing it");
+                         full ? "the broker is full" : "the broker keeps postponing the run");
     }
-    show_progress(f, full ? "fired; the broker has no room, waiting" : "fired; waiting");
+    show_progress(f, full ? "fired; the broker is full, waiting" : "fired; waiting");
     clock_sleep_ms(f->pause_ms);
     return 0;
 }
@@ -226,7 +226,7 @@ static void tell_bounds(const struct filling *f, uint64_t to_ms)
         (void)fprintf(stderr, "muster: --from is in the future; the broker's time is %.19sZ\n",
                       text);
     else if (to_ms > f->to_ms && to_ms != UINT64_MAX)
-        cli_note(f->cli, "only up to the broker's current time, %s", text);
+        cli_note(f->cli, "backfilling only up to the broker's current time, %s", text);
     time_format(f->run.remembered_ms, text);
     if (f->from_ms < f->run.remembered_ms && !f->cli->json)
         (void)fprintf(
@@ -246,7 +246,7 @@ static int run_with(struct filling *f, const struct backfill_values *v)
     status = fire_all(f);
     tell_fired(f);
     if (status)
-        cli_note(f->cli, "repeat the command for the rest");
+        cli_note(f->cli, "rerun the command to backfill the rest");
     return status;
 }
 
@@ -265,11 +265,13 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     if (status)
         return status;
     if (!v->from.given)
-        return cli_usage(cli, COMMAND, "%s needs --from: the first time to be fired", COMMAND);
+        return cli_usage(cli, COMMAND, "%s needs --from, the start of the period to backfill",
+                         COMMAND);
     if (f.from_ms > f.to_ms)
         return cli_usage(cli, COMMAND, "--from is after --to");
     if (v->overlap && backfill_parse_overlap(v->overlap, &f.run.overlap))
-        return cli_usage(cli, COMMAND, "--overlap is " BACKFILL_OVERLAPS " here, not \"%s\"",
+        return cli_usage(cli, COMMAND,
+                         "--overlap must be " BACKFILL_OVERLAPS " for a backfill, not \"%s\"",
                          v->overlap);
     status = schedules_zones(cli, &f.zones);
     if (status)

@@ -76,7 +76,7 @@ static void print_faults(const struct check *c, const struct yaml_faults *faults
         (void)fputc('\n', stderr);
     }
     if (faults->more)
-        (void)fprintf(stderr, "%s: %u further %s\n", c->path, faults->more, what);
+        (void)fprintf(stderr, "%s: %u more %s\n", c->path, faults->more, what);
 }
 
 static int tell_faults(const struct check *c, int error)

@@ -81,7 +81,7 @@ static void print_table(const struct cli *cli, const json_t *table, const char *
     static const struct table_column *const layouts[] = {wide, narrow};
     table_print(cli, table_fit(cli, layouts, 2, table), table);
     if (json_array_size(table) == 0)
-        cli_note(cli, "no history of %s for that period", name);
+        cli_note(cli, "no history for %s in that period", name);
 }
 
 static int run(struct cli *cli, const void *values, char **args, int count)

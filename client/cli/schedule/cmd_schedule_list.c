@@ -249,7 +249,7 @@ static void tell_run(const struct cli *cli, struct slice job)
     bool paused = slice_is(field_text(field_value(job, "waits"), "reason"), "paused");
     const char *what = state == JOB_PARKED                      ? "is parked"
                        : lives && field_number(job, "failures") ? "is failing"
-                       : paused                                 ? "waits in a paused queue"
+                       : paused                                 ? "is waiting in a paused queue"
                                                                 : NULL;
     if (what)
         cli_note(cli, "the last run of %.*s %s: muster show %.*s",

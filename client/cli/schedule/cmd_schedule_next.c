@@ -99,7 +99,7 @@ static int read_plan(const struct cli *cli, const struct next_values *v, char **
     if (v->every.given == (count == 1))
         return cli_usage(cli, COMMAND, "%s needs either an expression or --every", COMMAND);
     if (v->every.given && (v->every.value == 0 || v->every.value % SECOND_MS))
-        return cli_usage(cli, COMMAND, "--every: whole seconds, from 1s on");
+        return cli_usage(cli, COMMAND, "--every must be a whole number of seconds, at least 1s");
     if (v->every.given)
         ret->every_s = (uint32_t)(v->every.value / SECOND_MS);
     else if (cron_parse(slice_str(args[0]), &ret->cron, &error))

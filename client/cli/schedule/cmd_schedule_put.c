@@ -38,18 +38,19 @@ static int check_size(struct cli *cli, struct slice entry)
     if (!error && s.args.len > info.max_payload)
         error = MUSTER_ETOOBIG;
     if (error)
-        return cli_error(cli, error,
-                         "--args: %zu bytes; the broker takes %" PRIu32 " (its max-payload)",
-                         s.args.len, info.max_payload);
+        return cli_error(
+            cli, error, "--args: %zu bytes exceeds the broker's limit of %" PRIu32 " (max-payload)",
+            s.args.len, info.max_payload);
     return 0;
 }
 
 /* Gives the same advice as a scheduler does for a file. */
 static int owned(const struct cli *cli, const char *name, const muster_reply_t *reply)
 {
-    return cli_error_code(cli, EXIT_JOBS, muster_reply_code(reply),
-                          "%s; use another name, or delete that one (muster schedule delete %s)",
-                          muster_reply_text(reply), name);
+    return cli_error_code(
+        cli, EXIT_JOBS, muster_reply_code(reply),
+        "%s; use another name, or delete the existing schedule (muster schedule delete %s)",
+        muster_reply_text(reply), name);
 }
 
 static int put(struct cli *cli, const char *name, const char *source, struct slice entry,

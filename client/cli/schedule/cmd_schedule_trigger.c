@@ -35,7 +35,8 @@ static int take(struct triggering *t, const muster_reply_t *reply)
         return cli_unreadable(t->cli);
     if (step == TRIGGER_FULL)
         return cli_error(t->cli, MUSTER_EFULL,
-                         "%s: the broker has no room for the job; muster health says why", t->name);
+                         "%s: the broker has no room for the job; run muster health for details",
+                         t->name);
     return step == TRIGGER_READ_LEDGER ? ledger_read(t->cli, &q, look, &t->trigger) : 0;
 }
 
@@ -67,7 +68,7 @@ static int trigger_one(struct triggering *t)
     int status = try(t);
     while (!status && !t->trigger.job[0]) {
         if (clock_ms() >= t->until_ms)
-            return cli_error(t->cli, MUSTER_ETIMEOUT, "%s: the broker keeps postponing it",
+            return cli_error(t->cli, MUSTER_ETIMEOUT, "%s: the broker keeps postponing the run",
                              t->name);
         clock_sleep_ms(PAUSE_MS);
         status = try(t);

@@ -38,12 +38,12 @@ static int check_source(struct cli *cli, const struct scheduler_options *o, bool
 {
     if (o->file && !given && strcmp(o->source, SOURCE_OF_PEOPLE) == 0)
         return cli_usage(cli, "scheduler",
-                         "a file with the name cli would replace the schedules made with muster "
+                         "a file named cli would replace the schedules created with muster "
                          "schedule put; set another source with --source");
     if (o->file && source_is_application(o->source))
         cli_remark(cli,
-                   "warning: applications use the source %s, so they and this file may delete each "
-                   "other's schedules; set another source with --source",
+                   "warning: the source %s is also used by applications, which can delete this "
+                   "file's schedules and vice versa; set another source with --source",
                    o->source);
     if (!o->file || name_valid(slice_str(o->source)))
         return 0;
@@ -76,7 +76,7 @@ static int run_scheduler(struct cli *cli, const void *values, char **args, int c
         return status;
     int signal_fd = signals_open_fd(); /* before the client has threads */
     if (signal_fd < 0)
-        return cli_error(cli, signal_fd, "cannot handle signals");
+        return cli_error(cli, signal_fd, "cannot install signal handlers");
     status = open_client(cli, v->name);
     if (!status) {
         int error = 0;

@@ -15,9 +15,10 @@ static int take_args(struct entry *e, const char *text, struct buf *args, char w
     char reason[256];
     int error = json_to_msgpack(text, strlen(text), args, reason, sizeof reason);
     if (error)
-        (void)snprintf(
-            why, ENTRY_WHY_SIZE, "%s is not JSON: %s%s", entry_field_name(e, ENTRY_args), reason,
-            message_reports_lookalike(reason) ? "" : " (a string needs quotes: '\"text\"')");
+        (void)snprintf(why, ENTRY_WHY_SIZE, "%s is not valid JSON: %s%s",
+                       entry_field_name(e, ENTRY_args), reason,
+                       message_reports_lookalike(reason) ? ""
+                                                         : " (a string needs quotes: '\"text\"')");
     else
         entry_set_args(e, buf_slice(args));
     return error;

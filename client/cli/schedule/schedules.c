@@ -97,8 +97,8 @@ int schedules_not_found(struct cli *cli, const char *name)
     const char *near = nearest_close(&s.nearest);
     if (status)
         return status;
-    return cli_error(cli, MUSTER_ENOTFOUND, "%s: there is no such schedule%s%s%s", name,
-                     near ? "; the nearest is \"" : "", near ? near : "", near ? "\"" : "");
+    return cli_error(cli, MUSTER_ENOTFOUND, "%s: no such schedule%s%s%s", name,
+                     near ? "; did you mean \"" : "", near ? near : "", near ? "\"?" : "");
 }
 
 /* ---- those of a source ---- */

@@ -70,10 +70,9 @@ int args_input_convert(const struct cli *cli, const struct args_input *in, struc
     if (!json_to_msgpack((const char *)text.data, text.len, out, why, sizeof why))
         return 0;
     if (word && !*word)
-        return cli_usage(cli, in->command, "%s is empty; leave it out for %s", in->title,
-                         in->absent);
+        return cli_usage(cli, in->command, "%s is empty; omit it to use %s", in->title, in->absent);
     if (word && (word[0] == '@' || strcmp(word, "-") == 0))
-        return cli_usage(cli, in->command, "%s is not JSON: %s", word, why);
-    return cli_usage(cli, in->command, "%s is not JSON: %s%s", in->title, why,
+        return cli_usage(cli, in->command, "%s is not valid JSON: %s", word, why);
+    return cli_usage(cli, in->command, "%s is not valid JSON: %s%s", in->title, why,
                      find_advice(text, why));
 }

@@ -14,7 +14,7 @@ uint64_t bulk_timeout_ms(const struct cli *cli)
 
 static void announce_longer_wait(const struct cli *cli)
 {
-    cli_remark(cli, "no answer from the broker for %d s; waiting up to %d s",
+    cli_remark(cli, "no response from the broker for %d s; waiting up to %d s",
                CLIENT_TIMEOUT_MS / 1000, BULK_TIMEOUT_MS / 1000);
 }
 

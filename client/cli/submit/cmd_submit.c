@@ -57,13 +57,13 @@ bool submit_by_content(const struct submit_values *v)
 static int check_file_values(const struct cli *cli, const struct submit_values *v)
 {
     if (v->key_by && !submit_by_content(v) && strcmp(v->key_by, "place") != 0)
-        return cli_usage(cli, "submit", "--key-by is place or content, not \"%s\"", v->key_by);
+        return cli_usage(cli, "submit", "--key-by must be place or content, not \"%s\"", v->key_by);
     if (v->key_by && !v->asked[JOB_OPTION_idempotency_key])
         return cli_usage(cli, "submit", "--key-by needs --idempotency-key");
     if (v->then && (!v->file || !v->asked[JOB_OPTION_batch]))
         return cli_usage(
             cli, "submit",
-            "--then needs --file and --batch; other jobs wait for a batch with --after");
+            "--then needs --file and --batch; to make any other job wait for a batch, use --after");
     if (!v->file && (v->key_by || v->ids))
         return cli_usage(cli, "submit", "--%s needs --file", v->ids ? "ids" : "key-by");
     return 0;
@@ -123,7 +123,8 @@ static int check_values(const struct cli *cli, const struct submit_values *v)
         return cli_usage(cli, "submit", "%s", why);
     const char *key = v->asked[JOB_OPTION_idempotency_key];
     if (key && strlen(key) > key_room(v))
-        return cli_usage(cli, "submit", "--idempotency-key: longer than %zu bytes, with --file",
+        return cli_usage(cli, "submit",
+                         "--idempotency-key must be at most %zu bytes when used with --file",
                          key_room(v));
     warn(cli, v, &options);
     return check_file_values(cli, v);
@@ -145,7 +146,7 @@ static void tell_file(const struct cli *cli, char **args, int count, int status)
         return;
     (void)snprintf(option, sizeof option, "--file %s", shell_word_quote(last, word));
     rerun_hint_with_replaced_word(cli, last, option, again);
-    cli_remark(cli, "there is a file %s; did you mean: %s", last, again);
+    cli_remark(cli, "%s is a file; did you mean: %s", last, again);
 }
 
 static int submit(struct cli *cli, const struct submit_values *v, char **args, int count)
@@ -179,7 +180,7 @@ const struct cli_command cmd_submit = {
     .values_size = sizeof(struct submit_values),
     .max_args = 2,
     .run = run_submit,
-    .surplus = "ARGS is one word, in single quotes: '{\"to\": \"Ada\"}'",
+    .surplus = "ARGS must be a single argument; put it in single quotes: '{\"to\": \"Ada\"}'",
     .details =
         "ARGS is any JSON value, - for standard input, or @FILE. The default is {}. The command\n"
         "prints the job's ID. With --wait, it prints the result instead, and exits with 1 if the\n"

@@ -297,7 +297,7 @@ static bool poll_due_open_jobs(struct file_results *f, uint64_t left_ms)
 static int report_timeout(const struct file_results *f)
 {
     progress_clear(f->progress);
-    return cli_error(f->cli, MUSTER_ETIMEOUT, "%" PRIu64 " of %" PRIu64 " jobs have not ended",
+    return cli_error(f->cli, MUSTER_ETIMEOUT, "%" PRIu64 " of %" PRIu64 " jobs have not finished",
                      f->jobs - f->ended, f->jobs);
 }
 
@@ -396,8 +396,9 @@ static int final_exit_status(const struct file_results *f)
     if (!f->gone)
         return EXIT_DONE;
     return cli_error(f->cli, MUSTER_EGONE,
-                     "the broker no longer has %" PRIu64 " of the jobs: they have finished and are "
-                     "not kept, or the broker now has other data, such as a backup",
+                     "the broker no longer has %" PRIu64
+                     " of the jobs: either they finished and were not retained, or the broker's "
+                     "data was replaced, for example from a backup",
                      f->gone);
 }
 

@@ -64,11 +64,11 @@ static void print_file_changed_hint(const struct line_errors *r, const char *key
     cli_remark(r->cli,
                "line %" PRIu64 "%s: refused: the idempotency key for this line number, %s/%" PRIu64
                ", already belongs to a different job. The file has changed since it was first "
-               "submitted: lines were added, removed or edited.%s Put the lines back where they "
-               "were, with an empty line for each that is gone, and run it again. With --key-by "
-               "content from the first run on, lines may move.",
+               "submitted: lines were added, removed or edited.%s Restore the original line "
+               "positions, leaving an empty line for each deleted one, and rerun the command. To "
+               "allow lines to move, use --key-by content from the start.",
                r->first_moved, more, key, r->first_moved,
-               submitted ? " What was submitted just now may be there twice." : "");
+               submitted ? " The jobs that were just submitted may be duplicates." : "");
 }
 
 void line_errors_print_closing_remarks(const struct line_errors *r, const char *key,

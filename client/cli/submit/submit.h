@@ -32,7 +32,7 @@ struct new_job submit_job(const struct submit_values *v, const char *kind);
 bool submit_by_content(const struct submit_values *v);
 /* Why jobs wait for a broker that does not answer. */
 #define SUBMIT_FOR_LOWEST                                                                          \
-    "jobs with a group, unique key or batch need the broker with the lowest shard"
+    "jobs with a group, unique key or batch must go to the broker with the lowest shard"
 /* submit KIND [ARGS]. */
 int submit_single(struct cli *cli, const struct submit_values *v, char **args, int count);
 /* submit --file. */

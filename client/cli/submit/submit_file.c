@@ -118,8 +118,8 @@ static const char *check_away(struct bulk *b)
         return away;
     b->away = away;
     progress_clear(&b->progress);
-    cli_remark(b->cli, "jobs are waiting for the broker at %s, which does not answer; %s", away,
-               b->for_lowest ? SUBMIT_FOR_LOWEST : "their idempotency keys belong to it");
+    cli_remark(b->cli, "jobs are waiting for the broker at %s, which is not responding; %s", away,
+               b->for_lowest ? SUBMIT_FOR_LOWEST : "their idempotency keys map to that broker");
     return away;
 }
 
@@ -134,16 +134,18 @@ static int check_patience(struct bulk *b)
     (void)muster_client_status(b->cli->client, &status);
     progress_clear(&b->progress);
     if (!status.connected)
-        return cli_error(b->cli, MUSTER_ENOBROKER, "the broker at %s no longer answers",
+        return cli_error(b->cli, MUSTER_ENOBROKER, "the broker at %s stopped responding",
                          b->cli->broker);
     if (away)
         return cli_error(b->cli, MUSTER_ENOBROKER, "the broker at %s%s", away,
-                         b->for_lowest ? " does not answer"
-                                       : ", to which idempotency keys belong, does not answer");
+                         b->for_lowest ? " is not responding"
+                                       : " is not responding, and some idempotency keys map to it");
     if (status.error)
-        return cli_error(b->cli, status.error, "the broker takes no new jobs at the moment: %s",
+        return cli_error(b->cli, status.error,
+                         "the broker is not accepting new jobs at the moment: %s",
                          err_text(status.error));
-    return cli_error(b->cli, MUSTER_ETIMEOUT, "the broker did not acknowledge in time");
+    return cli_error(b->cli, MUSTER_ETIMEOUT,
+                     "timed out waiting for the broker to acknowledge the jobs");
 }
 
 /* Waits until there is room, as long as acknowledgements arrive, and until Ctrl-C. Returns 0 or the
@@ -266,9 +268,10 @@ static int read_all(struct bulk *b)
         }
         if (error == MUSTER_ETOOBIG) {
             char why[160];
-            (void)snprintf(why, sizeof why,
-                           "longer than %zu bytes: args may have %u (the broker's max-payload)",
-                           b->lines.line_max, b->broker.max_payload);
+            (void)snprintf(
+                why, sizeof why,
+                "longer than %zu bytes: args are limited to %u bytes (the broker's max-payload)",
+                b->lines.line_max, b->broker.max_payload);
             skip_job(b, b->lines.number, error, why);
         } else if (error) {
             progress_clear(&b->progress);
@@ -327,7 +330,7 @@ static void tell_sum(struct bulk *b)
 }
 
 static const char repeat_with_key[] =
-    "repeat the command to submit them: --idempotency-key prevents duplicates";
+    "rerun the command to submit them: --idempotency-key prevents duplicates";
 
 static void tell_unknown(const struct bulk *b)
 {
@@ -336,9 +339,9 @@ static void tell_unknown(const struct bulk *b)
     (void)snprintf(lines, sizeof lines, one ? " %" PRIu64 : "s %" PRIu64 " to %" PRIu64,
                    b->unknown_first, b->unknown_last);
     cli_remark(b->cli,
-               "%" PRIu64 " job%s, in line%s, %s sent but not acknowledged: see whether the broker "
-               "has %s (muster list --newest) before you submit %s again. With --idempotency-key "
-               "from the first run on, you could just repeat the command",
+               "%" PRIu64 " job%s (line%s) %s sent but not acknowledged; check whether the broker "
+               "has %s (muster list --newest) before you submit %s again. Next time, "
+               "use --idempotency-key so that you can safely rerun the command",
                b->unknown, one ? "" : "s", lines, one ? "was" : "were", one ? "it" : "them",
                one ? "it" : "them");
 }
@@ -368,7 +371,7 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else
-        (void)snprintf(out, out_size, "to continue there: %stail -n +%" PRIu64 "%s%s | %s",
+        (void)snprintf(out, out_size, "to resume from that line: %stail -n +%" PRIu64 "%s%s | %s",
                        input ? "... | " : "", b->left_from, input ? "" : " ",
                        input ? "" : shell_word_quote(b->values->file, word), again);
 }
@@ -379,7 +382,7 @@ static void tell_left(struct bulk *b)
     uint64_t count = count_left(b);
     (void)snprintf(many, sizeof many, "%" PRIu64, count);
     put_way_on(b, way_on, sizeof way_on);
-    cli_remark(b->cli, "%s line%s from line %" PRIu64 " on %s not submitted; %s",
+    cli_remark(b->cli, "%s line%s from line %" PRIu64 " onward %s not submitted; %s",
                count ? many : "the", count == 1 ? "" : "s", b->left_from,
                count == 1 ? "was" : "were", way_on);
 }
@@ -420,11 +423,11 @@ static void prepare_interrupt(const struct bulk *b)
     if (!b->values->wait || !b->progress.shown)
         return;
     interrupt_install_sigint_message(
-        "submitted jobs continue; %s",
-        b->keys.key      ? "repeat the command to wait again"
-        : b->results.ids ? "to wait again: muster wait ID... with the IDs above"
-                         : "to wait again: muster wait ID... with the IDs from muster "
-                           "list. Repeating the command would submit them again");
+        "the submitted jobs were not cancelled; %s",
+        b->keys.key      ? "rerun the command to keep waiting"
+        : b->results.ids ? "to keep waiting: muster wait ID... with the IDs above"
+                         : "to keep waiting: muster wait ID... with the IDs from muster list. "
+                           "Rerunning the command would submit them again");
 }
 
 static void begin(struct bulk *b, int fd, uint64_t size)

@@ -91,8 +91,8 @@ static bool await_ack(struct single *s)
     bool lowest;
     const char *away = client_awaited(s->cli->client, &lowest);
     if (away)
-        cli_remark(s->cli, "the job is waiting for the broker at %s, which does not answer; %s",
-                   away, lowest ? SUBMIT_FOR_LOWEST : "its idempotency key belongs to it");
+        cli_remark(s->cli, "the job is waiting for the broker at %s, which is not responding; %s",
+                   away, lowest ? SUBMIT_FOR_LOWEST : "its idempotency key maps to that broker");
     for (;;) {
         uint64_t now_ms = clock_ms(), until_ms = cli_ack_deadline(s->cli, begun_ms);
         if (now_ms >= until_ms)
@@ -112,8 +112,8 @@ static int report_unacknowledged(const struct single *s)
     if (away && status.connected)
         return cli_error(s->cli, MUSTER_ENOBROKER,
                          "the job was not acknowledged: the broker at %s%s", away,
-                         lowest ? " does not answer; " SUBMIT_FOR_LOWEST
-                                : ", to which its idempotency key belongs, does not answer");
+                         lowest ? " is not responding; " SUBMIT_FOR_LOWEST
+                                : " is not responding, and the job's idempotency key maps to it");
     char why[512] = "";
     if (!status.connected) {
         char text[CLI_ABSENCE_BYTES];
@@ -267,7 +267,7 @@ static int report_timeout(const struct single *s)
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
     return cli_error(s->cli, MUSTER_ETIMEOUT,
-                     "job %s has not ended in time; to keep waiting: muster wait %s", id, id);
+                     "job %s did not finish in time; to keep waiting: muster wait %s", id, id);
 }
 
 /* The end of a duplicate is only reported to whoever submitted it first, so ask for it. */
@@ -355,8 +355,8 @@ static int report_wait_error(const struct single *s, int error, const muster_rep
         return cli_reply_error(s->cli, error, reply, "");
     muster_id_format(s->ack.id, id);
     return cli_error(s->cli, error,
-                     "the broker no longer has job %s: it has finished and is not kept, or the "
-                     "broker now has other data, such as a backup",
+                     "the broker no longer has job %s: either it finished and was not retained, or "
+                     "the broker's data was replaced, for example from a backup",
                      id);
 }
 
@@ -365,7 +365,8 @@ static void set_interrupt_message(uint64_t id)
 {
     char text[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, text);
-    interrupt_install_sigint_message("job %s continues; to wait again: muster wait %s", text, text);
+    interrupt_install_sigint_message("job %s was not cancelled; to keep waiting: muster wait %s",
+                                     text, text);
 }
 
 static int await_and_print_result(struct single *s, const struct new_job *job)

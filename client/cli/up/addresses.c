@@ -91,8 +91,8 @@ int addresses_check_ports_free(const struct up *up)
     if (!port)
         return 0;
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
-                          "port %u is in use, perhaps by another muster: stop that one, or run "
-                          "this one beside it with --listen 127.0.0.1:%u",
+                          "port %u is in use, perhaps by another muster; stop it, or choose "
+                          "another port with --listen 127.0.0.1:%u",
                           port, WEB_PORT + 10);
 }
 
@@ -118,7 +118,7 @@ int address_listen_for_standby(struct up *up)
     if (error && error != MUSTER_EINUSE && up->options->standby)
         return cli_error(up->cli, MUSTER_EINVAL, "%s", why);
     if (error)
-        log_line("warn", "this standby answers no health checks: %s", why);
+        log_line("warn", "this standby cannot serve health checks: %s", why);
     return 0;
 }
 

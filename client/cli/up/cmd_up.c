@@ -94,8 +94,8 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)
         return cli_usage(up->cli, up_command_name(up),
-                         "%s starts a broker of its own; set its address as `frontend` under "
-                         "`broker` in " CONFIG_FILE_NAME,
+                         "%s starts its own broker; set its address as `frontend` under `broker` "
+                         "in " CONFIG_FILE_NAME,
                          up_command_name(up));
     /* `muster dev` waits for errors in the file to be corrected, unless --config names no file. */
     if (up->dev && (!up->config.required || access(up->config.path, F_OK) == 0))
@@ -104,8 +104,8 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
         return EXIT_USAGE;
     if (clients_lack_key(up))
         return cli_error(up->cli, MUSTER_EINVAL,
-                         "the broker has a key, so the other parts need keys too: set `key` and "
-                         "`server-key` under `web` and `worker` in %s",
+                         "the broker has a key, so the other components need keys too: set `key` "
+                         "and `server-key` under `web` and `worker` in %s",
                          up->config.path);
     return data_dir_open(up);
 }

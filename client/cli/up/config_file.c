@@ -36,11 +36,12 @@ static void read_and_check_yaml(const struct config_file *c, struct yaml_tree *r
     bool found = stat(c->path, &about) == 0;
     if (!found && errno == ENOENT && !c->required) {
         if (access("muster.yml", F_OK) == 0)
-            yaml_faults_add(faults, 0, 0, "no such file, but there is muster.yml; rename that");
+            yaml_faults_add(faults, 0, 0, "no such file, but muster.yml exists; rename it");
         return;
     }
     if (found && !S_ISREG(about.st_mode))
-        yaml_faults_add(faults, 0, 0, "not a regular file; each part must be able to read it");
+        yaml_faults_add(faults, 0, 0,
+                        "not a regular file; every component must be able to read it");
     else if (yaml_tree_read(ret, c->path, faults) == 0)
         sections_check(ret, faults);
 }

@@ -93,8 +93,8 @@ static int lock_directory(struct up *up)
         return 0;
     (void)!read(up->lock_fd, holder, sizeof holder - 1);
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
-                          "%s is in use by %s: stop that process, or run this one beside it with "
-                          "--data DIR --listen HOST:PORT%s",
+                          "%s is in use by %s: stop that process, or start a separate instance "
+                          "with --data DIR --listen HOST:PORT%s",
                           up->data, *holder ? holder : "another muster",
                           up->dev ? "" : "; to wait for it, add --standby");
 }
@@ -121,7 +121,7 @@ int data_dir_open(struct up *up)
         path = config_file_env_or_value(&up->config, SECTION_BROKER, "data", "MUSTERD_DATA");
     if (path && *path == '~')
         return cli_error(up->cli, MUSTER_EINVAL,
-                         "data directory %s: write the full path instead of ~", path);
+                         "data directory %s: use the full path instead of ~", path);
     if (path && *path)
         return create_and_lock_directory(up, path);
     if (setting_default_data_dir(&usual, why, sizeof why))
@@ -162,7 +162,7 @@ static int create_and_save_admin_token(struct up *up)
     struct token token = {.name = "admin", .role = WEB_ROLE_OPERATE};
     char path[PATH_MAX], why[PATH_MAX + 200];
     if (token_generate(up->token, token.hash))
-        return cli_error(up->cli, MUSTER_EIO, "the system provides no random numbers");
+        return cli_error(up->cli, MUSTER_EIO, "cannot get random bytes from the system");
     (void)unlink(data_dir_tokens_path(up, path));
     int status = write_one_line_file(up, plain_token_file_name(up), up->token, 0600);
     if (!status && tokens_append_to_file(path, &token, why, sizeof why))
@@ -192,7 +192,7 @@ static int load_or_create_token(struct up *up)
         return 0;
     int status = create_and_save_admin_token(up);
     if (!status && !up->dev)
-        dev_log(up, "info", "made a token for the web page and the HTTP API; it is in %s",
+        dev_log(up, "info", "created a token for the web page and the HTTP API; it is in %s",
                 data_dir_file_path(up, plain_token_file_name(up), path));
     return status;
 }

@@ -62,7 +62,8 @@ static void rerun_part_for_section(struct up *up, enum section section, enum par
 {
     const char *name = section_names[section];
     if (!up->config.hashes[section])
-        dev_log(up, "warn", "the %s still apply; to remove them, write `%s: {}`", name, name);
+        dev_log(up, "warn", "the previous %s still apply; to remove them, write `%s: {}`", name,
+                name);
     up->parts[id].proven = false;
     part_stop(up, id);
 }

@@ -43,8 +43,9 @@ static const char *reword_if_start_failure(const char *text)
                 text, 0))
         return text;
     return strstr(text, "; the old code keeps running")
-               ? "your new code did not start; the previous version runs until you save a fix"
-               : "your code did not start; jobs wait until you save a fix";
+               ? "your new code failed to start; the previous version will keep running until you "
+                 "save a fix"
+               : "your code failed to start; jobs will wait until you save a fix";
 }
 
 /* libc knows neither the zones that come with muster nor the links in tzdata.zi. */

@@ -43,7 +43,7 @@ static const struct {
     [PART_DEFAULTS] = {"muster defaults", NULL, SECTION_DEFAULTS, false},
     [PART_LIMITS] = {"muster limit", NULL, SECTION_LIMITS, false},
     [PART_WEB] = {"muster web", "muster web: ready ", SECTION_WEB, true},
-    [PART_JOB_LINES] = {"the report of jobs", JOB_LINES_READY, SECTION_WEB, false},
+    [PART_JOB_LINES] = {"the job log", JOB_LINES_READY, SECTION_WEB, false},
     [PART_ALERTS] = {"muster alerts", "muster alerts: ready", SECTION_ALERTS, true},
     [PART_SCHEDULER] = {"the scheduler", "muster scheduler: ready ", SECTION_SCHEDULES, true},
     [PART_WORKER] = {"the worker", "muster-worker: ready ", SECTION_WORKER, true},
@@ -135,7 +135,7 @@ static int check_settings(struct up *up)
                                   "its files can be read",
                                   rows[id].name, CHECK_SECONDS);
         if (means_wrong_settings(id, WEXITSTATUS(status)))
-            return cli_error(up->cli, MUSTER_EINVAL, "%s has wrong settings", rows[id].name);
+            return cli_error(up->cli, MUSTER_EINVAL, "%s has invalid settings", rows[id].name);
     }
     return 0;
 }
@@ -335,7 +335,7 @@ static void schedule_restart_with_backoff(struct up *up, enum part_id id, int st
     else
         (void)snprintf(how, sizeof how, "exited with status %d", WEXITSTATUS(status));
     duration_format(p->backoff_ms, wait);
-    dev_log(up, "warn", "%s %s; it starts again in %s", rows[id].name, how, wait);
+    dev_log(up, "warn", "%s %s; restarting in %s", rows[id].name, how, wait);
 }
 
 /* Stops trying to start a part. The part itself has already printed the reason. */
@@ -345,7 +345,7 @@ static void give_up_on_part(struct up *up, enum part_id id, int status)
     bool wrong = means_wrong_settings(id, status);
     up->parts[id].state = PART_IDLE;
     if (up->dev && in_file && (wrong || up->announced)) {
-        dev_log(up, "warn", "%s did not start; it is tried again when %s changes", rows[id].name,
+        dev_log(up, "warn", "%s did not start; will retry when %s changes", rows[id].name,
                 up->config.path);
         return;
     }

@@ -60,8 +60,8 @@ static void close_inotify(struct source_watch *w)
 static void fall_back_to_polling(struct source_watch *w)
 {
     close_inotify(w);
-    w->warning = "the limit of inotify is reached, so files are checked several times a second; to "
-                 "save processor time, raise fs.inotify.max_user_watches and max_user_instances";
+    w->warning = "inotify limit reached, so files will be polled several times a second; to reduce "
+                 "CPU usage, raise fs.inotify.max_user_watches and max_user_instances";
 }
 
 static void add_file_to_checksum(struct source_watch *w, const char *path, const char *name)
@@ -116,8 +116,8 @@ static void checksum_and_watch_tree(struct source_watch *w)
     w->newest[0] = '\0';
     checksum_and_watch_directory(w, path, &count);
     if (count == ENTRIES_MAX && !w->cut)
-        w->warning = "there are too many files below this folder to watch them all; run muster dev "
-                     "in your project's folder";
+        w->warning =
+            "too many files to watch in this directory; run muster dev in your project directory";
     w->cut = count == ENTRIES_MAX;
 }
 

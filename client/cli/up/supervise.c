@@ -42,11 +42,12 @@ static void announce_ready(struct up *up)
     up->announced = true;
     if (!part_is_wanted(up, PART_WORKER) && up->config.hashes[SECTION_WORKER])
         dev_log(up, "warn",
-                "no worker runs: `worker` in %s has no `exec`, `serve` or `app`, and no COMMAND "
+                "no worker started: `worker` in %s has no `exec`, `serve` or `app`, and no COMMAND "
                 "was given",
                 up->config.path);
     else if (!part_is_wanted(up, PART_WORKER) && up->dev)
-        cli_note(up->cli, "no worker runs; to run jobs, name their command: muster dev -- COMMAND");
+        cli_note(up->cli,
+                 "no worker started; to run jobs, specify a command: muster dev -- COMMAND");
     printf("muster %s: ready url=%s\n", up_command_name(up), up->url);
     (void)fflush(stdout);
     notify_state("READY=1");
@@ -223,7 +224,7 @@ int supervise_parts(struct up *up)
     bool in_terminal = isatty(STDIN_FILENO);
     int signal_fd = open_signal_fd();
     if (signal_fd < 0)
-        return cli_error(up->cli, MUSTER_EIO, "cannot handle signals");
+        return cli_error(up->cli, MUSTER_EIO, "cannot install signal handlers");
     while (!up->quitting || is_any_part_running(up)) {
         uint64_t due_ms = up->dev && !up->quitting ? dev_poll_changes(up) : UINT64_MAX;
         due_ms = min_u64(due_ms, await_data_dir(up));

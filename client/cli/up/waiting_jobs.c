@@ -89,7 +89,7 @@ void waiting_jobs_fini(struct waiting_jobs *w)
 static void log_kind_without_worker(void *user, const char *queue, const char *kind)
 {
     (void)user;
-    log_line("warn", "jobs wait: " WAITING_JOBS_FORMAT, kind, queue);
+    log_line("warn", "jobs are waiting: " WAITING_JOBS_FORMAT, kind, queue);
 }
 
 int waiting_jobs_poll_forever(struct cli *cli, bool expects_worker)

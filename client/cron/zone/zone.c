@@ -140,22 +140,22 @@ static int take_header(struct slice *s, size_t time_bytes, struct header *ret,
                       (uint64_t)ret->type_count * TYPE_BYTES + ret->char_count +
                       (uint64_t)ret->leap_count * (time_bytes + 4) + ret->isstd_count +
                       ret->isut_count;
-    return *ret_body_bytes <= s->len ? 0 : damaged(why, "it ends too early");
+    return *ret_body_bytes <= s->len ? 0 : damaged(why, "the file is truncated");
 }
 
 static int check_header(const struct header *h, char why[ZONE_WHY_SIZE])
 {
     if (h->leap_count) {
-        snprintf(why, ZONE_WHY_SIZE,
-                 "it counts leap seconds, which UTC here does not; use the zone of the same name "
-                 "without \"right/\"");
+        snprintf(
+            why, ZONE_WHY_SIZE,
+            "leap seconds are not supported; use the zone of the same name without \"right/\"");
         return MUSTER_EINVAL;
     }
     if (h->type_count == 0 || h->type_count > TYPES_MAX || h->char_count == 0)
-        return damaged(why, "it has no types of local time, or more than 256");
+        return damaged(why, "the number of local time types must be from 1 to 256");
     if ((h->isstd_count && h->isstd_count != h->type_count) ||
         (h->isut_count && h->isut_count != h->type_count))
-        return damaged(why, "the counts in its header do not fit each other");
+        return damaged(why, "the counts in its header are inconsistent");
     return 0;
 }
 
@@ -182,11 +182,11 @@ static int read_abbreviation(struct slice chars, size_t at, struct zone_type *re
         bool good = (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
                     c == '+' || c == '-';
         if (!good || len == ZONE_ABBREVIATION_SIZE - 1)
-            return damaged(why,
-                           "an abbreviation in it is too long, or not of letters, digits, +, -");
+            return damaged(why, "an abbreviation is too long or contains characters other than "
+                                "letters, digits, + and -");
         ret->abbreviation[len++] = c;
     }
-    return at + len < chars.len ? 0 : damaged(why, "an abbreviation in it has no end");
+    return at + len < chars.len ? 0 : damaged(why, "an abbreviation is not terminated");
 }
 
 static int read_types(struct zone_table *t, const uint8_t *p, struct slice chars,
@@ -197,7 +197,7 @@ static int read_types(struct zone_table *t, const uint8_t *p, struct slice chars
         type->offset = (int32_t)(uint32_t)big_endian(p, 4);
         type->dst = p[4] != 0;
         if (type->offset <= ZONE_OFFSET_MIN || type->offset >= ZONE_OFFSET_MAX || p[4] > 1)
-            return damaged(why, "a type of local time in it is impossible");
+            return damaged(why, "it contains an invalid local time type");
         int error = read_abbreviation(chars, p[5], type, why);
         if (error)
             return error;
@@ -215,7 +215,7 @@ static int read_transitions(struct zone_table *t, const uint8_t *times, size_t t
         if (i > 0 && t->at[i] <= t->at[i - 1])
             return damaged(why, "its transitions are not in order");
         if (types[i] >= t->type_count)
-            return damaged(why, "a transition in it has a type that is not there");
+            return damaged(why, "a transition refers to an undefined local time type");
     }
     return 0;
 }
@@ -225,10 +225,10 @@ static int read_footer(struct zone_table *t, struct slice s, char why[ZONE_WHY_S
 {
     const uint8_t *end = s.len && s.data[0] == '\n' ? memchr(s.data + 1, '\n', s.len - 1) : NULL;
     if (!end)
-        return damaged(why, "the rule at its end is missing or cut off");
+        return damaged(why, "the TZ rule in its footer is missing or truncated");
     struct slice text = slice_of(s.data + 1, (size_t)(end - s.data) - 1);
     if (text.len >= sizeof t->rule_text)
-        return damaged(why, "the rule at its end is too long");
+        return damaged(why, "the TZ rule in its footer is too long");
     if (text.len == 0)
         return 0;
     memcpy(t->rule_text, text.data, text.len);

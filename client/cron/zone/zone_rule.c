@@ -142,7 +142,7 @@ int zone_rule_parse(struct slice text, struct zone_rule *ret, char why[ZONE_WHY_
                rest.len == 0;
     }
     if (!good)
-        snprintf(why, ZONE_WHY_SIZE, "the rule at its end is none, from its character %zu on",
+        snprintf(why, ZONE_WHY_SIZE, "the TZ rule in its footer is invalid at character %zu",
                  text.len - rest.len + 1);
     return good ? 0 : MUSTER_EDAMAGED;
 }

@@ -147,8 +147,8 @@ static void hint_abbreviation(struct slice name, char *ret, size_t size)
     const char *place = zone_of_abbreviation(name);
     (void)snprintf(
         ret, size,
-        "; abbreviations are ambiguous and ignore daylight saving time; name a place, %s%s%s",
-        place ? "such as \"" : "as Region/City", place ? place : "", place ? "\"" : "");
+        "; abbreviations are ambiguous and ignore daylight saving time; use a location %s%s%s",
+        place ? "such as \"" : "in the form Region/City", place ? place : "", place ? "\"" : "");
 }
 
 /* There are zones for whole hours, from 12 behind to 14 ahead of UTC. */
@@ -156,12 +156,13 @@ static void hint_offset(struct slice name, char *ret, size_t size)
 {
     int minutes = zone_name_offset(name), hours = abs(minutes) / 60;
     bool ahead = minutes > 0;
-    int used = snprintf(ret, size,
-                        "; an offset has no daylight saving time; name a place, as Region/City");
+    int used = snprintf(
+        ret, size,
+        "; a fixed offset ignores daylight saving time; use a location in the form Region/City");
     if (minutes && minutes % 60 == 0 && hours <= (ahead ? 14 : 12))
         (void)snprintf(
             ret + used, size - (size_t)used,
-            "; for %d hour%s %s UTC all year write \"Etc/GMT%c%d\", whose sign is reversed", hours,
+            "; for %d hour%s %s UTC all year, write \"Etc/GMT%c%d\" (the sign is reversed)", hours,
             hours == 1 ? "" : "s", ahead ? "ahead of" : "behind", ahead ? '-' : '+', hours);
 }
 
@@ -183,7 +184,7 @@ static void hint(struct zones *zs, struct slice name, char *ret, size_t size)
     if (alias)
         (void)snprintf(ret, size, "; write \"%s\"", alias);
     else if (nearest)
-        (void)snprintf(ret, size, "; the nearest is \"%s\"", nearest);
+        (void)snprintf(ret, size, "; did you mean \"%s\"?", nearest);
     else if (zone_name_is_offset(name))
         hint_offset(name, ret, size);
     else if (zone_name_is_short(name))
@@ -196,11 +197,11 @@ static int not_found(struct zones *zs, struct slice name, const char *text)
     zone_names_read(&zs->names, zs->directory);
     if (zs->names.count == 0)
         return failed(zs, MUSTER_ENOTFOUND,
-                      "there is no time zone \"%s\", because %s has no time zones; install the "
-                      "package tzdata, or set TZDIR to its directory",
+                      "unknown time zone \"%s\": %s has no time zones; install the tzdata package, "
+                      "or set TZDIR to its directory",
                       text, zs->directory);
     hint(zs, name, instead, sizeof instead);
-    return failed(zs, MUSTER_ENOTFOUND, "there is no time zone \"%s\" in %s%s", text, zs->directory,
+    return failed(zs, MUSTER_ENOTFOUND, "time zone \"%s\" not found in %s%s", text, zs->directory,
                   instead);
 }
 
@@ -216,7 +217,7 @@ static int invalid_name(struct zones *zs, struct slice name, const char *text)
 static int not_read(struct zones *zs, int error, const char *path)
 {
     if (error == MUSTER_ETOOBIG)
-        return failed(zs, error, "the time zone file %s is larger than %d KiB, so it cannot be one",
+        return failed(zs, error, "the time zone file %s is larger than %d KiB, the maximum size",
                       path, ZONE_FILE_MAX / 1024);
     return failed(zs, error, "the time zone file %s cannot be read: %s", path,
                   file_error_text(error));
@@ -265,8 +266,8 @@ static int load(struct zones *zs, struct slice name, const char *text, struct lo
         return invalid_name(zs, name, text);
     if (slice_is(name, "localtime") || slice_is(name, "posixrules"))
         return failed(zs, MUSTER_EINVAL,
-                      "the time zone \"%s\" differs between machines; name the zone, such as "
-                      "\"Europe/Berlin\"",
+                      "the time zone \"%s\" differs between machines; specify a zone by name, such "
+                      "as \"Europe/Berlin\"",
                       text);
     return read_zone(zs, name, text, l);
 }
@@ -349,8 +350,8 @@ static bool doubt_abbreviation(struct zones *zs, const struct zone *z, int64_t n
         return false;
     describe(offset_at(z, now), shift);
     (void)snprintf(ret, size,
-                   "\"%s\" is %s all year, without daylight saving time; for the local time of a "
-                   "place, name it, such as \"%s\"",
+                   "\"%s\" is %s all year, without daylight saving time; for local time, use a "
+                   "location such as \"%s\"",
                    zone_name(z), shift, place);
     return true;
 }
@@ -366,8 +367,8 @@ static bool doubt_sign(const struct zone *z, int64_t now, char *ret, size_t size
     describe(offset, shift);
     describe(-offset, other);
     (void)snprintf(ret, size,
-                   "\"%s\" is %s, because its sign is reversed; if %s is meant, write "
-                   "\"Etc/GMT%c%s\", or name a place",
+                   "\"%s\" is %s, because its sign is reversed; if you meant %s, write "
+                   "\"Etc/GMT%c%s\", or use a location",
                    name, shift, other, offset < 0 ? '-' : '+', name + 8);
     return true;
 }
@@ -398,7 +399,7 @@ static bool reload(struct zones *zs, struct loaded *l)
     }
     error = zone_replace(l->zone, buf_slice(&zs->bytes), &changed, why);
     if (error)
-        failed(zs, error, "the time zone file %s cannot be used; the old rules stay: %s", path,
+        failed(zs, error, "the time zone file %s cannot be used; keeping the old rules: %s", path,
                why);
     return changed;
 }
