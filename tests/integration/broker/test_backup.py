@@ -358,7 +358,7 @@ class Backup(Case):
         self.cluster.start_broker()
         for run in runs:
             self.assertEqual(run.wait(), 3, run.log())
-            self.assertIn("or the broker now has other data, such as a backup", run.log())
+            self.assertIn("or the broker's data was replaced, for example from a backup", run.log())
 
     def serve(self, worker, count):
         """Completes so many jobs; their ids."""

@@ -188,7 +188,7 @@ class Ports(Start):
                     answer = self.muster("--json", "--timeout", "200ms", *words, status=4)
                     self.assertEqual(answer.error()["code"], "no_broker")
         answer = self.muster("--timeout", "2s", "queues", status=4)
-        self.assertEqual(answer.err, "muster: no broker answers at ipc:///no/such/socket: "
+        self.assertEqual(answer.err, "muster: cannot reach the broker at ipc:///no/such/socket: "
                          "connection refused; if it is on another host, use --broker; "
                          "to start it here: systemctl start musterd, or musterd "
                          "--frontend ipc:///no/such/socket\n")

@@ -142,7 +142,7 @@ class Health(Case):
         worker.credit(10)
         self.assertRegex(self.muster("--timeout=60s", "health", status=1).out,
                          "^store_stalled: .* waiting for the broker's own disk\n$")
-        self.muster_soon("if its store is slow", "queues", status=4)
+        self.muster_soon("whether its store is slow", "queues", status=4)
         log = self.cluster.broker.log
         wait_for(lambda: "the store is stalled" in log(), log)
         held.unlink()

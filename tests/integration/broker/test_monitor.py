@@ -155,7 +155,7 @@ class Monitor(Case):
             monitors = [self.cluster.start_muster(f"monitor-{number}", "monitor", "--feed", feed)
                         for number, feed in enumerate(feeds)]
             for feed, monitor in zip(feeds, monitors):
-                wait_for(lambda: f"no connection to the feed at {feed}" in monitor.log(), feed)
+                wait_for(lambda: f"cannot connect to the feed at {feed}" in monitor.log(), feed)
             self.assertEqual(monitors[0].log().count("connection refused"), 1)
 
     def test_no_broker(self):

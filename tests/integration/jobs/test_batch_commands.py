@@ -41,7 +41,7 @@ class Commands(Case):
         report, clean, alarm = (
             self.submit(kind, "--after=import-17", f"--run-if={when}") for kind, when in
             (("report.send", "completed"), ("other", "ended"), ("other", "failed")))
-        self.muster_soon("the batch has not ended", "wait", "--batch=import-17")
+        self.muster_soon("timed out waiting for the batch", "wait", "--batch=import-17")
         self.start_worker("first")
         waited = self.muster("wait", "--batch=import-17", status=1)
         self.assertEqual(waited.out, "import-17: 2 of 3 completed\n")
@@ -97,7 +97,7 @@ class Commands(Case):
         self.assertEqual(self.json("wait", "--batch=b")["results_dropped"], 1)
         self.assertIn("not kept all results", self.muster("batch", "results", "b", status=5).err)
         self.muster("wait", wire.id_text(job))
-        self.muster_soon("the batch has not ended", "wait", "--batch=half")
+        self.muster_soon("timed out waiting for the batch", "wait", "--batch=half")
 
 
 class Questions(KeyCase):

@@ -73,7 +73,8 @@ class Bulk(Case):
         """The list comes in several answers, but has titles once, and columns do not move."""
         path = self.file({"kind": "a" if n < 2100 else "longer"} for n in range(2200))
         self.muster("submit", "--file", path, "--queue", "first")
-        self.assertIn("there are more; use a higher --limit, --newest, or", self.muster("list").err)
+        self.assertIn("more results are available; use a higher --limit, --newest, or",
+                      self.muster("list").err)
         told = self.muster("list", "--limit", "100000").out.splitlines()
         self.assertEqual([line for line in told if line.startswith("ID ")], told[:1])
         self.assertEqual(len(told), 2201)
@@ -102,11 +103,11 @@ class Bulk(Case):
         path = self.large()
         told, sent = self.stopped("--file", path, "--queue", "q")
         unknown, first, last = map(int, re.search(
-            r"muster: (\d+) jobs, in lines (\d+) to (\d+), were sent but not acknowledged: .*"
+            r"muster: (\d+) jobs \(lines (\d+) to (\d+)\) were sent but not acknowledged; .*"
             r"--newest", told).groups())
         left, begin, command = re.search(
-            r"muster: (\d+) lines from line (\d+) on were not submitted; to continue there: "
-            r"(tail .* submit --file - --queue q)\n", told).groups()
+            r"muster: (\d+) lines from line (\d+) onward were not submitted; "
+            r"to resume from that line: (tail .* submit --file - --queue q)\n", told).groups()
         self.assertEqual((sent + unknown + int(left), last), (LARGE, int(begin) - 1), told)
         self.assertEqual(first, sent + 1)
         self.paste(command)
@@ -116,7 +117,7 @@ class Bulk(Case):
     def test_given_up_with_a_key(self):
         words = ["--file", self.large(), "--idempotency-key", "import-8"]
         told, _ = self.stopped(*words)
-        self.assertIn("repeat the command to submit them: --idempotency-key prevents", told)
+        self.assertIn("rerun the command to submit them: --idempotency-key prevents", told)
         self.assertNotIn("tail", told)
         self.muster("submit", *words)
         self.assertEqual(len(self.jobs()), LARGE)
@@ -142,8 +143,8 @@ class Bulk(Case):
                 self.assertEqual(run.wait(), -number)
                 sent = int(run.out().split()[0])
                 left, command = re.search(
-                    rf"muster: (\d+) lines from line {sent + 1} on were not submitted; to continue "
-                    r"there: (tail .*)\n", run.log()).groups()
+                    rf"muster: (\d+) lines from line {sent + 1} onward were not submitted; to "
+                    r"resume from that line: (tail .*)\n", run.log()).groups()
                 self.assertEqual(sent + int(left), LARGE)
                 self.assertEqual(len(self.jobs(queue=queue)), sent)
                 if not words:
@@ -161,8 +162,8 @@ class Bulk(Case):
         run.signal(signal.SIGINT)
         self.assertEqual(run.wait(), -signal.SIGINT)
         os.close(writer)
-        self.assertIn("the lines from line 2 on were not submitted; to continue there: ... | tail "
-                      "-n +2 | ", run.log())
+        self.assertIn("the lines from line 2 onward were not submitted; to resume from that "
+                      "line: ... | tail -n +2 | ", run.log())
         self.assertEqual([job["kind"] for job in self.jobs()], ["first"])
 
     def test_killed_and_run_again(self):
@@ -249,7 +250,7 @@ class Bulk(Case):
         began = quiet_time()
         self.assertEqual(waiting.wait(), 6, waiting.log())
         self.assertLess(quiet_time() - began, 15)
-        self.assertIn("jobs have not ended", waiting.log())
+        self.assertIn("jobs have not finished", waiting.log())
 
 
 class Keys(Case):

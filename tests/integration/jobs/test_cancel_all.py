@@ -68,7 +68,7 @@ class CancelAll(Case):
         # What a script has when its variable is empty.
         for words in (["cancel", "--all"], ["parked", "delete", "--all"], ["retry", "--all"]):
             told = self.muster(*words, "--text", " ", status=2).err
-            self.assertIn("--text needs a word", told)
+            self.assertIn("--text must contain at least one word", told)
         self.assertEqual(self.json("cancel", "--all", "--until", "1970-01-01T00:00:00Z"),
                          {"cancelled": 0, "running": 0})
         self.assertEqual(self.json("cancel", "--kind", "a", "--since", since),
@@ -77,7 +77,7 @@ class CancelAll(Case):
     def test_mistyped_queues(self):
         """Nothing is there to be done, since there is no such queue: the most similar is named."""
         self.submit("a")
-        told = "there is no queue defualt (did you mean default?)"
+        told = "queue defualt not found (did you mean default?)"
         answer = self.muster("cancel", "--queue", "defualt")
         self.assertEqual((answer.out, answer.err), ("cancelled 0 jobs\n", f"muster: {told}\n"))
         self.assertEqual(self.muster("--json", "cancel", "--queue", "defualt").error(),
@@ -88,7 +88,7 @@ class CancelAll(Case):
             self.assertIn(f"{told}; a queue is", self.muster(order, "defualt", status=3).err)
         self.assertEqual(self.muster("cancel", "--queue", "default", "--kind", "b").err, "")
         self.assertEqual(self.muster("cancel", "--queue", "other").err,
-                         "muster: there is no queue other\n")
+                         "muster: queue other not found\n")
 
     def test_mistakes(self):
         """No filter, a filter beside ids, a state that has ended: nothing happens."""

@@ -119,13 +119,14 @@ class Names(Case):
         answer = self.muster("--json", "submit", "work", "{'a': 1}", status=2)
         self.assertEqual(sorted(answer.error()), ["code", "error"])
         for words, advice in (("{'a':1}", "needs double quotes"), ("{a:1}", "the shell removes"),
-                              ("a", "a string needs quotes"), ("{a: 1}", "ARGS is one word")):
+                              ("a", "a string needs quotes"),
+                              ("{a: 1}", "ARGS must be a single argument")):
             self.assertIn(advice, self.muster("submit", "work", *words.split(), status=2).err)
         empty = self.muster("submit", "work", "", status=2)
-        self.assertIn("ARGS is empty; leave it out", empty.err)
+        self.assertIn("ARGS is empty; omit it", empty.err)
         curly = self.muster("submit", "work", "{\u201ca\u201d:1}", status=2)
         self.assertEqual(curly.err.splitlines()[0],
-                         "muster: ARGS is not JSON: line 1, column 2: U+201C (left double "
+                         "muster: ARGS is not valid JSON: line 1, column 2: U+201C (left double "
                          "quotation mark) is not allowed here; write a straight quote")
 
     def test_times_of_one_job(self):

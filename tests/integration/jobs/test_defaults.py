@@ -140,13 +140,13 @@ class Defaults(Case):
         self.assertIn("max_attempts=5 backoff=exponential:2s:1h",
                       self.muster("defaults", "list").out)
         for text, place in {
-                "kinds: {a: {max_attempts: many}}": "1:27: max_attempts is a number",
+                "kinds: {a: {max_attempts: many}}": "1:27: max_attempts must be a number",
                 "kinds: {a: {queue: b}}": '1:13: "queue" is not an option that can',
-                "kinds: {a: {max_attempt: 1}}": 'the nearest is "max_attempts"',
+                "kinds: {a: {max_attempt: 1}}": 'did you mean "max_attempts"?',
                 "kinds: {a: {priority: none}}": "muster defaults unset",
                 "kinds: {a b: {priority: 1}}": '"a b" is not a valid name',
-                "kind: {a: {priority: 1}}": "1:1: a file of defaults has two maps",
-                "kinds: {}": "no defaults in it", "": "1:1: a file of defaults has"}.items():
+                "kind: {a: {priority: 1}}": "1:1: expected a defaults file of the form",
+                "kinds: {}": "contains no defaults", "": "1:1: expected a defaults"}.items():
             with self.subTest(text=text):
                 path.write_text(text)
                 answer = self.muster("defaults", "set", "--file", path, status=2)
@@ -158,7 +158,7 @@ class Defaults(Case):
                 ("--max-attempts=5",): "needs --kind or --queue",
                 ("--kind=k", "--queue=q", "--priority=1"): "either --kind or --queue",
                 ("--kind=k",): "--max-attempts 5",
-                ("--kind=k", "--max-attempts=0"): "--max-attempts is a number from 1",
+                ("--kind=k", "--max-attempts=0"): "--max-attempts must be a number from 1",
                 ("--kind=k", "--max-attempts=none"): "muster defaults unset",
                 ("--kind=k", "--at=2030-01-31T09:00:00Z"): "--at",
                 ("--kind=k", "--idempotency-key=x"): "--idempotency-key"}.items():
@@ -200,10 +200,10 @@ class Brokers(Case):
         self.json(*both, "defaults", "set", "--kind=k", "--priority=1")
         second.stop()
         words = [*both, "defaults", "set", "--kind=k", "--priority=2"]
-        answer = self.muster_soon("done at", *words, status=4)
-        self.assertIn(f"no broker answers at {ends['frontend']}", answer.err)
-        self.assertIn("repeat this command", answer.err)
-        self.assertIn(f"done at {self.cluster.endpoints['frontend']}, but not", answer.err)
+        answer = self.muster_soon("applied to", *words, status=4)
+        self.assertIn(f"cannot reach the broker at {ends['frontend']}", answer.err)
+        self.assertIn("rerun this command", answer.err)
+        self.assertIn(f"applied to {self.cluster.endpoints['frontend']}, but not", answer.err)
         self.start_second_shard(**ends)
         answer = self.muster(*both, "defaults", "list")
         self.assertIn("priority=2", answer.out)

@@ -44,7 +44,7 @@ class Duplicates(Case):
         self.assertEqual(self.json("show", *KEY, "--queue=default")["id"], done)
         self.assertIn("no job has", self.muster("show", "--idempotency-key=none", status=3).err)
         for wrong in ((done, *KEY), (), (done, "--queue=other")):
-            self.assertIn("give either", self.muster("show", *wrong, status=2).err)
+            self.assertIn("specify either", self.muster("show", *wrong, status=2).err)
 
     def test_waiting_for_a_duplicate(self):
         self.cluster.start_worker(kinds={"work": "echo 7"})

@@ -144,7 +144,7 @@ class LineKeys(Files):
         self.assertEqual(second.status, 1)
         self.assertEqual(second.out, "1 submitted, 2 duplicates, 3 refused\n")
         self.assertRegex(second.err, r"^muster: line 4 and 2 after it: .*k/4.*"
-                                     r"--key-by content from the first run on.*\n$")
+                                     r"--key-by content from the start.*\n$")
 
     def test_by_content(self):
         first, second = self.submit_broken_then_fixed("--key-by", "content")
@@ -212,8 +212,8 @@ class Followed(Files):
                                 "parked": 1, "cancelled": 0, "expired": 2})
         self.assertEqual(sorted(json.loads(line)["code"] for line in told.err.splitlines()),
                          ["expired", "expired", "parked"])
-        self.muster_soon("1 of 1 jobs have not ended", "submit", "nobody", "--file", "-", "--wait",
-                         stdin="{}")
+        self.muster_soon("1 of 1 jobs have not finished", "submit", "nobody", "--file", "-",
+                         "--wait", stdin="{}")
 
 
 if __name__ == "__main__":

@@ -31,9 +31,9 @@ class Import(ImportCase):
             words = (*IMPORT, self.write_input_file(content), "--dry-run")
             self.assertIn("3 rows in 1 job", self.muster(*words).err)
         for content in (first + b"2,third\n", first + b"\x1f", far + bytes(9) + b"x"):
-            self.assertIn("other data follows its gzip data",
+            self.assertIn("unexpected data after the gzip stream",
                           self.muster(*IMPORT, self.write_input_file(content), status=1).err)
-        self.assertIn("cut or damaged",
+        self.assertIn("truncated or corrupt",
                       self.muster(*IMPORT, self.write_input_file(first + second[:-1]),
                                   status=1).err)
         self.assertEqual(self.jobs_of_kind(), [])
@@ -61,11 +61,11 @@ class Import(ImportCase):
         self.muster(*words)
         self.write_input_file(make_csv(3) + "other\n")
         said = self.muster(*words, "--dry-run").err
-        self.assertIn("line 5: 1 field instead of 2", said)
+        self.assertIn("line 5: found 1 field, expected 2", said)
         self.assertIn("1 rejected row; a.csv.rejected.csv is from an earlier run", said)
         self.write_input_file(make_csv(3))
         self.muster(*words, "--dry-run")
-        self.assertIn("submitted before", self.muster(*words).err)
+        self.assertIn("already submitted", self.muster(*words).err)
         self.assertEqual([row[2] for row in self.read_rejected_rows("a.csv.rejected.csv")],
                          ["real"])
 
@@ -84,11 +84,11 @@ class Import(ImportCase):
         self.cluster.start_worker(kinds={"work": f"cat {self.cluster.folder}/result"})
         words = (*IMPORT, self.write_input_file(make_csv(2)), "--rows=1", "--wait", "--again")
         entry = '{"line": 2, "error": "wrong"}'
-        for result, why in (('{"rejected": [%s]}' % ",".join([entry] * 999), "it was cut"),
-                            ("x" * 5000, "it was cut"),
-                            ("[not stored: a loop]", "it was not stored"),
-                            ('begun\n{"rejected": [%s]}' % entry, "it is not JSON"),
-                            ("{'rejected': [2]}", "it is not JSON"),
+        for result, why in (('{"rejected": [%s]}' % ",".join([entry] * 999), "was truncated"),
+                            ("x" * 5000, "was truncated"),
+                            ("[not stored: a loop]", "the result was not stored"),
+                            ('begun\n{"rejected": [%s]}' % entry, "the result is not valid JSON"),
+                            ("{'rejected': [2]}", "the result is not valid JSON"),
                             ('{"rejected": %s}' % entry, "is not an array")):
             self.write_input_file(result, "result")
             self.assertRegex(self.muster(*words, status=1).err,
@@ -97,7 +97,7 @@ class Import(ImportCase):
             self.write_input_file(result, "result")
             self.assertNotIn("reject", self.muster(*words).err)
         self.write_input_file('{"rejected": 1}', "result")
-        self.assertIn("count 2 rejected rows", self.muster(*words).err)
+        self.assertIn("report 2 rejected rows", self.muster(*words).err)
 
     def test_results_of_each_row(self) -> None:
         self.cluster.start_worker(kinds={"work": "echo 1"})
@@ -112,9 +112,9 @@ class Import(ImportCase):
         words = (*IMPORT, self.write_input_file(make_csv(0)), "--then=report")
         self.assertIsNone(self.json(*words[:-1])["batch"])
         self.assertIn('"kind":"report"', self.muster(*words, "--dry-run").out)
-        self.assertNotIn("before", self.muster(*words, "--wait").err)
+        self.assertNotRegex(self.muster(*words, "--wait").err, "already|before")
         wait_for((self.cluster.folder / "reported").exists, "the report")
-        self.assertIn("submitted before", self.muster(*words).err)
+        self.assertIn("already submitted", self.muster(*words).err)
         self.assertEqual(self.muster("batch", "results", self.json(*words)["batch"]).out, "")
 
     def test_slices_and_repeats(self) -> None:
@@ -132,7 +132,8 @@ class Import(ImportCase):
         for job in jobs:
             self.assertEqual((job["args"]["line"], job["priority"], job["batch"]),
                              (int(job["args"]["rows"][0]["n"]) + 2, 2, batch))
-        self.assertIn("submitted before (its batch: running); --again", self.muster(*words).err)
+        self.assertIn("already submitted (batch state: running); use --again",
+                      self.muster(*words).err)
         self.assertIn(f"submit mail --after {batch}", self.muster(*words[:-1], "--then=mail").err)
         for other in (["--rows=7"], ["--queue=other"], ["--each"]):
             self.assertEqual(self.muster("--json", *words, *other, status=5).error()["code"],
@@ -145,7 +146,7 @@ class Import(ImportCase):
 
     def test_bad_rows(self) -> None:
         name = self.write_input_file(make_csv(300) + '=1+1\n1,"2","3"\n2,' + "x" * 5000 + "\n")
-        self.assertIn("a.csv: line 302: 1 field instead of 2",
+        self.assertIn("a.csv: line 302: found 1 field, expected 2",
                       self.muster(*IMPORT, name, status=1).err)
         self.assertIn("line 304", self.muster(*IMPORT, name, "--max-rejected=2", status=1).err)
         self.muster(*IMPORT, name, "--max-rejected=3", "--rejected", name, status=2)
@@ -155,8 +156,8 @@ class Import(ImportCase):
         told = self.json(*IMPORT, name, "--max-rejected=3")
         self.assertEqual((told["rows"], told["rejected"]), (300, 3))
         self.assertEqual(self.read_rejected_rows("a.csv.rejected.csv")[:2],
-                         [["302", "1 field instead of 2", "'=1+1"],
-                          ["303", "3 fields instead of 2", '1,"2","3"']])
+                         [["302", "found 1 field, expected 2", "'=1+1"],
+                          ["303", "found 3 fields, expected 2", '1,"2","3"']])
         self.assertEqual(self.json("batch", "show", told["batch"])["state"], "running")
 
     def test_dry_run(self) -> None:

@@ -55,7 +55,7 @@ class Commands(Case):
         self.run_limit_command("set --kind k --hold 0s")
         self.wait_handled("start", second)
         self.assertEqual(self.json("limit", "list"), [])
-        self.assertIn("there is no queue mial yet (did you mean mail?)",
+        self.assertIn("queue mial does not exist yet (did you mean mail?)",
                       self.muster("limit", "set", "--queue=mial", "--rate=5/s").err)
         self.assertEqual(self.muster("limit", "set", "--queue=other", "--rate=5/s").err, "")
 
@@ -92,7 +92,7 @@ class Commands(Case):
         self.muster("submit", "k", "--file=-", stdin=lines)
         groups = self.json("groups", "default", "--limit=2000")
         self.assertEqual([one["group_key"] for one in groups], [f"{n:04}" for n in range(1100)])
-        self.assertIn("there are more", self.muster("groups", "default").err)
+        self.assertIn("more results are available", self.muster("groups", "default").err)
 
     def test_mistakes_change_nothing(self):
         for words, told in {
@@ -106,7 +106,7 @@ class Commands(Case):
             "set --queue q --kind k --rate 5/s": "not both",
             "set --kind k --each-group --rate 5/s": "--each-group needs --queue",
             "set --queue q --group g --each-group --rate 5/s": "cannot be combined",
-            "set --queue q --each-group --hold 5s": "not for each group",
+            "set --queue q --each-group --hold 5s": "cannot be set for each group",
             f"unset --queue q --group {'g' * 300}": "--group: longer than 256 bytes",
             "set --queue q --file f": "only with --replace",
         }.items():
@@ -121,7 +121,7 @@ class Commands(Case):
                                r".*\n.*:6:6: .*\n.*:7:7: unknown key.*\n.*:8:1: ")
         text = self.muster("limit", "set", "--file=-", status=2, stdin=(
             "queues:\n  a: {each_group: true}\nkinds:\n  k: {each_group: {rate: 1/s}}\n")).err
-        self.assertRegex(text, r":2:7: each_group must be a map.*\n.*:4:7: each_group is for q")
+        self.assertRegex(text, r":2:7: each_group must be a map.*\n.*:4:7: each_group is only ")
         self.assertEqual(self.json("limit", "list") + self.json("groups", "q"), [])
 
     def test_handlers_see_their_group_and_hold(self):
@@ -157,12 +157,13 @@ class Shards(Case):
         low = self.cluster.start("musterd1", self.cluster.broker_command(
             data=self.cluster.folder / "data1", shard=1, **ANYWHERE)).wait_ready(READY)[1]
         both = "--broker", f"{high},{low}"
-        self.assertIn("each broker applies",
+        self.assertIn("each broker enforces",
                       self.muster(*both, "limit", "set", "--queue=q", "--concurrency=3").err)
         for scope in ("--each-group", "--group=g"):
             self.assertRegex(self.muster(*both, "limit", "set", "--queue=q", scope,
                                          "--rate=1/s").err,
-                             r"\A(muster: warning: the list of brokers lacks shard 0.*\n)?\Z")
+                             r"\A(muster: warning: the list of brokers does not include "
+                             r"shard 0.*\n)?\Z")
         self.assertEqual(list(limits_by_target(self.json("limit", "list"))), [("q", False)])
         self.assertEqual(len(self.json("--broker", low, "limit", "list")), 2)
         self.assertEqual(self.json("groups", "q"), [])
@@ -203,7 +204,7 @@ class File(UpCase):
         self.wait_job_state(job, "completed")
         wait_for(lambda: self.current_limits() == {("q", False): (None, "1/1h", None)},
                  self.current_limits)
-        self.wait_printed(up, "removed the limit of kind work, which is not in the file")
+        self.wait_printed(up, "removed the limit for kind work, which is not in the file")
 
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
         self.save_file("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
@@ -213,7 +214,7 @@ class File(UpCase):
         self.wait_ready(dev)
         self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})
         self.save_file("muster.yaml", "")
-        self.wait_printed(dev, "the limits still apply; to remove them, write `limits: {}`")
+        self.wait_printed(dev, "previous limits still apply; to remove them, write `limits: {}`")
         self.save_file("muster.yaml", "limits: {}\n")
         wait_for(lambda: not self.current_limits(), self.current_limits)
 

@@ -113,7 +113,7 @@ class MaxWaiting(Case):
         self.assertEqual([(one["queue"], one["max_waiting"]) for one in self.json("limit", "list")],
                          [("mail", 7)])
         for text in "kinds: {k: {max_waiting: 7}}", "queues: {q: {each_group: {max_waiting: 7}}}":
-            self.assertIn("max_waiting is for a queue", replace_limits(text, status=2).err)
+            self.assertIn("max_waiting applies only to queues", replace_limits(text, status=2).err)
 
 
 if __name__ == "__main__":

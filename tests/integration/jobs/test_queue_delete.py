@@ -35,7 +35,7 @@ class OneBroker(TokenCase):
 
         self.cluster.restart_broker()
         self.assertEqual(self.queue_names(), ["q-2"])
-        self.assertIn("there is no queue q", self.muster("queues", "delete", "q", status=3).err)
+        self.assertIn("queue q not found", self.muster("queues", "delete", "q", status=3).err)
         self.make_empty_queue("new")
         self.assertEqual(self.show(job)["queue"], "q")
         self.assertEqual(self.submit("good", "--queue=q", "--idempotency-key=key"), job)

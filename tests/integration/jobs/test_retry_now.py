@@ -59,7 +59,7 @@ class RunNow(Orders):
         self.muster("run-now", delayed, failed)
         self.wait_attempts_assert_failures(delayed, 1, failures=1)
         self.wait_attempts_assert_failures(failed, 2, failures=2)
-        self.assertIn("is parked: it does not wait for a time",
+        self.assertIn("is parked: it is not delayed",
                       self.muster("run-now", delayed, status=5).err)
 
         self.muster("limit", "set", "--queue=one", "--concurrency=1")
@@ -178,7 +178,8 @@ class Idle(Orders):
     def test_parked(self):
         waits, running = self.make_failed_job(), self.submit("hold")
         self.wait_state(running, "running")
-        for order, why in (("retry", "not parked (muster retry runs what waits after a failure)"),
+        for order, why in (("retry", "not parked (use muster retry for a job that is waiting to "
+                                     "be retried)"),
                            ("delete", "nothing to delete (muster delete is for finished jobs)")):
             self.assertEqual(self.run_muster_for_lines("parked", order, waits, running, status=5),
                              ([], [f"muster: job {waits} is scheduled: {why}",

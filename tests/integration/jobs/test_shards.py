@@ -121,11 +121,13 @@ class Shards(Case):
         # Orders do what can be done, and say where it was not.
         hurry = ("--broker", self.both, "--timeout=3s")
         answer = self.muster(*hurry, "pause", "default", status=4)
-        self.assertRegex(answer.err, f"no broker answers at {away}: .*; the others answer")
+        self.assertRegex(answer.err, f"cannot reach the broker at {away}: .*; "
+                                     "the other brokers are reachable")
         self.assertTrue(self.json("queues")[0]["paused"])
         for words in (["cancel"], ["parked", "delete"], ["retry"]):
             answer = self.muster(*hurry, *words, "--all", "--text", "nothing", status=4)
-            self.assertRegex(answer.err, f"no broker answers at {away}: .*; the others answer")
+            self.assertRegex(answer.err, f"cannot reach the broker at {away}: .*; "
+                                         "the other brokers are reachable")
         for command in "cancel", "wait":
             answer = self.muster(*hurry, command, there, here, status=4)
             self.assertEqual(answer.out.split(), [here, "cancelled"])
@@ -163,7 +165,7 @@ class Shards(Case):
 
     def test_commands_about_one_broker(self):
         """They name the one whose answer it is, the first to be connected, or ask for one."""
-        one = f"this is the broker at ({self.both.replace(',', '|')}); choose another one"
+        one = f"showing the broker at ({self.both.replace(',', '|')}); choose another one"
         for command in (["stats"], ["monitor", "--count=1", "broker.beat"]):
             self.assertRegex(self.muster("--broker", self.both, *command, status=0).err, one)
         backup = self.muster("--broker", self.both, "backup", self.cluster.folder / "b", status=2)
@@ -224,7 +226,7 @@ class Shards(Case):
         away = self.second_endpoints["frontend"]
         words = ("submit", "k", "--idempotency-key", key)
         self.second.kill()
-        hint = "waiting for the broker"  # only if the other one is connected soon
+        hint = "waiting for the broker at"  # only if the other one is connected soon
         answer = self.muster_soon(hint, "--broker", self.both, *words, status=4)
         self.assertEqual(answer.out, "")
         waits, failed = answer.err.splitlines()
@@ -288,7 +290,7 @@ class Shards(Case):
                              status=4)
         self.assertRegex(answer.out,
                          r"^of-both \(session \S+\) drained; nothing is running there\n$")
-        self.assertIn("no broker answers at", answer.err)
+        self.assertIn("cannot reach the broker at", answer.err)
 
 
 if __name__ == "__main__":

@@ -141,7 +141,8 @@ class Lists(ShardsCase):
         return program
 
     def test_commands_warn(self):
-        for shards, warning in ((1, 0, 2), "does not begin with its lowest"), ((1, 2), "lacks"):
+        for shards, warning in (((1, 0, 2), "does not begin with the lowest"),
+                                ((1, 2), "does not include")):
             for words in ["submit", "k"], ["queues"], ["schedule", "list"]:
                 wait_for(lambda: self.muster(*self.broker_flag(*shards),
                                              *words).err.count(warning) == 1,
@@ -158,7 +159,7 @@ class Lists(ShardsCase):
         programs = self.web, self.start_scheduler("scheduler")
         self.start_shard(0)
         for program in programs:
-            wait_for(lambda: "does not begin with its lowest shard" in program.log(), "a warning")
+            wait_for(lambda: "does not begin with the lowest shard" in program.log(), "a warning")
             program.stop()
             self.assertEqual(program.log().count("lowest shard"), 1)
 

@@ -57,8 +57,8 @@ class Signal(Case):
                 ((self.job, "a", "@large"), 5, "too_big", "step a: 2000005 bytes"),
                 ((ended, "a"), 5, "wrong_state", ended),
                 (("0000000000100", "a"), 3, "gone", "0000000000100"),
-                ((self.job, "a", "yes"), 2, "usage", "the value is not JSON"),
-                ((self.job, "a", ""), 2, "usage", "leave it out for true"),
+                ((self.job, "a", "yes"), 2, "usage", "the value is not valid JSON"),
+                ((self.job, "a", ""), 2, "usage", "omit it to use true"),
                 ((self.job, "a\tb"), 2, "usage", "NAME must be"),
                 (("x", "a"), 2, "usage", "invalid job ID")):
             with self.subTest(words):

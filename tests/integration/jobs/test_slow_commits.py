@@ -8,7 +8,7 @@ from lib.programs import Program, preload, wait_for
 from lib.relay import Link
 
 LINES = 100
-WAITING = "no answer from the broker for 5 s; waiting up to 60 s"
+WAITING = "no response from the broker for 5 s; waiting up to 60 s"
 NO_BROKER, REFUSED, TIMEOUT = 4, 5, 6
 
 

@@ -60,14 +60,14 @@ class OneJob(Case):
         """The terminal shows why the job waits, each failure with what follows, and that it runs.
         Stdout has only the result."""
         terminal = Terminal(self.cluster, "submit", "typo", "--wait", "--backoff=fixed:3s")
-        terminal.wait_for("waits: no worker handles typo")
+        terminal.wait_for("waiting: no worker handles typo")
         self.cluster.start_worker(name="w1", kinds={
             "typo": 'until [ -e "$GATES/$MUSTER_ATTEMPT" ]; do sleep 0.02; done; echo 7; '
                     'echo "no such file" >&2; [ "$MUSTER_ATTEMPT" = 2 ]'})
-        terminal.wait_for("runs on w1")
+        terminal.wait_for("running on w1")
         self.cluster.open_gate("1")
         terminal.wait_for(r"attempt 1 failed: exit_1: no such file; next attempt in \d\.\ds")
-        terminal.wait_for("next attempt in(.|\n)*runs on w1")
+        terminal.wait_for("next attempt in(.|\n)*running on w1")
         self.cluster.open_gate("2")
         self.assertEqual(terminal.wait_exit(), (0, "7\n"))
         lines = terminal.text.splitlines()
@@ -80,7 +80,7 @@ class OneJob(Case):
         self.cluster.start_worker(name="w1", kinds={
             "flaky": '[ "$MUSTER_ATTEMPT" = 3 ] || exit 3; exec sh "$HANDLERS/gate.sh" gate'})
         terminal = Terminal(self.cluster, "submit", "flaky", "--wait", "--backoff=fixed:0s")
-        terminal.wait_for("attempt 1 failed.*\n.*attempt 2 failed.*\n.*runs on w1")
+        terminal.wait_for("attempt 1 failed.*\n.*attempt 2 failed.*\n.*running on w1")
         self.cluster.open_gate()
         self.assertEqual(terminal.wait_exit()[0], 0)
 
@@ -93,13 +93,13 @@ class OneJob(Case):
         late = self.submit("gate", "--at=2100-01-01T00:00:00Z")
         self.json("pause", "default")
         paused = Terminal(self.cluster, "wait", jobs[1])
-        paused.wait_for("waits: queue default is paused")
+        paused.wait_for("waiting: queue default is paused")
         self.json("resume", "default")
-        paused.wait_for("waits: the workers that handle gate are busy")
+        paused.wait_for("waiting: the workers that handle gate are busy")
         waits = Terminal(self.cluster, "--json", "wait", late)
-        waits.wait_for("waits: not before 2100-01-01T00:00:00")
+        waits.wait_for("waiting: not before 2100-01-01T00:00:00")
         self.cluster.broker.stop()
-        waits.wait_for("no broker answers at tcp://.*; waiting")
+        waits.wait_for("cannot reach the broker at tcp://.*; waiting")
         self.cluster.start_broker()
         waits.wait_for("; waiting(.|\n)*not before 2100")
         self.json("cancel", late)
@@ -108,15 +108,15 @@ class OneJob(Case):
         self.assertEqual(paused.wait_exit()[0], 0)
 
     def test_interrupted(self):
-        """Ctrl-C ends the waiting, not the job. The command says how to wait again, and then dies
+        """Ctrl-C ends the waiting, not the job. The command says how to keep waiting, and then dies
         of the signal."""
         terminal = Terminal(self.cluster, "submit", "typo", "--wait")
         terminal.wait_for("no worker handles typo")
         terminal.process.send_signal(signal.SIGINT)
         self.assertEqual(terminal.wait_exit()[0], -signal.SIGINT)
         [job] = self.json("list")
-        self.assertIn(f"job {job['id']} continues; to wait again: muster wait {job['id']}",
-                      terminal.text)
+        self.assertIn(f"job {job['id']} was not cancelled; to keep waiting: "
+                      f"muster wait {job['id']}", terminal.text)
         self.assertEqual(job["state"], "ready")
 
     def test_interrupted_with_several(self):
@@ -127,13 +127,13 @@ class OneJob(Case):
         file = ["submit", "--file=jobs", "--wait"]
         for words, waits, told in (
                 (["wait", jobs[0]], "no worker",
-                 f"job {jobs[0]} continues; to wait again: muster wait {jobs[0]}"),
+                 f"job {jobs[0]} was not cancelled; to keep waiting: muster wait {jobs[0]}"),
                 (["wait", *jobs], "0 of 2 ended",
-                 "the jobs continue; repeat the command to wait again"),
+                 "the jobs were not cancelled; rerun the command to keep waiting"),
                 ([*file, "--idempotency-key=k"], "0 jobs ended",
-                 "; repeat the command to wait again"),
+                 "; rerun the command to keep waiting"),
                 ([*file, "--ids"], "0 jobs ended",
-                 "; to wait again: muster wait ID... with the IDs above"),
+                 "; to keep waiting: muster wait ID... with the IDs above"),
                 (file, "0 jobs ended", "with the IDs from muster list.*submit them again")):
             with self.subTest(words):
                 terminal = Terminal(self.cluster, *words)
@@ -192,8 +192,8 @@ class OneJob(Case):
             terminal.wait_for(r"1/2.*importing")
         self.cluster.broker.stop()
         for terminal in terminals:
-            terminal.wait_for("muster: no broker answers")
-            self.assertRegex(terminal.text, r"\r\x1b\[Kmuster: no broker answers")
+            terminal.wait_for("muster: cannot reach the broker")
+            self.assertRegex(terminal.text, r"\r\x1b\[Kmuster: cannot reach the broker")
         self.cluster.start_broker()
         self.cluster.open_gate()
         self.assertEqual([terminal.wait_exit()[0] for terminal in terminals], [0, 0])
@@ -298,7 +298,7 @@ class ManyJobs(Case):
         path.write_text('{"kind": "typo"}\n')
         terminal = Terminal(self.cluster, "submit", "--file", path, "--wait", "--timeout=5s")
         terminal.wait_exit()
-        self.assertIn("\r\x1b[Kmuster: 1 of 1 jobs have not ended", terminal.text)
+        self.assertIn("\r\x1b[Kmuster: 1 of 1 jobs have not finished", terminal.text)
 
     def test_why_a_file_of_them_waits(self):
         """The reason for waiting is shown even when the command is repeated, and all its jobs are
@@ -312,7 +312,7 @@ class ManyJobs(Case):
         again.wait_for("0 of 2 ended, .* 2 waiting: no worker handles typo")
         self.cluster.broker.kill()
         for terminal in (first, again):
-            terminal.wait_for("no broker answers")
+            terminal.wait_for("cannot reach the broker")
         self.cluster.start_broker()
         self.cluster.start_worker(kinds={"typo": '[ "$MUSTER_ATTEMPT" = 2 ]'})
         first.wait_for(r"0 of 2 ended: \w+ failed; next attempt in")
@@ -327,7 +327,7 @@ class WithAKey(KeyCase):
     def test_a_client_hears_it_too(self):
         terminal = Terminal(self.cluster, "submit", "typo", "--wait",
                             environment=self.someone.environment())
-        terminal.wait_for("waits: no worker handles typo")
+        terminal.wait_for("waiting: no worker handles typo")
         self.admin.ask("CANCEL", ids=[parse_job_id(terminal.text.split()[0])])
         self.assertEqual(terminal.wait_exit()[0], 1)
 

@@ -59,7 +59,7 @@ class Standby(Told, PairCase):
                  "a sign of life")
         self.assertEqual(self.run_musterd_probe(self.cluster.data), (0, "serving\n"))
         self.second.signal(signal.SIGSTOP)
-        self.assertIn(f"{HOST} serves again, because the standby lags",
+        self.assertIn(f"{HOST} is active again because the standby is lagging",
                       self.muster("brokers", "handover", status=3).err)
         self.assertIn("no standby took over", self.first.log())
 
@@ -94,12 +94,12 @@ class Standby(Told, PairCase):
         successor to answer. Given both, it does."""
         alone = self.muster(f"--broker={self.first_at['frontend']}", "--timeout=700ms", "brokers",
                             "handover")
-        self.assertEqual((alone.out, "name both" in alone.err), ("", True), alone.err)
+        self.assertEqual((alone.out, "specify both" in alone.err), ("", True), alone.err)
         wait_for(lambda: self.metrics().get("standbys") == self.metrics().get("took_over") == 1,
                  self.metrics)
         self.first.signal(signal.SIGSTOP)
         self.addCleanup(self.first.kill)
-        self.assertIn("no broker serves yet",
+        self.assertIn("no standby has taken over yet",
                       self.muster("--timeout=700ms", "brokers", "handover", status=6).err)
 
 

@@ -68,7 +68,7 @@ class Away(Shared):
         until = time.monotonic() + 11
         self.wait_health_reason("PostgreSQL: ")
         self.assertIn("nothing can be stored", self.assert_submit_busy())
-        away = "cannot serve now: nothing can be stored"
+        away = "is unavailable: nothing can be stored"
         for words in (["submit", "work"], ["queues"], ["list"], ["workers"], ["show", self.long]):
             self.muster_soon(away, *words, status=4)
         self.assertIn("database_away", self.muster("stats").out)

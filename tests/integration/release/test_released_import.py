@@ -43,7 +43,7 @@ class Resumed(ImportCase):
     def test_under_the_former_default(self) -> None:
         self.begin_and_upgrade(self.write_input_file(CSV))
         self.check_resumes("a.csv")
-        self.assertIn("was submitted before", self.muster(*IMPORT, "a.csv").err)
+        self.assertIn("was already submitted", self.muster(*IMPORT, "a.csv").err)
         self.assertEqual(self.json(*IMPORT, "a.csv", "--again")["jobs"], 3)
 
     def test_again_continues_an_unfinished_batch(self) -> None:
@@ -62,8 +62,8 @@ class Resumed(ImportCase):
 
     def test_from_a_pipe(self) -> None:
         self.begin_and_upgrade(self.write_input_file(WITH_BAD_ROWS), "--batch=b")
-        self.assertIn("other rows", self.muster(*IMPORT, "-", "--batch=b", stdin=CSV + "1,new\n",
-                                                status=5).err)
+        self.assertIn("different rows",
+                      self.muster(*IMPORT, "-", "--batch=b", stdin=CSV + "1,new\n", status=5).err)
         self.check_resumes("-", "--batch=b", stdin=WITH_BAD_ROWS)
 
     def test_under_an_explicit_limit(self) -> None:

@@ -101,7 +101,7 @@ class Unusual(Case):
     def test_backfill_gives_up_when_it_is_told_how_long(self):
         self.broker.planned = [[FULL] * 512] * 1000
         done = self.fill("--timeout", "2s", status=6)
-        self.assertEqual(done.err.splitlines()[-1], "muster: tick: the broker has no room")
+        self.assertEqual(done.err.splitlines()[-1], "muster: tick: the broker is full")
         self.assertEqual(done.out, "tick: 0 fired, 0 already decided, 0 skipped\n")
         self.assertGreater(len(self.broker.fires), 3)
         self.assertLess(len(self.broker.fires), 100)

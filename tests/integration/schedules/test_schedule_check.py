@@ -90,7 +90,7 @@ class Check(unittest.TestCase):
         self.assertEqual([line.split(": ")[:2] for line in lines], [
             [f"{self.path}:2:24", "report"], [f"{self.path}:3:3", "poll"],
             [f"{self.path}:3:10", "poll"]])
-        self.assertIn('unknown field "evry"; the nearest is "every"', lines[2])
+        self.assertIn('unknown field "evry"; did you mean "every"?', lines[2])
         done = self.check(BAD, "--json")
         self.assertEqual((done.returncode, done.stderr), (1, ""))
         told = json.loads(done.stdout)
@@ -99,7 +99,7 @@ class Check(unittest.TestCase):
                          [(2, 24), (3, 3), (3, 10)])
         many = self.check("schedules:\n" + "".join(f"  e{i}: {{every: 5m}}\n" for i in range(30)))
         self.assertEqual(len(many.stderr.splitlines()), 21)
-        self.assertTrue(many.stderr.endswith(": 10 further errors\n"))
+        self.assertTrue(many.stderr.endswith(": 10 more errors\n"))
 
     def test_a_crontab(self):
         """Its first entry is told as one of ours, which can be taken as it is."""

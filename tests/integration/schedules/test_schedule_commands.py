@@ -82,7 +82,7 @@ class Put(Schedules):
         refused = self.put("poll", status=1)
         self.assertEqual((refused.out, refused.err),
                          ("", "muster: schedule poll belongs to team.yaml; use another name, "
-                              "or delete that one (muster schedule delete poll)\n"))
+                              "or delete the existing schedule (muster schedule delete poll)\n"))
         self.assertEqual(self.put("poll", "--json", status=1).error()["code"], "owned")
         self.assertEqual(self.schedule("poll")["source"], "team.yaml")
 
@@ -101,8 +101,9 @@ class Put(Schedules):
                 self.assertIn(text, self.put(*words, status=status).err)
         self.assertIn("--kind", self.muster("schedule", "put", "x", "--every", "1s", status=2).err)
         self.assertEqual(self.listed(), [])
-        self.assertIn("no broker answers", self.put("x", "--broker", "ipc:///nobody", "--timeout",
-                                                    "100ms", status=4).err)
+        self.assertIn("cannot reach the broker",
+                      self.put("x", "--broker", "ipc:///nobody", "--timeout", "100ms",
+                               status=4).err)
 
 
 class Told(Schedules):
@@ -146,7 +147,7 @@ class Told(Schedules):
         self.put("good")
         text = self.muster("schedule", "list").out
         self.assertRegex(text, r"(?m)^mars +0 3 \* \* \* Mars/Base +error ")
-        self.assertRegex(text, r'(?m)^mars: timezone: there is no time zone "Mars/Base" in ')
+        self.assertRegex(text, r'(?m)^mars: timezone: time zone "Mars/Base" not found in ')
         self.assertRegex(text, r"(?m)^moon +at full moon +error ")
         self.assertRegex(text, r"(?m)^moon: cron: ")
         self.assertRegex(text, rf"(?m)^good +every 1h +{UTC} ")
@@ -180,10 +181,10 @@ class Told(Schedules):
         self.assertEqual(len(times), 5)
         for command in ("show", "history"):
             missing = self.muster("schedule", command, "tock", status=3)
-            self.assertEqual(missing.err, 'muster: tock: there is no such schedule; the nearest is '
-                                          '"tick"\n')
+            self.assertEqual(missing.err, 'muster: tock: no such schedule; did you mean '
+                                          '"tick"?\n')
         for command in ("pause", "trigger"):
-            self.assertIn('nearest is "tick"',
+            self.assertIn('did you mean "tick"?',
                           self.muster("schedule", command, "tikc", status=3).err)
 
     def test_states(self):
@@ -221,7 +222,7 @@ class Told(Schedules):
         self.assertRegex(self.muster("schedule", "list").out,
                          rf"(?m)^tick +every 1s +{UTC} +{UTC} +skipped +work +default +cli$")
         self.muster("pause", "default")
-        self.assertIn(f"last run of tick waits in a paused queue: muster show {last['job']}",
+        self.assertIn(f"last run of tick is waiting in a paused queue: muster show {last['job']}",
                       run_in_terminal(self.cluster, 100, "schedule", "list",
                                       stderr=subprocess.STDOUT)[0])
         self.muster("resume", "default")
@@ -235,7 +236,7 @@ class Acts(Schedules):
             self.put(name)
         done = self.muster("schedule", "pause", "a", "nope", "b", status=1)
         self.assertEqual((done.out, done.err), ("a paused\nb paused\n",
-                                                "muster: nope: there is no such schedule\n"))
+                                                "muster: nope: no such schedule\n"))
         self.assertEqual([one["paused"] for one in self.listed()], [True, True])
         self.assertEqual(self.json("schedule", "resume", "a"), [{"name": "a", "done": "resumed"}])
         self.assertEqual([one["paused"] for one in self.listed()], [False, True])
@@ -282,12 +283,12 @@ class Acts(Schedules):
         self.put("mine")
         done = self.muster("schedule", "delete", "--source", "team.yaml")
         self.assertEqual(done.out.splitlines(), [f"{name} deleted" for name in names])
-        self.assertIn("the file of team.yaml will create them again", done.err)
+        self.assertIn("the file for source team.yaml will create them again", done.err)
         self.assertEqual([one["name"] for one in self.listed()], ["mine"])
         done = self.muster("schedule", "delete", "--source", "team.yaml", status=3)
         self.assertEqual((done.out, done.err),
                          ("", "muster: the source team.yaml has no schedules\n"))
-        self.assertIn("its name without directories: team.yaml",
+        self.assertIn("its base name: team.yaml",
                       self.muster("schedule", "delete", "--source", "etc/team.yaml", status=3).err)
         for words in ([], ["mine", "--source", "cli"]):
             self.muster("schedule", "delete", *words, status=2)
@@ -311,7 +312,7 @@ class Acts(Schedules):
         self.assertEqual(rows[0]["nominal_time"], shown[2]["nominal_time"])
         done = self.muster("--json", "schedule", "trigger", "nope", "b", status=1)
         self.assertEqual([one["name"] for one in done.json()], ["b"])
-        self.assertEqual(done.error(), {"error": "nope: there is no such schedule",
+        self.assertEqual(done.error(), {"error": "nope: no such schedule",
                                         "code": "not_found"})
 
 

@@ -119,9 +119,9 @@ class Old(Files):
         wrong = (lambda: self.one.file.write_text("schedules: [\n"), self.one.file.unlink,
                  lambda: self.one.write_schedules("a", "theirs"))
         for count, spoil in enumerate(wrong, 1):
-            told = self.one.log().count("the schedules stay unchanged")
+            told = self.one.log().count("keeping the current schedules")
             spoil()
-            self.one.wait_log("the schedules stay unchanged", told + 1)
+            self.one.wait_log("keeping the current schedules", told + 1)
             self.cluster.restart_broker()
             self.two.wait_log(OLD, count)
             self.assertEqual(set(self.sources_by_schedule()), {"a", "b", "theirs"})

@@ -99,7 +99,7 @@ class Next(unittest.TestCase):
 
     def test_bad_expressions(self):
         for expression, said in (
-                ("75 * * * *", 'minute field, position 1: "75" is not within 0 to 59'),
+                ("75 * * * *", 'minute field, position 1: "75" is out of range; expected 0 to 59'),
                 ("0 0 * * fri-mon", "day of week field, position 9: "),
                 ("30 2 31 2 *", "day of month field, position 6: "),
                 ("0 0", "the expression has 2 fields"),
@@ -115,7 +115,7 @@ class Next(unittest.TestCase):
         self.assertIn("never fires", self.refused("@daily", "--from", "2200-01-01T00:00:00Z"))
 
     def test_bad_zones(self):
-        self.assertIn('the nearest is "Asia/Tokyo"',
+        self.assertIn('did you mean "Asia/Tokyo"?',
                       self.refused("@daily", "--timezone", "Asia/Tokio"))
         self.refused("@daily", "--timezone", "../../etc/passwd")
         self.refused("@daily", "--timezone", "")

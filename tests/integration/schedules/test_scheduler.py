@@ -172,10 +172,10 @@ class Files(Real):
         scheduler = self.start(self.file)
         self.file.write_text("schedules:\n  tick: {every: 1s, kind: work}\n  bad: {evry: 1s}\n")
         self.wait_log(scheduler, f"{self.file}:3:")
-        self.wait_log(scheduler, "the schedules stay unchanged")
+        self.wait_log(scheduler, "keeping the current schedules")
         self.wait_log(self.cluster.broker, "schedule.error")
         self.file.unlink()
-        wait_for(lambda: scheduler.log().count("the schedules stay") == 2, scheduler.tail)
+        wait_for(lambda: scheduler.log().count("keeping the current") == 2, scheduler.tail)
         self.wait_rows("tick", len(self.ledger("tick")) + 2)
         self.assertEqual(set(self.known()), {"tick"})
         self.write(f"tock: {{{TICK}}}")
@@ -235,12 +235,12 @@ class Away(Scheduler):
         self.write(f"tick: {{{TICK}}}")
         self.cluster.broker.stop()
         scheduler = self.start(self.file, wait=False)
-        self.wait_log(scheduler, "no broker answers at")
+        self.wait_log(scheduler, "cannot reach the broker at")
         self.assertEqual(scheduler.out(), "")
         self.cluster.start_broker()
         scheduler.wait_ready(READY)
-        self.wait_log(scheduler, "answers")
-        self.assertEqual(scheduler.log().count("no broker answers"), 1)
+        self.wait_log(scheduler, "is reachable")
+        self.assertEqual(scheduler.log().count("cannot reach the broker"), 1)
         scheduler.signal(signal.SIGINT)
         self.assertEqual(scheduler.wait(), 0)
 
@@ -248,7 +248,7 @@ class Away(Scheduler):
         self.cluster.start_broker()
         self.cluster.broker.stop()
         scheduler = self.start(wait=False)
-        self.wait_log(scheduler, "no broker answers at")
+        self.wait_log(scheduler, "cannot reach the broker at")
         begun = quiet_time()
         self.assertEqual(scheduler.stop(), 0)
         self.assertLess(quiet_time() - begun, 5)
@@ -304,7 +304,7 @@ class Clock(Scheduler):
         scheduler = self.start()
         self.wait_rows("tick", 1)
         self.broker.go_away()
-        self.wait_log(scheduler, "no broker answers at")
+        self.wait_log(scheduler, "cannot reach the broker at")
         last = self.broker.of("tick")[-1][1]
         let_time_pass((last + 3001 - self.broker.now()) / 1000,
                       "three times come due without a broker")
@@ -342,7 +342,7 @@ class Clock(Scheduler):
         wait_for(lambda: len(self.broker.notices) == 2, lambda: str(self.broker.notices))
         self.assertEqual({source for source, _ in self.broker.notices}, {"else"})
         self.assertIn("Asia/Tokyo", self.broker.notices[1][1])
-        self.assertEqual(scheduler.log().count("cannot be run here"), 2)
+        self.assertEqual(scheduler.log().count("cannot be run by this scheduler"), 2)
 
     def test_another_epoch(self):
         """A broker that was started anew, with another store: the file's entries are put again."""

@@ -89,7 +89,7 @@ class Rails(Case):
         source = self.app / "app/jobs/shop.rb"
         working = source.read_text()
         source.write_text(working + "Misspelled\n")
-        wait_for(lambda: "the previous version runs" in self.dev.out() + self.dev.log(),
+        wait_for(lambda: "the previous version will keep" in self.dev.out() + self.dev.log(),
                  "the failed start")
         self.assertEqual(self.run_job("Shop::PlainJob"), ["old", True, None])
         source.write_text(working.replace('"old"', '"new"'))

@@ -195,7 +195,7 @@ class Page(Case):
         dev = self.start_in_project("ruby", LIBRARY / "exe/muster", "dev", "word.rb",
                                     "--listen=127.0.0.1:0")
         url = dev.wait_ready(READY)[1]
-        wait_for(lambda: "did not start" in dev.out() + dev.log(), "the syntax error")
+        wait_for(lambda: "failed to start" in dev.out() + dev.log(), "the syntax error")
         ask = [*RUBY, "-rmuster", "-e", "print Muster.submit('word').result"]
         for word in "one", "two":
             shared.write_text(f'WORD = "{word}"\n')

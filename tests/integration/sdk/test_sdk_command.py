@@ -367,7 +367,7 @@ class Command(Case):
         wait_for(lambda: total() == 6, "the file that could not be loaded")
         self.write_files({"../packages/unbuilt/package.json": '{"exports": "./dist/a.js"}',
                           "../packages/new.cjs": 'module.exports = require("unbuilt");'})
-        wait_for(lambda: re.search(r"(?s)dist/a\.js.*(did not start|waiting for a file)",
+        wait_for(lambda: re.search(r"(?s)dist/a\.js.*(failed to start|waiting for a file)",
                                    dev.log() + dev.out()), "the failure")
         self.write_files({"../packages/unbuilt/dist/a.js": "module.exports = 3;"})
         wait_for(lambda: total() == 7, "the package that was not built yet")

@@ -46,9 +46,9 @@ class Tenants(KeyCase):
         def run(key, queue, status, *more):
             return self.muster("import", "-", "--kind=work", f"--queue={queue}", *more,
                                stdin="a\nb\n", environment=key.environment(), status=status).err
-        self.assertNotIn("repeat", run(self.mine, BEYOND, 5))
+        self.assertNotIn("rerun", run(self.mine, BEYOND, 5))
         run(self.theirs, BEYOND, 0)
-        self.assertIn("--batch gives", run(self.mine, "mine", 5))
+        self.assertIn("use --batch to give", run(self.mine, "mine", 5))
         run(self.mine, "mine", 0, "--batch=other")
 
     def test_by_id(self):

@@ -67,7 +67,7 @@ class Keys(WebCase):
                             "requires a queue and a kind")
         self.assert_problem(self.ask("GET", "/v1/jobs?unique_key="), 400, "invalid",
                             "must not be empty")
-        self.assertIn("needs --queue", self.muster("list", "--unique=a", status=2).err)
+        self.assertIn("requires --queue", self.muster("list", "--unique=a", status=2).err)
 
     def test_idempotency_key(self):
         self.submit("good")

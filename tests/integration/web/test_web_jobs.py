@@ -22,14 +22,14 @@ class Submit(WebCase):
                 ('{"kind": "good", "priority": 12}', ("priority", "0 to 9")),
                 ('{"kind": "good", "delay": []}', ("delay", "not a duration")),
                 ('{"to": "ann"}', ('{"args":{"to":"ann"}}',)),
-                ('{"args": 1}', ('no "kind"',)),
+                ('{"args": 1}', ('missing "kind"',)),
                 ('[1]', ("not a JSON object",)),
                 ("", ("empty",))):
             with self.subTest(body=body):
                 self.assert_problem(self.ask("POST", "/v1/jobs", body), 400, "invalid", *words)
         large = json.dumps({"kind": "good", "args": "x" * 300_000})
         self.assert_problem(self.ask("POST", "/v1/jobs", large), 413, "too_big",
-                            "bytes are over the broker's limit of 262144", "pass a reference")
+                            "bytes exceeds the broker's limit of 262144", "pass a reference")
         self.assertEqual(self.get("/v1/jobs")["jobs"], [])
 
     def test_idempotency_key(self):

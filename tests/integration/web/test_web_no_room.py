@@ -131,7 +131,7 @@ class Order(NoRoom):
     def test_in_order_stops_at_the_first_refusal(self) -> None:
         answer = self.upload([job("ok", args=1), job("full"), job("ok", args=2)], "?in_order=true")
         self.assertEqual(outcomes(answer), ["stored", "parked_full", "parked_full"])
-        self.assertIn("must follow an earlier one", answer.json_lines()[2]["error"]["message"])
+        self.assertIn("is ordered after an earlier job", answer.json_lines()[2]["error"]["message"])
         self.upload([job("ok", args=3)], "?in_order=true")
         self.assertEqual(self.stored("ok"), [1, 3])
 

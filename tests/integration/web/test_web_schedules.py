@@ -69,17 +69,18 @@ class Schedules(Changes, WebCase):
         for change, said in (
                 ({"cron": "0 25 * * *"}, "cron: "), ({"timezone": "Mars/Olympus"}, "timezone: "),
                 ({"every": "1h"}, "use either every or cron"), ({"kind": None}, "kind is required"),
-                ({"tz": "UTC"}, 'unknown field "tz"; the nearest is "timezone"'),
+                ({"tz": "UTC"}, 'unknown field "tz"; did you mean "timezone"?'),
                 ({"unique_key": "k"}, "unique_key is not allowed"),
-                ({"queue": True}, "queue must be a string"), ({"priority": [1]}, "priority is"),
-                ({"jitter": "1s\0"}, "jitter has a NUL"), ({"cron": ""}, "cron: ")):
+                ({"queue": True}, "queue must be a string"),
+                ({"priority": [1]}, "priority must be"),
+                ({"jitter": "1s\0"}, "jitter contains a NUL"), ({"cron": ""}, "cron: ")):
             entry = {**DAILY, **change}
             for path, body in (SHOP, {"new": DAILY, "bad": entry}), ("/v1/schedules/bad", entry):
                 self.assert_problem(self.ask("PUT", path, body), 400, "invalid",
                                     f"schedule bad: {said}")
         for path, body, said in (
-                (SHOP, {"a b": DAILY}, "a name is"), (SHOP, {"": DAILY}, "a name is"),
-                (SHOP, {"a": 1}, "is an object"), (SHOP, [], "must be an object"),
+                (SHOP, {"a b": DAILY}, "name must be"), (SHOP, {"": DAILY}, "name must be"),
+                (SHOP, {"a": 1}, "must be an object such"), (SHOP, [], "must be an object"),
                 (SHOP, None, "it is empty"), (SHOP, "{", "not valid JSON"),
                 (SHOP, {}, "allow_empty"),
                 ("/v1/schedules", {"new": DAILY}, "source must be"),
@@ -113,7 +114,7 @@ class Schedules(Changes, WebCase):
         for flags, entries in ((), 3), (("--source", "app/taken"), 2):
             scheduler = self.cluster.start_muster("scheduler", "scheduler", file, *flags)
             scheduler.wait_ready(f"^muster scheduler: ready entries={entries}$")
-            self.assertEqual("applications use the source" in scheduler.log(), bool(flags))
+            self.assertEqual("is also used by applications" in scheduler.log(), bool(flags))
             scheduler.stop()
         self.assertIn("the application may create it", self.muster("schedule", "delete", "a").out)
         self.assertIn("the application may create them",

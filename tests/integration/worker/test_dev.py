@@ -43,7 +43,7 @@ class Dev(UpCase):
         job = self.post_job()
         self.wait_printed(dev, "^tries$", 3)
         self.assertEqual(dev.log().count("SyntaxError"), 1)
-        self.wait_printed(dev, r":\d\d your code did not start; jobs wait")
+        self.wait_printed(dev, r":\d\d your code failed to start; jobs will wait")
         self.save_file("app.py", APP % 1)
         done = self.wait_job_state(job, "completed")
         self.assertEqual((len(done["attempts"]), done["args"]), (1, {}))
@@ -71,7 +71,8 @@ class Dev(UpCase):
         errors = dev.log().count("SyntaxError")
         self.save_file("app.py", "nor is this, either:")
         self.wait_printed(dev, "SyntaxError", errors + 1)
-        self.wait_printed(dev, r":\d\d your new code did not start; the previous version runs")
+        self.wait_printed(dev, r":\d\d your new code failed to start; "
+                               "the previous version will keep running")
         self.assertEqual(self.run_for_result(), [2])
         self.assertEqual(re.findall(r"(\S+) changed; reloading", dev.log()),
                          ["app.py", "app.py", "src/new/deep.py", "src/new/deep.py", "app.py"])
@@ -133,7 +134,7 @@ class Dev(UpCase):
         self.wait_printed(dev, "1 new or changed", 2)
         self.call_api(f"jobs/{blocker}/cancel", {})
         self.save_file("app.py", "nor is this, either:")
-        self.wait_printed(dev, "your new code did not start")
+        self.wait_printed(dev, "your new code failed to start")
         self.post_job("unfinished")
         self.wait_printed(dev, " completed work", dev.out().count(" completed work") + 3)
         self.assertEqual(dev.out().count(" waiting "), 2)
@@ -182,11 +183,11 @@ class Dev(UpCase):
         self.save_file("muster.yaml", "worker: {\n")
         self.wait_printed(dev, "muster.yaml:2:1: ")
         os.kill(self.find_child_pid(dev, " scheduler"), signal.SIGKILL)
-        self.wait_printed(dev, "starts again in 1s600ms")
+        self.wait_printed(dev, "restarting in 1s600ms")
         self.save_file("muster.yaml", "worker: {exec: {work: echo 2}}\nbroker: {retain-age: 2h}\n"
                        + SCHEDULE % "a")
         self.assert_within_a_second(lambda: self.schedule_names() == ["a"], "the corrected file")
-        self.wait_printed(dev, "the defaults still apply")
+        self.wait_printed(dev, "the previous defaults still apply")
         self.assertEqual(dev.stop(), 0)
 
     def test_beyond_the_limit_of_inotify(self):
@@ -195,7 +196,7 @@ class Dev(UpCase):
         self.save_file("src/work.sh", "echo 1")
         self.save_file("app.py", APP % 1)
         dev = self.start("dev", *ANY_PORT, *COMMAND, before=FEW_WATCHES)
-        self.wait_printed(dev, "the limit of inotify is reached")
+        self.wait_printed(dev, "inotify limit reached")
         self.save_file("src/work.sh", "echo 2")
         self.assert_within_a_second(lambda: "src/work.sh changed" in dev.log(), "the change")
 

@@ -157,7 +157,7 @@ class Followed(Logs):
         self.wait_printed(follower, "^line 1$", 2)
         self.cluster.open_gate("end")
         self.assertEqual(follower.wait(), 0)
-        self.assertIn("attempt 1 is over (lost); waiting for the next", follower.log())
+        self.assertIn("attempt 1 ended (lost); waiting for the next", follower.log())
         self.assertLogComplete(follower.out()[follower.out().rindex("line 1\n"):])
 
 
@@ -175,7 +175,7 @@ class Others(Logs):
         self.assertEqual(self.muster("logs", job).out, "run 2\n")
         self.assertEqual(self.muster("logs", job, "--attempt=1").out, "run 1\n")
         answer = self.muster("logs", job, "--attempt=3", status=3)
-        self.assertIn("there is no attempt 3", answer.err)
+        self.assertIn("has no attempt 3", answer.err)
 
     def test_nothing_to_print(self):
         """When there is no log to print, `muster logs` says why."""
@@ -187,10 +187,11 @@ class Others(Logs):
         self.assertNoLog(job, "attempt 1 of job {} has logged nothing")
         job, other = self.submit("talk"), self.submit("wait")
         wait_for(lambda: self.muster("logs", job).out == "words\n", "its log")
-        self.assertNoLog(other, "attempt 1 of job {} runs, and has logged nothing yet")
+        self.assertNoLog(other, "attempt 1 of job {} is running but has not logged anything yet")
         worker.kill()
         wait_for(lambda: self.show(job)["state"] != "running", "it is lost")
-        self.assertNoLog(job, "attempt 1 of job {} was lost with its worker, and its log too")
+        self.assertNoLog(job,
+                         "attempt 1 of job {} was lost with its worker, so its log is unavailable")
 
     def assertNoLog(self, job, why):
         answer = self.muster("logs", job)
@@ -238,13 +239,13 @@ class Others(Logs):
                                                      "longer kept\n")
                     else:
                         self.assertGreater(missed, 0)
-                        self.assertIn("are kept of this log", answer.err)
+                        self.assertIn("of this log are kept", answer.err)
 
     def test_what_is_not_there(self):
         self.muster("logs", "6h9yp2z380000", status=3)
         self.muster("logs", "x", status=2)
         job = self.submit("nobody")
-        self.muster_soon(f"job {job} has not ended", "logs", job, "--follow")
+        self.muster_soon(f"timed out waiting for job {job} to finish", "logs", job, "--follow")
 
     def test_without_a_broker(self):
         """`muster logs --follow` waits for a missing broker as long as --timeout says."""

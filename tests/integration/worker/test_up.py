@@ -30,7 +30,7 @@ class Up(UpCase):
             os.kill(pid, signal.SIGKILL)
         wait_for(lambda: all(self.find_child_pid(up, name) not in (None, *old) for name in parts),
                  "restarts")
-        self.assertEqual(up.log().count("was killed by signal 9; it starts again"), 4)
+        self.assertEqual(up.log().count("was killed by signal 9; restarting"), 4)
         self.assertEqual(self.run_for_result()[0], 1)  # The URL has stayed the same.
         self.assertEqual(self.call_api("jobs/{id}?token={watch_token}".format(**watched))["state"],
                          "ready")
@@ -75,7 +75,7 @@ class Up(UpCase):
         self.wait_printed(up, " stopping signal=15")
         self.save_file("gate", "")
         self.assertEqual(up.wait(), 0)
-        self.assertNotIn("starts again", up.log())
+        self.assertNotIn("restarting", up.log())
         self.start("up", *ANY_PORT)
         self.assertEqual([one["outcome"] for one in self.call_api(f"jobs/{job}")["attempts"]],
                          ["completed"])
@@ -84,17 +84,19 @@ class Up(UpCase):
         self.save_file("app.py", APP % 1)
         up = self.start("up", *ANY_PORT, *COMMAND)
         self.post_job("wrok")
-        self.wait_printed(up, "warn +jobs wait: wrok: no worker runs this kind in queue default;")
+        self.wait_printed(up, "warn +jobs are waiting: wrok: no worker runs this kind in "
+                              "queue default;")
         self.post_job("wrok")
         self.post_job(queue="mial")
-        self.wait_printed(up, "warn +jobs wait: work: no worker runs this kind in queue mial;")
+        self.wait_printed(up,
+                          "warn +jobs are waiting: work: no worker runs this kind in queue mial;")
         self.call_api(f"workers/{self.call_api('workers')[0]['name']}/drain", {})
         self.post_job()  # This is a kind that the worker handles.
         self.post_job("last")
-        self.wait_printed(up, "jobs wait: last")
-        self.assertEqual(up.log().count("jobs wait"), 3)
+        self.wait_printed(up, "jobs are waiting: last")
+        self.assertEqual(up.log().count("jobs are waiting"), 3)
         self.assertEqual(up.stop(), 0)
-        self.wait_printed(self.start("up", *ANY_PORT), "jobs wait: wrok")
+        self.wait_printed(self.start("up", *ANY_PORT), "jobs are waiting: wrok")
 
     def test_jobs_that_name_no_queue(self):
         self.save_file("app.py", APP.replace('["default"]', '["mail"]') % 1)
@@ -165,7 +167,7 @@ class Up(UpCase):
                 self.assertNothingRuns()
 
     def test_mistakes_that_no_part_would_notice(self):
-        for name, text, told in (("muster.yml", "web: {}", "there is muster.yml; rename that"),
+        for name, text, told in (("muster.yml", "web: {}", "muster.yml exists; rename it"),
                                  ("muster.yaml", "broker: {data: ~/jobs}", "instead of ~"),
                                  ("muster.yaml", "broker: {key: a, keys: b}", "need keys too")):
             self.save_file(name, text)
@@ -178,7 +180,7 @@ class Up(UpCase):
         self.assertIn("running a file of jobs comes with the libraries", dev.log())
         self.save_file("muster.yaml", "worker: {command: ./work}")
         self.wait_printed(self.start("up", *ANY_PORT),
-                          "no worker runs: `worker` in muster.yaml has no")
+                          "no worker started: `worker` in muster.yaml has no")
 
     def test_the_broker_is_closed_to_other_hosts(self):
         self.save_file("open.yaml", "broker: {frontend: 'tcp://0.0.0.0:*'}")

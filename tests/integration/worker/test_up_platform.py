@@ -103,7 +103,7 @@ class Standby(DeployCase):
     def test_both_have_the_same_port(self):
         old = self.wait_ready(self.launch())
         new = self.launch(port=old.port)
-        self.wait_printed(new, "answers no health checks")
+        self.wait_printed(new, "cannot serve health checks")
         old.stop()
         self.assertEqual(ask(self.wait_ready(new), "/readyz").status, 200)
 
@@ -190,7 +190,7 @@ class Commands(UpCase):
         old = self.start(*words, before=self.enter, cwd="/")
         new = self.start_without_waiting(*words, before=self.enter)
         self.wait_printed(new, "muster web: standby")
-        self.assertRegex(self.error_of("health"), "refused; the muster up here is a standby")
+        self.assertRegex(self.error_of("health"), "refused; the local muster up is a standby")
         old.stop()
         self.wait_ready(new)
         self.wait_printed(self.start_without_waiting(*words, before=self.enter), "web: standby")

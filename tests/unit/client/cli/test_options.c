@@ -106,7 +106,7 @@ static void test_past_times(void **state)
             fail_msg("%s", cases[i].text);
     }
     assert_int_equal(relative_time_parse("2026-02-30", now, &at, why), MUSTER_EINVAL);
-    assert_non_null(strstr(why, "not a date"));
+    assert_non_null(strstr(why, "not a valid date"));
 }
 
 /* libc would take it for UTC. */
@@ -117,7 +117,7 @@ static void test_local_time_needs_its_zone(void **state)
     assert_int_equal(setenv("TZDIR", "/nonexistent", 1), 0);
     assert_int_equal(setenv("TZ", "Europe/Berlin", 1), 0);
     assert_int_equal(relative_time_parse("13:00", 1766442600000, &at, why), MUSTER_ENOTFOUND);
-    assert_non_null(strstr(why, "install the package tzdata"));
+    assert_non_null(strstr(why, "install the tzdata package"));
     assert_int_equal(relative_time_parse("90m", 1766442600000, &at, why), 0);
     assert_int_equal(setenv("TZ", "UTC", 1), 0);
     assert_int_equal(relative_time_parse("13:00", 1766442600000, &at, why), 0);
@@ -155,11 +155,11 @@ static void test_says_what_is_wrong(void **state)
         {"--flg", NULL, "unknown option --flg; did you mean --flag?"},
         {"--zzzzzz", NULL, "unknown option --zzzzzz"},
         {"--eta=1", NULL, "unknown option --eta; did you mean --at?"},
-        {"--args", "{}", "unknown option --args; ARGS follows KIND without an option"},
+        {"--args", "{}", "unknown option --args; pass ARGS as a positional argument after KIND"},
         {"-x", NULL, "options begin with two dashes"},
         {"--flag=1", NULL, "--flag takes no value"},
         {"--text", NULL, "--text needs a value: TEXT"},
-        {"--name", "a b", "--name: \"a b\" is not a name"},
+        {"--name", "a b", "--name: \"a b\" is not a valid name"},
         {"--wait", "5", "--wait: \"5\" is not a duration: it has no unit; write 5s for seconds"},
         {"--wait", "-5s", "--wait: \"-5s\" is not a duration"},
         {"--wait", "1m1h", "and use d, h, m, s and ms in this order, as in 1h30m"},

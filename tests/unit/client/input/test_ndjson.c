@@ -119,10 +119,10 @@ static void test_bad_lines(void **state)
     } rows[] = {
         {"nope", "column"},
         {"[1]", "not a JSON object"},
-        {"{}", "no \"kind\" here or on the command line"},
+        {"{}", "missing \"kind\"; set it in this line or on the command line"},
         {"{\"kind\":\"k\"}\r{\"kind\":\"k\"}",
-         "column 14: a second object; put each job on its own line"},
-        {"{\"kind\":\"a b\"}", "kind: \"a b\" is not a name"},
+         "column 14: unexpected second object; put each job on its own line"},
+        {"{\"kind\":\"a b\"}", "kind: \"a b\" is not a valid name"},
         {"{\"kind\":5}", "kind: not a string"},
         {"{\u201ckind\u201d:5}",
          "column 2: U+201C (left double quotation mark) is not allowed here"},
@@ -149,7 +149,7 @@ static void test_bad_lines(void **state)
         {"{\"kind\":\"k\",\"priority\":1.5}", "priority: \"1.5\" is not a number from 0 to 9"},
         {"{\"kind\":\"k\",\"queue\":true}", "queue: not a string"},
         {"{\"kind\":\"k\",\"backoff\":\"fixed:9s:5s\"}", "the maximum delay (5s) is shorter than"},
-        {"{\"kind\":\"k\",\"run_timeout\":\"0s\"}", "run_timeout: must be above 0"},
+        {"{\"kind\":\"k\",\"run_timeout\":\"0s\"}", "run_timeout: must be greater than 0"},
         {"{\"kind\":\"k\",\"kind\":\"k\"}", "duplicate"},
         {"{\"kind\":\"k\",\"idempotency_key\":\"a\\u0000b\"}", "NUL"},
     };

@@ -307,8 +307,8 @@ static bool is_called_mixed(unsigned format, const char *const names[2], const s
         buf_printf(&file, "\"%s\",\n", names[i]);
     }
     read_and_record_rows(buf_slice(&file), (struct rows_options){0});
-    assert_non_null(strstr(nul_terminate_buffer(&got), "? not UTF-8"));
-    return strstr(nul_terminate_buffer(&got), "though other lines are") != NULL;
+    assert_non_null(strstr(nul_terminate_buffer(&got), "? not valid UTF-8"));
+    return strstr(nul_terminate_buffer(&got), "unlike other lines") != NULL;
 }
 
 static void test_the_encoding_hint_does_not_depend_on_where_reads_end(void **state)
@@ -341,10 +341,10 @@ static const struct {
     {"a\tb\n\"Al\" Y\t2", "2 {\"a\":\"\\\"Al\\\" Y\",\"b\":\"2\"}\n", "tabs", {0}},
     {"a,a,,a,\n1,2,3,4,",
      "{\"a\":\"1\",\"a_2\":\"2\",\"column_3\":\"3\",\"a_3\":\"4\"}",
-     "column 3 has no name, and is called column_3",
+     "column 3 has no name; naming it column_3",
      {0}},
     {"a,b,\n1,2,3", "\"column_3\":\"3\"", "", {0}},
-    {"Users, May\n\na,b,c\n1,2,3", "4 {\"a\":\"1\"", "title in line 1; the header is line 3", {0}},
+    {"Users, May\n\na,b,c\n1,2,3", "4 {\"a\":\"1\"", "title on line 1; the header is line 3", {0}},
     {"Users,,\na,b,c\n1,2,3", "3 {\"a\":\"1\"", "title", {0}},
     {"name\nann\nbob;x\ncy", "3 {\"name\":\"bob;x\"}", "1 column", {0}},
     {"Ada,L\nBob,S", "2 {\"Ada\":\"Bob\"", "commas: Ada, L", {0}},
@@ -355,32 +355,35 @@ static const struct {
     {"a,b;c\nx,y;z", "2 {\"a,b\":\"x,y\",\"c\":\"z\"}", "", {.delimiter = ';'}},
     {"ann,a@b.org\nbob,b@b.org", "! line 1: \"a@b.org\" looks like data", "", {0}},
     {"ann,7", "1 {\"name\":\"ann\",\"n\":\"7\"}", "", {.columns = "name, n"}},
-    {"a,b\n1,2\n3\n4,5,6\n7,8", "3? 1 field instead of 2\n4? 3 fields instead of 2\n5 {", "", {0}},
-    {"a,b\n\"x\"y,2\n3,4", "2? text follows the closing quote of field 1", "", {0}},
+    {"a,b\n1,2\n3\n4,5,6\n7,8",
+     "3? found 1 field, expected 2\n4? found 3 fields, expected 2\n5 {",
+     "",
+     {0}},
+    {"a,b\n\"x\"y,2\n3,4", "2? unexpected text after the closing quote of field 1", "", {0}},
     {"a,b\n\"1\n\",\"2\n3,4\n", "! line 3: the quote that opens field 2 is not closed", "", {0}},
     {"a,b\n1,\"2\n3,\"x\"\n", "! line 2: the quote that opens field 2 is not closed", "", {0}},
-    {"a,b\nJ\xf6rg,1", "2? not UTF-8; in WINDOWS-1252 it reads \"J\xc3\xb6rg,1\"", "", {0}},
-    {"a,b\nJ\xc3\xb6rg,1\nRen\xe9,2", "3? not UTF-8, though other lines are", "", {0}},
+    {"a,b\nJ\xf6rg,1", "2? not valid UTF-8; in WINDOWS-1252 it reads \"J\xc3\xb6rg,1\"", "", {0}},
+    {"a,b\nJ\xc3\xb6rg,1\nRen\xe9,2", "3? not valid UTF-8, unlike other lines", "", {0}},
     {"a,b\n\xc8\xe2\xe0\xed,1", "add --encoding WINDOWS-1251", "", {0}},
     {"a,b\nJ\xf6rg,1\n\x81,2",
-     "J\xc3\xb6rg\",\"b\":\"1\"}\n3? bytes that are not CP1252",
+     "J\xc3\xb6rg\",\"b\":\"1\"}\n3? invalid byte sequence for CP1252",
      "",
      {.encoding = "CP1252"}},
     {"a,b",
-     "! unknown encoding \"x1\"; this program reads UTF-8, UTF-16LE, ",
+     "! unknown encoding \"x1\"; supported encodings include UTF-8, UTF-16LE, ",
      "",
      {.encoding = "x1"}},
     {"\x2d\x4e", "1 {\"a\":\"\xe4\xb8\xad\"}", "", {.encoding = "utf-16", .columns = "a"}},
     {"a\n\xed\x40", "2 {\"a\":\"\xe7\xba\x8a\"}", "", {.encoding = "CP932"}},
     {"PK\x03\x04", "! it is a workbook", "", {0}},
     {"\xd0\xcf\x11\xe0", "! it is an Excel workbook", "", {0}},
-    {"\x1f\x8b\x08", "! its gzip data is cut or damaged", "", {0}},
+    {"\x1f\x8b\x08", "! the gzip data is truncated or corrupt", "", {0}},
     {"[1, {\"a\":[2]}, x, \"]\"]",
      "1 1\n2 {\"a\":[2]}\n3? not JSON: invalid token near 'x'\n4 \"]\"\n",
      "",
      {0}},
-    {"[{},\n{}", "2 {}\n! line 2: the file ends within the JSON array", "", {0}},
-    {"[1]\n[2]", "! line 2: text follows the JSON array", "", {0}},
+    {"[{},\n{}", "2 {}\n! line 2: unexpected end of file in the JSON array", "", {0}},
+    {"[1]\n[2]", "! line 2: unexpected text after the JSON array", "", {0}},
     {"{\n\"a\":1\n}\n{\n}", "1 {\"a\":1}\n4 {}\n", "", {0}},
     {"{},\n{\"a\":\n{}", "2? not JSON: unexpected token near end of file\n3 {}\n", "", {0}},
     {"// users\n{\"a\":1}", "! line 2 is JSON, but line 1 is not; add --skip 1", "", {0}},
@@ -400,7 +403,7 @@ static const struct {
     {"# May\n# Sales\nid\n1\n2", "! line 1 could be a title", "", {0}},
     {"Ada,,\nBob,London,vip\nCy,York,new", "! line 1 could be a title", "", {0}},
     {"Name\n\nBerg, Hans\nKoch, Uwe", "! line 1 could be the header of a single", "", {0}},
-    {"Users\nMay\n\na,b\nx,1\ny,2", "5 {\"a\":\"x\"", "title in line 2", {0}},
+    {"Users\nMay\n\na,b\nx,1\ny,2", "5 {\"a\":\"x\"", "title on line 2", {0}},
     /* rows in place of a header */
     {"a,https://a.org\nb,x", "looks like data", "", {0}},
     {"a,$120.00\nb,x", "looks like data", "", {0}},
@@ -414,7 +417,7 @@ static const struct {
     {"a,b\n\nx,y\nz,w", "3 {\"a\":\"x\"", "", {0}},
     {"a,b\r\r\nx,none\r\r\ny,1\r\r\nz,2\r\r\n", "3 {\"a\":\"x\"", "", {0}},
     {"Name:,City:\nx,y", "2 {\"Name:\":\"x\"", "", {0}},
-    {"a,b\nx,y,z\nu,v", "2? 3 fields instead of 2", "", {0}},
+    {"a,b\nx,y,z\nu,v", "2? found 3 fields, expected 2", "", {0}},
 
     /* a single column, or a title */
     {"name\nBerg, Hans\nKoch, Uwe", "add --delimiter none, or --skip 1 if line 2 is", "", {0}},
@@ -442,7 +445,7 @@ static const struct {
     {"\"ID\"\tb\n1\t\"x\n2\t12\"", "! line 2: a quote joins", "", {0}},
     {"a,b\n1,\"x\n2,y\"\n3,\"x\n4,y\"", "", "joins lines 4 to 5", {0}},
     {"a\tb\tc\n1\t\"x\ny\"\t2", "\"b\":\"x\\ny\"", "", {0}},
-    {"a\tb\n1\t\"x\n2\ty", "is not closed (if quotes are plain text: --quoting off)", "", {0}},
+    {"a\tb\n1\t\"x\n2\ty", "is not closed (if quotes are plain text, use --quoting off)", "", {0}},
 
     /* spaces after delimiters */
     {"\"a\", \"b\"\n\"x\", \"y, \"\"z\"\"\n\"",
@@ -465,9 +468,12 @@ static const struct {
     {"{\"data\":[{}]}", "1 {\"data\":[{}]}", "", {.skips = true}},
     {"{\"data\":[{}]}\n{}", "1 {\"data\":[{}]}\n2 {}", "", {0}},
     {"{\"tags\":[\"a\"]}", "1 {\"tags\":[\"a\"]}", "a single JSON object", {0}},
-    {"\n<table>\n<tr><td>a</td></tr>", "! it is HTML or XML", "", {0}},
-    {"<?xml version=\"1.0\"?>\n<row a=\"1\"/>", "! it is HTML or XML", "", {.delimiter = ';'}},
-    {"null\n", "! it is only null", "", {0}},
+    {"\n<table>\n<tr><td>a</td></tr>", "! the input looks like HTML or XML", "", {0}},
+    {"<?xml version=\"1.0\"?>\n<row a=\"1\"/>",
+     "! the input looks like HTML or XML",
+     "",
+     {.delimiter = ';'}},
+    {"null\n", "! the input contains only null", "", {0}},
     {"MIME-Version: 1.0\nX-Document-Type: Workbook", "! it is a web archive", "", {0}},
     {"<a>,<b>\nx,y", "2 {\"<a>\":\"x\"", "", {0}},
     {"<a>,<b>\nx,</p>", "2 {\"<a>\":\"x\"", "", {.skips = true}},
@@ -513,7 +519,7 @@ static void test_late_values_in_unnamed_columns_are_reported(void **state)
     assert_string_equal(strstr(nul_terminate_buffer(&got), "202"),
                         "202 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"3\"}\n"
                         "203 {\"a\":\"1\",\"b\":\"2\",\"column_3\":\"\",\"column_4\":\"4\"}\n"
-                        "204? 5 fields instead of 4\n"
+                        "204? found 5 fields, expected 4\n"
                         "205 {\"a\":\"1\",\"b\":\"2\"}\n");
     assert_non_null(
         strstr(nul_terminate_buffer(&said), "line 202 has a value in unnamed column 3"));
@@ -536,9 +542,9 @@ static void test_an_endless_row_is_an_error(void **state)
 {
     (void)state;
     static const char *const rows[][2] = {{"a,b\n1,\"", "! line 2: the quote that opens field 2"},
-                                          {"a,b\n1,", "! line 2: the row does not end within"},
-                                          {"[\n{", "! line 2: the row does not end within"},
-                                          {"{}\n{", "! line 2: the row does not end within"}};
+                                          {"a,b\n1,", "! line 2: the row is longer than"},
+                                          {"[\n{", "! line 2: the row is longer than"},
+                                          {"{}\n{", "! line 2: the row is longer than"}};
     const size_t bytes = 64 * READ_BYTES;
     for (size_t i = 0; i < COUNT(rows); i++) {
         buf_reset(&file);

@@ -257,7 +257,7 @@ static void test_wrong_options_are_refused(void **state)
         struct muster_client_options options;
         const char *why;
     } rows[] = {
-        {{.name = "a b"}, "not a client name: \"a b\""},
+        {{.name = "a b"}, "invalid client name \"a b\""},
         {{.batch = 600}, "batch: 600 is not between 1 and 512"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -342,7 +342,7 @@ static void test_what_is_wrong_with_an_option(void **state)
     } rows[] = {
         {"max_attempts", "x", "max_attempts: \"x\" is not a number from 1 to 1000000"},
         {"max_atempts", "5", "unknown option \"max_atempts\"; did you mean \"max_attempts\"?"},
-        {"queue", "a b", "queue: \"a b\" is not a name"},
+        {"queue", "a b", "queue: \"a b\" is not a valid name"},
         {"idempotency_key", "", "idempotency_key: must not be empty"},
         {"idempotency_key", "caf\xe9", "idempotency_key: must be UTF-8"},
         {"delay", "5", "delay: \"5\" is not a duration: it has no unit"},

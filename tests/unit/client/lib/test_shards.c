@@ -542,13 +542,13 @@ static void test_an_old_broker_gets_no_group(void **state)
     assert_int_equal(muster_job_set(job, "unique_key", "a", NULL, 0), 0);
     assert_int_equal(muster_job_submit_wait(client, job, PATIENCE_MS, NULL, text, sizeof text),
                      MUSTER_EUNKNOWN_TYPE);
-    assert_non_null(strstr(text, "too old for groups and unique jobs"));
+    assert_non_null(strstr(text, "too old to support groups and unique jobs"));
     muster_job_destroy(&job);
     assert_int_equal(muster_job_new("k", &job), 0);
     assert_int_equal(muster_job_set(job, "batch", "a", NULL, 0), 0);
     assert_int_equal(muster_job_submit_wait(client, job, PATIENCE_MS, NULL, text, sizeof text),
                      MUSTER_EUNKNOWN_TYPE);
-    assert_non_null(strstr(text, "too old for batches"));
+    assert_non_null(strstr(text, "too old to support batches"));
     assert_int_equal(muster_submit_wait(client, &plain, PATIENCE_MS, NULL, NULL, 0), 0);
     assert_int_equal(brokers[0].submits, 1);
     muster_job_destroy(&job);

@@ -86,13 +86,13 @@ static void each_doubtful_value_gets_one_warning(void **state)
     assert_string_equal(
         warnings_text(),
         "3:21: a: cron: day of week field, position 10: \"2-6\" is tue-sat here, but mon-fri in "
-        "Quartz and EventBridge, where \"?\" comes from; write the names that you mean\n"
+        "Quartz and EventBridge, which also use \"?\"; use day names to avoid ambiguity\n"
         "4:15: a: timezone: \"EST\" is 5 hours behind UTC all year, without daylight saving time; "
-        "for the local time of a place, name it, such as \"America/New_York\"\n"
+        "for local time, use a location such as \"America/New_York\"\n"
         "6:17: a: args: 08901 is the number 8901 here; write \"08901\" in quotes to keep it as "
         "text\n"
         "7:25: b: timezone: \"Etc/GMT+5\" is 5 hours behind UTC, because its sign is reversed; if "
-        "5 hours ahead of UTC is meant, write \"Etc/GMT-5\", or name a place\n");
+        "you meant 5 hours ahead of UTC, write \"Etc/GMT-5\", or use a location\n");
     assert_int_equal(load_schedules_text("schedules:\n  a: {every: 5m, kind: x, args: no}\n  b:\n"),
                      MUSTER_EINVAL);
     assert_int_equal(warnings.count, 1);

@@ -217,20 +217,20 @@ static void a_file_may_have_no_entries_but_must_say_so(void **state)
     static const struct {
         const char *text, *told;
     } cases[] = {
-        {"", "1:1: there is no schedules in this file; if you have none, write schedules: {}\n"},
+        {"", "1:1: the key schedules is missing; if you have no schedules, write schedules: {}\n"},
         {"# all gone\n",
-         "1:1: there is no schedules in this file; if you have none, write schedules: {}\n"},
-        {"schedules:\n",
-         "1:11: schedules must be a map of names and schedules; without any: schedules: {}\n"},
-        {"schedules: [a]\n", "1:12: schedules must be a map of names and schedules: schedules: "
+         "1:1: the key schedules is missing; if you have no schedules, write schedules: {}\n"},
+        {"schedules:\n", "1:11: schedules must be a map of names to schedules; if you have none, "
+                         "write schedules: {}\n"},
+        {"schedules: [a]\n", "1:12: schedules must be a map of names to schedules: schedules: "
                              "{NAME: {cron: \"0 9 * * *\", kind: ...}}\n"},
         {"- schedules\n", "1:1: the file must be a map with the key schedules: schedules: {NAME: "
                           "{cron: \"0 9 * * *\", kind: ...}}\n"},
         {"a: {cron: 0 9 * * *, class: A}\nb: {every: 5m, class: B}\n",
-         "1:1: unknown key \"a\"; put schedules under the key schedules; only keys that begin with "
-         "x- are allowed beside it\n"},
+         "1:1: unknown key \"a\"; put schedules under the key schedules; any other top-level key "
+         "must begin with x-\n"},
         {"{}\n",
-         "1:1: there is no schedules in this file; if you have none, write schedules: {}\n"},
+         "1:1: the key schedules is missing; if you have no schedules, write schedules: {}\n"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_int_equal(read_text(slice_str(cases[i].text)), MUSTER_EINVAL);
@@ -238,64 +238,63 @@ static void a_file_may_have_no_entries_but_must_say_so(void **state)
     }
 }
 
-#define NO_DURATION "2:14: e: every is a duration such as 30s, 5m, 1h30m or 2d, not "
+#define NO_DURATION "2:14: e: every must be a duration such as 30s, 5m, 1h30m or 2d, not "
+#define NO_PRIORITY "2:37: e: priority must be a number from 0 to 9, not "
+#define NO_TIME     "2:34: e: start must be a time in whole seconds such as 2030-01-31T09:00:00Z,"
 
 /* The fields of the one entry `e`, which begin in column 6 of line 2, and what is wrong. */
 static const struct {
     const char *fields, *told;
 } bad_entries[] = {
-    {"{}", "2:3: e: cron or every is required, to say when it runs\n2:3: e: kind is required, to "
-           "say what runs, such as report.daily"},
-    {"{kind: x}", "2:3: e: cron or every is required, to say when it runs"},
-    {"{every: 5m}", "2:3: e: kind is required, to say what runs, such as report.daily"},
-    {"[a]", "2:6: e: a schedule is a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
-    {"5", "2:6: e: a schedule is a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
-    {"", "2:5: e: a schedule is a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
+    {"{}", "2:3: e: cron or every is required to specify when the schedule runs\n2:3: e: kind is "
+           "required to specify which job to run, such as report.daily"},
+    {"{kind: x}", "2:3: e: cron or every is required to specify when the schedule runs"},
+    {"{every: 5m}", "2:3: e: kind is required to specify which job to run, such as report.daily"},
+    {"[a]", "2:6: e: a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
+    {"5", "2:6: e: a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
+    {"", "2:5: e: a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
     {"{every: 5m, cron: 0 9 * * *, kind: x}", "2:14: e: use either every or cron, not both"},
-    {"{evry: 5m, kind: x}",
-     "2:3: e: cron or every is required, to say when it runs\n2:7: e: unknown "
-     "field \"evry\"; the nearest is \"every\""},
+    {"{evry: 5m, kind: x}", "2:3: e: cron or every is required to specify when the schedule "
+                            "runs\n2:7: e: unknown field \"evry\"; did you mean \"every\"?"},
     {"{every: 5m, kind: x, time_zone: UTC}",
-     "2:27: e: unknown field \"time_zone\"; the nearest is \"timezone\""},
+     "2:27: e: unknown field \"time_zone\"; did you mean \"timezone\"?"},
     {"{every: 5m, kind: x, maxattempts: 3}",
-     "2:27: e: unknown field \"maxattempts\"; the nearest is \"max_attempts\""},
+     "2:27: e: unknown field \"maxattempts\"; did you mean \"max_attempts\"?"},
     {"{every: 5m, kind: x, catchup: all}",
-     "2:27: e: unknown field \"catchup\"; the nearest is \"catch_up\""},
-    {"{every: 5m, kind: x, tz: UTC}", "2:27: e: unknown field \"tz\"; the nearest is \"timezone\""},
+     "2:27: e: unknown field \"catchup\"; did you mean \"catch_up\"?"},
+    {"{every: 5m, kind: x, tz: UTC}", "2:27: e: unknown field \"tz\"; did you mean \"timezone\"?"},
     {"{every: 5m, kind: x, concurrencyPolicy: Forbid}",
-     "2:27: e: unknown field \"concurrencyPolicy\"; the nearest is \"overlap\""},
+     "2:27: e: unknown field \"concurrencyPolicy\"; did you mean \"overlap\"?"},
     {"{every: 5m, kind: x, retry: 3}",
-     "2:27: e: unknown field \"retry\"; the nearest is \"max_attempts\""},
-    {"{every: 5m, kind: x, data: {}}", "2:27: e: unknown field \"data\"; the nearest is \"args\""},
-    {"{every: 5000, kind: x}", NO_DURATION "\"5000\"; if these are milliseconds, write \"5s\""},
+     "2:27: e: unknown field \"retry\"; did you mean \"max_attempts\"?"},
+    {"{every: 5m, kind: x, data: {}}", "2:27: e: unknown field \"data\"; did you mean \"args\"?"},
+    {"{every: 5000, kind: x}", NO_DURATION "\"5000\"; if you meant milliseconds, write \"5s\""},
     {"{every: 1w, kind: x}", NO_DURATION "\"1w\"; write \"7d\""},
     {"{every: 0.5s, kind: x}", NO_DURATION "\"0.5s\""},
     {"{every: 1.5h, kind: x}", NO_DURATION "\"1.5h\"; write \"1h30m\""},
     {"{every: 2 hours, kind: x}", NO_DURATION "\"2 hours\"; write \"2h\""},
     {"{every: 5min, kind: x}", NO_DURATION "\"5min\"; write \"5m\""},
     {"{every: \"1.day, at: '4:30 am'\", kind: x}",
-     "2:14: e: every is a duration such as 30s, 5m, 1h30m or 2d, not \"1.day, at: '4:30 am'\"; "
-     "write cron: \"30 4 * * *\""},
-    {"{every: 5m, kind: x, end: '2027-02-30T00:00:00Z'}",
-     "2:32: e: end: there is no such day: 2027-02-30"},
-    {"{every: 0, kind: x}", "2:14: e: every is a duration such as 30s, 5m, 1h30m or 2d, not \"0\""},
-    {"{every: 0s, kind: x}", "2:14: e: every is at least 1s, not \"0s\""},
-    {"{every: 500ms, kind: x}", "2:14: e: every is at least 1s, not \"500ms\""},
-    {"{every: 1500ms, kind: x}", "2:14: e: every is whole seconds, not \"1500ms\""},
-    {"{every: 60, kind: x}",
-     "2:14: e: every is a duration such as 30s, 5m, 1h30m or 2d, not \"60\""},
-    {"{every: 40000d, kind: x}", "2:14: e: every is at most 36525d, not \"40000d\""},
+     NO_DURATION "\"1.day, at: '4:30 am'\"; write cron: \"30 4 * * *\""},
+    {"{every: 5m, kind: x, end: '2027-02-30T00:00:00Z'}", "2:32: e: end: invalid date: 2027-02-30"},
+    {"{every: 0, kind: x}", NO_DURATION "\"0\""},
+    {"{every: 0s, kind: x}", "2:14: e: every must be at least 1s, not \"0s\""},
+    {"{every: 500ms, kind: x}", "2:14: e: every must be at least 1s, not \"500ms\""},
+    {"{every: 1500ms, kind: x}",
+     "2:14: e: every must be a whole number of seconds, not \"1500ms\""},
+    {"{every: 60, kind: x}", NO_DURATION "\"60\""},
+    {"{every: 40000d, kind: x}", "2:14: e: every must be at most 36525d, not \"40000d\""},
     {"{every: , kind: x}", "2:14: e: every has no value"},
-    {"{every: [5m], kind: x}", "2:14: e: every takes one value, not a list or map"},
-    {"{cron: 30 2 31 2 *, kind: x}", "2:18: e: cron: day of month field, position 6: \"31\" "
-                                     "never comes in month \"2\", so it would never fire"},
+    {"{every: [5m], kind: x}", "2:14: e: every must be a single value, not a list or map"},
+    {"{cron: 30 2 31 2 *, kind: x}", "2:18: e: cron: day of month field, position 6: \"31\" never "
+                                     "occurs in month \"2\", so the schedule would never fire"},
     {"{cron: 0 25 * * *, kind: x}",
-     "2:15: e: cron: hour field, position 3: \"25\" is not within 0 to 23"},
+     "2:15: e: cron: hour field, position 3: \"25\" is out of range; expected 0 to 23"},
     {"{cron: \"0 25 * * *\", kind: x}",
-     "2:16: e: cron: hour field, position 3: \"25\" is not within 0 to 23"},
+     "2:16: e: cron: hour field, position 3: \"25\" is out of range; expected 0 to 23"},
     {"{cron: \"* * * *\", kind: x}",
-     "2:13: e: cron: the expression has 4 fields; it needs 5 (minute, hour, day of month, "
-     "month, day of week), or 6 with the second first"},
+     "2:13: e: cron: the expression has 4 fields; it needs 5 (minute, hour, day of month, month, "
+     "day of week), or 6 with seconds first"},
     {"{cron: \"@reboot\", kind: x}", "2:14: e: cron: expression, position 1: @reboot is not "
                                      "supported; submit a job from a systemd unit instead"},
     {"{cron: \"0 9 * * funday\", kind: x}", "2:22: e: cron: day of week field, position 9: "
@@ -309,40 +308,38 @@ static const struct {
     {"{cron: \"0 0 9 * * ? 2027\", kind: x}",
      "2:26: e: cron: position 13: years are not supported; use start and end instead; write "
      "cron: \"0 0 9 * * ?\""},
-    {"{cron: '', kind: x}",
-     "2:13: e: cron: the expression has 0 fields; it needs 5 (minute, hour, day of month, "
-     "month, day of week), or 6 with the second first"},
+    {"{cron: '', kind: x}", "2:13: e: cron: the expression has 0 fields; it needs 5 (minute, hour, "
+                            "day of month, month, day of week), or 6 with seconds first"},
     {"{cron: \"0 9 * * * \xc3\xa9"
      "\", kind: x}",
-     "2:24: e: cron: day of week field, position 11: a number from 0 to 7 is missing"},
+     "2:24: e: cron: day of week field, position 11: expected a number from 0 to 7"},
     {"{cron: 0 9 * * *, timezone: Asia/Tokio, kind: x}",
-     "2:34: e: timezone: there is no time zone \"Asia/Tokio\" in /usr/share/zoneinfo; the "
-     "nearest is \"Asia/Tokyo\""},
+     "2:34: e: timezone: time zone \"Asia/Tokio\" not found in /usr/share/zoneinfo; did you mean "
+     "\"Asia/Tokyo\"?"},
     {"{cron: 0 9 * * *, timezone: ../x, kind: x}",
      "2:34: e: timezone: \"../x\" is not a time zone name such as Europe/Berlin"},
     {"{cron: 0 9 * * *, timezone: ~, kind: x}", "2:34: e: timezone has no value"},
     {"{cron: 0 9 * * *, timezone: '', kind: x}",
-     "2:34: e: timezone is UTF-8 text of 1 to 64 bytes, not \"\""},
-    {"{every: 5m, kind: a b}", "2:24: e: kind is 1 to 128 characters from A-Z a-z 0-9 . _ : / -, "
-                               "starting with a letter or digit, not \"a b\""},
-    {"{every: 5m, kind: ''}", "2:24: e: kind is 1 to 128 characters from A-Z a-z 0-9 . _ : / -, "
-                              "starting with a letter or digit, not \"\""},
-    {"{every: 5m, kind: x, queue: -q}", "2:34: e: queue is 1 to 128 characters from A-Z a-z 0-9 . "
-                                        "_ : / -, starting with a letter or digit, not \"-q\""},
-    {"{every: 5m, kind: {a: b}}", "2:24: e: kind takes one value, not a list or map"},
-    {"{every: 5m, kind: x, priority: 10}", "2:37: e: priority is a number from 0 to 9, not \"10\""},
-    {"{every: 5m, kind: x, priority: high}",
-     "2:37: e: priority is a number from 0 to 9, not \"high\""},
-    {"{every: 5m, kind: x, priority: -1}", "2:37: e: priority is a number from 0 to 9, not \"-1\""},
-    {"{every: 5m, kind: x, priority: 1.5}",
-     "2:37: e: priority is a number from 0 to 9, not \"1.5\""},
-    {"{every: 5m, kind: x, delay: 5000d}", "2:34: e: delay is at most 3650d, not \"5000d\""},
+     "2:34: e: timezone must be UTF-8 text of 1 to 64 bytes, not \"\""},
+    {"{every: 5m, kind: a b}", "2:24: e: kind must be 1 to 128 characters from A-Z a-z 0-9 . _ : / "
+                               "-, starting with a letter or digit, not \"a b\""},
+    {"{every: 5m, kind: ''}", "2:24: e: kind must be 1 to 128 characters from A-Z a-z 0-9 . _ : / "
+                              "-, starting with a letter or digit, not \"\""},
+    {"{every: 5m, kind: x, queue: -q}",
+     "2:34: e: queue must be 1 to 128 characters from A-Z a-z 0-9 . _ : / -, starting with a "
+     "letter or digit, not \"-q\""},
+    {"{every: 5m, kind: {a: b}}", "2:24: e: kind must be a single value, not a list or map"},
+    {"{every: 5m, kind: x, priority: 10}", NO_PRIORITY "\"10\""},
+    {"{every: 5m, kind: x, priority: high}", NO_PRIORITY "\"high\""},
+    {"{every: 5m, kind: x, priority: -1}", NO_PRIORITY "\"-1\""},
+    {"{every: 5m, kind: x, priority: 1.5}", NO_PRIORITY "\"1.5\""},
+    {"{every: 5m, kind: x, delay: 5000d}", "2:34: e: delay must be at most 3650d, not \"5000d\""},
     {"{every: 5m, kind: x, delay: soon}",
-     "2:34: e: delay is a duration such as 30s, 5m, 1h30m or 2d, not \"soon\""},
+     "2:34: e: delay must be a duration such as 30s, 5m, 1h30m or 2d, not \"soon\""},
     {"{every: 5m, kind: x, max_attempts: 0}",
-     "2:41: e: max_attempts is a number from 1 to 1000000, not \"0\""},
+     "2:41: e: max_attempts must be a number from 1 to 1000000, not \"0\""},
     {"{every: 5m, kind: x, max_attempts: 99999999999999999999}",
-     "2:41: e: max_attempts is a number from 1 to 1000000, not \"99999999999999999999\""},
+     "2:41: e: max_attempts must be a number from 1 to 1000000, not \"99999999999999999999\""},
     {"{every: 5m, kind: \u2018x\u2019}", "2:24: e: kind: position 1: U+2018 (left single quotation "
                                          "mark) is not allowed here; write a straight quote"},
     {"{every: 5m\u00a0, kind: x}",
@@ -355,46 +352,45 @@ static const struct {
     {"{every: 5m, kind: x, backoff: 'linear:10m:5s'}",
      "2:36: e: backoff: the maximum delay (5s) is shorter than the initial delay (10m); put the "
      "initial delay first, as in exponential:2s:1h"},
-    {"{every: 5m, kind: x, run_timeout: 0s}", "2:40: e: run_timeout is at least 1ms, not \"0s\""},
+    {"{every: 5m, kind: x, run_timeout: 0s}",
+     "2:40: e: run_timeout must be at least 1ms, not \"0s\""},
     {"{every: 5m, kind: x, run_timeout: 50d}",
-     "2:40: e: run_timeout is at most 49d17h2m47s294ms, not \"50d\""},
-    {"{every: 5m, kind: x, expires_in: 0ms}", "2:39: e: expires_in is at least 1ms, not \"0ms\""},
+     "2:40: e: run_timeout must be at most 49d17h2m47s294ms, not \"50d\""},
+    {"{every: 5m, kind: x, expires_in: 0ms}",
+     "2:39: e: expires_in must be at least 1ms, not \"0ms\""},
     {"{every: 5m, kind: x, overlap: queue-one}",
-     "2:36: e: overlap is skip, queue_one, allow or cancel_old, not \"queue-one\"; the nearest "
-     "is \"queue_one\""},
+     "2:36: e: overlap must be skip, queue_one, allow or cancel_old, not \"queue-one\"; the "
+     "closest match is \"queue_one\""},
     {"{every: 5m, kind: x, overlap: Skip}",
-     "2:36: e: overlap is skip, queue_one, allow or cancel_old, not \"Skip\"; the nearest is "
-     "\"skip\""},
+     "2:36: e: overlap must be skip, queue_one, allow or cancel_old, not \"Skip\"; the closest "
+     "match is \"skip\""},
     {"{every: 5m, kind: x, catch_up: last}",
-     "2:37: e: catch_up is latest, none or all, not \"last\""},
+     "2:37: e: catch_up must be latest, none or all, not \"last\""},
     {"{every: 5m, kind: x, catch_up: nothing}",
-     "2:37: e: catch_up is latest, none or all, not \"nothing\""},
+     "2:37: e: catch_up must be latest, none or all, not \"nothing\""},
     {"{every: 5m, kind: x, catch_up_window: 0s}",
-     "2:44: e: catch_up_window is at least 1s, not \"0s\""},
+     "2:44: e: catch_up_window must be at least 1s, not \"0s\""},
     {"{every: 5m, kind: x, catch_up_window: 400d}",
-     "2:44: e: catch_up_window is at most 366d, not \"400d\""},
-    {"{every: 5m, kind: x, jitter: 2d}", "2:35: e: jitter is at most 1d, not \"2d\""},
+     "2:44: e: catch_up_window must be at most 366d, not \"400d\""},
+    {"{every: 5m, kind: x, jitter: 2d}", "2:35: e: jitter must be at most 1d, not \"2d\""},
     {"{every: 5m, kind: x, start: 2026-01-01}",
-     "2:34: e: start is a time in whole seconds such as 2030-01-31T09:00:00Z, not "
-     "\"2026-01-01\"; write \"2026-01-01T00:00:00Z\""},
+     NO_TIME " not \"2026-01-01\"; write \"2026-01-01T00:00:00Z\""},
     {"{every: 5m, kind: x, start: '2026-01-01T00:00:00.5Z'}",
-     "2:34: e: start is a time in whole seconds such as 2030-01-31T09:00:00Z, not "
-     "\"2026-01-01T00:00:00.5Z\""},
+     NO_TIME " not \"2026-01-01T00:00:00.5Z\""},
     {"{every: 5m, kind: x, start: '2026-13-01T00:00:00Z'}",
-     "2:34: e: start is a time in whole seconds such as 2030-01-31T09:00:00Z, not "
-     "\"2026-13-01T00:00:00Z\""},
+     NO_TIME " not \"2026-13-01T00:00:00Z\""},
     {"{every: 5m, kind: x, start: '1969-01-01T00:00:00Z'}",
-     "2:34: e: start is a time in whole seconds such as 2030-01-31T09:00:00Z, not "
-     "\"1969-01-01T00:00:00Z\""},
+     NO_TIME " not \"1969-01-01T00:00:00Z\""},
     {"{every: 5m, kind: x, start: '2026-01-02T00:00:00Z', end: '2026-01-02T00:00:00Z'}",
      "2:63: e: end must be after start"},
     {"{every: 1h, kind: x, start: '2026-01-02T00:00:01Z', end: '2026-01-02T00:59:59Z'}",
-     "2:63: e: it never runs: every matches no time after its start before its end"},
+     "2:63: e: the schedule would never run: every does not match any time after its start before "
+     "its end"},
     {"{cron: 0 9 29 2 *, kind: x, end: '2026-01-02T00:00:00Z'}",
-     "2:39: e: it never runs: cron matches no time before its end"},
+     "2:39: e: the schedule would never run: cron does not match any time before its end"},
     {"{cron: 0 9 29 2 *, kind: x, start: '2198-01-02T00:00:00Z'}",
-     "2:3: e: it never runs: cron matches no time after its start"},
-    {"{every: 5m, kind: x, paused: yes}", "2:35: e: paused is true or false, not \"yes\""},
+     "2:3: e: the schedule would never run: cron does not match any time after its start"},
+    {"{every: 5m, kind: x, paused: yes}", "2:35: e: paused must be true or false, not \"yes\""},
     {"{every: 5m, kind: x, args: [1, .nan]}",
      "2:37: e: args: .nan is not a valid JSON number; put it in quotes to keep it as text"},
     {"{every: 5m, kind: x, args: {a: 99999999999999999999}}",
@@ -403,8 +399,8 @@ static const struct {
     {"{every: 5m, kind: x, args: *a}",
      "2:33: *a: no anchor &a is defined above; put text that begins with * in quotes"},
     {"{every: 5m, kind: &k x, timezone: *k}",
-     "2:40: e: timezone: there is no time zone \"x\" in /usr/share/zoneinfo; abbreviations are "
-     "ambiguous and ignore daylight saving time; name a place, as Region/City"},
+     "2:40: e: timezone: time zone \"x\" not found in /usr/share/zoneinfo; abbreviations are "
+     "ambiguous and ignore daylight saving time; use a location in the form Region/City"},
     {"{every: 5m, kind: x, kind: y}", "2:27: \"kind\" is already set on line 2"},
 };
 
@@ -424,7 +420,7 @@ static void faults_name_field_and_place(void **state)
 static void all_fields_are_named(void **state)
 {
     (void)state;
-    char want[1024] = "2:27: e: unknown field \"limit\"; there are ";
+    char want[1024] = "2:27: e: unknown field \"limit\"; valid fields are ";
     for (size_t i = 0; i < ENTRY_FIELDS; i++)
         (void)snprintf(want + strlen(want), sizeof want - strlen(want), "%s%s", entry_rows[i].key,
                        i + 1 < ENTRY_FIELDS ? ", " : "\n");
@@ -443,14 +439,15 @@ static void all_faults_of_a_file_are_told(void **state)
                                          "  d: {every: 5m, kind: x}\n"
                                          "schedule: {}\n")),
                      MUSTER_EINVAL);
-    assert_string_equal(told(), "2:14: a: every is at least 1s, not \"0s\"\n"
-                                "3:3: b c: a name is 1 to 128 characters from A-Z a-z 0-9 . _ : / "
-                                "-, starting with a letter or digit\n"
-                                "3:29: b c: unknown field \"prio\"; the nearest is \"priority\"\n"
-                                "4:3: \"a\" is already set on line 2\n"
-                                "4:43: a: timezone: there is no time zone \"Tokyo\" in "
-                                "/usr/share/zoneinfo; the nearest is \"Asia/Tokyo\"\n"
-                                "6:1: unknown key \"schedule\"; the nearest is \"schedules\"\n");
+    assert_string_equal(told(),
+                        "2:14: a: every must be at least 1s, not \"0s\"\n"
+                        "3:3: b c: the name must be 1 to 128 characters from A-Z a-z 0-9 . _ : / "
+                        "-, starting with a letter or digit\n"
+                        "3:29: b c: unknown field \"prio\"; did you mean \"priority\"?\n"
+                        "4:3: \"a\" is already set on line 2\n"
+                        "4:43: a: timezone: time zone \"Tokyo\" not found in /usr/share/zoneinfo; "
+                        "did you mean \"Asia/Tokyo\"?\n"
+                        "6:1: unknown key \"schedule\"; did you mean \"schedules\"?\n");
     assert_int_equal(entries.count, 0);
     struct buf text;
     buf_init(&text, 1 << 20);
@@ -495,9 +492,10 @@ static void entries_share_what_they_have_in_common(void **state)
                                          "  c: {cron: *c, kind: z}\n")),
                      MUSTER_EINVAL);
     assert_string_equal(
-        told(), "2:16: a: cron: day of week field, position 9: \"8\" is not within 0 to 7\n"
-                "2:16: b: cron: day of week field, position 9: \"8\" is not within 0 to 7\n"
-                "4:13: c: cron: day of week field, position 9: \"8\" is not within 0 to 7\n");
+        told(),
+        "2:16: a: cron: day of week field, position 9: \"8\" is out of range; expected 0 to 7\n"
+        "2:16: b: cron: day of week field, position 9: \"8\" is out of range; expected 0 to 7\n"
+        "4:13: c: cron: day of week field, position 9: \"8\" is out of range; expected 0 to 7\n");
 }
 
 static void what_is_over_may_stay_in_the_file(void **state)
@@ -520,7 +518,7 @@ static void options_have_their_names(void **state)
     struct entry_fault fault;
     entry_init(&e, slice_str("a"), true);
     assert_int_equal(entry_set(&e, ENTRY_max_attempts, slice_str("x"), &fault), MUSTER_EINVAL);
-    assert_string_equal(fault.text, "--max-attempts is a number from 1 to 1000000, not \"x\"");
+    assert_string_equal(fault.text, "--max-attempts must be a number from 1 to 1000000, not \"x\"");
     assert_int_equal(entry_set(&e, ENTRY_args, slice_str("x"), &fault), MUSTER_EINVAL);
 }
 

@@ -127,21 +127,21 @@ static void faults_name_the_option(void **state)
 {
     (void)state;
     assert_int_equal(READ("a", "--every", "5m"), MUSTER_EINVAL);
-    assert_string_equal(why, "--kind is required, to say what runs, such as report.daily");
+    assert_string_equal(why,
+                        "--kind is required to specify which job to run, such as report.daily");
     assert_int_equal(READ("a", "--every", "5m", "--kind", "x", "--run-timeout", "0s"),
                      MUSTER_EINVAL);
-    assert_string_equal(why, "--run-timeout is at least 1ms, not \"0s\"");
+    assert_string_equal(why, "--run-timeout must be at least 1ms, not \"0s\"");
     assert_int_equal(READ("a", "--every", "5m", "--kind", "x", "--args", "{a: 1}"), MUSTER_EINVAL);
-    assert_string_equal(why, "--args is not JSON: line 1, column 2: string or '}' expected near 'a'"
-                             " (a string needs quotes: '\"text\"')");
+    assert_string_equal(why, "--args is not valid JSON: line 1, column 2: string or '}' expected "
+                             "near 'a' (a string needs quotes: '\"text\"')");
     assert_int_equal(READ("a", "--cron", "0 9 * * *", "--kind", "x", "--timezone", "Asia/Tokio"),
                      MUSTER_EINVAL);
-    assert_string_equal(why,
-                        "--timezone: there is no time zone \"Asia/Tokio\" in /usr/share/zoneinfo; "
-                        "the nearest is \"Asia/Tokyo\"");
+    assert_string_equal(why, "--timezone: time zone \"Asia/Tokio\" not found in "
+                             "/usr/share/zoneinfo; did you mean \"Asia/Tokyo\"?");
     assert_int_equal(READ("a b", "--every", "5m", "--kind", "x"), MUSTER_EINVAL);
-    assert_string_equal(why, "a name is 1 to 128 characters from A-Z a-z 0-9 . _ : / -, starting "
-                             "with a letter or digit");
+    assert_string_equal(why, "the name must be 1 to 128 characters from A-Z a-z 0-9 . _ : / -, "
+                             "starting with a letter or digit");
     assert_int_equal(out.len, 0);
 }
 

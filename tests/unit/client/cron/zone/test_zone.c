@@ -334,7 +334,7 @@ static void bad_rules(void **state)
         struct file f = file_with(rules[i]);
         if (try(&f, why, &z) != MUSTER_EDAMAGED)
             fail_msg("\"%s\" is taken for a rule", rules[i]);
-        assert_non_null(strstr(why, "rule at its end"));
+        assert_non_null(strstr(why, "TZ rule in its footer"));
     }
 }
 
@@ -350,23 +350,23 @@ static void broken_files(void **state)
     } cases[] = {
         {0, 'x', "not a time zone file"},
         {54, 'x', "not a time zone file"},
-        {42, 1, "ends too early"},
-        {83, 255, "ends too early"},
+        {42, 1, "file is truncated"},
+        {83, 255, "file is truncated"},
         {82, 1, "leap seconds"},
         {74, 1, "counts in its header"},
         {78, 1, "counts in its header"},
-        {90, 0, "no types"},
-        {94, 0, "no types"},
+        {90, 0, "number of local time types"},
+        {94, 0, "number of local time types"},
         {95, 0x7f, "not in order"},
         {110, 0xe8, NULL},
-        {111, 2, "type that is not there"},
-        {117, 2, "is impossible"},
-        {113, 0x80, "is impossible"},
-        {118, 8, "has no end"},
-        {132, 'x', "has no end"},
+        {111, 2, "undefined local time type"},
+        {117, 2, "invalid local time type"},
+        {113, 0x80, "invalid local time type"},
+        {118, 8, "is not terminated"},
+        {132, 'x', "is not terminated"},
         {125, ' ', "abbreviation"},
-        {133, 'x', "rule at its end"},
-        {159, 'x', "rule at its end"},
+        {133, 'x', "TZ rule in its footer"},
+        {159, 'x', "TZ rule in its footer"},
     };
     for (size_t i = 0; i < COUNT(cases); i++) {
         char why[ZONE_WHY_SIZE];

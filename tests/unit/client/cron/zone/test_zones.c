@@ -154,7 +154,7 @@ static void utc_needs_no_file(void **state)
         struct zones *zones = zones_in(places[i]);
         assert_int_equal(hours_of(found(zones, "UTC")), 0);
         assert_int_equal(hours_of(found(zones, "Etc/UTC")), 0);
-        assert_error(zones, "Asia/Tokyo", MUSTER_ENOTFOUND, "install the package tzdata");
+        assert_error(zones, "Asia/Tokyo", MUSTER_ENOTFOUND, "install the tzdata package");
         assert_null(suggested(zones, "Asia/Tokio", name));
         assert_false(zones_reload(zones));
         zones_free(zones);
@@ -196,7 +196,7 @@ static void names_that_are_none(void **state)
     const struct zone *z;
     assert_int_equal(zones_find(zones, slice_of("UTC\0x", 5), &z), MUSTER_EINVAL);
     assert_error(zones, "\x1b[2J\n", MUSTER_EINVAL, "\"?[2J?\" is not a time zone name");
-    assert_error(zones, "America/New York", MUSTER_EINVAL, "nearest is \"America/New_York\"");
+    assert_error(zones, "America/New York", MUSTER_EINVAL, "did you mean \"America/New_York\"?");
     assert_error(zones, "localtime", MUSTER_EINVAL, "differs between machines");
     zones_free(zones);
 }
@@ -225,8 +225,8 @@ static void the_name_that_was_meant(void **state)
         else if (!nearest || !strstr(nearest, strrchr(cases[i].meant, '/')))
             fail_msg("%s: %s", cases[i].written, nearest ? nearest : "nothing");
     }
-    assert_error(zones, "Asia/Tokio", MUSTER_ENOTFOUND, "the nearest is \"Asia/Tokyo\"");
-    assert_error(zones, "Europe", MUSTER_ENOTFOUND, "there is no time zone \"Europe\" in ");
+    assert_error(zones, "Asia/Tokio", MUSTER_ENOTFOUND, "did you mean \"Asia/Tokyo\"?");
+    assert_error(zones, "Europe", MUSTER_ENOTFOUND, "time zone \"Europe\" not found in ");
     zones_free(zones);
 }
 
@@ -257,9 +257,9 @@ static void old_names(void **state)
     assert_int_equal(hours_of(pacific), 7);
     assert_int_equal(hours_of(own), 7);
 
-    assert_error(zones, "US/Mountain", MUSTER_ENOTFOUND, "there is no time zone \"US/Mountain\"");
-    assert_error(zones, "Egg", MUSTER_ENOTFOUND, "there is no time zone \"Egg\"");
-    assert_error(zones, "Evil", MUSTER_ENOTFOUND, "there is no time zone \"Evil\"");
+    assert_error(zones, "US/Mountain", MUSTER_ENOTFOUND, "time zone \"US/Mountain\" not found");
+    assert_error(zones, "Egg", MUSTER_ENOTFOUND, "time zone \"Egg\" not found");
+    assert_error(zones, "Evil", MUSTER_ENOTFOUND, "time zone \"Evil\" not found");
     assert_null(strstr(zones_error(zones), "passwd"));
     assert_error(zones, "tzdata.zi", MUSTER_EDAMAGED, "it is not a time zone file");
     zones_free(zones);
@@ -287,8 +287,8 @@ static void files_that_are_none(void **state)
     assert_error(zones, "Text", MUSTER_EDAMAGED, "it is not a time zone file");
     assert_error(zones, "Pipe", MUSTER_EIO, "cannot be read");
     assert_error(zones, "Circle", MUSTER_EIO, "cannot be read");
-    assert_error(zones, "Folder", MUSTER_ENOTFOUND, "there is no time zone \"Folder\"");
-    assert_error(zones, "Good/Folder", MUSTER_ENOTFOUND, "there is no time zone");
+    assert_error(zones, "Folder", MUSTER_ENOTFOUND, "time zone \"Folder\" not found");
+    assert_error(zones, "Good/Folder", MUSTER_ENOTFOUND, "\" not found in ");
     found(zones, "Good");
     zones_free(zones);
 }
@@ -342,7 +342,8 @@ static void a_file_that_broke_or_went_changes_nothing(void **state)
     const struct zone *a = found(zones, "A");
     write_file("A", "Hello", 5);
     assert_false(zones_reload(zones));
-    assert_non_null(strstr(zones_error(zones), "the old rules stay: it is not a time zone file"));
+    assert_non_null(
+        strstr(zones_error(zones), "keeping the old rules: it is not a time zone file"));
     assert_int_equal(hours_of(a), 1);
     assert_false(zones_reload(zones));
     assert_string_equal(zones_error(zones), "");
@@ -366,33 +367,34 @@ static void what_is_no_slip_of_typing(void **state)
     static const struct {
         const char *written, *said; /* behind the folder; "": nothing */
     } cases[] = {
-        {"PST", "; abbreviations are ambiguous and ignore daylight saving time; name a place, such "
-                "as \"America/Los_Angeles\""},
-        {"jst", "name a place, such as \"Asia/Tokyo\""},
-        {"IST", "name a place, such as \"Asia/Kolkata\""},
-        {"BST", "name a place, such as \"Europe/London\""},
-        {"CEST", "name a place, such as \"Europe/Berlin\""},
-        {"MESZ", "name a place, such as \"Europe/Berlin\""},
-        {"SAST", "name a place, such as \"Africa/Johannesburg\""},
-        {"est", "name a place, such as \"America/New_York\""},
-        {"XYZ", "name a place, as Region/City"},
-        {"GMT+2", "for 2 hours ahead of UTC all year write \"Etc/GMT-2\", whose sign"},
-        {"UTC-05:00", "for 5 hours behind UTC all year write \"Etc/GMT+5\", whose sign"},
-        {"+0530", "; an offset has no daylight saving time; name a place, as Region/City"},
-        {"UTC+2", "; an offset has no daylight saving time"},
-        {"UTC-05", "; an offset has no daylight saving time"},
-        {"Etc/UTC+2", "; an offset has no daylight saving time"},
-        {"+02:00", "; an offset has no daylight saving time"},
-        {"utc", "; the nearest is \"UTC\""},
-        {"etc/gmt-2", "; the nearest is \"Etc/GMT-2\""},
-        {"Rome", "; the nearest is \"Europe/Rome\""},
+        {"PST", "; abbreviations are ambiguous and ignore daylight saving time; use a location "
+                "such as \"America/Los_Angeles\""},
+        {"jst", "use a location such as \"Asia/Tokyo\""},
+        {"IST", "use a location such as \"Asia/Kolkata\""},
+        {"BST", "use a location such as \"Europe/London\""},
+        {"CEST", "use a location such as \"Europe/Berlin\""},
+        {"MESZ", "use a location such as \"Europe/Berlin\""},
+        {"SAST", "use a location such as \"Africa/Johannesburg\""},
+        {"est", "use a location such as \"America/New_York\""},
+        {"XYZ", "use a location in the form Region/City"},
+        {"GMT+2", "for 2 hours ahead of UTC all year, write \"Etc/GMT-2\" (the sign"},
+        {"UTC-05:00", "for 5 hours behind UTC all year, write \"Etc/GMT+5\" (the sign"},
+        {"+0530",
+         "; a fixed offset ignores daylight saving time; use a location in the form Region/City"},
+        {"UTC+2", "; a fixed offset ignores daylight saving time"},
+        {"UTC-05", "; a fixed offset ignores daylight saving time"},
+        {"Etc/UTC+2", "; a fixed offset ignores daylight saving time"},
+        {"+02:00", "; a fixed offset ignores daylight saving time"},
+        {"utc", "; did you mean \"UTC\"?"},
+        {"etc/gmt-2", "; did you mean \"Etc/GMT-2\"?"},
+        {"Rome", "; did you mean \"Europe/Rome\"?"},
     };
     struct zones *zones = zones_in(NULL);
     const struct zone *z;
     for (size_t i = 0; i < COUNT(cases); i++) {
         assert_true(zones_find(zones, slice_str(cases[i].written), &z));
         if (!strstr(zones_error(zones), cases[i].said) ||
-            (strstr(cases[i].said, "place") && strstr(zones_error(zones), "nearest")))
+            (strstr(cases[i].said, "place") && strstr(zones_error(zones), "did you mean")))
             fail_msg("%s: %s", cases[i].written, zones_error(zones));
     }
     zones_free(zones);
@@ -473,20 +475,20 @@ static void many_names_that_are_none(void **state)
     const struct zone *z;
     int hints = 0;
     struct zones *zones = zones_in(NULL);
-    assert_error(zones, "Asia/Tokio", MUSTER_ENOTFOUND, "the nearest is \"Asia/Tokyo\"");
+    assert_error(zones, "Asia/Tokio", MUSTER_ENOTFOUND, "did you mean \"Asia/Tokyo\"?");
     for (int i = 0; i < 20000; i++) {
         int n = i % 10000;
         (void)snprintf(name, sizeof name, n < 26 ? "Europe/Ber%clin" : "Europe/Berlin%d",
                        n < 26 ? 'a' + n : n);
         assert_int_equal(zones_find(zones, slice_str(name), &z), MUSTER_ENOTFOUND);
-        hints += i < 10000 && strstr(zones_error(zones), "nearest");
+        hints += i < 10000 && strstr(zones_error(zones), "did you mean");
     }
     assert_int_equal(hints, 19);
-    assert_error(zones, "Europe/Paris1", MUSTER_ENOTFOUND, "\"Europe/Paris1\" in ");
-    assert_null(strstr(zones_error(zones), "nearest"));
-    assert_error(zones, "Asia/Tokio", MUSTER_ENOTFOUND, "the nearest is \"Asia/Tokyo\"");
+    assert_error(zones, "Europe/Paris1", MUSTER_ENOTFOUND, "\"Europe/Paris1\" not found in ");
+    assert_null(strstr(zones_error(zones), "did you mean"));
+    assert_error(zones, "Asia/Tokio", MUSTER_ENOTFOUND, "did you mean \"Asia/Tokyo\"?");
     assert_false(zones_reload(zones));
-    assert_error(zones, "Europe/Paris1", MUSTER_ENOTFOUND, "the nearest is \"Europe/Paris\"");
+    assert_error(zones, "Europe/Paris1", MUSTER_ENOTFOUND, "did you mean \"Europe/Paris\"?");
     zones_free(zones);
 }
 
@@ -497,9 +499,9 @@ static void zones_that_come_later(void **state)
     char name[80];
     write_zone("A", 1);
     struct zones *zones = zones_in(folder);
-    assert_error(zones, "Atlantis", MUSTER_ENOTFOUND, "there is no time zone");
+    assert_error(zones, "Atlantis", MUSTER_ENOTFOUND, "\" not found in ");
     write_zone("Atlantis", 4);
-    assert_error(zones, "Atlantis", MUSTER_ENOTFOUND, "there is no time zone");
+    assert_error(zones, "Atlantis", MUSTER_ENOTFOUND, "\" not found in ");
     assert_null(suggested(zones, "atlantis", name));
     assert_false(zones_reload(zones));
     assert_int_equal(hours_of(found(zones, "Atlantis")), 4);
