@@ -31,7 +31,7 @@ for line in sys.stdin:
         print(error)"""
 TYPESCRIPT = r"""
 const { checkOptions } = require("./src/options.ts");
-const { checkOptionRules } = require("./src/spool/option-rules.ts");
+const { checkOptionRules } = require("./src/transport/spool/option-rules.ts");
 for (const line of require("node:fs").readFileSync(0, "utf8").split("\n")) {
   const json = line.replace(/_(\w)(?=\w*":)/g, (_, letter) => letter.toUpperCase());
   try {

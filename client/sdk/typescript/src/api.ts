@@ -1,12 +1,12 @@
 // Lists of jobs and queues, and one call for all other routes of `muster web`.
-import { parseJob, request } from "./client.js";
 import { invalidError } from "./errors.js";
-import { DOT_DOT, type Request } from "./http.js";
 import type { JobInfo, JobState, QueueInfo } from "./info.js";
 import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
-import { checkCount, toKeyText, snakeCaseKeys } from "./options.js";
+import { checkCount, snakeCaseKeys, toKeyText } from "./options.js";
 import { state } from "./state.js";
+import { parseJob, request } from "./transport/backend.js";
+import { DOT_DOT, type Request } from "./transport/http.js";
 
 export interface JobFilter {
   /** Selects this definition's kind and queue. */

@@ -1,15 +1,14 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import { type Duration, parseDuration } from "./duration.js";
-import { invalidError, JobFailedError, MusterError } from "./errors.js";
-import { badAnswerFailure, type Failure, TOO_OLD_CODES } from "./failure.js";
-import { Call, type Request, type Wait } from "./http.js";
+import { JobFailedError, MusterError } from "./errors.js";
 import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
-import { encode, FOR_LINE, type Reader, decodeWithReaderOrFalse } from "./json.js";
-import { checkName } from "./options.js";
+import { encode, FOR_LINE } from "./json.js";
 import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
-import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps.js";
-import { type NewJobs, type Outcome, type Stored, submitOverHttp } from "./submit.js";
+import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps/api.js";
+import { httpBackend } from "./transport/backend.js";
+import type { Wait } from "./transport/http.js";
+import type { NewJobs, Outcome, Stored } from "./transport/submit.js";
 
 /** The operations on jobs, which either muster or the fake carries out. */
 export interface Backend {
@@ -47,117 +46,6 @@ export interface WaitOptions {
 const POLL_MS = 30_000;
 const LAST_ANSWER_MS = 1000;
 const STARVED_MS = 10_000;
-
-function camelCaseKeys(object: object): object {
-  const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
-  return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
-}
-
-export const parseJob: Reader<JobInfo> = (job) => {
-  const progress = job.progress && camelCaseKeys(job.progress);
-  const steps = job.steps && { steps: job.steps.map(camelCaseKeys) };
-  const attempts = job.attempts.map(camelCaseKeys);
-  return { ...camelCaseKeys(job), progress, attempts, ...steps } as JobInfo;
-};
-const parseBatch: Reader<BatchInfo> = (batch) =>
-  "members" in batch && (camelCaseKeys(batch) as BatchInfo);
-const parseResults: Reader<ResultPage> = (page) => Array.isArray(page.results) && page;
-const parseRows: Reader<{ steps: StepRow[] }> = (reply) => Array.isArray(reply.steps) && reply;
-const parseRow: Reader<StepRow> = (row) => "origin" in row && row;
-const parseSignal: Reader<{ duplicate: boolean }> = (reply) => "duplicate" in reply && reply;
-
-interface RequestOptions {
-  wait?: Wait | undefined;
-  body?: string | undefined;
-  token?: string | undefined;
-  /** The request is repeated only if it has certainly not been sent. */
-  once?: boolean;
-  /** The request is repeated only once, whatever the timeout is. */
-  brief?: boolean;
-  /** The request is repeated until this run is stopped, however long that takes. */
-  run?: SteppingRun;
-}
-
-function mayRetry({ error, temporary, inDoubt }: Failure, { once, run }: RequestOptions): boolean {
-  const wasSent = inDoubt || error.code !== "unreachable";
-  if (once && wasSent) return false;
-  if (run && (run.stopped || TOO_OLD_CODES.includes(error.code))) return false;
-  return temporary;
-}
-
-/** An export has a job on each line, and becomes an array. Other answers are JSON already. */
-function wrapExportAsArray(path: string, text: string): string {
-  return path === "/v1/jobs/export" ? `[${text.trim().split("\n").join(",")}]` : text;
-}
-
-/** Calls a route that answers with JSON, and retries temporary failures. */
-export async function request<Value>(
-  read: Reader<Value>,
-  method: Request["method"],
-  path: string,
-  options: RequestOptions = {},
-): Promise<Value> {
-  const { wait, body, token, run, brief } = options;
-  let call = new Call({ ...wait, brief });
-  let query = wait?.ms ? `?wait=${wait.ms}ms` : "";
-  while (true) {
-    let reply = await call.send(method, path + query, body, token);
-    if (typeof reply === "string") {
-      const value = decodeWithReaderOrFalse(read, wrapExportAsArray(path, reply));
-      if (value) return value;
-      reply = badAnswerFailure(call.url, 200);
-    }
-    const isUnsupportedRead = method === "GET" && reply.error.code === "unknown_type";
-    if (isUnsupportedRead || !mayRetry(reply, options)) throw reply.error;
-    const hasTime = await call.failOverAndPause();
-    if (!hasTime) {
-      if (!run) throw reply.error;
-      call = new Call();
-    }
-    // A retry does not wait again, or the call would time out although muster is back.
-    query = "";
-  }
-}
-
-/** Checks the ID, since it may come from an end user and must not lead to another route. */
-function jobPath(id: string): string {
-  if (typeof id === "string" && /^[0-9a-z]{13}$/i.test(id)) return `/v1/jobs/${id}`;
-  throw invalidError(
-    `${JSON.stringify(id)} is not the ID of a job, which has 13 letters and digits`,
-  );
-}
-
-function batchPath(name: string): string {
-  checkName(name, "the batch");
-  return `/v1/batches/${encodeURIComponent(name)}`;
-}
-
-/** Returns `fields` as JSON, with one more key whose value is already JSON. */
-function stringifyWithRaw(fields: object, key: string, json: string | undefined): string {
-  const body = JSON.stringify(fields);
-  return json === undefined ? body : `${body.slice(0, -1)},"${key}":${json}}`;
-}
-
-const httpBackend: Backend = {
-  submit: submitOverHttp,
-  get: (id, wait) => request(parseJob, "GET", jobPath(id), { wait }),
-  cancel: (id) => request(parseJob, "POST", `${jobPath(id)}/cancel`),
-  batch: (name) => request(parseBatch, "GET", batchPath(name)),
-  results: (name, after) =>
-    request(parseResults, "GET", `${batchPath(name)}/results${after ? `?after=${after}` : ""}`),
-  async replay(run) {
-    const body = JSON.stringify({ token: run.token });
-    return (await request(parseRows, "POST", `${jobPath(run.id)}/replay`, { body, run })).steps;
-  },
-  writeStep(run, { result, ...change }) {
-    const body = stringifyWithRaw({ token: run.token, ...change }, "result", result);
-    return request(parseRow, "POST", `${jobPath(run.id)}/steps`, { body, run });
-  },
-  signal(id, name, { result, error, origin }) {
-    const body = stringifyWithRaw({ name, error, origin }, "value", result);
-    return request(parseSignal, "POST", `${jobPath(id)}/signals`, { body });
-  },
-};
 
 export function currentBackend(): Backend {
   return state.fake ?? httpBackend;

@@ -2,22 +2,22 @@
 import { currentBackend, Submitted } from "./client.js";
 import { invalidError, Park, SubmitError, SubmitManyError } from "./errors.js";
 import { runInsideHooks } from "./hooks.js";
-import { encode, decodeWithReaderOrFalse } from "./json.js";
+import { decodeWithReaderOrFalse, encode } from "./json.js";
 import {
   checkName,
   checkOptions,
-  type JobOptions,
   computeKeyOptions,
+  type JobOptions,
   mergeOptions,
   SUBMIT_ONLY_OPTIONS,
   type SubmitOptions,
 } from "./options.js";
 import { encodeWithSchema, type Schema } from "./schema.js";
 import { spooledHandle } from "./spooled.js";
-import { type Sql, type SubmittedInSql, submitInSql } from "./sql.js";
 import { state } from "./state.js";
-import type { Steps } from "./steps.js";
-import { idempotencyKeyOf, type NewJobs } from "./submit.js";
+import type { Steps } from "./steps/api.js";
+import { type Sql, submitInSql, type SubmittedInSql } from "./transport/sql.js";
+import { idempotencyKeyOf, type NewJobs } from "./transport/submit.js";
 
 /** One attempt of a job, as its handler sees it. All members may be destructured. */
 export interface Run {

@@ -2,10 +2,10 @@
 import http from "node:http";
 import https from "node:https";
 import { isIP, type Socket } from "node:net";
-import type { Transport } from "./http.js";
-import { LOOK_MS, pause } from "./spool/background.js";
-import { currentSpool } from "./spool/spool.js";
 import { state } from "./state.js";
+import type { Transport } from "./transport/http.js";
+import { LOOK_MS, pause } from "./transport/spool/background.js";
+import { currentSpool } from "./transport/spool/spool.js";
 
 export * from "./index.js";
 

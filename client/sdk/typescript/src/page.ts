@@ -1,7 +1,7 @@
 // muster's web page at a path of the application, behind its login: a proxy to `muster web`.
 import { invalidError } from "./errors.js";
-import { baseUrls, DOT_DOT, classifyFetchError, buildHeaders } from "./http.js";
 import { state } from "./state.js";
+import { baseUrls, buildHeaders, classifyFetchError, DOT_DOT } from "./transport/http.js";
 
 type User = string | null | undefined | false;
 

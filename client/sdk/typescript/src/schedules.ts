@@ -1,5 +1,4 @@
 // Schedules from code. Each is stored with its job's options, so the scheduler needs no definition.
-import { request } from "./client.js";
 import type { Duration } from "./duration.js";
 import { invalidError, type MusterError } from "./errors.js";
 import { type AnyJob, isJob, type Job } from "./job.js";
@@ -14,6 +13,7 @@ import {
 } from "./options.js";
 import { encodeWithSchema } from "./schema.js";
 import { state } from "./state.js";
+import { request } from "./transport/backend.js";
 
 /** These options only say how `groupKey` and `uniqueKey` work, which a schedule cannot have. */
 const DEPENDENT_OPTIONS = [

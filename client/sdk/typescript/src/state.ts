@@ -4,14 +4,14 @@ import type { Filter } from "./api.js";
 import type { Backend } from "./client.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { invalidError } from "./errors.js";
-import type { FakeSchedules } from "./fake-schedules.js";
 import type { Hooks } from "./hooks.js";
-import type { Transport } from "./http.js";
 import type { JobInfo } from "./info.js";
 import type { Run } from "./job.js";
 import { checkCount, checkSpoolMode, type SpoolMode } from "./options.js";
-import type { Outage } from "./outage.js";
-import type { Spool } from "./spool/spool.js";
+import type { FakeSchedules } from "./testing/schedules.js";
+import type { Transport } from "./transport/http.js";
+import type { Outage } from "./transport/outage.js";
+import type { Spool } from "./transport/spool/spool.js";
 
 export interface Config {
   /**

@@ -4,19 +4,19 @@ import type { Filter } from "./api.js";
 import type { ResultPage, SteppingRun } from "./client.js";
 import { parseDuration } from "./duration.js";
 import { MusterError, SubmitError } from "./errors.js";
-import { FakeBatch, waiterVerdict } from "./fake-batch.js";
-import { FakeSchedules } from "./fake-schedules.js";
-import { FakeSteps } from "./fake-steps.js";
-import type { Wait } from "./http.js";
 import { type Attempt, type BatchInfo, hasEnded, type JobInfo, type JobState } from "./info.js";
 import { type AnyJob, Job } from "./job.js";
 import { decode, encode } from "./json.js";
 import type { CheckedOptions } from "./options.js";
-import { type Answer, indexByKind, JobRun, type Report } from "./run.js";
 import type { ScheduleEntry } from "./schedules.js";
 import { type FakeBackend, state } from "./state.js";
-import type { StepChange, StepOutcome, StepRow } from "./steps.js";
-import { idempotencyKeyOf, type NewJobs, type Stored } from "./submit.js";
+import type { StepChange, StepOutcome, StepRow } from "./steps/api.js";
+import { FakeBatch, waiterVerdict } from "./testing/batch.js";
+import { FakeSchedules } from "./testing/schedules.js";
+import { FakeSteps } from "./testing/steps.js";
+import type { Wait } from "./transport/http.js";
+import { idempotencyKeyOf, type NewJobs, type Stored } from "./transport/submit.js";
+import { type Answer, indexByKind, JobRun, type Report } from "./worker/run.js";
 
 export interface FakeJob extends JobInfo {
   /** The options that the definition, the submit and the hooks have set. */

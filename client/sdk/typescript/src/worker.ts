@@ -3,9 +3,14 @@
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
-import { collector } from "./call.js";
-import { type Channel, connectToWorker, type Message } from "./channel.js";
-import { ChildWorker } from "./child/child-worker.js";
+import { invalidError } from "./errors.js";
+import { type AnyJob, isJob } from "./job.js";
+import { isPlainObject } from "./json.js";
+import { checkCount, checkName } from "./options.js";
+import { state } from "./state.js";
+import { collector } from "./steps/calls.js";
+import { type Channel, connectToWorker, type Message } from "./worker/channel.js";
+import { ChildWorker } from "./worker/child/child-worker.js";
 import {
   catchUnhandledRejections,
   currentRun,
@@ -13,19 +18,14 @@ import {
   printFailure,
   runningJob,
   teeConsole,
-} from "./context.js";
-import { invalidError } from "./errors.js";
-import { type AnyJob, isJob } from "./job.js";
-import { isPlainObject } from "./json.js";
-import { checkCount, checkName } from "./options.js";
-import { indexByKind, type JobLine, JobRun } from "./run.js";
+} from "./worker/context.js";
+import { indexByKind, type JobLine, JobRun } from "./worker/run.js";
 import {
   runStartHooks,
   runStopHooks,
   runStopHooksAndExit,
   runStopHooksInTime,
-} from "./shutdown.js";
-import { state } from "./state.js";
+} from "./worker/shutdown.js";
 
 export { isJob };
 

@@ -1,7 +1,7 @@
 // Reads /v1/events, and reconnects where it left off.
 import { setTimeout as pause } from "node:timers/promises";
 import { MusterError } from "../errors.js";
-import { baseUrls, buildHeaders } from "../http.js";
+import { baseUrls, buildHeaders } from "../transport/http.js";
 
 export interface FeedEvent {
   /** "gap" says that events may be missing. */

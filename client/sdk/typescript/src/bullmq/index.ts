@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { Job, QueueEvents, RedisQueueBackend, setDefaultBackendFactory, Worker } from "bullmq";
 import type { BackendFactory, QueueOptions } from "bullmq";
 import { invalidError } from "../errors.js";
-import { baseUrls } from "../http.js";
+import { baseUrls } from "../transport/http.js";
 import { createBackend, type Owner } from "./backend.js";
 import type { EventReader } from "./events.js";
 import type { Row } from "./format.js";

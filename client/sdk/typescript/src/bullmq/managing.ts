@@ -1,6 +1,6 @@
 // Manages a queue and its jobs: pause, remove, retry, promote and clean.
 import type { IQueueBackend } from "bullmq";
-import { failureFromError } from "../failure.js";
+import { failureFromError } from "../transport/failure.js";
 import { ignoring, missingJob, notInState, refuse } from "./errors.js";
 import { idOf, mayBeRunning, type Row, rowToJson, stateOf, toMillis } from "./format.js";
 import { resetLimit } from "./limits.js";

@@ -1,7 +1,7 @@
 // Holds calls while muster is down, and repeats them when it is back, as ioredis does.
 import { setTimeout as pause } from "node:timers/promises";
 import { MusterError } from "../errors.js";
-import { isTemporaryRefusal } from "../failure.js";
+import { isTemporaryRefusal } from "../transport/failure.js";
 import { timeoutMs } from "../state.js";
 import { offlineWaitMs, type RedisOptions } from "./connection.js";
 import { isOutageError, isReady, shared } from "./requests.js";

@@ -1,8 +1,8 @@
 // Requests to muster web. They fail quickly in an outage, and offline-queue.ts does the waiting.
-import { request } from "../client.js";
+import { request } from "../transport/backend.js";
 import { MusterError } from "../errors.js";
-import { isWorthWaiting } from "../failure.js";
-import type { Request } from "../http.js";
+import { isWorthWaiting } from "../transport/failure.js";
+import type { Request } from "../transport/http.js";
 
 export type Query = Record<string, string>;
 

@@ -4,9 +4,9 @@
 // follow what the Worker can take.
 import { hostname } from "node:os";
 import type { Worker } from "bullmq";
-import type { Channel, Message } from "../channel.js";
-import { ChildWorker } from "../child/child-worker.js";
-import type { JobLine } from "../run.js";
+import type { Channel, Message } from "../worker/channel.js";
+import { ChildWorker } from "../worker/child/child-worker.js";
+import type { JobLine } from "../worker/run.js";
 import { toName } from "./format.js";
 import { ManualFetches } from "./manual-fetches.js";
 

@@ -1,7 +1,7 @@
 // Runs one of the C programs as if it were this process.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
-import { findProgram } from "../child/find-program.js";
+import { findProgram } from "../worker/child/find-program.js";
 import { fail } from "./fail.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;

@@ -22,7 +22,11 @@ describe("the spool", () => {
   let root: string;
   before(() => {
     root = fs.mkdtempSync(`${tmpdir()}/muster-spool-`);
-    const entryPoints = { node: "src/node.ts", copy: "src/node.ts", lock: "src/spool/lock.ts" };
+    const entryPoints = {
+      node: "src/node.ts",
+      copy: "src/node.ts",
+      lock: "src/transport/spool/lock.ts",
+    };
     buildSync({ entryPoints, outdir: root, bundle: true, platform: "node" });
   });
   after(() => fs.rmSync(root, { recursive: true }));

@@ -3,8 +3,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { format } from "node:util";
-import { toBareError, copyWithBareErrors } from "./bare-error.js";
-import type { Run } from "./job.js";
+import { copyWithBareErrors, toBareError } from "../bare-error.js";
+import type { Run } from "../job.js";
 import type { JobRun } from "./run.js";
 
 export const currentRun = new AsyncLocalStorage<JobRun>();

@@ -1,20 +1,31 @@
 // The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
-import { errorCodeAndMessage } from "./bare-error.js";
-import * as calls from "./call.js";
-import { currentBackend } from "./client.js";
-import { type Duration, parseDuration } from "./duration.js";
-import { findControlError, MusterError, Park, Release, Snooze, StepError } from "./errors.js";
-import { TOO_OLD_CODES } from "./failure.js";
-import type { AnyJob, StoredResult } from "./job.js";
-import { encode, FOR_LINE } from "./json.js";
-import { checkCount, type JobOptions } from "./options.js";
-import type { JobRun } from "./run.js";
-import { KEYS_ROW, letBranchesRun, StepOrder } from "./step-order.js";
-import { unstoredValue } from "./step-value.js";
-import type { CallOptions, IfFailed, RunOptions, StepChange, StepRow, Steps } from "./steps.js";
-import { checkSignals, checkStepName, MARKS, nextTry, type Work } from "./steps.js";
+import { errorCodeAndMessage } from "../bare-error.js";
+import { currentBackend } from "../client.js";
+import { type Duration, parseDuration } from "../duration.js";
+import { findControlError, MusterError, Park, Release, Snooze, StepError } from "../errors.js";
+import type { AnyJob, StoredResult } from "../job.js";
+import { encode, FOR_LINE } from "../json.js";
+import { checkCount, type JobOptions } from "../options.js";
+import { TOO_OLD_CODES } from "../transport/failure.js";
+import type { JobRun } from "../worker/run.js";
+import {
+  type CallOptions,
+  checkSignals,
+  checkStepName,
+  type IfFailed,
+  MARKS,
+  nextTry,
+  type RunOptions,
+  type StepChange,
+  type StepRow,
+  type Steps,
+  type Work,
+} from "./api.js";
+import * as calls from "./calls.js";
+import { KEYS_ROW, letBranchesRun, StepOrder } from "./order.js";
+import { unstoredValue } from "./values.js";
 
 /** The work of a `run` step while it is being done. */
 interface RunningWork {

@@ -1,7 +1,7 @@
 // Checks the size of args for submits with `sql` and into the spool, which the broker sees later.
-import { MusterError } from "./errors.js";
+import { MusterError } from "../errors.js";
+import { decode } from "../json.js";
 import { Call } from "./http.js";
-import { decode } from "./json.js";
 import type { NewJobs } from "./submit.js";
 
 const LIMIT_MIN_BYTES = 1024;

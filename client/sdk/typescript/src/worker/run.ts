@@ -2,14 +2,13 @@
 import { AsyncResource } from "node:async_hooks";
 import { format } from "node:util";
 import {
-  toBareError,
+  copyWithBareErrors,
   errorCodeAndMessage,
   isError,
   TEXT_MAX,
-  copyWithBareErrors,
-} from "./bare-error.js";
-import { collector } from "./call.js";
-import { parseDuration } from "./duration.js";
+  toBareError,
+} from "../bare-error.js";
+import { parseDuration } from "../duration.js";
 import {
   findControlError,
   Hold,
@@ -19,15 +18,16 @@ import {
   Park,
   Release,
   Snooze,
-} from "./errors.js";
-import { runInsideHooks, type Hooks } from "./hooks.js";
-import type { AnyJob, ProgressReport, Run } from "./job.js";
-import { encode, FOR_LINE } from "./json.js";
-import { formatNotStoredNote } from "./result.js";
-import { type Schema, validate } from "./schema.js";
-import { state } from "./state.js";
-import { StepRunner } from "./step-runner.js";
-import type { Steps } from "./steps.js";
+} from "../errors.js";
+import { type Hooks, runInsideHooks } from "../hooks.js";
+import type { AnyJob, ProgressReport, Run } from "../job.js";
+import { encode, FOR_LINE } from "../json.js";
+import { formatNotStoredNote } from "../result.js";
+import { type Schema, validate } from "../schema.js";
+import { state } from "../state.js";
+import type { Steps } from "../steps/api.js";
+import { collector } from "../steps/calls.js";
+import { StepRunner } from "../steps/runner.js";
 
 /** A job as the worker hands it out. */
 export interface JobLine {

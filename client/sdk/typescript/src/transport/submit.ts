@@ -1,5 +1,9 @@
 // Sends submits: many in one request, and again with the same keys until they are confirmed.
-import { MusterError, SubmitError } from "./errors.js";
+import { MusterError, SubmitError } from "../errors.js";
+import type { AnyJob } from "../job.js";
+import { encode } from "../json.js";
+import { type CheckedOptions, OPTIONS, type SpoolMode } from "../options.js";
+import { state } from "../state.js";
 import {
   badAnswerFailure,
   endsOutage,
@@ -9,11 +13,7 @@ import {
   isShardAway,
 } from "./failure.js";
 import { Call } from "./http.js";
-import type { AnyJob } from "./job.js";
-import { encode } from "./json.js";
-import { type CheckedOptions, OPTIONS, type SpoolMode } from "./options.js";
 import { outageOf } from "./outage.js";
-import { state } from "./state.js";
 
 /** Jobs of one kind. `args` has the JSON of each. */
 export interface NewJobs {

@@ -1,6 +1,6 @@
 // Before it exits, a process waits for its spooled jobs, since its disk may not outlive it.
 import { setTimeout as sleep } from "node:timers/promises";
-import { timeoutMs } from "../state.js";
+import { timeoutMs } from "../../state.js";
 import { type Folder, reserveTime, timeOf } from "./folder.js";
 import { log } from "./log.js";
 

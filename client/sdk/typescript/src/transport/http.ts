@@ -1,7 +1,7 @@
 // Requests to `muster web`: its addresses, its errors, and retries.
-import { invalidError, MusterError } from "./errors.js";
+import { invalidError, MusterError } from "../errors.js";
+import { readEnv, state, timeoutMs } from "../state.js";
 import { badAnswerFailure, type Failure, failureFromError } from "./failure.js";
-import { readEnv, state, timeoutMs } from "./state.js";
 
 export interface Request {
   method: "GET" | "POST" | "PUT" | "DELETE";

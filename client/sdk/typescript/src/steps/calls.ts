@@ -1,15 +1,15 @@
 // A step that calls other jobs. They form a batch, and the collector, which waits for that batch,
 // sends their results to the caller as a signal. Each library's collector serves all the others.
-import { listJobs } from "./api.js";
-import { currentBackend, batchResults, cancel, getBatch, getJob } from "./client.js";
-import { invalidError, MusterError, Snooze, StepError } from "./errors.js";
-import { isWorthWaiting } from "./failure.js";
-import { hasEnded, type JobInfo } from "./info.js";
-import { type AnyJob, Job, type Run, storeJobs } from "./job.js";
-import { encode, FOR_LINE } from "./json.js";
-import { checkOptions, type JobOptions, computeKeyOptions, mergeOptions } from "./options.js";
-import type { JobRun } from "./run.js";
-import type { IfFailed, StepOutcome, StepRow } from "./steps.js";
+import { listJobs } from "../api.js";
+import { batchResults, cancel, currentBackend, getBatch, getJob } from "../client.js";
+import { invalidError, MusterError, Snooze, StepError } from "../errors.js";
+import { hasEnded, type JobInfo } from "../info.js";
+import { type AnyJob, Job, type Run, storeJobs } from "../job.js";
+import { encode, FOR_LINE } from "../json.js";
+import { checkOptions, computeKeyOptions, type JobOptions, mergeOptions } from "../options.js";
+import { isWorthWaiting } from "../transport/failure.js";
+import type { JobRun } from "../worker/run.js";
+import type { IfFailed, StepOutcome, StepRow } from "./api.js";
 
 /** Children with the same kind and options. */
 export interface Children {

@@ -1,11 +1,11 @@
 // The connection to muster-worker: lines of JSON on a socket. See docs/channel.md.
 import { closeSync, fstatSync } from "node:fs";
 import net from "node:net";
-import { createStartMarks, markStarted, type StartMarks } from "./child/start-marks.js";
-import { invalidError } from "./errors.js";
-import { decodeWithReaderOrFalse } from "./json.js";
+import { invalidError } from "../errors.js";
+import { decodeWithReaderOrFalse } from "../json.js";
 import type { Answer, JobLine, Report, Reporter } from "./run.js";
 import { redirectSigtermToDrain } from "./shutdown.js";
+import { createStartMarks, markStarted, type StartMarks } from "./start-marks.js";
 
 /** A line from the worker. */
 export interface Message extends Partial<JobLine> {

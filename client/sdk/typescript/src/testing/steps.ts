@@ -1,9 +1,9 @@
 // The steps of one job in the fake. Sleeps end at once, and waits when the fake times them out.
 import { isDeepStrictEqual } from "node:util";
-import { invalidError, MusterError } from "./errors.js";
-import { hasEnded, type JobInfo, type StepInfo } from "./info.js";
-import { decode, encode } from "./json.js";
-import { nextTry, type StepChange, type StepOutcome, type StepRow } from "./steps.js";
+import { invalidError, MusterError } from "../errors.js";
+import { hasEnded, type JobInfo, type StepInfo } from "../info.js";
+import { decode, encode } from "../json.js";
+import { nextTry, type StepChange, type StepOutcome, type StepRow } from "../steps/api.js";
 
 type Row = StepRow & StepInfo;
 

@@ -1,7 +1,7 @@
 // The spool's folder, with files named TIME-WRITER-BYTES.jsonl. Reads and writes are synchronous,
 // which is cheaper than the thread pool. Listings, syncs and deletions can be slow, so they use it.
 import fs from "node:fs";
-import { state } from "../state.js";
+import { state } from "../../state.js";
 import { log } from "./log.js";
 
 const FILE_MAX_BYTES = 64 << 20;

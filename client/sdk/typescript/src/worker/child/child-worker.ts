@@ -2,8 +2,8 @@
 // docs/channel.md.
 import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
+import { MusterError } from "../../errors.js";
 import { Channel, type OnMessage } from "../channel.js";
-import { MusterError } from "../errors.js";
 import { findProgram } from "./find-program.js";
 
 export interface ChildListeners {

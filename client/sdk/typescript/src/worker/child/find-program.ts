@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { invalidError } from "../errors.js";
+import { invalidError } from "../../errors.js";
 
 const PACKAGE = `muster-jobs-linux-${process.arch}`;
 

@@ -1,6 +1,6 @@
 // The fake's schedules, by name. As in muster, only a schedule's own source may change it.
-import { invalidError, MusterError } from "./errors.js";
-import type { ScheduleEntry, Synced } from "./schedules.js";
+import { invalidError, MusterError } from "../errors.js";
+import type { ScheduleEntry, Synced } from "../schedules.js";
 
 export class FakeSchedules extends Map<string, ScheduleEntry> {
   #checkOwner(source: string, name: string): void {

@@ -1,10 +1,10 @@
 // Durable steps as a handler sees them, and their rows as muster keeps them. See docs/steps.md.
-import type { Duration } from "./duration.js";
-import { invalidError, type StepError } from "./errors.js";
-import type { StepInfo } from "./info.js";
-import type { AnyJob, Job, StoredResult } from "./job.js";
-import type { JobOptions } from "./options.js";
-import type { NameIfKnown, StepValue } from "./step-value.js";
+import type { Duration } from "../duration.js";
+import { invalidError, type StepError } from "../errors.js";
+import type { StepInfo } from "../info.js";
+import type { AnyJob, Job, StoredResult } from "../job.js";
+import type { JobOptions } from "../options.js";
+import type { NameIfKnown, StepValue } from "./values.js";
 
 export type IfFailed = "wait" | "throw" | "return";
 

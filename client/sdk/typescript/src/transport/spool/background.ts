@@ -2,7 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Failure } from "../failure.js";
-import { fetchMaxPayload } from "../payload.js";
+import { fetchMaxPayload } from "../precheck.js";
 import { BlockedLines } from "./blocked-lines.js";
 import { Pass } from "./delivery.js";
 import { ExitWait, reportJobsLeft } from "./exit-wait.js";

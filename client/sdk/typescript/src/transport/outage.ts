@@ -1,7 +1,7 @@
 // Failing fast: once muster has taken no jobs for a whole timeout, later submits do not wait.
-import { invalidError, type MusterError } from "./errors.js";
+import { invalidError, type MusterError } from "../errors.js";
+import { readEnv, state, timeoutMs } from "../state.js";
 import { Call } from "./http.js";
-import { readEnv, state, timeoutMs } from "./state.js";
 
 const QUIET_MS = 5 * 60_000;
 

@@ -1,8 +1,8 @@
 // The start and the end of a process of handlers. Heroku and systemd send SIGTERM to every process,
 // and Docker only to the first. Either way, the application shuts down after its last job.
-import { toBareError } from "./bare-error.js";
-import type { Hooks } from "./hooks.js";
-import { state } from "./state.js";
+import { toBareError } from "../bare-error.js";
+import type { Hooks } from "../hooks.js";
+import { state } from "../state.js";
 
 const SHUTDOWN_MS = Number(process.env.MUSTER_STOP_TIMEOUT_MS) || 5000;
 let deferred: NodeJS.SignalsListener[] = [];

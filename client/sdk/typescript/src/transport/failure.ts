@@ -1,5 +1,5 @@
 // What a failed request means for its jobs. proto/vectors/submit_answers.txt has the rules.
-import { MusterError } from "./errors.js";
+import { MusterError } from "../errors.js";
 
 export interface Failure {
   error: MusterError;

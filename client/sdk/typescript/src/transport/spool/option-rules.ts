@@ -1,8 +1,8 @@
 // Finds options that the broker would refuse, which a submit must learn before it spools.
 // proto/vectors/job_options.txt keeps these rules the same as the broker's.
-import { parseDuration } from "../duration.js";
-import { invalidError } from "../errors.js";
-import type { CheckedOptions } from "../options.js";
+import { parseDuration } from "../../duration.js";
+import { invalidError } from "../../errors.js";
+import type { CheckedOptions } from "../../options.js";
 
 type Name = keyof CheckedOptions;
 type ByOption<Value> = { [name in Name]?: Value };

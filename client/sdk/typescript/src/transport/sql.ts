@@ -1,9 +1,9 @@
 // Submits inside the application's PostgreSQL transaction, with muster.submit().
-import { parseDuration } from "./duration.js";
-import { invalidError } from "./errors.js";
-import { encode } from "./json.js";
-import { type CheckedOptions, KEYS, OPTIONS } from "./options.js";
-import { checkPayloadSizes } from "./payload.js";
+import { parseDuration } from "../duration.js";
+import { invalidError } from "../errors.js";
+import { encode } from "../json.js";
+import { type CheckedOptions, KEYS, OPTIONS } from "../options.js";
+import { checkPayloadSizes } from "./precheck.js";
 import { idempotencyKeyOf, type NewJobs } from "./submit.js";
 
 /**

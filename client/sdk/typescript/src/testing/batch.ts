@@ -1,5 +1,5 @@
 // The fake's batches. Their counts are computed from the members' states when needed.
-import { type BatchInfo, hasEnded, type JobInfo } from "./info.js";
+import { type BatchInfo, hasEnded, type JobInfo } from "../info.js";
 
 /** Whether a job with `after` may run or must wait, or else the code with which it is cancelled. */
 type Verdict = "go" | "wait" | "batch_failed" | "not_needed";

@@ -1,12 +1,12 @@
 // The spool: a submit that muster cannot take becomes a file, which is delivered later.
 import { resolve } from "node:path";
-import { MusterError } from "../errors.js";
+import { MusterError } from "../../errors.js";
+import type { SpoolMode } from "../../options.js";
+import type { SpoolStatus } from "../../spooled.js";
+import { readEnv, state } from "../../state.js";
 import { concernsAllJobs } from "../failure.js";
 import { checkSettings } from "../http.js";
-import type { SpoolMode } from "../options.js";
-import { checkPayloadSize } from "../payload.js";
-import type { SpoolStatus } from "../spooled.js";
-import { readEnv, state } from "../state.js";
+import { checkPayloadSize } from "../precheck.js";
 import {
   type Entry,
   failUnsettled,

@@ -1,7 +1,7 @@
 // A line of a spool file, as it is delivered.
 import { isUtf8 } from "node:buffer";
-import { parseDuration } from "../duration.js";
-import { decodeWithReaderOrFalse } from "../json.js";
+import { parseDuration } from "../../duration.js";
+import { decodeWithReaderOrFalse } from "../../json.js";
 import { ageMsOf } from "./folder.js";
 
 export interface Line {
