@@ -1,7 +1,8 @@
 // Lists of jobs and queues, and one call for all other routes of `muster web`.
+import type { Filter } from "./backend.js";
 import { invalidError } from "./errors.js";
+import type { AnyJob } from "./handler.js";
 import type { JobInfo, JobState, QueueInfo } from "./info.js";
-import type { AnyJob } from "./job.js";
 import { encode } from "./json.js";
 import { checkCount, snakeCaseKeys, toKeyText } from "./options.js";
 import { state } from "./state.js";
@@ -24,8 +25,6 @@ export interface JobFilter {
   /** Default: 100. */
   limit?: number | undefined;
 }
-
-export type Filter = Record<string, string>;
 
 const OPTIONAL_FILTERS = ["kind", "queue", "state", "before"];
 // A key that is undefined by mistake must not select every job.

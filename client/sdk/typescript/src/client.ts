@@ -1,41 +1,19 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
+import type { Backend, ResultPage, Stored } from "./backend.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { JobFailedError, MusterError } from "./errors.js";
-import { type BatchInfo, type BatchResult, hasEnded, type JobInfo } from "./info.js";
+import {
+  type BatchInfo,
+  type BatchResult,
+  hasEnded,
+  type JobInfo,
+  type SpoolStatus,
+} from "./info.js";
 import { encode, FOR_LINE } from "./json.js";
+import { checkStepName } from "./options.js";
 import { errorIfResultNotStored } from "./result.js";
 import { state } from "./state.js";
-import { checkStepName, type StepChange, type StepRow, type StepSignal } from "./steps/api.js";
 import { httpBackend } from "./transport/backend.js";
-import type { Wait } from "./transport/http.js";
-import type { NewJobs, Outcome, Stored } from "./transport/submit.js";
-
-/** The operations on jobs, which either muster or the fake carries out. */
-export interface Backend {
-  submit(jobs: NewJobs): Promise<Outcome[]>;
-  /** Gets a job. With `wait`, it waits for the job's end, but may return earlier. */
-  get(id: string, wait?: Wait): Promise<JobInfo>;
-  cancel(id: string): Promise<JobInfo>;
-  batch(name: string): Promise<BatchInfo>;
-  results(name: string, after: string | undefined): Promise<ResultPage>;
-  replay(run: SteppingRun): Promise<StepRow[]>;
-  /** Returns the row as it is stored. */
-  writeStep(run: SteppingRun, change: StepChange): Promise<StepRow>;
-  signal(id: string, name: string, signal: StepSignal): Promise<{ duplicate: boolean }>;
-}
-
-/** A run that reads and writes its steps. */
-export interface SteppingRun {
-  readonly id: string;
-  readonly token: string;
-  readonly stopped: boolean;
-}
-
-export interface ResultPage {
-  results: BatchResult[];
-  /** The `after` for the next page, or null on the last page. */
-  next: string | null;
-}
 
 export interface WaitOptions {
   /** Default: none. A timeout does not affect the job. */
@@ -172,4 +150,27 @@ export class Submitted<Result = unknown> {
   async cancel(): Promise<JobInfo> {
     return cancel(this.id);
   }
+}
+
+function throwSpooled(): never {
+  const advice = "submit it with `spool: false` where you need one";
+  throw new MusterError("spooled", `the job is safe in the spool, but has no ID yet; ${advice}`);
+}
+
+// The getters are inherited and not enumerable, so printing or copying a handle calls none.
+const WITHOUT_ID = Object.create(Submitted.prototype, {
+  id: { get: throwSpooled },
+  watchToken: { get: throwSpooled },
+  batchWatchToken: { get: throwSpooled },
+});
+// As a field, `spooled` would show in the JSON of every stored job.
+Object.defineProperty(Submitted.prototype, "spooled", { value: false, writable: true });
+
+export function spooledHandle(idempotencyKey: string): Submitted {
+  return Object.setPrototypeOf({ idempotencyKey, duplicate: false, spooled: true }, WITHOUT_ID);
+}
+
+/** Counts the files that wait in the spool, for a health check. */
+export async function spoolStatus(): Promise<SpoolStatus> {
+  return state.spool?.()?.status() ?? { files: 0, bytes: 0, oldestAgeS: 0, refused: 0 };
 }

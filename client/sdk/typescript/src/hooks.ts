@@ -1,5 +1,5 @@
 // Code that runs around every submit and every run, after every failure, and at start and stop.
-import type { Run } from "./job.js";
+import type { Run } from "./handler.js";
 import type { SubmitOptions } from "./options.js";
 import { state } from "./state.js";
 

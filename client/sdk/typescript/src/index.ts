@@ -7,6 +7,7 @@ export {
   getJob,
   type Submitted,
   sendSignal,
+  spoolStatus,
   type WaitOptions,
   waitFor,
 } from "./client.js";
@@ -22,6 +23,14 @@ export {
   SubmitError,
   SubmitManyError,
 } from "./errors.js";
+export type {
+  AnyJob,
+  FailureHandler,
+  Handler,
+  JobFailure,
+  ProgressReport,
+  Run,
+} from "./handler.js";
 export type { Hooks, Submission } from "./hooks.js";
 export type {
   Attempt,
@@ -31,24 +40,14 @@ export type {
   JobState,
   Progress,
   QueueInfo,
+  SpoolStatus,
   StepInfo,
 } from "./info.js";
-export {
-  type AnyJob,
-  type FailureHandler,
-  type Handler,
-  type Job,
-  type JobFailure,
-  type JobSpec,
-  job,
-  type ProgressReport,
-  type Run,
-} from "./job.js";
+export { type Job, type JobSpec, job } from "./job.js";
 export type { JobOptions, Key, SubmitOptions } from "./options.js";
 export { type PageOptions, page } from "./page.js";
 export { deleteSchedule, putSchedule, type Schedule, syncSchedules } from "./schedules.js";
 export type { Schema } from "./schema.js";
-export { type SpoolStatus, spoolStatus } from "./spooled.js";
 export type { Sql, SubmittedInSql } from "./transport/sql.js";
 export { type Config, configure } from "./state.js";
 export type { StepValue, Unstored } from "./steps/values.js";

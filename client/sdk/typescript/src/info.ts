@@ -101,6 +101,14 @@ export interface BatchResult<Result = unknown> {
   result: Result;
 }
 
+export interface SpoolStatus {
+  files: number;
+  bytes: number;
+  oldestAgeS: number;
+  /** The number of files in refused/. */
+  refused: number;
+}
+
 /** A parked job counts as ended: nothing happens to it until somebody retries it. */
 export function hasEnded(state: JobState): boolean {
   return state !== "scheduled" && state !== "ready" && state !== "running";

@@ -152,6 +152,17 @@ export function checkName(name: unknown, what: string): void {
   throw invalidError(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
 }
 
+const STEP_NAME_MAX_BYTES = 128;
+// muster also counts as control characters those that change the direction of text.
+const STEP_NAME = /^[^\p{Cc}\p{Surrogate}\u202a-\u202e\u2066-\u2069]+$/u;
+
+export function checkStepName(name: unknown, what = "step"): void {
+  const isText = typeof name === "string" && STEP_NAME.test(name);
+  if (isText && new TextEncoder().encode(name).length <= STEP_NAME_MAX_BYTES) return;
+  const rule = `use 1 to ${STEP_NAME_MAX_BYTES} bytes without control characters`;
+  throw invalidError(`${what} ${JSON.stringify(name)}: the name is not valid; ${rule}`);
+}
+
 export function checkSpoolMode(mode: unknown, what: string): void {
   if (mode != null && typeof mode !== "boolean" && mode !== "always")
     throw invalidError(`${what} must be true, false or "always"`);

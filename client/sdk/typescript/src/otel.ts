@@ -1,7 +1,7 @@
 // OpenTelemetry: a span for each submit and each run, joined by the job's traceparent.
 import { classNameOf, isFailure } from "./errors.js";
+import type { Run } from "./handler.js";
 import type { Hooks } from "./hooks.js";
-import type { Run } from "./job.js";
 
 interface SpanContext {
   traceId: string;

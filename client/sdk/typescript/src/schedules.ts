@@ -1,7 +1,9 @@
 // Schedules from code. Each is stored with its job's options, so the scheduler needs no definition.
+import type { ScheduleEntry, Synced } from "./backend.js";
 import type { Duration } from "./duration.js";
 import { invalidError, type MusterError } from "./errors.js";
-import { type AnyJob, isJob, type Job } from "./job.js";
+import type { AnyJob } from "./handler.js";
+import { isJob, type Job } from "./job.js";
 import { decode, encode, isPlainObject } from "./json.js";
 import {
   checkName,
@@ -52,15 +54,6 @@ type ArgsField<Input> = undefined extends Input ? { args?: Input } : { args: Inp
 export type Schedule<J = AnyJob> = { job: J & AnyJob } & ArgsField<InputOf<J>> &
   ({ cron: string; every?: undefined } | { every: Duration; cron?: undefined }) &
   Fields;
-
-/** A schedule as it is stored: with its job's kind and options, and its args as after JSON. */
-export type ScheduleEntry = Record<string, unknown>;
-
-export interface Synced {
-  /** The names of the schedules in the set, and of those that the sync has deleted. */
-  schedules: string[];
-  deleted: string[];
-}
 
 /** Builds the schedule as it is stored. muster checks the fields that are not job options. */
 async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEntry> {

@@ -1,14 +1,11 @@
 // Settings and other state. It is kept on globalThis, because an application may load the package
 // several times: as an ES module and as CommonJS, or once in each bundle.
-import type { Filter } from "./api.js";
-import type { Backend } from "./client.js";
+import type { FakeBackend } from "./backend.js";
 import { type Duration, parseDuration } from "./duration.js";
 import { invalidError } from "./errors.js";
+import type { Run } from "./handler.js";
 import type { Hooks } from "./hooks.js";
-import type { JobInfo } from "./info.js";
-import type { Run } from "./job.js";
 import { checkCount, checkSpoolMode, type SpoolMode } from "./options.js";
-import type { FakeSchedules } from "./testing/schedules.js";
 import type { Transport } from "./transport/http.js";
 import type { Outage } from "./transport/outage.js";
 import type { Spool } from "./transport/spool/spool.js";
@@ -37,12 +34,6 @@ export interface Config {
   spoolMaxBytes?: number | undefined;
   /** Code around submits and runs. The first hook is the outermost. */
   hooks?: readonly Hooks[] | undefined;
-}
-
-export interface FakeBackend extends Backend {
-  readonly schedules: FakeSchedules;
-  list(filter: Filter): JobInfo[];
-  queueRows(): { queue: string; paused: boolean }[];
 }
 
 interface State {

@@ -1,8 +1,8 @@
-// Durable steps as a handler sees them, and their rows as muster keeps them. See docs/steps.md.
+// Durable steps as a handler sees them. See docs/steps.md.
 import type { Duration } from "../duration.js";
-import { invalidError, type StepError } from "../errors.js";
-import type { StepInfo } from "../info.js";
-import type { AnyJob, Job, StoredResult } from "../job.js";
+import type { StepError } from "../errors.js";
+import type { AnyJob, StoredResult } from "../handler.js";
+import type { Job } from "../job.js";
 import type { JobOptions } from "../options.js";
 import type { NameIfKnown, StepValue } from "./values.js";
 
@@ -72,65 +72,4 @@ export interface Steps {
     children: readonly [...{ [Index in keyof Jobs]: Child<Jobs[Index]> }],
     options?: CallOptions<unknown, Mode>,
   ): Promise<{ [Index in keyof Jobs]: Outcome<TypesOf<Jobs[Index]>[1], Mode> }>;
-}
-
-/** What a run reads of a step, with the keys of the HTTP API. */
-export interface StepRow extends Omit<StepInfo, "startedAt" | "endedAt" | "until"> {
-  /** Identifies the step within its job, and is not reused even after a retry from the start. */
-  origin: string;
-  /** For an open sleep, wait or call: how long to snooze. */
-  left_ms: number | null;
-  /** Only for comparing steps that have ended: ISO times from muster, or numbers from the fake. */
-  started_at: string | number;
-  ended_at: string | number;
-}
-
-/** What ends a step: a result as JSON, or an error. */
-export interface StepOutcome {
-  result?: string | undefined;
-  error?: { code: string; message: string } | undefined;
-}
-
-/** With `origin`, it closes only that step, and not one that a retry from the start has made. */
-export interface StepSignal extends StepOutcome {
-  origin?: string;
-}
-
-/** What a run writes, with the keys of the HTTP API. */
-export interface StepChange extends StepOutcome, Pick<StepRow, "name" | "type" | "signals"> {
-  state: "open" | "done" | "failed";
-  timeout_ms?: number | undefined;
-  took_ms?: number;
-}
-
-/** Error codes by which a row of the type `run` tells later runs what has happened. */
-export const MARKS = {
-  trying: "muster.trying",
-  lastTry: "muster.last_try",
-  unstored: "muster.unstored",
-  givenUp: "muster.given_up",
-};
-
-/** Returns the number of the step's next try. An interrupted try is repeated at no cost. */
-export function nextTry(row: StepRow | undefined): number {
-  const wasInterrupted = [MARKS.trying, MARKS.lastTry].includes(row?.error?.code ?? "");
-  return (row?.tries ?? 0) + (wasInterrupted ? 0 : 1);
-}
-
-const SIGNALS_MAX = 16;
-const NAME_MAX_BYTES = 128;
-// muster also counts as control characters those that change the direction of text.
-const NAME = /^[^\p{Cc}\p{Surrogate}\u202a-\u202e\u2066-\u2069]+$/u;
-
-export function checkSignals(names: readonly string[]): void {
-  if (!Array.isArray(names) || !names.length || names.length > SIGNALS_MAX)
-    throw invalidError(`name 1 to ${SIGNALS_MAX} signals`);
-  for (const name of names) checkStepName(name, "signal");
-}
-
-export function checkStepName(name: unknown, what = "step"): void {
-  const isText = typeof name === "string" && NAME.test(name);
-  if (isText && new TextEncoder().encode(name).length <= NAME_MAX_BYTES) return;
-  const rule = `use 1 to ${NAME_MAX_BYTES} bytes without control characters`;
-  throw invalidError(`${what} ${JSON.stringify(name)}: the name is not valid; ${rule}`);
 }

@@ -1,15 +1,17 @@
 // A step that calls other jobs. They form a batch, and the collector, which waits for that batch,
 // sends their results to the caller as a signal. Each library's collector serves all the others.
 import { listJobs } from "../api.js";
+import type { StepOutcome, StepRow } from "../backend.js";
 import { batchResults, cancel, currentBackend, getBatch, getJob } from "../client.js";
 import { invalidError, MusterError, Snooze, StepError } from "../errors.js";
+import type { AnyJob, Run } from "../handler.js";
 import { hasEnded, type JobInfo } from "../info.js";
-import { type AnyJob, Job, type Run, storeJobs } from "../job.js";
+import { Job, storeJobs } from "../job.js";
 import { encode, FOR_LINE } from "../json.js";
 import { checkOptions, computeKeyOptions, type JobOptions, mergeOptions } from "../options.js";
 import { isWorthWaiting } from "../transport/failure.js";
-import type { JobRun } from "../worker/run.js";
-import type { IfFailed, StepOutcome, StepRow } from "./api.js";
+import type { IfFailed } from "./api.js";
+import type { StepHost } from "./host.js";
 
 /** Children with the same kind and options. */
 export interface Children {
@@ -39,7 +41,7 @@ const UNWANTED_CODES = ["wrong_state", "too_late", "key_conflict", "not_found", 
 const RETRY_PAUSE_MS = 500;
 
 /** Repeats the requests until muster is back, or the run is stopped. */
-export async function retryThroughOutage<T>(run: JobRun, requests: () => Promise<T>): Promise<T> {
+export async function retryThroughOutage<T>(run: StepHost, requests: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await requests();

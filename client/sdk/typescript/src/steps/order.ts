@@ -1,8 +1,8 @@
 // Makes `run` steps return in the same order in every run: by their stored end, then by number.
 // Ruby's steps/order.rb and Python's _step_order.py work alike. See docs/steps.md.
 import timers from "node:timers";
+import type { StepRow } from "../backend.js";
 import { state } from "../state.js";
-import type { StepRow } from "./api.js";
 
 /** A step that has ended, and has not yet returned in this run. */
 interface Turn {

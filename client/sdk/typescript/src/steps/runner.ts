@@ -1,30 +1,20 @@
 // The steps of one run: replays those that have ended, performs others, and ends the run to wait.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
+import type { StepChange, StepRow } from "../backend.js";
 import { errorCodeAndMessage } from "../bare-error.js";
 import { currentBackend } from "../client.js";
 import { type Duration, parseDuration } from "../duration.js";
 import { findControlError, MusterError, Park, Release, Snooze, StepError } from "../errors.js";
-import type { AnyJob, StoredResult } from "../job.js";
+import type { AnyJob, StoredResult } from "../handler.js";
 import { encode, FOR_LINE } from "../json.js";
-import { checkCount, type JobOptions } from "../options.js";
+import { checkCount, checkStepName, type JobOptions } from "../options.js";
 import { TOO_OLD_CODES } from "../transport/failure.js";
-import type { JobRun } from "../worker/run.js";
-import {
-  type CallOptions,
-  checkSignals,
-  checkStepName,
-  type IfFailed,
-  MARKS,
-  nextTry,
-  type RunOptions,
-  type StepChange,
-  type StepRow,
-  type Steps,
-  type Work,
-} from "./api.js";
+import type { CallOptions, IfFailed, RunOptions, Steps, Work } from "./api.js";
 import * as calls from "./calls.js";
+import type { StepHost } from "./host.js";
 import { KEYS_ROW, letBranchesRun, StepOrder } from "./order.js";
+import { checkSignals, MARKS, nextTry } from "./rows.js";
 import { unstoredValue } from "./values.js";
 
 /** The work of a `run` step while it is being done. */
@@ -79,7 +69,7 @@ function storedError(error: unknown): StepChange["error"] {
 }
 
 export class StepRunner implements Steps {
-  readonly #run: JobRun;
+  readonly #run: StepHost;
   readonly #names = new Set<string>();
   readonly #pending = new Set<Promise<unknown>>();
   readonly #working = new Set<RunningWork>();
@@ -96,7 +86,7 @@ export class StepRunner implements Steps {
   #hasWorked = false;
   #closed = false;
 
-  constructor(run: JobRun) {
+  constructor(run: StepHost) {
     this.#run = run;
   }
 

@@ -1,6 +1,6 @@
 // What a handler gets for the value that a step's work has returned.
 import { Park } from "../errors.js";
-import type { StoredResult } from "../job.js";
+import type { StoredResult } from "../handler.js";
 
 /** Stands in for a value that could not be stored. Reading it parks the job. */
 export class Unstored {

@@ -1,8 +1,8 @@
 // The fake's schedules, by name. As in muster, only a schedule's own source may change it.
+import type { ScheduleEntry, ScheduleStore, Synced } from "../backend.js";
 import { invalidError, MusterError } from "../errors.js";
-import type { ScheduleEntry, Synced } from "../schedules.js";
 
-export class FakeSchedules extends Map<string, ScheduleEntry> {
+export class FakeSchedules extends Map<string, ScheduleEntry> implements ScheduleStore {
   #checkOwner(source: string, name: string): void {
     const owner = this.get(name)?.source ?? source;
     if (owner !== source)

@@ -1,9 +1,10 @@
 // The steps of one job in the fake. Sleeps end at once, and waits when the fake times them out.
 import { isDeepStrictEqual } from "node:util";
+import type { StepChange, StepOutcome, StepRow } from "../backend.js";
 import { invalidError, MusterError } from "../errors.js";
 import { hasEnded, type JobInfo, type StepInfo } from "../info.js";
 import { decode, encode } from "../json.js";
-import { nextTry, type StepChange, type StepOutcome, type StepRow } from "../steps/api.js";
+import { nextTry } from "../steps/rows.js";
 
 type Row = StepRow & StepInfo;
 

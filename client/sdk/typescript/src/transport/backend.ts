@@ -1,12 +1,11 @@
 // The backend that talks to `muster web`: its routes, their answers, and which ones are retried.
-import type { Backend, ResultPage, SteppingRun } from "../client.js";
+import type { Backend, ResultPage, SteppingRun, StepRow, Wait } from "../backend.js";
 import { invalidError } from "../errors.js";
 import type { BatchInfo, JobInfo } from "../info.js";
 import { decodeWithReaderOrFalse, type Reader } from "../json.js";
 import { checkName } from "../options.js";
-import type { StepRow } from "../steps/api.js";
 import { badAnswerFailure, type Failure, TOO_OLD_CODES } from "./failure.js";
-import { Call, type Request, type Wait } from "./http.js";
+import { Call, type Request } from "./http.js";
 import { submitOverHttp } from "./submit.js";
 
 function camelCaseKeys(object: object): object {

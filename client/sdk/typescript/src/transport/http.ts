@@ -1,4 +1,5 @@
 // Requests to `muster web`: its addresses, its errors, and retries.
+import type { Wait } from "../backend.js";
 import { invalidError, MusterError } from "../errors.js";
 import { readEnv, state, timeoutMs } from "../state.js";
 import { badAnswerFailure, type Failure, failureFromError } from "./failure.js";
@@ -21,14 +22,6 @@ export type Response = { status: number; text: string } | { error: unknown; sent
 
 /** Makes one HTTP request. It reports errors in the Response, and never rejects. */
 export type Transport = (request: Request) => Promise<Response>;
-
-export interface Wait {
-  /** How long the server may hold the request while it waits for the job. */
-  ms: number;
-  /** The time limit for the whole call, if it is below the configured timeout. */
-  limitMs: number;
-  signal?: AbortSignal | undefined;
-}
 
 interface CallOptions extends Partial<Wait> {
   /** Each URL gets at most one request, so no time is kept back for a retry. */

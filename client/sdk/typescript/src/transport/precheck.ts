@@ -1,8 +1,8 @@
 // Checks the size of args for submits with `sql` and into the spool, which the broker sees later.
+import type { NewJobs } from "../backend.js";
 import { MusterError } from "../errors.js";
 import { decode } from "../json.js";
 import { Call } from "./http.js";
-import type { NewJobs } from "./submit.js";
 
 const LIMIT_MIN_BYTES = 1024;
 const ANSWER_MS = 1000;

@@ -1,10 +1,11 @@
 // Submits inside the application's PostgreSQL transaction, with muster.submit().
+import type { NewJobs } from "../backend.js";
 import { parseDuration } from "../duration.js";
 import { invalidError } from "../errors.js";
 import { encode } from "../json.js";
 import { type CheckedOptions, KEYS, OPTIONS } from "../options.js";
 import { checkPayloadSizes } from "./precheck.js";
-import { idempotencyKeyOf, type NewJobs } from "./submit.js";
+import { idempotencyKeyOf } from "./submit.js";
 
 /**
  * Runs a statement in the transaction, and returns what the driver returns. `text` has $1, $2 ...

@@ -4,7 +4,7 @@ import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { format } from "node:util";
 import { copyWithBareErrors, toBareError } from "../bare-error.js";
-import type { Run } from "../job.js";
+import type { Run } from "../handler.js";
 import type { JobRun } from "./run.js";
 
 export const currentRun = new AsyncLocalStorage<JobRun>();

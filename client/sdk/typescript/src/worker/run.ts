@@ -19,14 +19,15 @@ import {
   Release,
   Snooze,
 } from "../errors.js";
+import type { AnyJob, ProgressReport, Run } from "../handler.js";
 import { type Hooks, runInsideHooks } from "../hooks.js";
-import type { AnyJob, ProgressReport, Run } from "../job.js";
 import { encode, FOR_LINE } from "../json.js";
 import { formatNotStoredNote } from "../result.js";
 import { type Schema, validate } from "../schema.js";
 import { state } from "../state.js";
 import type { Steps } from "../steps/api.js";
 import { collector } from "../steps/calls.js";
+import type { StepHost } from "../steps/host.js";
 import { StepRunner } from "../steps/runner.js";
 
 /** A job as the worker hands it out. */
@@ -106,7 +107,7 @@ function answerForSnooze({ delay }: Snooze): Answer {
   return ["snooze", `"${parseDuration(delay, "the delay of Snooze")}ms"`];
 }
 
-export class JobRun implements Run {
+export class JobRun implements Run, StepHost {
   readonly id: string;
   readonly kind: string;
   readonly queue: string;

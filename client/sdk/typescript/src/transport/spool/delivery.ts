@@ -1,7 +1,7 @@
 // One pass over the spool's files, in bulk and in order. Each line is stored, refused or held.
 import { setImmediate } from "node:timers/promises";
+import { CHARACTERS_MAX, LINES_MAX } from "../entry.js";
 import { type Failure, isFromProxy, isRefused } from "../failure.js";
-import { CHARACTERS_MAX, LINES_MAX } from "../submit.js";
 import type { BlockedLines } from "./blocked-lines.js";
 import { type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
 import { joinLines, type Line, parseLine } from "./line.js";

@@ -1,7 +1,8 @@
 // Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame.
+import type { Stored } from "../../backend.js";
+import { postLines } from "../entry.js";
 import { concernsAllJobs, type Failure, isFromProxy, isRefused } from "../failure.js";
 import { Call } from "../http.js";
-import { postLines, type Stored } from "../submit.js";
 
 export type Answer = Stored | Failure;
 

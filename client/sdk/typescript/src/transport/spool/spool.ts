@@ -1,23 +1,15 @@
 // The spool: a submit that muster cannot take becomes a file, which is delivered later.
 import { resolve } from "node:path";
+import type { NewJobs } from "../../backend.js";
 import { MusterError } from "../../errors.js";
+import type { SpoolStatus } from "../../info.js";
 import type { SpoolMode } from "../../options.js";
-import type { SpoolStatus } from "../../spooled.js";
 import { readEnv, state } from "../../state.js";
+import { type Entry, failUnsettled, splitIntoRequests, unsettled } from "../entry.js";
 import { concernsAllJobs } from "../failure.js";
 import { checkSettings } from "../http.js";
+import { Outbox, sendAllInOrder, sendDirectly, tryEachUrl } from "../outbox.js";
 import { checkPayloadSize } from "../precheck.js";
-import {
-  type Entry,
-  failUnsettled,
-  type NewJobs,
-  Outbox,
-  sendAllInOrder,
-  sendDirectly,
-  splitIntoRequests,
-  tryEachUrl,
-  unsettled,
-} from "../submit.js";
 import { Background, pause } from "./background.js";
 import { ageMsOf, Folder, reserveTime } from "./folder.js";
 import { followsOthers } from "./line.js";

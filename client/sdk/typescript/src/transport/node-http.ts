@@ -1,0 +1,95 @@
+// Makes requests with Node's own HTTP client, which takes a quarter of the time that fetch takes.
+import http from "node:http";
+import https from "node:https";
+import { isIP, type Socket } from "node:net";
+import type { Transport } from "./http.js";
+
+const IDLE_MAX_MS = 2000;
+const BACKGROUND_CONNECT_MS = 1500;
+const LATE_GRACE_MAX_MS = 2000;
+const idleSince = new WeakMap<Socket, number>();
+
+/**
+ * Closes the connections that have idled for `idleMs`, which a firewall may have dropped. A timer
+ * would not do, since timers stop while a serverless process is frozen. Without `agentRemove`, the
+ * next request could get a closed one from the pool.
+ */
+function closeIdleSockets(agent: http.Agent, idleMs: number): void {
+  const limit = Date.now() - idleMs;
+  for (const sockets of Object.values(agent.freeSockets ?? {}))
+    for (const socket of [...(sockets ?? [])])
+      if ((idleSince.get(socket) ?? Infinity) <= limit) socket.destroy().emit("agentRemove");
+}
+
+/** Lets the process end during the request. A connect would keep it alive, so it gets less time. */
+function unrefRequest(request: http.ClientRequest, giveUp: () => void): void {
+  request.on("socket", (socket) => {
+    socket.unref();
+    if (!socket.connecting) return;
+    const limit = () =>
+      setTimeout(() => socket.connecting && giveUp(), BACKGROUND_CONNECT_MS).unref();
+    if (isIP(request.host)) limit();
+    else socket.once("lookup", limit);
+  });
+}
+
+/**
+ * Returns a function that stops the timer. A timer that is late gets that much time again, since
+ * the event loop was blocked, and the answer may only be waiting to be read.
+ */
+function startTimer(giveUp: () => void, ms: number, background = false): () => void {
+  const dueAt = performance.now() + ms;
+  let timer = setTimeout(() => {
+    const lateMs = Math.max(1, performance.now() - dueAt);
+    timer = setTimeout(giveUp, Math.min(lateMs, LATE_GRACE_MAX_MS)).unref();
+  }, ms);
+  if (background) timer.unref();
+  return () => clearTimeout(timer);
+}
+
+// The global agents keep connections, and have the application's settings for proxies and TLS.
+export const nodeTransport: Transport = ({
+  url,
+  body,
+  timeoutMs,
+  keptTimeoutMs,
+  background,
+  ...options
+}) =>
+  new Promise((resolve) => {
+    const secure = url.startsWith("https:");
+    const client = secure ? https : http;
+    closeIdleSockets(client.globalAgent, IDLE_MAX_MS);
+    const request = client.request(url, options);
+    const giveUp = () => request.destroy(new Error("no answer in time"));
+    const limitMs = request.reusedSocket ? keptTimeoutMs : timeoutMs;
+    const stopTimer = startTimer(giveUp, limitMs, background);
+    if (background) unrefRequest(request, giveUp);
+    let sent = true;
+    const fail = (error: Error) => {
+      stopTimer();
+      closeIdleSockets(client.globalAgent, 0); // what ended this connection may have ended them all
+      resolve({ error, sent });
+    };
+    request.on("error", fail).on("socket", (socket) => {
+      if (!socket.connecting) return;
+      sent = false;
+      socket.once(secure ? "secureConnect" : "connect", () => {
+        sent = true;
+      });
+    });
+    request.on("response", (response) => {
+      const { socket } = response;
+      let text = "";
+      response.setEncoding("utf8").on("error", fail);
+      response.on("data", (part: string) => {
+        text += part;
+      });
+      response.on("end", () => {
+        stopTimer();
+        idleSince.set(socket, Date.now());
+        resolve({ status: response.statusCode ?? 0, text });
+      });
+    });
+    request.end(body);
+  });
