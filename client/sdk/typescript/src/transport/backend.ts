@@ -8,11 +8,16 @@ import { badAnswerFailure, type Failure, TOO_OLD_CODES } from "./failure.js";
 import { Call, type Request } from "./http.js";
 import { submitOverHttp } from "./submit.js";
 
-function camelCaseKeys(object: object): object {
-  const rename = (key: string) => key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
-  return Object.fromEntries(Object.entries(object).map(([key, value]) => [rename(key), value]));
+function camelCase(key: string): string {
+  return key.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
 }
 
+function camelCaseKeys(object: object): object {
+  const entries = Object.entries(object).map(([key, value]) => [camelCase(key), value]);
+  return Object.fromEntries(entries);
+}
+
+// A reader returns false, or throws, if the JSON is not what `muster web` would send.
 export const parseJob: Reader<JobInfo> = (job) => {
   const progress = job.progress && camelCaseKeys(job.progress);
   const steps = job.steps && { steps: job.steps.map(camelCaseKeys) };
@@ -41,13 +46,16 @@ interface RequestOptions {
 function mayRetry({ error, temporary, inDoubt }: Failure, { once, run }: RequestOptions): boolean {
   const wasSent = inDoubt || error.code !== "unreachable";
   if (once && wasSent) return false;
-  if (run && (run.stopped || TOO_OLD_CODES.includes(error.code))) return false;
+  if (run?.stopped) return false;
+  if (run && TOO_OLD_CODES.includes(error.code)) return false;
   return temporary;
 }
 
 /** An export has a job on each line, and becomes an array. Other answers are JSON already. */
 function wrapExportAsArray(path: string, text: string): string {
-  return path === "/v1/jobs/export" ? `[${text.trim().split("\n").join(",")}]` : text;
+  if (path !== "/v1/jobs/export") return text;
+  const lines = text.trim().split("\n");
+  return `[${lines.join(",")}]`;
 }
 
 /** Calls a route that answers with JSON, and retries temporary failures. */
@@ -60,15 +68,19 @@ export async function request<Value>(
   const { wait, body, token, run, brief } = options;
   let call = new Call({ ...wait, brief });
   let query = wait?.ms ? `?wait=${wait.ms}ms` : "";
+
   while (true) {
     let reply = await call.send(method, path + query, body, token);
     if (typeof reply === "string") {
-      const value = decodeWithReaderOrFalse(read, wrapExportAsArray(path, reply));
+      const json = wrapExportAsArray(path, reply);
+      const value = decodeWithReaderOrFalse(read, json);
       if (value) return value;
       reply = badAnswerFailure(call.url, 200);
     }
+
     const isUnsupportedRead = method === "GET" && reply.error.code === "unknown_type";
     if (isUnsupportedRead || !mayRetry(reply, options)) throw reply.error;
+
     const hasTime = await call.failOverAndPause();
     if (!hasTime) {
       if (!run) throw reply.error;
@@ -95,7 +107,8 @@ function batchPath(name: string): string {
 /** Returns `fields` as JSON, with one more key whose value is already JSON. */
 function stringifyWithRaw(fields: object, key: string, json: string | undefined): string {
   const body = JSON.stringify(fields);
-  return json === undefined ? body : `${body.slice(0, -1)},"${key}":${json}}`;
+  if (json === undefined) return body;
+  return `${body.slice(0, -1)},"${key}":${json}}`;
 }
 
 export const httpBackend: Backend = {
@@ -103,16 +116,23 @@ export const httpBackend: Backend = {
   get: (id, wait) => request(parseJob, "GET", jobPath(id), { wait }),
   cancel: (id) => request(parseJob, "POST", `${jobPath(id)}/cancel`),
   batch: (name) => request(parseBatch, "GET", batchPath(name)),
-  results: (name, after) =>
-    request(parseResults, "GET", `${batchPath(name)}/results${after ? `?after=${after}` : ""}`),
+
+  results(name, after) {
+    const query = after ? `?after=${after}` : "";
+    return request(parseResults, "GET", `${batchPath(name)}/results${query}`);
+  },
+
   async replay(run) {
     const body = JSON.stringify({ token: run.token });
-    return (await request(parseRows, "POST", `${jobPath(run.id)}/replay`, { body, run })).steps;
+    const reply = await request(parseRows, "POST", `${jobPath(run.id)}/replay`, { body, run });
+    return reply.steps;
   },
+
   writeStep(run, { result, ...change }) {
     const body = stringifyWithRaw({ token: run.token, ...change }, "result", result);
     return request(parseRow, "POST", `${jobPath(run.id)}/steps`, { body, run });
   },
+
   signal(id, name, { result, error, origin }) {
     const body = stringifyWithRaw({ name, error, origin }, "value", result);
     return request(parseSignal, "POST", `${jobPath(id)}/signals`, { body });

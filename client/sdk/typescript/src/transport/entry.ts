@@ -25,6 +25,8 @@ export interface Entry {
   settle(outcome: Outcome): void;
 }
 
+export type Answer = Stored | Failure;
+
 /** muster's answer for one job. It has either `id` and the tokens, or `error`. */
 interface AnswerLine {
   id?: string;
@@ -44,10 +46,14 @@ let keys: { pid: number | undefined; prefix: string; count: number } | undefined
 export function generateKey(): string {
   const pid = globalThis.process?.pid; // a copy of this process needs a prefix of its own
   if (!keys || keys.pid !== pid) {
-    const prefix = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(16))));
-    keys = { pid, prefix: prefix.slice(0, 22), count: 0 };
+    const randomBytes = crypto.getRandomValues(new Uint8Array(16));
+    const base64 = btoa(String.fromCharCode(...randomBytes));
+    keys = { pid, prefix: base64.slice(0, 22), count: 0 };
   }
-  return keys.prefix + (keys.count++).toString(36).padStart(7, "0");
+
+  const serial = keys.count.toString(36).padStart(7, "0");
+  keys.count++;
+  return keys.prefix + serial;
 }
 
 export const unsettled = (entries: readonly Entry[]) => entries.filter(({ settled }) => !settled);
@@ -59,36 +65,54 @@ export function failUnsettled(entries: readonly Entry[], error: MusterError): vo
 
 /** Returns the entries from `begin` on that fit into one request. */
 export function nextRequest(entries: readonly Entry[], begin: number): Entry[] {
+  const endMax = Math.min(entries.length, begin + LINES_MAX);
   let end = begin;
-  for (let size = 0; end < entries.length && end - begin < LINES_MAX; end++) {
-    size += (entries[end] as Entry).line.length + 1;
-    if (size > CHARACTERS_MAX && end > begin) break;
+  let characters = 0;
+  while (end < endMax) {
+    const entry = entries[end] as Entry;
+    characters += entry.line.length + 1;
+    if (characters > CHARACTERS_MAX && end > begin) break;
+    end++;
   }
   return entries.slice(begin, end);
 }
 
 export function splitIntoRequests(entries: readonly Entry[]): Entry[][] {
   const parts: Entry[][] = [];
-  for (let begin = 0; begin < entries.length; begin += (parts.at(-1) as Entry[]).length)
-    parts.push(nextRequest(entries, begin));
+  let begin = 0;
+  while (begin < entries.length) {
+    const part = nextRequest(entries, begin);
+    parts.push(part);
+    begin += part.length;
+  }
   return parts;
 }
 
-function parseAnswers(text: string, count: number, url: string): (Stored | Failure)[] {
+function parseAnswer(line: AnswerLine): Answer {
+  if (typeof line.id !== "string") return failureFromError(line.error.code, line.error.message);
+  return {
+    id: line.id,
+    watchToken: line.watch_token,
+    batchWatchToken: line.batch_watch_token,
+    duplicate: line.duplicate,
+  };
+}
+
+/** muster ends its answer early only with an error that also holds for the remaining lines. */
+function coversAllLines(answers: readonly Answer[], count: number): boolean {
+  if (answers.length >= count) return answers.length === count;
+
+  const last = answers.at(-1);
+  if (!last || "id" in last || isShardAway(last)) return false;
+  return last.maySpool || last.error.code === "denied";
+}
+
+function parseAnswers(text: string, count: number, url: string): Answer[] {
   try {
-    const lines: AnswerLine[] = JSON.parse(`[${text.trimEnd().replaceAll("\n", ",")}]`);
-    const answers = lines.map((line): Stored | Failure => {
-      const { id, watch_token, batch_watch_token, duplicate, error } = line;
-      if (typeof id === "string")
-        return { id, watchToken: watch_token, batchWatchToken: batch_watch_token, duplicate };
-      return failureFromError(error.code, error.message);
-    });
-    // muster ends its answer early only with an error that holds for the rest.
-    const last = answers.at(-1) as Stored | Failure;
-    const complete =
-      lines.length === count ||
-      ("error" in last && !isShardAway(last) && (last.maySpool || last.error.code === "denied"));
-    if (complete && lines.length <= count) return answers;
+    const elements = text.trimEnd().replaceAll("\n", ",");
+    const lines: AnswerLine[] = JSON.parse(`[${elements}]`);
+    const answers = lines.map(parseAnswer);
+    if (coversAllLines(answers, count)) return answers;
   } catch {} // not muster's JSON
   return [badAnswerFailure(url, 200)];
 }
@@ -98,14 +122,22 @@ export async function postLines(
   call: Call,
   lines: readonly string[],
   temporary: boolean,
-): Promise<(Stored | Failure)[]> {
+): Promise<Answer[]> {
   const body = lines.join("\n");
   // Only the bulk route reads a line that is too long to its end, so that its refusal arrives.
-  const isBulk = lines.length > 1 || (call.options.background && body.length > CHARACTERS_MAX);
-  const order = call.options.inOrder ? "in_order=true&" : "";
-  const route = isBulk ? `/v1/jobs/bulk?watch_tokens=true&${order}` : "/v1/jobs?";
+  const mayBeTooLong = call.options.background && body.length > CHARACTERS_MAX;
+  let route = "/v1/jobs?";
+  if (lines.length > 1 || mayBeTooLong) {
+    route = "/v1/jobs/bulk?watch_tokens=true&";
+    if (call.options.inOrder) route += "in_order=true&";
+  }
+
   const reply = await call.send("POST", `${route}temporary_key=${temporary}`, body);
   const answers = typeof reply === "string" ? parseAnswers(reply, lines.length, call.url) : [reply];
-  if (answers.some((answer) => "id" in answer || endsOutage(answer))) outageOf(call).recordAnswer();
-  return lines.map((_, i) => (answers[i] ?? answers.at(-1)) as Stored | Failure);
+
+  const brokerHasAnswered = answers.some((answer) => "id" in answer || endsOutage(answer));
+  if (brokerHasAnswered) outageOf(call).recordAnswer();
+
+  const lastAnswer = answers.at(-1) as Answer;
+  return lines.map((_, i) => answers[i] ?? lastAnswer);
 }

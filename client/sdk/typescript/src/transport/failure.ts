@@ -58,12 +58,14 @@ export function isOutage({ error, inDoubt }: Failure): boolean {
 }
 
 export function endsOutage({ error: { code } }: Failure): boolean {
-  return [...REFUSED_CODES, ...HELD_CODES].includes(code) && !WEB_CODES.includes(code);
+  if (WEB_CODES.includes(code)) return false;
+  return REFUSED_CODES.includes(code) || HELD_CODES.includes(code);
 }
 
 /** A step's call retries without a time limit, so it must not wait for an upgrade. */
 export function isWorthWaiting({ code, temporary }: MusterError): boolean {
-  return temporary ? !TOO_OLD_CODES.includes(code) : code === "unreachable";
+  if (temporary) return !TOO_OLD_CODES.includes(code);
+  return code === "unreachable";
 }
 
 /** Whether muster is up, and waiting long would only hold up other calls, such as those that could
@@ -102,11 +104,12 @@ export function failureFromError(code: string, message: string, status = 500): F
 /** Builds the Failure for an answer that is not muster's, such as a proxy's error page. */
 export function badAnswerFailure(url: string, status: number): Failure {
   const message = `${url} answered with status ${status}, but not as muster web does`;
+  const error = new MusterError("bad_answer", message);
+  Object.defineProperty(error, "proxyStatus", { value: status }); // not enumerable
+
   const inDoubt = status < 300 || status >= 500;
   return markIfTemporary({
-    error: Object.defineProperty(new MusterError("bad_answer", message), "proxyStatus", {
-      value: status,
-    }),
+    error,
     temporary: inDoubt || TRY_LATER.includes(status),
     inDoubt,
     maySpool: true,

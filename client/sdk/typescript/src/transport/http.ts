@@ -34,6 +34,11 @@ interface CallOptions extends Partial<Wait> {
 }
 
 const DEFAULT_URL = "http://127.0.0.1:7680";
+const BASE_URL = /^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/;
+const VISIBLE_ASCII = /^[!-~]+$/;
+const BACKOFF_BASE_MS = 25;
+const BACKOFF_MAX_MS = 1000;
+const ANSWER_MIN_MS = 250;
 /** `..` as a part of a path, in any spelling. */
 export const DOT_DOT = /(^|[/\\~]|%2f|%5c)(\.|%2e){2}($|[/\\~;]|%2f|%5c)/i;
 // How Node, Bun and Deno report a failed connect. Any other error counts as "may have been sent".
@@ -41,7 +46,8 @@ const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused|error 
 
 export function classifyFetchError(thrown: unknown): { error: unknown; sent: boolean } {
   const error = Object(thrown).cause ?? thrown;
-  return { error, sent: !NOT_CONNECTED.test(`${Object(error).code} ${error}`) };
+  const description = `${Object(error).code} ${error}`;
+  return { error, sent: !NOT_CONNECTED.test(description) };
 }
 
 // fetch hides whether it reuses a connection, so assume that it does after an answer.
@@ -50,8 +56,10 @@ let fetchWasAnswered = false;
 const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal, ...init }) => {
   const controller = new AbortController();
   const abort = () => controller.abort(new Error("no answer in time"));
-  const timer = setTimeout(abort, fetchWasAnswered ? keptTimeoutMs : timeoutMs);
+  const limitMs = fetchWasAnswered ? keptTimeoutMs : timeoutMs;
+  const timer = setTimeout(abort, limitMs);
   signal?.addEventListener("abort", abort);
+
   try {
     const options = { ...init, signal: controller.signal, cache: "no-store", redirect: "manual" };
     const response = await fetch(url, options as RequestInit);
@@ -68,7 +76,9 @@ const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal
 
 function normalizeUrl(text: string): string {
   const url = text.trim().replace(/\/+$/, "");
-  if (/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/.test(url) && URL.canParse?.(url) !== false) return url;
+  const isValid = BASE_URL.test(url) && URL.canParse?.(url) !== false;
+  if (isValid) return url;
+
   const shown = url.replace(/\/\/.*@/, "//...@");
   throw invalidError(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
 }
@@ -84,14 +94,15 @@ export function baseUrls(): readonly string[] {
 
 export function buildHeaders(body: string | undefined, token?: string): Record<string, string> {
   token ??= state.config.token ?? readEnv("MUSTER_API_TOKEN") ?? readEnv("MUSTER_TOKEN");
-  if (token && !/^[!-~]+$/.test(token))
+  if (token && !VISIBLE_ASCII.test(token))
     throw invalidError(
       "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a space or a character that no token has",
     );
-  return {
-    ...(token && { authorization: `Bearer ${token}` }),
-    ...(body && { "content-type": "application/json" }),
-  };
+
+  const headers: Record<string, string> = {};
+  if (token) headers.authorization = `Bearer ${token}`;
+  if (body) headers["content-type"] = "application/json";
+  return headers;
 }
 
 /** Throws if the URL or the token cannot be right. */
@@ -108,6 +119,7 @@ function failureFromResponse(url: string, response: Response): Failure {
     const error = new MusterError("unreachable", text, { cause: response.error });
     return { error, temporary: true, inDoubt: response.sent, maySpool: true, isHeld: false };
   }
+
   const { status, text } = response;
   try {
     const { code, detail } = JSON.parse(text);
@@ -141,7 +153,8 @@ export class Call {
    */
   get #leftMs(): number {
     const { wall, steady } = this.began;
-    return this.limitMs - Math.max(Date.now() - wall, performance.now() - steady);
+    const elapsedMs = Math.max(Date.now() - wall, performance.now() - steady);
+    return this.limitMs - elapsedMs;
   }
 
   /** Makes one request, and returns the text of a successful answer, or the Failure. */
@@ -156,42 +169,53 @@ export class Call {
     const leftMs = this.#leftMs;
     const timeoutMs = Math.max(1, Math.min(shareMs, leftMs));
     const halfMs = this.#waitMs + (leftMs - this.#waitMs) / 2;
-    const response = await (state.transport ?? fetchTransport)({
+    const keptTimeoutMs = this.options.singleTry ? timeoutMs : Math.min(timeoutMs, halfMs);
+
+    const transport = state.transport ?? fetchTransport;
+    const response = await transport({
       method,
       url: this.url + path,
       headers: buildHeaders(body, token),
       body,
       timeoutMs,
-      keptTimeoutMs: this.options.singleTry ? timeoutMs : Math.min(timeoutMs, halfMs),
+      keptTimeoutMs,
       signal: this.options.signal,
       background: this.options.background,
     });
     this.options.signal?.throwIfAborted();
-    if ("status" in response && response.status >= 200 && response.status < 300)
-      return response.text;
+
+    const isSuccess = "status" in response && response.status >= 200 && response.status < 300;
+    if (isSuccess) return response.text;
     return failureFromResponse(this.url, response);
   }
 
   /** Goes on to the next URL. Returns false if each has had its turn. */
   failOver(): boolean {
-    state.failovers = ++this.#failovers;
-    return ++this.#failures % this.urls.length !== 0;
+    this.#failovers++;
+    this.#failures++;
+    state.failovers = this.#failovers;
+    return this.#failures % this.urls.length !== 0;
   }
 
   /** Goes on to the next URL, and pauses when all have failed. Returns false if the time is up. */
   async failOverAndPause(): Promise<boolean> {
-    if (!this.failOver() && this.#leftMs > 0) {
+    const hasUntriedUrl = this.failOver();
+    if (!hasUntriedUrl && this.#leftMs > 0) {
       const rounds = this.#failures / this.urls.length;
       if (this.options.brief && rounds > 1) return false;
-      const pauseMs = Math.min(25 * 2 ** rounds, 1000) * (0.5 + Math.random() / 2);
-      await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, this.#leftMs)));
+
+      const backoffMs = Math.min(BACKOFF_BASE_MS * 2 ** rounds, BACKOFF_MAX_MS);
+      const jitter = 0.5 + Math.random() / 2;
+      const pauseMs = Math.min(backoffMs * jitter, this.#leftMs);
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
+
     this.options.signal?.throwIfAborted();
     return this.hasTime;
   }
 
   /** Whether another request fits. One without time for its answer would end in doubt. */
   get hasTime(): boolean {
-    return this.#leftMs > Math.min(250, this.limitMs / 4);
+    return this.#leftMs > Math.min(ANSWER_MIN_MS, this.limitMs / 4);
   }
 }

@@ -15,10 +15,13 @@ const idleSince = new WeakMap<Socket, number>();
  * next request could get a closed one from the pool.
  */
 function closeIdleSockets(agent: http.Agent, idleMs: number): void {
-  const limit = Date.now() - idleMs;
-  for (const sockets of Object.values(agent.freeSockets ?? {}))
-    for (const socket of [...(sockets ?? [])])
-      if ((idleSince.get(socket) ?? Infinity) <= limit) socket.destroy().emit("agentRemove");
+  const cutoff = Date.now() - idleMs;
+  for (const sockets of Object.values(agent.freeSockets ?? {})) {
+    for (const socket of [...(sockets ?? [])]) {
+      const lastUsedAt = idleSince.get(socket) ?? Infinity;
+      if (lastUsedAt <= cutoff) socket.destroy().emit("agentRemove");
+    }
+  }
 }
 
 /** Lets the process end during the request. A connect would keep it alive, so it gets less time. */
@@ -26,10 +29,13 @@ function unrefRequest(request: http.ClientRequest, giveUp: () => void): void {
   request.on("socket", (socket) => {
     socket.unref();
     if (!socket.connecting) return;
-    const limit = () =>
-      setTimeout(() => socket.connecting && giveUp(), BACKGROUND_CONNECT_MS).unref();
-    if (isIP(request.host)) limit();
-    else socket.once("lookup", limit);
+
+    const giveUpIfConnecting = () => {
+      if (socket.connecting) giveUp();
+    };
+    const startConnectTimer = () => setTimeout(giveUpIfConnecting, BACKGROUND_CONNECT_MS).unref();
+    if (isIP(request.host)) startConnectTimer();
+    else socket.once("lookup", startConnectTimer);
   });
 }
 
@@ -61,23 +67,29 @@ export const nodeTransport: Transport = ({
     const client = secure ? https : http;
     closeIdleSockets(client.globalAgent, IDLE_MAX_MS);
     const request = client.request(url, options);
+
     const giveUp = () => request.destroy(new Error("no answer in time"));
     const limitMs = request.reusedSocket ? keptTimeoutMs : timeoutMs;
     const stopTimer = startTimer(giveUp, limitMs, background);
     if (background) unrefRequest(request, giveUp);
+
     let sent = true;
     const fail = (error: Error) => {
       stopTimer();
       closeIdleSockets(client.globalAgent, 0); // what ended this connection may have ended them all
       resolve({ error, sent });
     };
-    request.on("error", fail).on("socket", (socket) => {
+    request.on("error", fail);
+
+    request.on("socket", (socket) => {
       if (!socket.connecting) return;
       sent = false;
-      socket.once(secure ? "secureConnect" : "connect", () => {
+      const connectEvent = secure ? "secureConnect" : "connect";
+      socket.once(connectEvent, () => {
         sent = true;
       });
     });
+
     request.on("response", (response) => {
       const { socket } = response;
       let text = "";
@@ -91,5 +103,6 @@ export const nodeTransport: Transport = ({
         resolve({ status: response.statusCode ?? 0, text });
       });
     });
+
     request.end(body);
   });

@@ -36,11 +36,13 @@ export class Outage {
   async recordFailedTry({ code }: MusterError): Promise<void> {
     this.#failedAt = performance.now();
     if (code !== "unreachable" || this.#isAsking) return;
+
     const call = new Call({ singleTry: true, background: true });
     this.#isAsking = true;
     do {
       const reply = await call.send("GET", "/readyz").catch(() => "");
-      if (typeof reply === "string" && reply.includes('"ready":true')) this.recordAnswer();
+      const isReady = typeof reply === "string" && reply.includes('"ready":true');
+      if (isReady) this.recordAnswer();
     } while (this.#waitedMs && call.failOver());
     this.#isAsking = false;
   }

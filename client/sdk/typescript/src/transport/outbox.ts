@@ -1,8 +1,8 @@
 // Sends submits: many in one request, and again with the same keys until they are confirmed.
-import type { Stored } from "../backend.js";
 import { MusterError } from "../errors.js";
 import { state } from "../state.js";
 import {
+  type Answer,
   type Entry,
   failUnsettled,
   generateKey,
@@ -15,7 +15,10 @@ import { Call } from "./http.js";
 import { outageOf } from "./outage.js";
 
 /** An entry to try again, and why its last try has failed. */
-type Retry = [Entry, Failure];
+interface Retry {
+  entry: Entry;
+  failure: Failure;
+}
 
 /** What the entries that share a request have in common. */
 interface Mode {
@@ -31,11 +34,13 @@ const FAIL_FAST_MS = 500;
 const COLLECT_MAX_MS = 20;
 
 /** Whether the job's broker is unreachable, and has certainly not received the job. */
-const waitsForShard = ([entry, failure]: Retry) => isShardAway(failure) && !entry.mayExist;
+function waitsForShard({ entry, failure }: Retry): boolean {
+  return isShardAway(failure) && !entry.mayExist;
+}
 
-/** Gives plain jobs new keys, which may lead to a broker that is up. Returns whether any got one. */
+/** Gives plain jobs new keys, which may lead to a broker that is up. Returns true if it did. */
 function renewKeys(retries: readonly Retry[]): boolean {
-  const away = retries.filter(waitsForShard).map(([entry]) => entry);
+  const away = retries.filter(waitsForShard).map(({ entry }) => entry);
   const movable = away.filter(({ hasOwnKey, grouped }) => !hasOwnKey && !grouped);
   for (const entry of movable) {
     const key = generateKey();
@@ -49,22 +54,24 @@ function renewKeys(retries: readonly Retry[]): boolean {
 async function sendOnce(call: Call, entries: Entry[], temporary: boolean): Promise<Retry[]> {
   const lines = entries.map(({ line }) => line);
   const answers = await postLines(call, lines, temporary);
-  const again: Retry[] = [];
+
+  const retries: Retry[] = [];
   for (const [i, entry] of entries.entries()) {
-    const answer = answers[i] as Stored | Failure;
+    const answer = answers[i] as Answer;
     if ("id" in answer) {
       // The original can only be our own earlier try.
       if (!entry.hasOwnKey && !entry.unique) answer.duplicate = false;
       entry.settle(answer);
       continue;
     }
+
     entry.mayExist ||= answer.inDoubt;
     entry.error = answer.error;
-    if (answer.temporary || (call.options.singleTry && answer.maySpool))
-      again.push([entry, answer]);
+    const staysOpen = answer.temporary || (call.options.singleTry && answer.maySpool);
+    if (staysOpen) retries.push({ entry, failure: answer });
     else failUnsettled([entry], answer.error);
   }
-  return again;
+  return retries;
 }
 
 /** Gives each URL one turn, without pauses. Returns a failure if entries remain unsettled. */
@@ -75,10 +82,13 @@ export async function tryEachUrl(
 ): Promise<Failure | undefined> {
   const call = new Call({ limitMs, singleTry: true });
   while (true) {
-    const again = await sendOnce(call, unsettled(entries), temporary);
-    if (!again[0]) return undefined;
-    const mayRetry = renewKeys(again) ? call.hasTime : call.failOver();
-    if (!mayRetry) return again[0][1];
+    const retries = await sendOnce(call, unsettled(entries), temporary);
+    const [first] = retries;
+    if (!first) return undefined;
+
+    const hasNewKeys = renewKeys(retries);
+    const mayRetry = hasNewKeys ? call.hasTime : call.failOver();
+    if (!mayRetry) return first.failure;
   }
 }
 
@@ -94,38 +104,57 @@ async function sendUntilSettled(
   const call = new Call({ inOrder, brief: inOrder });
   const outage = outageOf(call);
   const failsFast = () => !patient && outage.failsFast;
+
   // During an outage, one job at a time probes whether a broker answers.
   for (const entry of entries) {
     if (!failsFast()) break;
     if (entry.settled) continue;
+
     const failure = await tryEachUrl([entry], temporary, FAIL_FAST_MS);
-    if (!failure || !failsFast()) continue;
-    outage.recordFailedTry(failure.error).catch(() => {}); // the next submit reports a wrong setting
-    return failure.error;
+    if (failure && failsFast()) {
+      // This rejects only for an invalid setting, which the next submit reports.
+      outage.recordFailedTry(failure.error).catch(() => {});
+      return failure.error;
+    }
   }
-  let last: Failure | undefined;
-  for (let open = unsettled(entries); open.length; ) {
+
+  let lastFailure: Failure | undefined;
+  let open = unsettled(entries);
+  while (open.length) {
     // Without a broker, probe with one job: it is refused at once, while a bulk request would wait
     // and end in doubt.
-    const count = last?.error.code === "no_broker" ? 1 : open.length;
-    const again = await sendOnce(call, open.slice(0, count), temporary);
-    open = [...again.map(([entry]) => entry), ...open.slice(count)];
-    const hasNewKeys = renewKeys(again);
-    const allWaitForShards = !hasNewKeys && again.filter(waitsForShard).length === open.length;
+    const count = lastFailure?.error.code === "no_broker" ? 1 : open.length;
+    const retries = await sendOnce(call, open.slice(0, count), temporary);
+    const unsent = open.slice(count);
+    open = retries.map(({ entry }) => entry).concat(unsent);
+
+    const hasNewKeys = renewKeys(retries);
+    const allWaitForShards = !hasNewKeys && !unsent.length && retries.every(waitsForShard);
     if (allWaitForShards && !waitForShards) return undefined;
-    last = again[0]?.[1];
-    if (!last) continue;
-    const mayRetry = hasNewKeys ? call.hasTime : await call.failOverAndPause(); // new keys need no pause
-    if (!mayRetry && !inOrder && isOutage(last)) outage.recordTimeout(call);
-    if (!mayRetry || failsFast()) break;
+
+    lastFailure = retries[0]?.failure;
+    if (!lastFailure) continue;
+
+    // New keys may lead to another broker, so they need no pause.
+    const hasTime = hasNewKeys ? call.hasTime : await call.failOverAndPause();
+    if (!hasTime) {
+      if (!inOrder && isOutage(lastFailure)) outage.recordTimeout(call);
+      break;
+    }
+    if (failsFast()) break;
   }
-  return last?.error;
+  return lastFailure?.error;
+}
+
+function toMusterError(error: unknown): MusterError {
+  return error instanceof MusterError ? error : new MusterError("io", String(error));
 }
 
 /** Whether a request ran out of time because of one broker, while others accept jobs. */
 function isSingleBrokerFailure(part: readonly Entry[], { code }: MusterError): boolean {
-  const someStored = part.some(({ settled }) => settled === "stored");
-  return code === "shard_away" || (code !== "no_broker" && someStored);
+  if (code === "shard_away") return true;
+  if (code === "no_broker") return false;
+  return part.some(({ settled }) => settled === "stored");
 }
 
 /** Jobs of groups and batches must not overtake one that its caller may submit again. */
@@ -145,24 +174,29 @@ export async function sendAllInOrder(
   mode: Mode,
   waitForShards = false,
 ): Promise<void> {
-  for (let open = entries, begin = 0, end = 0; begin < open.length; begin = end) {
-    const part = nextRequest(open, begin);
-    end += part.length;
-    const lastError = await sendUntilSettled(part, mode, waitForShards).catch((error) =>
-      error instanceof MusterError ? error : new MusterError("io", String(error)),
-    );
-    if (lastError && (waitForShards || mode.inOrder || !isSingleBrokerFailure(part, lastError)))
-      return failUnsettled(entries, lastError);
-    if (end < open.length) refuseGroupsBehind(part, entries, mode);
-    const held = part.some(({ grouped, settled }) => grouped && !settled);
+  let open = entries;
+  let sentCount = 0;
+  while (sentCount < open.length) {
+    const part = nextRequest(open, sentCount);
+    sentCount += part.length;
+
+    const error = await sendUntilSettled(part, mode, waitForShards).catch(toMusterError);
+    if (error) {
+      const othersMayGoOn = !waitForShards && !mode.inOrder && isSingleBrokerFailure(part, error);
+      if (!othersMayGoOn) return failUnsettled(entries, error);
+    }
+    if (sentCount < open.length) refuseGroupsBehind(part, entries, mode);
+
     // Later jobs of groups must not overtake one that waits or is in doubt.
-    if (held) open = open.filter(({ grouped }, i) => i < end || !grouped);
-    if (lastError)
-      failUnsettled(
-        held ? [...part, ...entries.filter(({ grouped }) => grouped)] : part,
-        lastError,
-      );
+    const holdsUpGroups = part.some(({ grouped, settled }) => grouped && !settled);
+    if (holdsUpGroups) open = open.filter(({ grouped }, i) => i < sentCount || !grouped);
+
+    if (error) {
+      const heldUp = holdsUpGroups ? entries.filter(({ grouped }) => grouped) : [];
+      failUnsettled([...part, ...heldUp], error);
+    }
   }
+
   const waiting = unsettled(entries);
   if (waiting.length) await sendAllInOrder(waiting, mode, true);
 }
@@ -183,10 +217,14 @@ export class Outbox<Item> {
     this.#waiting.push(item);
     if (this.#waiting.length > 1) return; // a flush is already scheduled
     if (this.#inFlight && !this.options.overlap) return;
+
     // Edge runtimes stop a request's work with its response, so there a submit never waits for
-    // another's.
-    if (this.#inFlight && state.transport) this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
-    else void Promise.resolve().then(this.#flush);
+    // another's. Only Node sets `state.transport`.
+    if (this.#inFlight && state.transport) {
+      this.#timer = setTimeout(this.#flush, COLLECT_MAX_MS);
+    } else {
+      void Promise.resolve().then(this.#flush);
+    }
   }
 
   readonly #flush = async (): Promise<void> => {
@@ -194,9 +232,11 @@ export class Outbox<Item> {
     const items = this.#waiting;
     if (!items.length) return;
     this.#waiting = [];
+
     this.#inFlight++;
     await this.send(items);
     this.#inFlight--;
+
     if (state.transport || !this.options.overlap) void this.#flush();
   };
 }

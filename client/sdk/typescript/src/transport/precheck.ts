@@ -13,8 +13,10 @@ let cached: { limit: Promise<number>; at: number } | undefined;
 /** Returns the broker's max-payload, or Infinity if no muster web answers: SQL needs none. */
 export async function fetchMaxPayload({ background = false } = {}): Promise<number> {
   try {
-    const reply = await new Call({ limitMs: ANSWER_MS, background }).send("GET", "/v1/info");
-    return (typeof reply === "string" && JSON.parse(reply).max_payload) || Infinity;
+    const call = new Call({ limitMs: ANSWER_MS, background });
+    const reply = await call.send("GET", "/v1/info");
+    if (typeof reply !== "string") return Infinity;
+    return JSON.parse(reply).max_payload || Infinity;
   } catch {
     return Infinity;
   }
@@ -22,13 +24,16 @@ export async function fetchMaxPayload({ background = false } = {}): Promise<numb
 
 /** The bytes of a msgpack header with this number. It fits the first byte if below `fixed`. */
 function headerSize(number: number, fixed: number, widths = [1, 2, 4]): number {
-  return number < fixed ? 1 : 1 + (widths.find((width) => number < 256 ** width) ?? 8);
+  if (number < fixed) return 1;
+  const width = widths.find((bytes) => number < 256 ** bytes) ?? 8;
+  return 1 + width;
 }
 
 function numberSize(value: number): number {
   if (!Number.isInteger(value)) return 9;
   // A sign takes one bit, so -128 needs as many bytes as 255.
-  return value < 0 ? headerSize(-2 * value - 1, 64) : headerSize(value, 128);
+  if (value < 0) return headerSize(-2 * value - 1, 64);
+  return headerSize(value, 128);
 }
 
 /** The bytes of parsed JSON as msgpack, which is what max-payload counts. */
@@ -39,13 +44,19 @@ function packedSize(value: unknown): number {
   }
   if (typeof value === "number" || typeof value === "bigint") return numberSize(Number(value));
   if (typeof value !== "object" || !value) return 1;
-  const parts: unknown[] = Array.isArray(value) ? value : Object.entries(value).flat();
-  const count = Array.isArray(value) ? parts.length : parts.length / 2;
-  return parts.reduce<number>((sum, part) => sum + packedSize(part), headerSize(count, 16, [2, 4]));
+
+  const isArray = Array.isArray(value);
+  const parts: unknown[] = isArray ? value : Object.entries(value).flat();
+  const count = isArray ? parts.length : parts.length / 2;
+  let size = headerSize(count, 16, [2, 4]);
+  for (const part of parts) size += packedSize(part);
+  return size;
 }
 
 function exceeds(json: string, limit: number): boolean {
-  return 3 * json.length > limit && packedSize(decode(json)) > limit;
+  // A character of JSON takes at most three bytes, so most args need not be decoded.
+  const mayExceed = 3 * json.length > limit;
+  return mayExceed && packedSize(decode(json)) > limit;
 }
 
 export function checkPayloadSize(kind: string, json: string, limit: number): void {
@@ -54,11 +65,17 @@ export function checkPayloadSize(kind: string, json: string, limit: number): voi
   throw new MusterError("too_big", `${problem}; store the data elsewhere, and pass on its name`);
 }
 
+function cachedMaxPayload(): Promise<number> {
+  if (!cached || Date.now() - cached.at > CACHE_MS) {
+    cached = { limit: fetchMaxPayload(), at: Date.now() };
+  }
+  return cached.limit;
+}
+
 export async function checkPayloadSizes({ definition, args }: NewJobs): Promise<void> {
   for (const json of args) {
     if (!exceeds(json, LIMIT_MIN_BYTES)) continue;
-    if (!cached || Date.now() - cached.at > CACHE_MS)
-      cached = { limit: fetchMaxPayload(), at: Date.now() };
-    checkPayloadSize(definition.kind, json, await cached.limit);
+    const limit = await cachedMaxPayload();
+    checkPayloadSize(definition.kind, json, limit);
   }
 }

@@ -32,39 +32,81 @@ export interface SubmittedInSql {
 function encodeRows(jobs: NewJobs): string {
   const rows = jobs.args.map((args, i) => {
     const keys = { ...jobs.keys?.[i], idempotencyKey: idempotencyKeyOf(jobs, i) };
-    return `{"keys":${encode(keys, jobs.definition.kind, { jsonb: true })},"args":${args}}`;
+    const keysJson = encode(keys, jobs.definition.kind, { jsonb: true });
+    return `{"keys":${keysJson},"args":${args}}`;
   });
   return `[${rows.join(",")}]`;
 }
 
+/** A statement's values. All are passed as text, since drivers convert other types differently. */
+class Bindings {
+  readonly values: string[] = [];
+
+  /** Adds a value, and returns its placeholder. */
+  bind(value: string): string {
+    this.values.push(value);
+    return `$${this.values.length}::text`;
+  }
+}
+
+function optionAsText(name: string, value: unknown, type: string): string {
+  if (type === "interval") return `${parseDuration(value, name) / 1000} s`;
+  if (type === "text[]") return `{${JSON.stringify(value).slice(1, -1)}}`;
+  return String(value);
+}
+
+/** Returns a named argument for each option. */
+function bindOptions(options: CheckedOptions, bindings: Bindings): string[] {
+  return Object.entries(options).map(([name, value]) => {
+    const [parameter, type] = OPTIONS[name as keyof CheckedOptions];
+    const placeholder = bindings.bind(optionAsText(name, value, type));
+    return `${parameter} => ${placeholder}::${type}`;
+  });
+}
+
+/** Builds the statement for jobs that share all their options. */
+function buildSingleCall(jobs: NewJobs, bindings: Bindings): string {
+  const functionName = jobs.many ? "submit_many" : "submit";
+  const joinedArgs = jobs.args.join(",");
+  const json = jobs.many ? `[${joinedArgs}]` : joinedArgs;
+  const sqlArguments = [
+    bindings.bind(jobs.definition.kind),
+    `${bindings.bind(json)}::jsonb`,
+    ...bindOptions(jobs.options, bindings),
+  ];
+  return `SELECT muster.${functionName}(${sqlArguments.join(", ")}) AS key`;
+}
+
+/** Builds the statement for jobs whose keys come from their args. */
+function buildCallPerRow(jobs: NewJobs, bindings: Bindings): string {
+  const sharedOptions = { ...jobs.options };
+  delete sharedOptions.idempotencyKey;
+
+  const sqlArguments = [bindings.bind(jobs.definition.kind), "job->'args'"];
+  for (const name of [...KEYS, "idempotencyKey"] as const) {
+    if (name in sharedOptions) continue;
+    const [parameter] = OPTIONS[name];
+    sqlArguments.push(`${parameter} => job->'keys'->>'${name}'`);
+  }
+  sqlArguments.push(...bindOptions(sharedOptions, bindings));
+
+  const rows = bindings.bind(encodeRows(jobs));
+  const select = `SELECT muster.submit(${sqlArguments.join(", ")}) AS key`;
+  return `${select} FROM jsonb_array_elements(${rows}::jsonb) AS job`;
+}
+
+function toTemplate(text: string): TemplateStringsArray {
+  const parts = text.split(/\$\d+/);
+  return Object.assign(parts, { raw: [...parts] });
+}
+
 export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInSql[]> {
   await checkPayloadSizes(jobs);
-  // All values are passed as text, because drivers convert the other types in different ways.
-  const values = [jobs.definition.kind];
-  let text = `SELECT muster.${jobs.many && !jobs.keys ? "submit_many" : "submit"}($1::text, `;
-  if (jobs.keys) {
-    text += "job->'args'";
-    for (const name of [...KEYS, "idempotencyKey"] as const)
-      if (name === "idempotencyKey" || !(name in jobs.options))
-        text += `, ${OPTIONS[name][0]} => job->'keys'->>'${name}'`;
-  } else {
-    values.push(jobs.many ? `[${jobs.args.join(",")}]` : jobs.args.join());
-    text += "$2::text::jsonb";
-  }
-  for (const [name, value] of Object.entries(jobs.options)) {
-    if (jobs.keys && name === "idempotencyKey") continue;
-    const [parameter, type] = OPTIONS[name as keyof CheckedOptions];
-    if (type === "interval") values.push(`${parseDuration(value, name) / 1000} s`);
-    else values.push(type === "text[]" ? `{${JSON.stringify(value).slice(1, -1)}}` : String(value));
-    text += `, ${parameter} => $${values.length}::text::${type}`;
-  }
-  text += ") AS key";
-  if (jobs.keys) {
-    values.push(encodeRows(jobs));
-    text += ` FROM jsonb_array_elements($${values.length}::text::jsonb) AS job`;
-  }
-  const parts = text.split(/\$\d+/);
-  const answer = await sql(text, values, Object.assign(parts, { raw: [...parts] }));
+
+  const bindings = new Bindings();
+  const text = jobs.keys ? buildCallPerRow(jobs, bindings) : buildSingleCall(jobs, bindings);
+  const answer = await sql(text, bindings.values, toTemplate(text));
+
   const rows: unknown = Object(answer).rows ?? answer;
   if (!Array.isArray(rows)) throw invalidError("sql must return what the database driver returns");
   return Array.from(rows, (row) => ({ idempotencyKey: row.key }));

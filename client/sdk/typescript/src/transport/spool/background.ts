@@ -48,12 +48,9 @@ export class Background {
     private readonly isActive: () => boolean,
   ) {
     void repeat(() => this.#waitAndLook());
-    void repeat(() =>
-      pause(SYNC_MS).then(() => folder.sync([...folder.unsynced]).catch(this.#report)),
-    );
-    process
-      .on("beforeExit", () => this.#deliverBeforeExit())
-      .on("exit", (status) => this.#finish(status));
+    void repeat(() => this.#waitAndSync());
+    process.on("beforeExit", () => this.#deliverBeforeExit());
+    process.on("exit", (status) => this.#finish(status));
   }
 
   noteSubmit(): void {
@@ -87,24 +84,36 @@ export class Background {
     });
   }
 
+  async #waitAndSync(): Promise<void> {
+    await pause(SYNC_MS);
+    const names = [...this.folder.unsynced];
+    await this.folder.sync(names).catch(this.#report);
+  }
+
   async #waitAndLook(): Promise<void> {
     await Promise.race([this.#woken, pause(LOOK_MS)]);
     await pause(COLLECT_MS);
     this.#woken = this.#nextWake();
     if (!this.isActive()) return;
+
     const began = performance.now();
     const exit = this.#exit; // an earlier pass may miss the files that the exit waits for
-    const pass = new Pass(this.folder, this.#blocked, (name) => this.#exit?.noteStored(name));
+    const onStored = (name: string) => this.#exit?.noteStored(name);
+    const pass = new Pass(this.folder, this.#blocked, onStored);
     const error: Error | undefined = await this.#tryPass(pass).catch((thrown) => thrown);
     if (error) this.#report(error, pass.failure);
     this.#reportIfOld(error);
+
     const isStuck = Boolean(error) || pass.hasHeldLines;
     const isWorthRetrying = error ? pass.failure?.maySpool : pass.isWorthRetrying;
     if (exit) exit.isFutile = isStuck && !isWorthRetrying;
     if (!isStuck && pass.networkMs) return;
+
     // Files that cannot be delivered, or that another process delivers, must not take much CPU.
     const busyMs = performance.now() - began - pass.networkMs;
-    await this.#rest(Math.min(Math.max(isStuck ? LOOK_MS : 0, REST_FACTOR * busyMs), PAUSE_MAX_MS));
+    const restMinMs = isStuck ? LOOK_MS : 0;
+    const restMs = Math.max(restMinMs, REST_FACTOR * busyMs);
+    await this.#rest(Math.min(restMs, PAUSE_MAX_MS));
     if (isStuck || this.folder.has(this.#newestOwn)) this.#wake();
   }
 
@@ -123,11 +132,14 @@ export class Background {
     // Files that cannot be deleted must not be sent, and a bad folder should show before an outage.
     if (newest || this.#hasSubmitted) this.folder.ensureWritable();
     if (newest) await ifUnlocked(this.folder.path, () => pass.run(newest));
-    if (goal && (pass.hasHeldLines || !this.folder.has(goal))) {
+
+    const outageHasEnded = goal && (pass.hasHeldLines || !this.folder.has(goal));
+    if (outageHasEnded) {
       this.outageFile = undefined;
       const news = pass.hasHeldLines ? "holds jobs, but muster answers again" : "has caught up";
       log("warn", `the spool ${this.folder.path} ${news}`);
     }
+
     if (performance.now() >= this.#refreshAt) void this.#refreshMaxPayload();
   }
 
@@ -141,6 +153,7 @@ export class Background {
   #reportIfOld(cause: Error | undefined): void {
     const oldest = this.folder.usage?.oldest;
     if (!oldest || ageMsOf(oldest) < OLD_AGE_MS || !this.folder.has(oldest)) return;
+
     const minutes = Math.floor(ageMsOf(oldest) / 60_000);
     const text = `spooled jobs have been waiting for ${minutes} minutes`;
     const reason = cause ? `: ${cause.message}` : "";
@@ -156,17 +169,20 @@ export class Background {
   async #deliverBeforeExit(): Promise<void> {
     if (!this.#hasSubmitted || !this.#exitWaitsLeft || !this.isActive()) return;
     this.#hasSubmitted = false; // the event comes again after this wait
-    const end = performance.now() + EXIT_MS;
+
+    const deadline = performance.now() + EXIT_MS;
     const exit = new ExitWait(this.folder);
     this.#exit = exit;
     await exit.wait(() => this.#wake());
-    const givesUp = () => exit.isFutile || performance.now() >= end;
+
+    const givesUp = () => exit.isFutile || performance.now() >= deadline;
     const isEmpty = await this.awaitDelivery(exit.before, givesUp);
     this.#exitWaitsLeft = isEmpty ? this.#exitWaitsLeft - 1 : 0;
   }
 
   #finish(status: number): void {
     this.folder.syncAtExit();
-    if (this.#newestOwn) reportJobsLeft(this.folder, status === 0 && !this.#exit);
+    const hasCalledExit = status === 0 && !this.#exit;
+    if (this.#newestOwn) reportJobsLeft(this.folder, hasCalledExit);
   }
 }

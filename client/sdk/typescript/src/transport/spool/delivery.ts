@@ -1,12 +1,12 @@
 // One pass over the spool's files, in bulk and in order. Each line is stored, refused or held.
 import { setImmediate } from "node:timers/promises";
-import { CHARACTERS_MAX, LINES_MAX } from "../entry.js";
+import { type Answer, CHARACTERS_MAX, LINES_MAX } from "../entry.js";
 import { type Failure, isFromProxy, isRefused } from "../failure.js";
 import type { BlockedLines } from "./blocked-lines.js";
 import { type Folder, ignoreMissing, inGroups, UNFIT } from "./folder.js";
 import { joinLines, type Line, parseLine } from "./line.js";
 import { log } from "./log.js";
-import { type Answer, findGeneralFailure, sendSpooled } from "./sender.js";
+import { findGeneralFailure, sendSpooled } from "./sender.js";
 
 interface ReadFile {
   name: string;
@@ -33,7 +33,7 @@ export class Pass {
   readonly #heldTags = new Set<string>();
   #bytesMax = FIRST_REQUEST_BYTES;
   /** The request that is being filled, and the files that wait for its answer. */
-  readonly #lines: [ReadFile, Line][] = [];
+  readonly #lines: { file: ReadFile; line: Line }[] = [];
   readonly #tags = new Set<string>();
   readonly #files: ReadFile[] = [];
   /** What has been read since the last request, including lines that are not sent. */
@@ -69,15 +69,21 @@ export class Pass {
     const { lines, bytes } = this.#read;
     const isFull = lines === LINES_MAX || bytes + line.raw.length > this.#bytesMax;
     if (isFull || waitsFor(line, this.#tags)) await this.#flush();
+
     this.#read.bytes += line.raw.length;
-    if (++this.#read.lines % LINES_PER_TURN === 0) await setImmediate();
+    this.#read.lines++;
+    if (this.#read.lines % LINES_PER_TURN === 0) await setImmediate();
+
     file.lines.push(line);
     if (line.refusal) return;
+
     const blockedBy = this.blocked.failureOf(line.raw);
     if (blockedBy) file.heldBy = blockedBy;
-    if (blockedBy || this.failure || waitsFor(line, this.#heldTags)) return this.#hold(line);
+    const mustWait = blockedBy || this.failure || waitsFor(line, this.#heldTags);
+    if (mustWait) return this.#hold(line);
+
     for (const tag of line.tags) this.#tags.add(tag);
-    this.#lines.push([file, line]);
+    this.#lines.push({ file, line });
   }
 
   #hold(line: Line): void {
@@ -89,13 +95,22 @@ export class Pass {
     const lines = this.#lines.splice(0);
     this.#tags.clear();
     this.#read = { lines: 0, bytes: 0 };
+
     const began = performance.now();
-    const answers = lines.length ? await sendSpooled(lines.map(([, line]) => line.json)) : [];
+    let answers: Answer[] = [];
+    if (lines.length) {
+      answers = await sendSpooled(lines.map(({ line }) => line.json));
+      this.#bytesMax = Math.min(2 * this.#bytesMax, CHARACTERS_MAX);
+    }
     this.networkMs += performance.now() - began;
+
     this.failure ??= findGeneralFailure(answers);
-    if (lines.length) this.#bytesMax = Math.min(2 * this.#bytesMax, CHARACTERS_MAX);
-    for (const [i, [file, line]] of lines.entries()) this.#record(file, line, answers[i] as Answer);
-    await inGroups(this.#files.splice(0), (file) => this.#finish(file).catch(this.#holdFile));
+    for (const [i, { file, line }] of lines.entries()) {
+      this.#record(file, line, answers[i] as Answer);
+    }
+
+    const files = this.#files.splice(0);
+    await inGroups(files, (file) => this.#finish(file).catch(this.#holdFile));
   }
 
   #record(file: ReadFile, line: Line, answer: Answer): void {
@@ -133,6 +148,7 @@ export class Pass {
   async #finish({ name, lines, heldBy }: ReadFile): Promise<void> {
     if (heldBy) this.#reportHeld(name, heldBy);
     if (!lines.length) return this.folder.refuse(name, [UNFIT]);
+
     const refused = lines.filter(({ refusal }) => refusal);
     const reasons = refused.map(({ refusal }) => String(refusal));
     let left = lines.filter(({ stored }) => !stored);

@@ -27,17 +27,23 @@ export class ExitWait {
   async wait(wake: () => void): Promise<void> {
     const warnAt = performance.now() + SILENT_MS;
     const limit = `this ends after ${timeoutMs() / 1000}s without progress`;
+
     let files = await this.#countBacklog();
-    while (files && !this.isFutile && performance.now() - this.#progressAt < timeoutMs()) {
+    while (files && !this.isFutile && !this.#hasTimedOut) {
       // The process may be killed before it can report what is left.
       if (performance.now() >= warnAt)
         log("warn", `waiting to deliver spooled jobs before exiting: ${limit}`, "exit");
       wake();
       await sleep(POLL_MS + files * PAUSE_PER_FILE_MS);
+
       const left = await this.#countBacklog();
       if (left < files) this.#progressAt = performance.now(); // another process may be delivering
       files = left;
     }
+  }
+
+  get #hasTimedOut(): boolean {
+    return performance.now() - this.#progressAt >= timeoutMs();
   }
 
   /** Counts the files from before the exit, or returns 0 if this process wrote none. */

@@ -4,6 +4,8 @@ import fs from "node:fs";
 import { state } from "../../state.js";
 import { log } from "./log.js";
 
+const DEFAULT_MAX_FILES = 100_000;
+const DEFAULT_MAX_BYTES = 2 ** 30;
 const FILE_MAX_BYTES = 64 << 20;
 const FILE_MAX_LINES = 10_000;
 export const UNFIT = "the file is empty, unreadable, or over 64 MiB or 10,000 lines";
@@ -14,17 +16,35 @@ const RUN_LENGTH = 20_000;
 const GROUP_SIZE = 16;
 
 export const timeOf = (name: string) => Number(name.slice(0, 16));
-export const ageMsOf = (name: string) => Math.max(0, Date.now() - Math.floor(timeOf(name) / 1000));
 const randomWriter = () => crypto.randomUUID().slice(0, 8);
-const bytesOf = (name: string) => Number.parseInt(name.slice(name.lastIndexOf("-") + 1), 10);
+
+export function ageMsOf(name: string): number {
+  const submittedAtMs = Math.floor(timeOf(name) / 1000);
+  return Math.max(0, Date.now() - submittedAtMs);
+}
+
+function bytesOf(name: string): number {
+  const lastField = name.slice(name.lastIndexOf("-") + 1);
+  return Number.parseInt(lastField, 10);
+}
+
+/** Whether this is a temporary file whose writer died before it could rename it. */
+function isAbandoned(name: string): boolean {
+  if (!name.startsWith(".")) return false;
+  const finalName = name.slice(1);
+  return NAME.test(finalName) && ageMsOf(finalName) > ABANDONED_MS;
+}
 
 let nextTime = 0;
 
 /** Reserves `count` microseconds from now on. Date.now() alone would not order two processes. */
 export function reserveTime(count: number): number {
-  const wall = Date.now();
-  const fraction = Math.min(Math.max(performance.timeOrigin + performance.now() - wall, 0), 1);
-  const time = Math.max(Math.floor((wall + fraction) * 1000), nextTime);
+  const wallMs = Date.now();
+  const preciseMs = performance.timeOrigin + performance.now();
+  const fraction = Math.min(Math.max(preciseMs - wallMs, 0), 1);
+  const now = Math.floor((wallMs + fraction) * 1000);
+
+  const time = Math.max(now, nextTime);
   nextTime = time + count;
   return time;
 }
@@ -47,11 +67,14 @@ async function* namesIn(path: string): AsyncGenerator<string> {
   for await (const { name } of entries ?? []) yield name;
 }
 
-async function syncPath(path: string): Promise<void> {
+function openForSync(path: string): Promise<fs.promises.FileHandle | undefined> {
   // Windows syncs only what is open for writing, and no folders.
-  const handle = await (process.platform === "win32"
-    ? fs.promises.open(path, "r+").catch(() => {})
-    : fs.promises.open(path).catch(ignoreMissing));
+  if (process.platform === "win32") return fs.promises.open(path, "r+").catch(() => undefined);
+  return fs.promises.open(path).catch(ignoreMissing);
+}
+
+async function syncPath(path: string): Promise<void> {
+  const handle = await openForSync(path);
   const error = await handle?.sync().catch((error) => error);
   await handle?.close();
   if (error && error.code !== "EINVAL") throw error; // some file systems cannot sync a folder
@@ -62,8 +85,10 @@ export async function inGroups<Item>(
   items: readonly Item[],
   action: (item: Item) => Promise<unknown>,
 ): Promise<void> {
-  for (let at = 0; at < items.length; at += GROUP_SIZE)
-    await Promise.all(items.slice(at, at + GROUP_SIZE).map(action));
+  for (let begin = 0; begin < items.length; begin += GROUP_SIZE) {
+    const group = items.slice(begin, begin + GROUP_SIZE);
+    await Promise.all(group.map(action));
+  }
 }
 
 const packRun = (names: string[]) => Buffer.from(`${names.sort().join("\n")}\n`);
@@ -71,7 +96,8 @@ const packRun = (names: string[]) => Buffer.from(`${names.sort().join("\n")}\n`)
 /** Merges sorted runs, each with a name on each line. Runs compare as their first names do. */
 function* merge(runs: Buffer[]): Generator<string> {
   while (runs.length) {
-    const run = runs.sort(Buffer.compare).shift() as Buffer;
+    runs.sort(Buffer.compare);
+    const run = runs.shift() as Buffer;
     const end = run.indexOf("\n");
     if (end <= 0) continue;
     runs.push(run.subarray(end + 1));
@@ -119,7 +145,11 @@ export class Folder {
 
   #statIfOwn(name: string): fs.Stats | undefined {
     const stats = fs.lstatSync(this.pathOf(name), { throwIfNoEntry: false });
-    if (!stats || (stats.isFile() && stats.uid === (process.geteuid?.() ?? 0))) return stats;
+    if (!stats) return undefined;
+
+    const ownUid = process.geteuid?.() ?? 0;
+    if (stats.isFile() && stats.uid === ownUid) return stats;
+
     const problem = "it belongs to another user, or is not a regular file";
     log("warn", `${this.pathOf(name)} is not delivered: ${problem}`, "foreign");
     return undefined;
@@ -134,10 +164,14 @@ export class Folder {
   async read(name: string): Promise<string[] | undefined> {
     const stats = this.#statIfOwn(name);
     if (!stats) return undefined;
-    const isReadable = stats.mode & 0o400 && stats.size <= FILE_MAX_BYTES;
-    const text = isReadable ? fs.readFileSync(this.pathOf(name), "latin1") : "";
+
+    const isReadable = (stats.mode & 0o400) !== 0;
+    if (!isReadable || stats.size > FILE_MAX_BYTES) return [];
+
+    const text = fs.readFileSync(this.pathOf(name), "latin1");
     const lines = text.replace(/\n$/, "").split("\n", FILE_MAX_LINES + 1);
-    return lines.length <= FILE_MAX_LINES ? lines.filter((raw) => !BLANK.test(raw)) : [];
+    if (lines.length > FILE_MAX_LINES) return [];
+    return lines.filter((raw) => !BLANK.test(raw));
   }
 
   /** Yields the names in no order. */
@@ -149,8 +183,10 @@ export class Folder {
   }
 
   async hasFileBefore(time: number): Promise<boolean> {
-    for await (const name of this.namesBefore(time))
-      if (orElse(() => this.#statIfOwn(name), undefined)) return true;
+    for await (const name of this.namesBefore(time)) {
+      const stats = orElse(() => this.#statIfOwn(name), undefined);
+      if (stats) return true;
+    }
     return false;
   }
 
@@ -166,8 +202,7 @@ export class Folder {
     const usage = new Usage();
     for await (const name of namesIn(this.path)) {
       if (NAME.test(name) && !this.#writtenInSurvey.has(name)) usage.add(name);
-      if (name[0] === "." && NAME.test(name.slice(1)) && ageMsOf(name.slice(1)) > ABANDONED_MS)
-        await fs.promises.unlink(this.pathOf(name)).catch(() => {});
+      if (isAbandoned(name)) await fs.promises.unlink(this.pathOf(name)).catch(() => {});
     }
     for (const name of this.#writtenInSurvey) usage.add(name);
     this.usage = usage;
@@ -176,7 +211,9 @@ export class Folder {
 
   async countRefused(): Promise<number> {
     let count = 0;
-    for await (const name of namesIn(this.pathOf("refused"))) if (name.endsWith(".jsonl")) count++;
+    for await (const name of namesIn(this.pathOf("refused"))) {
+      if (name.endsWith(".jsonl")) count++;
+    }
     return count;
   }
 
@@ -192,19 +229,22 @@ export class Folder {
   }
 
   #checkRoom(size: number): void {
-    const { spoolMaxFiles, spoolMaxBytes } = state.config;
+    const maxFiles = state.config.spoolMaxFiles ?? DEFAULT_MAX_FILES;
+    const maxBytes = state.config.spoolMaxBytes ?? DEFAULT_MAX_BYTES;
     const { files, bytes } = this.usage ?? new Usage();
+
     if (size > FILE_MAX_BYTES) throw new Error("the job has more than 64 MiB");
-    if (files >= (spoolMaxFiles ?? 100_000)) throw new Error("the limit spoolMaxFiles is reached");
-    if (bytes + size > (spoolMaxBytes ?? 2 ** 30))
-      throw new Error("the limit spoolMaxBytes is reached");
+    if (files >= maxFiles) throw new Error("the limit spoolMaxFiles is reached");
+    if (bytes + size > maxBytes) throw new Error("the limit spoolMaxBytes is reached");
   }
 
   /** Writes a file without a sync, and returns its name. */
   write(time: number, text: string): string {
     const size = Buffer.byteLength(text);
     this.#checkRoom(size);
-    const name = `${String(time).padStart(16, "0")}-${this.#writer}-${size}.jsonl`;
+
+    const paddedTime = String(time).padStart(16, "0");
+    const name = `${paddedTime}-${this.#writer}-${size}.jsonl`;
     const hidden = this.pathOf(`.${name}`);
     try {
       this.#create(hidden, text);
@@ -213,6 +253,7 @@ export class Folder {
       fs.rmSync(hidden, { force: true });
       throw error;
     }
+
     this.usage?.add(name);
     if (this.#survey) this.#writtenInSurvey.add(name);
     this.unsynced.add(name);
@@ -237,7 +278,8 @@ export class Folder {
   }
 
   syncAtExit(): void {
-    for (const name of this.unsynced.size ? [...this.unsynced, "."] : []) {
+    if (!this.unsynced.size) return;
+    for (const name of [...this.unsynced, "."]) {
       try {
         const fd = fs.openSync(this.pathOf(name), "r");
         fs.fsyncSync(fd);
@@ -278,17 +320,20 @@ export class Folder {
   /** A refusal that has failed halfway is repeated, and must leave no fragment or second copy. */
   async #appendOnce(name: string, data: Buffer): Promise<void> {
     const old = this.has(name) ? fs.readFileSync(this.pathOf(name)) : Buffer.alloc(0);
-    if (!data.equals(old.subarray(-data.length)))
-      await this.replace(name, Buffer.concat([old, data]));
+    const isAppended = data.equals(old.subarray(-data.length));
+    if (!isAppended) await this.replace(name, Buffer.concat([old, data]));
   }
 
   /** Puts these lines into refused/, or else the whole file. */
   async refuse(name: string, reasons: string[], lines?: Buffer): Promise<void> {
     const target = this.pathOf(`refused/${name}`);
     fs.mkdirSync(this.pathOf("refused"), { recursive: true, mode: 0o700 });
-    await this.#appendOnce(`refused/${name}.txt`, Buffer.from(`${reasons.join("\n")}\n`));
+
+    const explanation = Buffer.from(`${reasons.join("\n")}\n`);
+    await this.#appendOnce(`refused/${name}.txt`, explanation);
     if (lines) await this.#appendOnce(`refused/${name}`, lines);
     else fs.renameSync(this.pathOf(name), target);
+
     await this.sync(["refused"]);
     log("error", `spooled jobs were moved to ${target}: ${reasons[0]}`);
   }

@@ -40,17 +40,20 @@ function asExpired(options: Fields): Fields {
 }
 
 /** The durations that count from the submit. */
-function durationsMs(options: Fields): [string, number][] {
-  return ["delay", "expires_in"].flatMap((name): [string, number][] => {
+function durationsMs(options: Fields): { name: string; ms: number }[] {
+  const durations = [];
+  for (const name of ["delay", "expires_in"]) {
     const text = options[name];
-    const ms = typeof text === "string" && /^\d/.test(text) && parseDuration(text, name);
-    return ms ? [[name, ms]] : [];
-  });
+    if (typeof text !== "string" || !/^\d/.test(text)) continue;
+    const ms = parseDuration(text, name);
+    if (ms) durations.push({ name, ms });
+  }
+  return durations;
 }
 
 function aged(options: Fields, ageMs: number): Fields {
   const result = { ...options };
-  for (const [name, ms] of durationsMs(options)) {
+  for (const { name, ms } of durationsMs(options)) {
     if (name === "expires_in" && ms <= ageMs) return asExpired(options);
     result[name] = `${Math.max(1, ms - ageMs)}ms`; // 0 would bring back the default delay
   }
@@ -64,9 +67,12 @@ function aged(options: Fields, ageMs: number): Fields {
 function agingEncoder(text: string, job: Fields, fileName: string): (() => string) | undefined {
   const end = text.search(END_OF_OPTIONS);
   const options = JSON.parse(`${text.slice(0, end)}}`) as Fields;
-  if (durationsMs(job).some(([name]) => name === "expires_in") && !options.expires_in)
+
+  const expires = durationsMs(job).some(({ name }) => name === "expires_in");
+  if (expires && !options.expires_in)
     throw new Error("invalid: its expires_in comes after its args; put the args last");
   if (!durationsMs(options).length) return undefined;
+
   return () => {
     const current = aged(options, ageMsOf(fileName));
     return JSON.stringify(current).slice(0, -1) + text.slice(end);
@@ -78,7 +84,8 @@ function tagsOf(prefix: string, ...names: unknown[]): string[] {
 }
 
 export function followsOthers({ ordered, debounce, after }: Fields): boolean {
-  return Boolean(ordered || debounce || String(after ?? ""));
+  if (ordered || debounce) return true;
+  return String(after ?? "") !== "";
 }
 
 export function parseLine(raw: string, fileName: string): Line {
@@ -88,11 +95,16 @@ export function parseLine(raw: string, fileName: string): Line {
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
       throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
-    const encode = durationsMs(job).length ? agingEncoder(text, job, fileName) : undefined;
+
+    const hasDurations = durationsMs(job).length > 0;
+    const encode = hasDurations ? agingEncoder(text, job, fileName) : undefined;
     encode?.(); // fails here, for this line alone, if `json` would
-    const keys = tagsOf(`key ${job.queue ?? "default"}`, job.group_key, job.unique_key);
-    const awaited = [...keys, ...tagsOf("batch", job.after)];
-    const follows = followsOthers(encode ? aged(job, ageMsOf(fileName)) : job);
+
+    const queue = job.queue ?? "default";
+    const keyTags = tagsOf(`key ${queue}`, job.group_key, job.unique_key);
+    const awaited = [...keyTags, ...tagsOf("batch", job.after)];
+    const currentOptions = encode ? aged(job, ageMsOf(fileName)) : job;
+    const follows = followsOthers(currentOptions);
     return {
       raw,
       get json() {
@@ -107,5 +119,6 @@ export function parseLine(raw: string, fileName: string): Line {
 }
 
 export function joinLines(lines: readonly Line[]): Buffer {
-  return Buffer.from(lines.map(({ raw }) => `${raw}\n`).join(""), "latin1");
+  const text = lines.map(({ raw }) => `${raw}\n`).join("");
+  return Buffer.from(text, "latin1");
 }

@@ -11,26 +11,38 @@ async function isHeld(path: string): Promise<boolean> {
   const socket = net.connect(path);
   const outcome = await once(socket, "connect").catch((error) => error);
   socket.destroy();
-  if (outcome.code === "ECONNREFUSED") await fs.promises.unlink(path).catch(() => {});
+
+  const isStale = outcome.code === "ECONNREFUSED";
+  if (isStale) await fs.promises.unlink(path).catch(() => {});
   return !outcome.code || outcome.code === "EAGAIN";
 }
 
 /** Returns false if another process has the lock. Where sockets fail, all may deliver. */
 async function acquire(server: net.Server, path: string): Promise<boolean> {
   if (await isHeld(path)) return false;
+
   // Without `exclusive`, the workers of a cluster would share one socket.
-  const listening = once(server.listen({ path, exclusive: true }), "listening");
-  return listening.then(Boolean, async () => !(await isHeld(path)));
+  server.listen({ path, exclusive: true });
+  try {
+    await once(server, "listening");
+    return true;
+  } catch {
+    const hasLostRace = await isHeld(path);
+    return !hasLostRace;
+  }
 }
 
 /** Runs `action`, unless another process has the folder's lock. */
 export async function ifUnlocked(dir: string, action: () => Promise<void>): Promise<void> {
   const path = `${dir}/.lock`;
-  const fd = Buffer.byteLength(path) > SOCKET_PATH_MAX && fs.openSync(dir, "r");
+  const isTooLong = Buffer.byteLength(path) > SOCKET_PATH_MAX;
+  const fd = isTooLong ? fs.openSync(dir, "r") : undefined;
+  const socketPath = fd ? `/proc/self/fd/${fd}/.lock` : path;
+
   const server = net.createServer((socket) => socket.destroy()).unref();
   server.on("error", () => {}); // a failed accept must not end the process
   try {
-    if (await acquire(server, fd ? `/proc/self/fd/${fd}/.lock` : path)) await action();
+    if (await acquire(server, socketPath)) await action();
   } finally {
     server.close();
     if (fd) fs.closeSync(fd);

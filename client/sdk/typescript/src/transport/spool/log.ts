@@ -5,7 +5,8 @@ const loggedAt = new Map<string, number>();
 /** A lasting `condition` is logged at most once a minute. */
 export function log(level: "warn" | "error", text: string, condition?: string): void {
   if (condition) {
-    if (performance.now() - (loggedAt.get(condition) ?? -Infinity) < REPEAT_MS) return;
+    const lastLoggedAt = loggedAt.get(condition) ?? -Infinity;
+    if (performance.now() - lastLoggedAt < REPEAT_MS) return;
     loggedAt.set(condition, performance.now());
   }
   try {

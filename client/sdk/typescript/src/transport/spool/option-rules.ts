@@ -6,8 +6,13 @@ import type { CheckedOptions } from "../../options.js";
 
 type Name = keyof CheckedOptions;
 type ByOption<Value> = { [name in Name]?: Value };
-type Rule = [isValid: (text: string) => boolean, advice: string];
 
+interface Rule {
+  isValid(text: string): boolean;
+  advice: string;
+}
+
+const BATCHES_MAX = 32;
 const JOB_ID = /^[6-9][0-9a-hjkmnp-tv-z]{12}$/;
 const TIME =
   /^(\d{4}-\d\d-\d\d)[T ]((?!24)\d\d:\d\d)(?::(?:[0-5]\d|60)(?:\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/;
@@ -17,27 +22,41 @@ const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}
 const toMs = (text: unknown) => parseDuration(text, "a delay of backoff");
 
 function range(min: string, max: string, parse: (text: string) => number = toMs): Rule {
-  return [(text) => parse(min) <= parse(text) && parse(text) <= parse(max), `${min} to ${max}`];
+  const isValid = (text: string) => {
+    const value = parse(text);
+    return parse(min) <= value && value <= parse(max);
+  };
+  return { isValid, advice: `${min} to ${max}` };
 }
 
 function bytes(max: number): Rule {
-  const fits = (text: string) => Buffer.byteLength(text) <= max && !text.includes("\0");
-  return [fits, `up to ${max} bytes, without a NUL`];
+  const isValid = (text: string) => Buffer.byteLength(text) <= max && !text.includes("\0");
+  return { isValid, advice: `up to ${max} bytes, without a NUL` };
+}
+
+function matching(pattern: RegExp, advice: string): Rule {
+  return { isValid: (text) => pattern.test(text), advice };
 }
 
 function isTime(text: string): boolean {
   const [, day = "", minute, zone] = TIME.exec(text.toUpperCase()) ?? [];
-  return Date.parse(`${day}T${minute}${zone}`) >= 0 && new Date(day).toJSON().startsWith(day);
+  const isFrom1970 = Date.parse(`${day}T${minute}${zone}`) >= 0;
+  if (!isFrom1970) return false;
+  // Date turns a day that does not exist, such as February 30, into one of the next month.
+  return new Date(day).toJSON().startsWith(day);
 }
 
 function isBackoff(text: string): boolean {
   const [, base, cap = base] = BACKOFF.exec(text) ?? [];
-  return base !== undefined && toMs(base) <= toMs(cap) && toMs(cap) <= toMs("3650d");
+  if (base === undefined) return false;
+  return toMs(base) <= toMs(cap) && toMs(cap) <= toMs("3650d");
 }
 
 function areBatches(text: string): boolean {
   const names = text.split(",");
-  return names.every((name, i) => i < 32 && names.indexOf(name) === i && !JOB_ID.test(name));
+  const hasDuplicates = new Set(names).size < names.length;
+  const hasJobId = names.some((name) => JOB_ID.test(name));
+  return names.length <= BATCHES_MAX && !hasDuplicates && !hasJobId;
 }
 
 const RULES: ByOption<Rule> = {
@@ -56,14 +75,17 @@ const RULES: ByOption<Rule> = {
   groupKey: bytes(256),
   uniqueKey: bytes(256),
   meta: bytes(1024),
-  at: [isTime, "a Date from 1970 on, or text like 2030-01-31T09:00:00Z"],
-  backoff: [isBackoff, "one like fixed:30s, or linear:5s:10m with the shorter delay first"],
-  traceparent: [(text) => TRACEPARENT.test(text), "00-TRACEID-PARENTID-FLAGS"],
-  uniqueUntil: [(text) => text === "ended", "started or ended"],
-  idempotencyUntil: [(text) => /^(ended|deleted)$/.test(text), "ended or deleted"],
-  runIf: [(text) => /^(completed|ended|failed)$/.test(text), "completed, ended or failed"],
-  batch: [areBatches, "a name that is not the ID of a job"],
-  after: [areBatches, "up to 32 names of batches, each once"],
+  at: { isValid: isTime, advice: "a Date from 1970 on, or text like 2030-01-31T09:00:00Z" },
+  backoff: {
+    isValid: isBackoff,
+    advice: "one like fixed:30s, or linear:5s:10m with the shorter delay first",
+  },
+  traceparent: matching(TRACEPARENT, "00-TRACEID-PARENTID-FLAGS"),
+  uniqueUntil: matching(/^ended$/, "started or ended"),
+  idempotencyUntil: matching(/^(ended|deleted)$/, "ended or deleted"),
+  runIf: matching(/^(completed|ended|failed)$/, "completed, ended or failed"),
+  batch: { isValid: areBatches, advice: "a name that is not the ID of a job" },
+  after: { isValid: areBatches, advice: "up to 32 names of batches, each once" },
 };
 const NEEDS: ByOption<Name> = {
   ordered: "groupKey",
@@ -85,25 +107,35 @@ const EXCLUDES: ByOption<Name[]> = {
 const UNSET = /^((at|backoff|traceparent|\w+Until)=none|uniqueUntil=started|delay=[0a-z]+|after=)$/;
 
 function checkOption(kind: string, name: Name, given: CheckedOptions): void {
-  const [isValid, advice] = RULES[name] ?? [];
-  if (isValid && !isValid(String(given[name])))
-    throw invalidError(`${kind}: ${name} is not valid; use ${advice}`);
+  const rule = RULES[name];
+  if (rule && !rule.isValid(String(given[name])))
+    throw invalidError(`${kind}: ${name} is not valid; use ${rule.advice}`);
+
   const needed = NEEDS[name];
   if (needed && !given[needed]) throw invalidError(`${kind}: ${name} needs ${needed}`);
+
   const excluded = EXCLUDES[name]?.find((other) => given[other]);
   if (excluded) throw invalidError(`${kind}: ${name} cannot be combined with ${excluded}`);
 }
 
-export function checkOptionRules(kind: string, options: CheckedOptions): void {
+function withoutUnset(options: CheckedOptions): CheckedOptions {
   const isSet = ([name, value]: [string, unknown]) =>
     value !== false && !UNSET.test(`${name}=${value}`);
-  const given: CheckedOptions = Object.fromEntries(Object.entries(options).filter(isSet));
+  return Object.fromEntries(Object.entries(options).filter(isSet));
+}
+
+export function checkOptionRules(kind: string, options: CheckedOptions): void {
+  const given = withoutUnset(options);
   if (given.uniqueKey && !given.groupKey) {
     if (options.ordered === false)
       throw invalidError(`${kind}: uniqueKey needs groupKey unless ordered`);
-    Object.assign(given, { groupKey: given.uniqueKey, ordered: true }); // the key is its group
+    // A unique key without a group is an ordered group of its own.
+    given.groupKey = given.uniqueKey;
+    given.ordered = true;
   }
+
   for (const name of Object.keys(given) as Name[]) checkOption(kind, name, given);
+
   if (given.after?.some((name) => name === given.batch))
     throw invalidError(`${kind}: after cannot name the job's own batch`);
   if (given.debounceMax && toMs(given.debounceMax) < toMs(given.debounce))

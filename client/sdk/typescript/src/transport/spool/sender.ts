@@ -1,10 +1,7 @@
 // Sends spooled lines. If a request is refused as a whole, it finds the lines that are to blame.
-import type { Stored } from "../../backend.js";
-import { postLines } from "../entry.js";
+import { type Answer, postLines } from "../entry.js";
 import { concernsAllJobs, type Failure, isFromProxy, isRefused } from "../failure.js";
 import { Call } from "../http.js";
-
-export type Answer = Stored | Failure;
 
 /** No firewall objects to this line, and `muster web` refuses it without asking a broker. */
 const HARMLESS_LINE = '{"kind":"","idempotency_key":"probe","args":null}';
@@ -21,28 +18,35 @@ export function findGeneralFailure(answers: Answer[]): Failure | undefined {
 /** Returns an answer for each line. */
 export async function sendSpooled(lines: readonly string[]): Promise<Answer[]> {
   const call = newCall();
-  let answers: Answer[];
-  do answers = await sendToOneUrl(call, lines);
-  while (findGeneralFailure(answers) && call.failOver());
-  return answers;
+  while (true) {
+    const answers = await sendToOneUrl(call, lines);
+    if (!findGeneralFailure(answers)) return answers;
+
+    const hasUntriedUrl = call.failOver();
+    if (!hasUntriedUrl) return answers;
+  }
 }
 
 async function sendToOneUrl(call: Call, lines: readonly string[]): Promise<Answer[]> {
   const answers = await post(call, lines);
   const [failure] = failuresOf(answers);
   if (!failure) return answers;
+
   if (isFromProxy(failure) && failure.isHeld) {
     // A single line is sent again too, since the proxy may just have recovered.
     if (await letsOtherJobsThrough(call)) return sendHalves(lines);
     failure.isHeld = false;
-  } else if (lines.length > 1 && (failure.status === 400 || failure.status === 413)) {
-    return sendHalves(lines);
+    return answers;
   }
+
+  const isRefusedAsWhole = failure.status === 400 || failure.status === 413;
+  if (isRefusedAsWhole && lines.length > 1) return sendHalves(lines);
   return answers;
 }
 
 async function letsOtherJobsThrough(call: Call): Promise<boolean> {
-  return failuresOf(await post(call, [HARMLESS_LINE])).some(isRefused);
+  const answers = await post(call, [HARMLESS_LINE]);
+  return failuresOf(answers).some(isRefused);
 }
 
 async function sendHalves(lines: readonly string[]): Promise<Answer[]> {
@@ -50,9 +54,13 @@ async function sendHalves(lines: readonly string[]): Promise<Answer[]> {
   const answers: Answer[] = [];
   for (const half of [lines.slice(0, middle), lines.slice(middle)]) {
     const failure = findGeneralFailure(answers);
-    const send = half.length === 1 ? post : sendToOneUrl;
-    if (failure) answers.push(...half.map(() => failure));
-    else if (half.length) answers.push(...(await send(newCall(), half)));
+    if (failure) {
+      answers.push(...half.map(() => failure));
+    } else if (half.length) {
+      const send = half.length === 1 ? post : sendToOneUrl;
+      const halfAnswers = await send(newCall(), half);
+      answers.push(...halfAnswers);
+    }
   }
   return answers;
 }

@@ -42,7 +42,8 @@ export class Spool {
 
   constructor(dir: string) {
     this.#folder = new Folder(resolve(/* turbopackIgnore: true */ dir));
-    this.#background = new Background(this.#folder, () => !state.fake && currentSpool() === this);
+    const isActive = () => !state.fake && currentSpool() === this;
+    this.#background = new Background(this.#folder, isActive);
   }
 
   submit(jobs: NewJobs, entries: Entry[]): void {
@@ -50,33 +51,42 @@ export class Spool {
     if (mode !== true) this.#background.noteSubmit();
     const time = reserveTime(entries.length);
     const submit = { jobs, entries, mode, time, began: performance.now() };
+
     if (entries[0]?.grouped) this.#grouped.add(submit);
-    else if (mode) (mode === "always" ? this.#always : this.#plain).add(submit);
+    else if (mode === "always") this.#always.add(submit);
+    else if (mode) this.#plain.add(submit);
     else sendDirectly(entries, { temporary: !jobs.options.idempotencyKey, patient: false });
   }
 
   async status(): Promise<SpoolStatus> {
     const { files, bytes, oldest } = await this.#folder.survey();
     const oldestAgeS = oldest ? ageMsOf(oldest) / 1000 : 0;
-    return { files, bytes, oldestAgeS, refused: await this.#folder.countRefused() };
+    const refused = await this.#folder.countRefused();
+    return { files, bytes, oldestAgeS, refused };
   }
 
   async #handleInOrder(submits: Submit[]): Promise<void> {
     while (submits[0]) {
       const { mode } = submits[0];
-      const end = submits.findIndex((submit) => submit.mode !== mode);
-      const run = submits.splice(0, end < 0 ? submits.length : end);
-      if (mode === "always") await this.#spool(run);
-      else await (mode ? this.#tryOrSpool(run) : this.#bypass(run));
+      const firstOther = submits.findIndex((submit) => submit.mode !== mode);
+      const count = firstOther < 0 ? submits.length : firstOther;
+      const sameMode = submits.splice(0, count);
+
+      if (mode === "always") await this.#spool(sameMode);
+      else if (mode) await this.#tryOrSpool(sameMode);
+      else await this.#bypass(sameMode);
     }
   }
 
   async #tryOrSpool(submits: Submit[]): Promise<void> {
-    if (this.#folder.has(this.#background.outageFile)) return this.#spool(submits);
-    const isBehind = submits.some(follows) && (await this.#folder.hasFileBefore(Infinity));
-    const free = submits.filter((submit) => !(isBehind && follows(submit)));
-    const cause = await this.#trySending(free).catch((error: Error) => error);
+    const isInOutage = this.#folder.has(this.#background.outageFile);
+    if (isInOutage) return this.#spool(submits);
+
+    const couldOvertake = submits.some(follows) && (await this.#folder.hasFileBefore(Infinity));
+    const sendable = couldOvertake ? submits.filter((submit) => !follows(submit)) : submits;
+    const cause = await this.#trySending(sendable).catch((error: Error) => error);
     this.#background.noteSubmit(); // only now, so that delivery starts at a URL that answers
+
     if (openEntries(submits).length) await this.#spool(submits, cause);
   }
 
@@ -84,7 +94,8 @@ export class Spool {
   async #trySending(submits: Submit[]): Promise<Error | undefined> {
     let waitedMs = performance.now() - (submits[0]?.began ?? 0);
     for (const part of splitIntoRequests(openEntries(submits))) {
-      const failure = await tryEachUrl(part, false, Math.max(TRY_MS - waitedMs, TRY_MS / 4));
+      const limitMs = Math.max(TRY_MS - waitedMs, TRY_MS / 4);
+      const failure = await tryEachUrl(part, false, limitMs);
       if (failure && concernsAllJobs(failure)) return failure.error;
       if (failure && part[0]?.grouped) break; // later jobs must not overtake these
       waitedMs = 0;
@@ -92,27 +103,36 @@ export class Spool {
     return undefined;
   }
 
-  /** Writes the open jobs to files. From the first that cannot be written, they bypass the spool. */
+  /** Writes the open jobs to files. If a write fails, the remaining jobs bypass the spool. */
   async #spool(submits: Submit[], cause?: Error): Promise<void> {
     const files = new Map<string, Entry[]>();
     const report = ({ message }: Error) =>
       log("error", `the spool ${this.#folder.path} cannot take jobs: ${message}`, "write");
+    const settleAsSpooled = () => {
+      const written = [...files.values()].flat();
+      for (const entry of written) entry.settle({ idempotencyKey: entry.key });
+    };
+
     await this.#write(submits, files).catch(report);
-    if (files.size && (cause || this.#background.outageFile)) this.#background.noteOutage(cause);
+    const isInOutage = Boolean(cause || this.#background.outageFile);
+    if (files.size && isInOutage) this.#background.noteOutage(cause);
+
     const mustSync = submits[0]?.mode !== "always" || this.#folder.unsynced.size > UNSYNCED_MAX;
-    await this.#folder.sync(mustSync ? [...files.keys()] : []).then(() => {
-      for (const entry of [...files.values()].flat()) entry.settle({ idempotencyKey: entry.key });
-    }, report);
+    const namesToSync = mustSync ? [...files.keys()] : [];
+    await this.#folder.sync(namesToSync).then(settleAsSpooled, report);
+
     if (openEntries(submits).length) await this.#bypass(submits);
   }
 
   /** Fails the jobs that muster would certainly refuse. */
-  #check({ jobs: { definition, options, keys, args }, entries }: Submit): void {
+  #check({ jobs, entries }: Submit): void {
+    const { definition, options, keys, args } = jobs;
     for (const [i, entry] of entries.entries()) {
       try {
         checkSettings();
-        const ownKey = entry.hasOwnKey && { idempotencyKey: entry.key };
-        checkOptionRules(definition.kind, { ...options, ...keys?.[i], ...ownKey });
+        const jobOptions = { ...options, ...keys?.[i] };
+        if (entry.hasOwnKey) jobOptions.idempotencyKey = entry.key;
+        checkOptionRules(definition.kind, jobOptions);
         checkPayloadSize(definition.kind, args[i] as string, this.#background.maxPayload);
       } catch (error) {
         failUnsettled([entry], error as MusterError);
@@ -126,7 +146,10 @@ export class Spool {
       this.#check(submit);
       for (const part of splitIntoRequests(unsettled(submit.entries))) {
         const text = part.map(({ line }) => `${line}\n`).join("");
-        const name = this.#folder.write(submit.time++, text);
+        const time = submit.time;
+        submit.time++;
+        const name = this.#folder.write(time, text);
+
         this.#background.noteFile(name);
         for (const entry of part) entry.mayExist = true;
         files.set(name, part);
@@ -138,12 +161,17 @@ export class Spool {
   async #bypass(submits: Submit[]): Promise<void> {
     const { time, began } = submits.at(-1) as Submit;
     const waitedMs = () => performance.now() - began;
+
     const followers = openEntries(submits.filter(follows));
-    const givesUp = () => waitedMs() >= TRY_MS;
-    if (followers.length && !(await this.#background.awaitDelivery(time, givesUp))) {
-      const message = `it could overtake jobs in the spool ${this.#folder.path}; submit it later`;
-      failUnsettled(followers, new MusterError("spool_behind", message));
+    if (followers.length) {
+      const givesUp = () => waitedMs() >= TRY_MS;
+      const hasCaughtUp = await this.#background.awaitDelivery(time, givesUp);
+      if (!hasCaughtUp) {
+        const message = `it could overtake jobs in the spool ${this.#folder.path}; submit it later`;
+        failUnsettled(followers, new MusterError("spool_behind", message));
+      }
     }
+
     const entries = openEntries(submits);
     const sending = sendAllInOrder(entries, { temporary: false, patient: false });
     // Later submits wait as long as one try may take, but not for the retries of an outage.
@@ -157,6 +185,8 @@ const spools = new Map<string, Spool>();
 /** Returns the spool of the configured folder, if there is one, and starts its delivery. */
 export function currentSpool(): Spool | undefined {
   const dir = state.config.spoolDir ?? readEnv("MUSTER_SPOOL");
-  if (dir && !spools.has(dir)) spools.set(dir, new Spool(dir));
-  return dir ? spools.get(dir) : undefined;
+  if (!dir) return undefined;
+
+  if (!spools.has(dir)) spools.set(dir, new Spool(dir));
+  return spools.get(dir);
 }
