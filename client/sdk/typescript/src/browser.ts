@@ -62,7 +62,7 @@ function fetchJson<Value>(url: string): Promise<Value | null | undefined> {
   return answer;
 }
 
-/** Calls `onChange` until the job has ended, and reconnects by itself. Returns a function to stop. */
+/** Calls `onChange` until the job has ended, and reconnects by itself. Returns a stop function. */
 export function watchJob<Result = unknown>(
   { url, id, watchToken }: JobRef,
   onChange: (view: JobView<Result>) => void,

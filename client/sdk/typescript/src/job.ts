@@ -117,25 +117,24 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       // muster cannot tell, since a job without a key is sent with a generated one.
       if (options.idempotencyUntil && !options.idempotencyKey)
         throw invalidError(`${kind}: idempotencyUntil needs idempotencyKey`);
+
       const jsonb = sql !== undefined;
       const args: string[] = [];
       for (const [i, value = {}] of all.entries()) {
         const root = many ? `${kind}: args[${i}]` : `${kind}: args`;
-        args.push(
-          schema
-            ? await encodeWithSchema(schema, value, root, jsonb)
-            : encode(value, root, { jsonb }),
-        );
+        if (schema) args.push(await encodeWithSchema(schema, value, root, jsonb));
+        else args.push(encode(value, root, { jsonb }));
       }
       const keys = computeKeyOptions(kind, submission.options, all);
       const jobs = { definition: this, args, options, keys, many, spool: submission.options.spool };
       if (!jsonb) return storeJobs(jobs);
+
       if (typeof sql !== "function")
         throw invalidError(`${kind}: sql must be a function (text, values)`);
       if (!state.fake) return submitInSql(sql, jobs);
-      return (await storeJobs(jobs)).map(({ id }, i) => ({
-        idempotencyKey: idempotencyKeyOf(jobs, i) ?? id,
-      }));
+
+      const stored = await storeJobs(jobs);
+      return stored.map(({ id }, i) => ({ idempotencyKey: idempotencyKeyOf(jobs, i) ?? id }));
     });
   }
 }

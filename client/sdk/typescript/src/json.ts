@@ -203,7 +203,7 @@ export class Encoder {
   }
 }
 
-/** Returns JSON on one line, or throws an error that names the wrong value, beginning with `root`. */
+/** Returns JSON on one line, or throws an error that names the bad value, starting at `root`. */
 export function encode(value: unknown, root: string, options: EncodeOptions = {}): string {
   return encodeIfPlain(value, options.maxBytes) ?? new Encoder(root, options).encodeDocument(value);
 }

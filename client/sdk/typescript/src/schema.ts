@@ -1,4 +1,4 @@
-// Checks args with a Standard Schema (https://standardschema.dev): Zod, Valibot, ArkType and others.
+// Checks args with a Standard Schema (https://standardschema.dev), such as Zod or Valibot.
 import { invalidError } from "./errors.js";
 import { type Converted, decode, encode, formatValuePath } from "./json.js";
 

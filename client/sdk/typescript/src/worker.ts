@@ -65,7 +65,9 @@ export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): Runnin
   if (!Array.isArray(jobs) || !jobs.every(isJob))
     throw invalidError("work() needs an array of jobs that were made by job()");
   const kinds = indexByKind(jobs);
-  const [runs, hello] = [new Runs(kinds), buildHello(kinds, options)];
+  const runs = new Runs(kinds);
+  const hello = buildHello(kinds, options);
+
   const address = process.env.MUSTER_CHANNEL;
   if (address) return workUnderWorker(address, runs, hello);
   if (state.isWorkerProcess) throw invalidError("work() was called before; pass it all jobs");

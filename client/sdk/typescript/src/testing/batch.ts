@@ -21,9 +21,14 @@ export class FakeBatch<Job extends JobInfo> {
       else if (state === "completed" || error?.code === "not_needed") counts.completed++;
       else counts.lost++;
     }
-    const end = counts.lost ? "failed" : counts.parked ? "parked" : "completed";
-    const state = !this.sealed ? "open" : counts.pending ? "running" : end;
-    return { name: this.name, state, ...counts };
+    return { name: this.name, state: this.#stateFor(counts), ...counts };
+  }
+
+  #stateFor({ pending, lost, parked }: Omit<BatchInfo, "name" | "state">): BatchInfo["state"] {
+    if (!this.sealed) return "open";
+    if (pending) return "running";
+    if (lost) return "failed";
+    return parked ? "parked" : "completed";
   }
 
   get hasEnded(): boolean {

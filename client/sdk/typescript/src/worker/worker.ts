@@ -25,7 +25,7 @@ import {
 } from "./shutdown.js";
 
 export interface RunningWorker {
-  /** Takes no more jobs. Resolves when the running ones have ended, and their results are stored. */
+  /** Takes no more jobs. Resolves when the results of the running ones are stored. */
   close(): Promise<void>;
 }
 
@@ -120,9 +120,16 @@ export function workUnderWorker(address: string, runs: Runs, hello: object): Run
   }
 
   const hasStartHooks = state.config.hooks?.some(({ start }) => start);
-  const started = hasStartHooks
-    ? runStartHooks(runStopHooksInTime).then((ok) => (ok ? serve() : process.exit(1)))
-    : serve();
+  let started: Promise<void> | undefined;
+  if (hasStartHooks) {
+    started = runStartHooks(runStopHooksInTime).then((haveSucceeded) => {
+      if (haveSucceeded) serve();
+      else process.exit(1);
+    });
+  } else {
+    serve();
+  }
+
   return {
     async close() {
       await started;
