@@ -1,10 +1,11 @@
 // What can be done with a job that was submitted: get it, wait for it, cancel it.
 import type { Backend, ResultPage, Stored } from "./backend.js";
-import { type Duration, parseDuration } from "./duration.js";
+import { parseDuration } from "./duration.js";
 import { JobFailedError, MusterError } from "./errors.js";
 import {
   type BatchInfo,
   type BatchResult,
+  type Duration,
   hasEnded,
   type JobInfo,
   type SpoolStatus,

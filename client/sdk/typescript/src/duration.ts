@@ -1,9 +1,6 @@
 // Durations as muster writes them.
 import { invalidError } from "./errors.js";
 
-/** Whole numbers with the units d, h, m, s and ms, in this order: "90s", "1h30m". */
-export type Duration = string;
-
 const DURATION = /^(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$/;
 const UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000, 1];
 

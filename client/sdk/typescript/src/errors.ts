@@ -1,6 +1,5 @@
 // The errors that the library throws, and those with which a handler ends its job.
-import type { Duration } from "./duration.js";
-import type { JobInfo } from "./info.js";
+import type { Duration, JobInfo } from "./info.js";
 
 /**
  * Sets a class's name, and lets `instanceof` accept its errors from another copy of this package.

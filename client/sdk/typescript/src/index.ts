@@ -11,7 +11,6 @@ export {
   type WaitOptions,
   waitFor,
 } from "./client.js";
-export type { Duration } from "./duration.js";
 export {
   Discard,
   Hold,
@@ -36,6 +35,7 @@ export type {
   Attempt,
   BatchInfo,
   BatchResult,
+  Duration,
   JobInfo,
   JobState,
   Progress,

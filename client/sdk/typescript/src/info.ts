@@ -1,6 +1,9 @@
 // The types of jobs, batches and queues as muster reports them. Times are text in RFC 3339, so that
 // all of it can be sent on as JSON.
 
+/** Whole numbers with the units d, h, m, s and ms, in this order: "90s", "1h30m". */
+export type Duration = string;
+
 export type JobState =
   "scheduled" | "ready" | "running" | "completed" | "cancelled" | "expired" | "parked";
 

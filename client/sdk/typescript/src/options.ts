@@ -1,6 +1,7 @@
 // The options of a job, and their names in muster's JSON and SQL.
-import { type Duration, parseDuration } from "./duration.js";
+import { parseDuration } from "./duration.js";
 import { invalidError } from "./errors.js";
+import type { Duration } from "./info.js";
 
 /** Text of up to 256 bytes or a number, or a function that takes it from the submitted args. */
 export type Key<Input> = string | number | ((args: Input) => string | number);

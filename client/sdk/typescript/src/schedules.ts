@@ -1,8 +1,8 @@
 // Schedules from code. Each is stored with its job's options, so the scheduler needs no definition.
 import type { ScheduleEntry, Synced } from "./backend.js";
-import type { Duration } from "./duration.js";
 import { invalidError, type MusterError } from "./errors.js";
 import type { AnyJob } from "./handler.js";
+import type { Duration } from "./info.js";
 import { isJob, type Job } from "./job.js";
 import { decode, encode, isPlainObject } from "./json.js";
 import {

@@ -1,10 +1,12 @@
 // Settings and other state. It is kept on globalThis, because an application may load the package
-// several times: as an ES module and as CommonJS, or once in each bundle.
+// several times: as an ES module and as CommonJS, or once in each bundle. Higher layers plug
+// themselves in here, so this file imports their types, but none of their code.
 import type { FakeBackend } from "./backend.js";
-import { type Duration, parseDuration } from "./duration.js";
+import { parseDuration } from "./duration.js";
 import { invalidError } from "./errors.js";
 import type { Run } from "./handler.js";
 import type { Hooks } from "./hooks.js";
+import type { Duration } from "./info.js";
 import { checkCount, checkSpoolMode, type SpoolMode } from "./options.js";
 import type { Transport } from "./transport/http.js";
 import type { Outage } from "./transport/outage.js";

@@ -1,7 +1,7 @@
 // Durable steps as a handler sees them. See docs/steps.md.
-import type { Duration } from "../duration.js";
 import type { StepError } from "../errors.js";
 import type { AnyJob, StoredResult } from "../handler.js";
+import type { Duration } from "../info.js";
 import type { Job } from "../job.js";
 import type { JobOptions } from "../options.js";
 import type { NameIfKnown, StepValue } from "./values.js";
