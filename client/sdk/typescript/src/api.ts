@@ -42,8 +42,8 @@ export async function api<Reply = unknown>(
   body?: unknown,
   { token }: { token?: string | undefined } = {},
 ): Promise<Reply> {
-  if (state.fake) throw invalidError(`the fake cannot answer api("${method}", "${path}")`);
-  if (DOT_DOT.test(path.replace(/\?.*/s, ""))) throw invalidError("a path cannot contain ..");
+  if (state.fake) throw invalidError(`the fake does not support api("${method}", "${path}")`);
+  if (DOT_DOT.test(path.replace(/\?.*/s, ""))) throw invalidError("the path must not contain '..'");
   const json = body == null ? undefined : encode(body, "body");
   const options = { body: json, token, once: method.toUpperCase() === "POST" };
   return request((reply: Reply) => reply, method, path.replace(/^\/?(v1\/)?/, "/v1/"), options);
@@ -54,13 +54,14 @@ function normalizeFilter(given: JobFilter, job: AnyJob | undefined): Filter {
   for (const [name, value] of Object.entries(given)) {
     if (!KEY_FILTERS.includes(name) && !OPTIONAL_FILTERS.includes(name))
       throw invalidError(
-        `unknown filter "${name}"; use job, ${[...OPTIONAL_FILTERS, ...KEY_FILTERS].join(", ")}`,
+        `unknown filter "${name}"; ` +
+          `valid filters are job, ${[...OPTIONAL_FILTERS, ...KEY_FILTERS].join(", ")}`,
       );
     if (value != null || KEY_FILTERS.includes(name))
-      filter[name] = toKeyText(value, `the filter ${name}`);
+      filter[name] = toKeyText(value, `the ${name} filter`);
   }
   if (filter.uniqueKey && !(filter.kind && filter.queue))
-    throw invalidError("the filter uniqueKey needs job, or kind and queue");
+    throw invalidError("the uniqueKey filter requires either job or both kind and queue");
   return filter;
 }
 

@@ -37,8 +37,9 @@ export async function getJob<Result = unknown>(id: string): Promise<JobInfo<Resu
 
 function warnOfStarvation({ id, kind, queue }: JobInfo): void {
   console.warn(
-    `muster: a handler waits for job ${id} (${kind}), which has been ready in the queue ${queue} ` +
-      "for 10 s. If waiting handlers hold all slots, give it a queue of its own in queueSlots",
+    `muster: a handler is waiting for job ${id} (${kind}), which has been ready ` +
+      `in queue ${queue} for 10 s. Waiting jobs can deadlock if they occupy every slot; ` +
+      "move the awaited job to a queue with dedicated slots (queueSlots)",
   );
 }
 
@@ -154,8 +155,8 @@ export class Submitted<Result = unknown> {
 }
 
 function throwSpooled(): never {
-  const advice = "submit it with `spool: false` where you need one";
-  throw new MusterError("spooled", `the job is safe in the spool, but has no ID yet; ${advice}`);
+  const advice = "submit it with `spool: false` if you need one";
+  throw new MusterError("spooled", `the job was saved to the spool and has no ID yet; ${advice}`);
 }
 
 // The getters are inherited and not enumerable, so printing or copying a handle calls none.

@@ -90,7 +90,7 @@ export class StepError extends MusterError {
   declare readonly child?: { id: string; code: string; message: string };
 
   constructor(step: string, error: JobInfo["error"]) {
-    super(error?.code ?? "Error", `step ${step} has failed: ${error?.message ?? error?.code}`);
+    super(error?.code ?? "Error", `step ${step} failed: ${error?.message ?? error?.code}`);
     this.step = step;
     const [, id, code = "", message = ""] = CHILD_FAILURE.exec(error?.message ?? "") ?? [];
     if (id && this.code === "child_failed") this.child = { id, code, message };
@@ -137,7 +137,7 @@ export class Hold extends Error {
   readonly scope: "group" | "kind" | "queue";
 
   constructor(delay: Duration, { scope = "group" }: { scope?: Hold["scope"] | undefined } = {}) {
-    super(`start no jobs like this one for ${delay}`);
+    super(`put similar jobs on hold for ${delay}`);
     this.delay = delay;
     this.scope = scope;
   }

@@ -54,7 +54,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
     const checked = checkOptions(kind, options);
     for (const name of SUBMIT_ONLY_OPTIONS)
       if (name in checked)
-        throw invalidError(`${kind}: ${name} is an option of a submit, not of job()`);
+        throw invalidError(`${kind}: ${name} must be passed when submitting, not to job()`);
     if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
       throw invalidError(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
     this.kind = kind;
@@ -104,7 +104,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   ): Promise<Submitted<StoredResult<Result>>[]>;
   async submitMany(args: Iterable<Input>, options: Partial<InSql<Input>> = {}): Promise<unknown> {
     if (typeof args !== "object" || !(Symbol.iterator in Object(args)))
-      throw invalidError(`${this.kind}: submitMany() needs an array with the args of each job`);
+      throw invalidError(`${this.kind}: submitMany() expects an array of args, one entry per job`);
     return this.#submit([...args], options, true);
   }
 
@@ -130,7 +130,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       if (!jsonb) return storeJobs(jobs);
 
       if (typeof sql !== "function")
-        throw invalidError(`${kind}: sql must be a function (text, values)`);
+        throw invalidError(`${kind}: sql must be a function that takes (text, values)`);
       if (!state.fake) return submitInSql(sql, jobs);
 
       const stored = await storeJobs(jobs);
@@ -145,7 +145,9 @@ function parseFailureMeta(meta = ""): JobFailure {
     meta,
   );
   if (failure) return failure;
-  throw new Park("the job's meta names no failure; only muster submits a failure handler");
+  throw new Park(
+    "no failure details found in the job's meta; failure handlers cannot be submitted directly",
+  );
 }
 
 export async function storeJobs(jobs: NewJobs): Promise<Submitted[]> {
@@ -164,7 +166,10 @@ export function job<Args = void, Result = unknown, Input = Args>(
   kind: string,
   spec: JobSpec<Args, Result, Input> = {},
 ): Job<Args, Result, Input> {
-  if (typeof spec !== "object") throw invalidError(`write job("${kind}", { run: handler })`);
+  if (typeof spec !== "object")
+    throw invalidError(
+      `job() expects an options object, for example: job("${kind}", { run: handler })`,
+    );
   return new Job(kind, spec);
 }
 

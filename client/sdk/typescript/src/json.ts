@@ -106,7 +106,7 @@ export class Encoder {
 
   #checkSize(bytes: number): void {
     if (bytes <= this.#maxBytes) return;
-    const advice = "keep the data in a file or database, and pass on its name";
+    const advice = "store the data elsewhere and pass a reference to it";
     throw invalidError(`${this.#root} is too large; ${advice}`);
   }
 
@@ -118,27 +118,33 @@ export class Encoder {
     if (value === undefined && this.#options.lenient) return "null";
     if (value === undefined) return this.#throwInvalid("is undefined; use null");
     if (typeof value !== "object")
-      return this.#throwInvalid(`is a ${typeof value}, which JSON lacks`);
+      return this.#throwInvalid(`is a ${typeof value}, which is not JSON serializable`);
     if (this.#path.length === DEPTH_MAX)
-      return this.#throwInvalid(`is circular, or nested more than ${DEPTH_MAX} deep`);
+      return this.#throwInvalid(
+        `contains a circular reference or is nested more than ${DEPTH_MAX} levels deep`,
+      );
     if (Array.isArray(value)) return this.#encodeArray(value);
     return isPlainObject(value) ? this.#encodeObject(value) : this.#encodeInstance(value);
   }
 
   #encodeString(text: string): string {
     if (HALF_SURROGATE.test(text))
-      this.#throwInvalid("has half of a surrogate pair; was it cut off?");
+      this.#throwInvalid(
+        "contains a lone surrogate, which cannot be encoded as UTF-8; was the string truncated?",
+      );
     if (this.#options.jsonb && text.includes("\0"))
-      this.#throwInvalid("has a NUL, which jsonb lacks");
+      this.#throwInvalid("contains a NUL character, which PostgreSQL cannot store in jsonb");
     return JSON.stringify(text);
   }
 
   #encodeNumber(value: number): string {
-    if (!Number.isFinite(value)) this.#throwInvalid(`is ${value}, which JSON lacks`);
+    if (!Number.isFinite(value)) this.#throwInvalid(`is ${value}, which is not JSON serializable`);
     if (Object.is(value, -0)) return "-0.0";
     if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
     if (this.#options.jsonb && Math.abs(value) <= INTEGER_MAX)
-      this.#throwInvalid("is a number beyond 2^53, which jsonb makes an integer; use a BigInt");
+      this.#throwInvalid(
+        "is a number beyond 2^53, which jsonb would convert to an integer; use a BigInt",
+      );
     return value.toExponential(); // its plain digits would be read as an exact integer
   }
 
@@ -167,7 +173,7 @@ export class Encoder {
       const value = (object as Record<string, unknown>)[key];
       if (value === undefined) continue; // reading the missing property gives undefined again
       this.#path.push(key);
-      if (key.includes("\0")) this.#throwInvalid("has a NUL in its name");
+      if (key.includes("\0")) this.#throwInvalid("has a NUL character in its key");
       text += `${text ? "," : ""}${this.#encodeString(key)}:${this.encodeValue(value)}`;
       this.#checkSize(text.length);
       this.#path.pop();
@@ -178,7 +184,7 @@ export class Encoder {
   #encodeInstance(value: { toJSON?: unknown; constructor?: { name: string } }): string {
     const what = `an instance of ${value.constructor?.name || "a class"}`;
     const text: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined;
-    if (text === null) return this.#throwInvalid(`is ${what} without a valid value`);
+    if (text === null) return this.#throwInvalid(`is ${what} with an invalid value`);
     if (this.#options.lenient) {
       if (text !== undefined && text !== value) return this.encodeValue(text);
       // A Map or a Response has its content elsewhere than in fields, and would lose it.
@@ -193,7 +199,7 @@ export class Encoder {
 
   #recordOrRefuseConversion(what: string, arrivesAs: string | number): void {
     const { converted } = this.#options;
-    const complaint = `is ${what}, and would arrive as a ${typeof arrivesAs}; convert it`;
+    const complaint = `is ${what} but would be deserialized as a ${typeof arrivesAs}; convert it`;
     if (!converted) this.#throwInvalid(complaint);
     converted.push({ path: [...this.#path], complaint, arrivesAs });
   }

@@ -149,8 +149,9 @@ export type CheckedOptions = {
 
 export function checkName(name: unknown, what: string): void {
   if (typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name)) return;
-  const rule = "use up to 128 letters, digits and ._:/-, beginning with a letter or digit";
-  throw invalidError(`${what} ${JSON.stringify(name)} is not a valid name; ${rule}`);
+  const rule =
+    "a name of up to 128 characters (letters, digits and ._:/-) that starts with a letter or digit";
+  throw invalidError(`${what} must be ${rule}, got ${JSON.stringify(name)}`);
 }
 
 const STEP_NAME_MAX_BYTES = 128;
@@ -160,8 +161,8 @@ const STEP_NAME = /^[^\p{Cc}\p{Surrogate}\u202a-\u202e\u2066-\u2069]+$/u;
 export function checkStepName(name: unknown, what = "step"): void {
   const isText = typeof name === "string" && STEP_NAME.test(name);
   if (isText && new TextEncoder().encode(name).length <= STEP_NAME_MAX_BYTES) return;
-  const rule = `use 1 to ${STEP_NAME_MAX_BYTES} bytes without control characters`;
-  throw invalidError(`${what} ${JSON.stringify(name)}: the name is not valid; ${rule}`);
+  const rule = `must be a string of 1 to ${STEP_NAME_MAX_BYTES} bytes with no control characters`;
+  throw invalidError(`${what} ${JSON.stringify(name)}: invalid name: ${rule}`);
 }
 
 export function checkSpoolMode(mode: unknown, what: string): void {
@@ -178,7 +179,7 @@ export function toKeyText(value: unknown, what: string): string {
   if (typeof value === "string" || typeof value === "bigint" || Number.isFinite(value))
     return String(value);
   const shown = Object(value) === value ? "an object" : String(value);
-  throw invalidError(`${what} is ${shown}; use a string or number, such as the ID of a user`);
+  throw invalidError(`${what} must be a string or a number (such as a user ID), got ${shown}`);
 }
 
 function checkOption(name: OptionName, value: unknown, what: string): unknown {
@@ -198,7 +199,7 @@ function checkOption(name: OptionName, value: unknown, what: string): unknown {
   if (type === "interval") parseDuration(value, what);
   if (type === "int4" || type === "int8") {
     if (Number.isSafeInteger(value)) return value as number;
-    throw invalidError(`${what} must be a whole number`);
+    throw invalidError(`${what} must be an integer`);
   }
   if (typeof value === "string") return value;
   const time: unknown = type === "timestamptz" && (value as Partial<Date>).toJSON?.();
@@ -218,7 +219,7 @@ export function checkOptions(kind: string, { spool, ...options }: SubmitOptions)
       if (isKeyOption(`${key}Key`))
         throw invalidError(`${kind}: unknown option "${key}"; did you mean "${key}Key"?`);
       const known = [...Object.keys(OPTIONS), "spool"].join(", ");
-      throw invalidError(`${kind}: unknown option "${key}"; the options are ${known}`);
+      throw invalidError(`${kind}: unknown option "${key}"; valid options are ${known}`);
     }
     const name = key as OptionName;
     if (value == null || (isKeyOption(name) && typeof value === "function")) continue;
@@ -258,5 +259,5 @@ export function snakeCaseKeys<Value>(object: Record<string, Value>): Record<stri
 
 export function checkCount(count: number, what: string): void {
   if (!Number.isInteger(count) || count < 1)
-    throw invalidError(`${what} must be a whole number from 1`);
+    throw invalidError(`${what} must be a positive integer`);
 }

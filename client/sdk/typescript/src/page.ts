@@ -53,14 +53,22 @@ function responseIfNotForwarded(
   const changes = request.method !== "GET" && request.method !== "HEAD";
   if (changes && !isSameOrigin(request))
     return problemResponse(403, "denied", "pages of other sites cannot change anything here");
-  if (DOT_DOT.test(route)) return problemResponse(400, "invalid", "a path cannot contain ..");
+  if (DOT_DOT.test(route)) return problemResponse(400, "invalid", "the path must not contain '..'");
   if (query.has("wait") || route.endsWith("/v1/jobs/bulk"))
-    return problemResponse(400, "invalid", "waits and bulk submits must go to muster web itself");
+    return problemResponse(
+      400,
+      "invalid",
+      "wait and bulk submit requests must be sent directly to muster web",
+    );
   if (changes && route.endsWith("/v1/session"))
-    return problemResponse(403, "denied", "sign in and out through the application");
+    return problemResponse(
+      403,
+      "denied",
+      "sign-in and sign-out are handled by the host application",
+    );
   // These routes answer with the values that --hide hides.
   if (/\/v1\/jobs\/[^/]+\/(replay|steps)$/.test(route))
-    return problemResponse(403, "denied", "handlers must send their steps to muster web itself");
+    return problemResponse(403, "denied", "step requests must be sent directly to muster web");
   // Without this stream the page polls, and holds no connection of the application.
   return route.endsWith("/v1/events") ? new Response(null, { status: 204 }) : undefined;
 }
@@ -93,7 +101,7 @@ async function fetchWithFailover(path: string, init: RequestInit): Promise<Respo
 
 async function forward(request: Request, path: string, own: object): Promise<Response> {
   const body = await readBody(request);
-  if (!body) return problemResponse(413, "too_big", "the body is larger than 16 MiB");
+  if (!body) return problemResponse(413, "too_big", "the request body is larger than 16 MiB");
   const sent = [...request.headers].filter(([name]) => REQUEST_HEADERS.includes(name));
   const reply = await fetchWithFailover(path, {
     method: request.method,
@@ -104,13 +112,13 @@ async function forward(request: Request, path: string, own: object): Promise<Res
     signal: AbortSignal.timeout(ANSWER_MS),
   });
   if (!reply)
-    return problemResponse(502, "unreachable", "muster web does not answer; check MUSTER_URL");
+    return problemResponse(502, "unreachable", "muster web is not responding; check MUSTER_URL");
   if (reply.status === 401 || reply.status === 421) {
     await reply.body?.cancel();
     return problemResponse(
       502,
       "denied",
-      "muster web refuses the application; give page() a valid token",
+      "muster web rejected the application's token; pass a valid token to page()",
     );
   }
   const passed = new Headers([...reply.headers].filter(([name]) => RESPONSE_HEADERS.test(name)));
@@ -146,17 +154,24 @@ export function page<In extends Request = Request>(
   options: PageOptions<In>,
 ): Record<"GET" | "POST" | "PUT" | "DELETE", (request: In) => Promise<Response>> {
   if (typeof options?.user !== "function" || !options.base?.startsWith?.("/"))
-    throw invalidError('write page({ base: "/admin/jobs", user: (request) => NAME_OR_NOTHING })');
+    throw invalidError(
+      "page() requires base and user, for example: " +
+        'page({ base: "/admin/jobs", user: (request) => usernameOrNull })',
+    );
   const base = options.base.replace(/\/+$/, "");
 
   async function handle(request: In): Promise<Response> {
     const user = await options.user(request);
     if (!user) return problemResponse(404, "not_found", "not found");
     if (typeof user !== "string")
-      throw invalidError("user returned a value that is not a name or null");
+      throw invalidError("the user callback must return a username or null");
     const { pathname, search, searchParams } = new URL(request.url);
     if (!`${pathname}/`.startsWith(`${base}/`))
-      return problemResponse(400, "invalid", `the path is not below ${base}, the base of page()`);
+      return problemResponse(
+        400,
+        "invalid",
+        `the path is outside the base path ${base} passed to page()`,
+      );
     const path = pathname.slice(base.length);
     const route = routeOf(path);
     const own = responseIfNotForwarded(request, route, searchParams);

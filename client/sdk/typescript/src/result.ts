@@ -14,7 +14,10 @@ export function errorIfResultNotStored(id: string, result: unknown): MusterError
   if (typeof result !== "string") return undefined;
   const subject = `the result of job ${id}`;
   if (CUT.test(result))
-    return new MusterError("too_big", `${subject} was cut at the broker's max-payload`);
+    return new MusterError(
+      "too_big",
+      `${subject} was truncated because it exceeds the broker's max-payload`,
+    );
   const reason = NOT_STORED.exec(result)?.[1];
   if (reason === undefined) return undefined;
   return new MusterError("invalid_result", `${subject} was not stored: ${reason}`);

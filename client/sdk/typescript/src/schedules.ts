@@ -59,8 +59,7 @@ export type Schedule<J = AnyJob> = { job: J & AnyJob } & ArgsField<InputOf<J>> &
 async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEntry> {
   checkName(name, "the schedule");
   const what = `schedule ${name}`;
-  if (!isJob(schedule?.job))
-    throw invalidError(`${what}: job must be a job that was made by job()`);
+  if (!isJob(schedule?.job)) throw invalidError(`${what}: job must be a job created with job()`);
   const { job, args = {}, ...own } = schedule;
   const entry: ScheduleEntry = { ...job.options };
   for (const option of DEPENDENT_OPTIONS) delete entry[option];
@@ -70,8 +69,9 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
   }
   for (const key of KEYS)
     if (entry[key] != null)
-      throw invalidError(`${what} cannot have a ${key}; set \`${key}: null\``);
-  if (!entry.cron === !entry.every) throw invalidError(`${what} needs either cron or every`);
+      throw invalidError(`${what} cannot use the ${key} option; set \`${key}: null\``);
+  if (!entry.cron === !entry.every)
+    throw invalidError(`${what} must specify exactly one of 'cron' and 'every'`);
   const given = Object.entries(entry).filter(([key, value]) => value != null && key !== "spool");
   checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
   const root = `${what}: args`;
@@ -112,9 +112,9 @@ export async function syncSchedules<Jobs>(
   schedules: { [Name in keyof Jobs]: Schedule<Jobs[Name]> },
   { allowEmpty = false }: { allowEmpty?: boolean | undefined } = {},
 ): Promise<Synced> {
-  checkName(set, "the set of schedules");
+  checkName(set, "the schedule set");
   if (!isPlainObject(schedules))
-    throw invalidError("syncSchedules() needs an object with a schedule for each name");
+    throw invalidError("syncSchedules() expects an object that maps names to schedules");
   const entries: Record<string, ScheduleEntry> = {};
   for (const [name, schedule] of Object.entries<Schedule>(schedules as never))
     entries[name] = await buildEntry(name, schedule);

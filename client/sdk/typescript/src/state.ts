@@ -67,13 +67,14 @@ const TIMEOUT_MAX_MS = 5 * 60_000;
 export function timeoutMs(config: Config = state.config): number {
   const ms = parseDuration(config.timeout ?? "10s", "timeout");
   if (ms > 0 && ms <= TIMEOUT_MAX_MS) return ms;
-  throw invalidError(`timeout is "${config.timeout}"; use "1ms" to "5m"`);
+  throw invalidError(`timeout must be between 1ms and 5m, got "${config.timeout}"`);
 }
 
 /** Changes the given settings for the whole process. `undefined` restores the default. */
 export function configure(config: Config): void {
   const unknown = Object.keys(config).find((name) => !SETTINGS.includes(name));
-  if (unknown) throw invalidError(`unknown setting "${unknown}"; there are ${SETTINGS.join(", ")}`);
+  if (unknown)
+    throw invalidError(`unknown setting "${unknown}"; valid settings are ${SETTINGS.join(", ")}`);
   timeoutMs(config); // throws if the timeout is invalid
   if (typeof (config.failFast ?? true) !== "boolean")
     throw invalidError("failFast must be true or false");

@@ -61,7 +61,8 @@ export function fakeJobs(handlers: readonly AnyJob[] = []): FakeJobs {
         for (const entry of fake.entries.values()) {
           if (ran.has(entry.job) || !fake.canRun(entry)) continue;
           ran.add(entry.job);
-          if (ran.size > limit) throw new Error("the jobs submit more jobs without end");
+          if (ran.size > limit)
+            throw new Error("possible infinite loop: jobs keep submitting more jobs");
           await fake.runAttempt(entry);
         }
       }

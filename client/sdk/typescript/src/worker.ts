@@ -32,7 +32,10 @@ function buildHello(
 ): object {
   for (const key of Object.keys(rest))
     console.warn(`muster: ignoring the unknown option "${key}"; use slots, queueSlots or queues`);
-  if (!kinds.size) throw invalidError("no job has a handler; give it `run`, or call its handle()");
+  if (!kinds.size)
+    throw invalidError(
+      "none of the jobs has a handler; add `run` to a job's definition or call its handle()",
+    );
   for (const { kind, failureJob } of kinds.values())
     if (failureJob && !kinds.has(failureJob.kind))
       throw invalidError(
@@ -63,13 +66,14 @@ function buildHello(
  */
 export function work(jobs: readonly AnyJob[], options: WorkOptions = {}): RunningWorker {
   if (!Array.isArray(jobs) || !jobs.every(isJob))
-    throw invalidError("work() needs an array of jobs that were made by job()");
+    throw invalidError("work() expects an array of jobs created with job()");
   const kinds = indexByKind(jobs);
   const runs = new Runs(kinds);
   const hello = buildHello(kinds, options);
 
   const address = process.env.MUSTER_CHANNEL;
   if (address) return workUnderWorker(address, runs, hello);
-  if (state.isWorkerProcess) throw invalidError("work() was called before; pass it all jobs");
+  if (state.isWorkerProcess)
+    throw invalidError("work() was already called; pass all jobs in a single call");
   return workInsideApplication(runs, hello);
 }

@@ -26,7 +26,7 @@ function readTextOrEmpty(name: string): string {
     const bytes = readFileSync(name);
     const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
     const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-    if (text.includes("\0")) throw new Error("it is not text in UTF-8");
+    if (text.includes("\0")) throw new Error("not a UTF-8 text file");
     return text.replace(/\r\n?/g, "\n");
   } catch (error) {
     return fail(`cannot read ${name}: ${(error as Error).message}`);
@@ -70,7 +70,9 @@ export function readEnvFiles(mode: Mode, warn?: (message: string) => void): Vari
       const value = lookUpExpandedValue(bare ?? braced);
       // The message leaves out what follows the $, which may be part of a password.
       if (bare && value === undefined && !isNext) {
-        warn?.(`${name} in .env names a variable that is not set; to keep a $, use single quotes`);
+        warn?.(
+          `${name} in .env references an undefined variable; use single quotes for a literal $`,
+        );
       }
       return value || replaceReferences(name, fallback);
     });

@@ -24,7 +24,7 @@ async function portIfFree(host: string, port: number): Promise<number | undefine
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "EADDRINUSE") return undefined;
-    fail(`a debugger cannot listen on ${host}:${port} (${code}); use --inspect=[HOST:]PORT`);
+    fail(`the debugger cannot listen on ${host}:${port} (${code}); use --inspect=[HOST:]PORT`);
   }
   const { port: free } = server.address() as AddressInfo;
   await once(server.close(), "close");
@@ -54,7 +54,7 @@ export async function chooseDebugAddress(flags: string[]): Promise<string | unde
   // `npm run` and `npx` also obey NODE_OPTIONS, and may hold the port, so try the next ones.
   for (let next = port; next < port + PORTS_TO_TRY; next++) {
     const free = await portIfFree(host, next);
-    if (free && next > port) warn(`port ${port} is in use, so the debugger's port is ${free}`);
+    if (free && next > port) warn(`port ${port} is in use; the debugger will use port ${free}`);
     if (free) return `${host}:${free}`;
   }
   return fail(`port ${port} is in use; choose another for the debugger with --inspect=PORT`);

@@ -50,8 +50,9 @@ function typeStrippingFlags(file: string): string[] {
 function warnAboutDecorators(file: string): void {
   if (!TYPESCRIPT.test(file) || !readCompilerOptions(file).emitDecoratorMetadata) return;
   warn(
-    `${file} runs without the emitDecoratorMetadata of its tsconfig.json. If your jobs need it, ` +
-      "as with NestJS or TypeORM, compile them with tsc, and name the compiled file instead",
+    `emitDecoratorMetadata in tsconfig.json is ignored when running ${file}. ` +
+      "If your jobs need it, as with NestJS or TypeORM, " +
+      "compile them with tsc and pass the compiled file instead",
   );
 }
 
@@ -61,7 +62,7 @@ function shellQuote(word: string): string {
 
 async function launchJobsFile(command: string, file: string, flags: string[]): Promise<void> {
   if (!isFile(file))
-    fail(`there is no file ${resolve(file)}; name the file that exports your jobs`);
+    fail(`file ${resolve(file)} not found; specify the file that exports your jobs`);
   const mode: Mode = command === "dev" ? "development" : "production";
   const variables = { ...process.env, ...readEnvFiles(mode, warn) };
   const options = flags.filter((flag) => !INSPECT.test(flag));
@@ -73,7 +74,10 @@ async function launchJobsFile(command: string, file: string, flags: string[]): P
   warnAboutDecorators(file);
   if (command === "dev" && variables.MUSTER_CHANNEL?.startsWith("tcp://")) {
     if (options.length > 0) {
-      fail(`with MUSTER_CHANNEL set, only the handlers run here; give ${options[0]} to the server`);
+      fail(
+        `${options[0]} cannot be used when MUSTER_CHANNEL is set, ` +
+          "because this process only runs handlers; pass it to the server instead",
+      );
     }
     return (await import("./remote.js")).runHandlersWithReload(args);
   }
@@ -102,7 +106,9 @@ if (takesFile && args.some(isHelp) && !args.includes("--")) {
 } else if (file !== undefined) {
   await launchJobsFile(command, file, args.toSpliced(at, 1));
 } else if (command === "work") {
-  fail("name the file that exports your jobs: muster work FILE [options]");
+  fail(
+    "the first argument must be the file that exports your jobs; usage: muster work FILE [options]",
+  );
 } else {
   if (args.length === 0 && (command === "help" || isHelp(command))) console.log(USAGE);
   runProgram("muster", words);

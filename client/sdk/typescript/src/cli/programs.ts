@@ -46,7 +46,9 @@ export function runProgram(name: string, args: string[]): void {
   const child = spawn(path, args, { stdio: "inherit", detached: true });
   child.on("error", (error: NodeJS.ErrnoException) => {
     const why =
-      error.code === "ENOENT" ? "it needs glibc; use the programs of `./run release`" : error.code;
+      error.code === "ENOENT"
+        ? "this build requires glibc; use the binaries built by `./run release`"
+        : error.code;
     fail(`cannot start ${path}: ${why}`);
   });
   if (child.pid === undefined) return;

@@ -58,7 +58,8 @@ const exported: Exports = { ...named, ...(isJob(named.default) ? {} : (named.def
 const jobs = [...new Set(Object.values(exported).flat().filter(isJob))];
 if (jobs.length === 0) {
   exitWithError(
-    `${file} exports no job; write: export const hello = job("hello", { run: async () => {} })`,
+    `${file} does not export any jobs; add one, for example: ` +
+      'export const hello = job("hello", { run: async () => {} })',
   );
 }
 try {

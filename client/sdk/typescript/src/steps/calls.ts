@@ -74,8 +74,8 @@ export async function refuseOwnOrderedGroup(
   // A unique key without a group is an ordered group of its own.
   if (ordered || uniqueKey === caller.groupKey)
     throw invalidError(
-      `${job.kind} would wait behind its caller in the ordered group ${caller.groupKey}; ` +
-        "give it another group or queue",
+      `the child job ${job.kind} would deadlock with its parent in ordered group ` +
+        `${caller.groupKey}; use a different group or queue`,
     );
 }
 
@@ -140,7 +140,7 @@ async function cancelChildren(batch: string): Promise<boolean> {
 export async function failIfCallTimedOut(caller: Run, row: StepRow): Promise<StepRow> {
   if (row.type !== "call" || row.state !== "timeout") return row;
   if (!(await cancelChildren(`${caller.id}/${row.origin}`))) throw new Snooze("1s");
-  const error = { code: "timeout", message: "its jobs have not ended in time" };
+  const error = { code: "timeout", message: "timed out waiting for child jobs" };
   return { ...row, state: "failed", error };
 }
 
@@ -176,7 +176,10 @@ async function readOutcomeOrSnooze(
 ): Promise<StepOutcome> {
   const { state, lost, pending } = await getBatch(batch);
   if (!if_failed && (lost || state === "failed"))
-    throw new MusterError("batch_failed", `a job of ${batch} was cancelled, expired or deleted`);
+    throw new MusterError(
+      "batch_failed",
+      `a job in batch ${batch} expired, or was cancelled or deleted`,
+    );
   // Somebody may retry a parked child, or has just done so.
   if (if_failed ? pending : state !== "completed") throw new Snooze("1m");
   const results = new Map<string, unknown>();

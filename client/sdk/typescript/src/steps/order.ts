@@ -20,8 +20,8 @@ const TICK_MS = 2;
 /** How many ticks to wait for a stored step that the handler has not reached. */
 const PATIENCE = 500;
 const TOO_LATE =
-  "reached too late, so steps may return in a different order than in earlier runs; " +
-  "unless the code has changed, move slow work and locks into the steps";
+  "reached too late during replay, so steps may return in a different order than in " +
+  "earlier runs; unless the code has changed, move slow work and locks into the steps";
 // These are read before a test installs fake timers.
 const { nextTick } = process;
 const { setTimeout } = timers;

@@ -33,7 +33,7 @@ type WaitOptions = Parameters<Steps["wait"]>[1];
 const STEPS_MAX = 1000;
 /** Errors that no retry can cure. */
 const MISUSE_CODES = ["invalid", "too_big", "key_conflict", "too_few_members"];
-const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for its jobs" };
+const WAITING = { sleep: "sleeping", wait: "waiting for a signal", call: "waiting for child jobs" };
 const currentWork = new AsyncLocalStorage<RunningWork>();
 
 const neverSettles = () => new Promise<never>(() => {});
@@ -100,8 +100,8 @@ export class StepRunner implements Steps {
   async run<Value>(name: string, work: Work<Value>, { attempts }: RunOptions = {}) {
     const { result } = await this.#performStep(name, "run", async (row) => {
       if (row?.error?.code === MARKS.givenUp)
-        throw misuseError(name, `an earlier run has given it up after ${row.error.message}`);
-      if (typeof work !== "function") throw misuseError(name, "its work is not a function");
+        throw misuseError(name, `an earlier run abandoned this step after ${row.error.message}`);
+      if (typeof work !== "function") throw misuseError(name, "the step body must be a function");
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
       if (this.#hasWorked && this.#run.draining) throw new Release();
@@ -158,7 +158,7 @@ export class StepRunner implements Steps {
   ): Promise<Results> {
     const submit: Perform = async (stored) => {
       if (!["wait", "throw", "return"].includes(ifFailed))
-        throw misuseError(name, `ifFailed is "${ifFailed}"; use "wait", "throw" or "return"`);
+        throw misuseError(name, `ifFailed must be "wait", "throw" or "return", got "${ifFailed}"`);
       // Nobody may retry a child after the caller has compensated for its failure.
       if (ifFailed !== "wait") options.discardFailed ??= true;
       const groups = listChildren(options);
@@ -179,7 +179,10 @@ export class StepRunner implements Steps {
   async #performStep(name: string, type: StepRow["type"], perform: Perform): Promise<StepRow> {
     const outer = currentWork.getStore();
     if (outer && this.#working.has(outer)) {
-      outer.misuse = misuseError(name, `it is inside of step ${outer.name}; move it out`);
+      outer.misuse = misuseError(
+        name,
+        `steps cannot be nested; move this step out of step ${outer.name}`,
+      );
       throw outer.misuse;
     }
     if (this.#closed || this.#run.ended) return this.#skipLateStep(name);
@@ -219,7 +222,10 @@ export class StepRunner implements Steps {
   #skipLateStep(name: string): Promise<never> {
     const advice = "await all other work before a sleep, wait or call, and before returning";
     if (this.#lastWaits || this.#run.ended)
-      console.warn(`muster: step ${name} of job ${this.#run.id} came after its run; ${advice}`);
+      console.warn(
+        `muster: step ${name} of job ${this.#run.id} was skipped ` +
+          `because the run had already ended; ${advice}`,
+      );
     return neverSettles();
   }
 
@@ -231,12 +237,18 @@ export class StepRunner implements Steps {
     const stored = rows.get(name);
     const isSkipped = type === "sleep" && stored?.type === "wait" && stored.state !== "open";
     if (stored && stored.type !== type && !isSkipped)
-      throw misuseError(name, `it was stored as a ${stored.type}, and is now a ${type}; rename it`);
+      throw misuseError(
+        name,
+        `the step type changed from ${stored.type} to ${type}; rename the step`,
+      );
     if (stored && stored.state !== "open") return stored;
     if (!stored) {
       this.#newRows++;
       if (rows.size + this.#newRows > STEPS_MAX)
-        throw misuseError(name, `a job can have ${STEPS_MAX} steps; go on in another job`);
+        throw misuseError(
+          name,
+          `a job can have at most ${STEPS_MAX} steps; split the work across several jobs`,
+        );
     }
     await parkIfRefused(name, () => checkStepName(name));
     this.#run.throwIfStopped();
@@ -250,9 +262,12 @@ export class StepRunner implements Steps {
 
   #checkAndRegisterStep(name: string, type: StepRow["type"]): void {
     if (this.#pending.size && (type !== "run" || this.#lastWaits))
-      throw misuseError(name, "it overlaps another step, but a sleep, wait or call must run alone");
+      throw misuseError(
+        name,
+        "cannot run concurrently with another step; a sleep, wait or call must run alone",
+      );
     if (this.#names.has(name))
-      throw misuseError(name, "the name is used twice; in a loop, put a number into it");
+      throw misuseError(name, "duplicate step name; in a loop, include the index in the name");
     this.#names.add(name);
     this.#lastWaits = type !== "run";
   }
@@ -284,7 +299,7 @@ export class StepRunner implements Steps {
       const state = triesLeft <= 1 || (control && triesLeft < Infinity) ? "failed" : "open";
       const row = await write({ state, error: storedError(error) });
       if (row.state !== "open") return row;
-      this.#run.appendToLog(`step ${name}: failed in try ${row.tries}\n`);
+      this.#run.appendToLog(`step ${name}: failed on attempt ${row.tries}\n`);
       throw error;
     } finally {
       this.#working.delete(work);
@@ -329,7 +344,7 @@ export class StepRunner implements Steps {
     } catch (error) {
       const { code, message } = error as MusterError;
       if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);
-      const advice = "if muster web or the broker is too old for steps, upgrade it";
+      const advice = "if muster web or the broker is too old to support steps, upgrade it";
       throw new MusterError(code, `the job's steps cannot be read: ${message}; ${advice}`);
     }
   }

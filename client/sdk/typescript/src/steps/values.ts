@@ -39,7 +39,7 @@ export type NameIfKnown<Value> = [[Value] extends [AfterJson<Value>] ? 1 : 0] ex
 const READING_SYMBOLS: symbol[] = [Symbol.iterator, Symbol.asyncIterator, Symbol.toPrimitive];
 
 export function unstoredValue(name: string, why: string | null): Unstored {
-  const reason = `step ${name}: its value was not stored, and cannot be read: ${why}`;
+  const reason = `step ${name}: the return value was not stored: ${why}`;
   const refuse = (): never => {
     throw new Park(reason, { code: "invalid_step" });
   };

@@ -104,7 +104,8 @@ export class Fake implements FakeBackend {
   async #runInline(entry: Entry): Promise<void> {
     this.settleWaiters();
     if (!this.canRun(entry)) return;
-    if (this.#inlineRuns === RUNS_MAX) throw new Error("the jobs submit more jobs without end");
+    if (this.#inlineRuns === RUNS_MAX)
+      throw new Error("possible infinite loop: jobs keep submitting more jobs");
     const attempt = this.runAttempt(entry);
     this.#inlineRuns++;
     await attempt;
@@ -125,7 +126,8 @@ export class Fake implements FakeBackend {
       const known = last && !isFree(last) ? last : undefined;
       const isSame = known?.job.kind === own.kind && isDeepStrictEqual(known.args, own.args);
       if (known && !isSame && !known.until) {
-        const message = "the idempotency key was used with another kind or other args";
+        const message =
+          "the idempotency key was already used with a different kind or different args";
         return new SubmitError(new MusterError("key_conflict", message), false, key as string);
       }
       const refusal = !known && this.#findBatchRefusal(own);
@@ -146,7 +148,7 @@ export class Fake implements FakeBackend {
     const least = Number(options.expect ?? 1);
     const short = after?.find((name) => (this.#batches.get(name)?.members.length ?? 0) < least);
     if (!short) return undefined;
-    return new MusterError("too_few_members", `batch ${short} has had fewer members than ${least}`);
+    return new MusterError("too_few_members", `batch ${short} has fewer than ${least} members`);
   }
 
   #getOrCreateBatch(name: string): FakeBatch<FakeJob> {
@@ -261,21 +263,23 @@ export class Fake implements FakeBackend {
     const snoozes = new Map<Entry, number>();
     this.settleWaiters();
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
-      if (runs === limit) throw new Error(`${entry.job.kind} has run ${runs} times without end`);
+      if (runs === limit) throw new Error(`${entry.job.kind} did not finish after ${runs} runs`);
       const waiting = new Set<Entry>();
       let next = this.#runnableJobOrBlocker(entry, waiting);
       const asleep = next ? undefined : [...waiting].find(({ steps }) => steps?.blockingStep);
       if (asleep) next = this.#anyRunnableOrTimeOut(snoozes);
       if (!next && asleep)
         throw new Error(
-          `job ${asleep.job.id} waits at step ${asleep.steps?.blockingStep?.name}, ` +
-            "which has no timeout, and no other job can end it",
+          `job ${asleep.job.id} is waiting at step ${asleep.steps?.blockingStep?.name}, ` +
+            "which has no timeout, and no other job can signal it",
         );
       if (!next && this.#waiters.has(entry))
-        throw new Error(`job ${id} waits for ${entry.job.after}, which a parked job holds up`);
+        throw new Error(
+          `job ${id} is waiting for batch ${entry.job.after}, which is blocked by a parked job`,
+        );
       if (!next)
         throw new Error(
-          `job ${id} waits behind job ${firstInGroup(entry).job.id} of its group, which is parked`,
+          `job ${id} is blocked by parked job ${firstInGroup(entry).job.id} in the same group`,
         );
       await this.runAttempt(next);
       if (next.job.attempts.at(-1)?.outcome === "snoozed" && !next.steps?.blockingStep)
@@ -323,7 +327,7 @@ export class Fake implements FakeBackend {
 
   #findBatch(name: string): FakeBatch<FakeJob> {
     const batch = this.#batches.get(name);
-    if (!batch) throw new MusterError("not_found", `there is no batch ${name}`);
+    if (!batch) throw new MusterError("not_found", `batch ${name} not found`);
     return batch;
   }
 
@@ -363,7 +367,7 @@ export class Fake implements FakeBackend {
 
   #findEntry(id: string): Entry {
     const entry = this.entries.get(id);
-    if (!entry) throw new MusterError("not_found", `there is no job ${id}`);
+    if (!entry) throw new MusterError("not_found", `job ${id} not found`);
     return entry;
   }
 

@@ -24,7 +24,10 @@ export class FakeSchedules extends Map<string, ScheduleEntry> implements Schedul
     const own = [...this.keys()].filter((name) => this.get(name)?.source === source);
     const deleted = own.filter((name) => !schedules.includes(name));
     if (deleted.length && !schedules.length && !allowEmpty)
-      throw invalidError(`an empty set would delete all schedules of ${source}; pass allowEmpty`);
+      throw invalidError(
+        `an empty set would delete all schedules from source ${source}; ` +
+          "pass allowEmpty: true to confirm",
+      );
     this.put(source, entries);
     for (const name of deleted) this.delete(name);
     return { schedules, deleted };

@@ -42,9 +42,9 @@ export class FakeSteps {
     let row = this.#rows.get(name) ?? this.#newRow(name, type, timeout_ms, took_ms);
     if (row.state !== "open") return copyRow(row);
     if (signals?.some((signal) => (this.#rows.get(signal)?.type ?? "wait") !== "wait"))
-      throw invalidError("one of its signals has the name of a run, sleep or call");
+      throw invalidError("a signal name conflicts with a step name; rename one of them");
     if (signals?.every((signal) => this.#isTaken(signal)))
-      throw invalidError("earlier waits have taken all of its signals");
+      throw invalidError("earlier waits already consumed all of these signals");
     if (signals) row = { ...row, signals };
     if (type === "run") row = { ...row, tries: nextTry(row) };
     else this.#awaited = name;
@@ -56,7 +56,7 @@ export class FakeSteps {
   signal(name: string, { result = "true", error }: StepOutcome): { duplicate: boolean } {
     let row = this.#rows.get(name) ?? this.#newRow(name, "wait");
     const refuse = (code: string, why: string) => new MusterError(code, `step ${name}: ${why}`);
-    if (row.signals) throw refuse("key_conflict", "it waits for signals with other names");
+    if (row.signals) throw refuse("key_conflict", "the step is waiting for different signals");
     if (row.state === "timeout" && this.blockingStep?.signals?.includes(name))
       row = { ...this.blockingStep, signals: [name] };
     const isSame = error
@@ -65,9 +65,11 @@ export class FakeSteps {
     if (isSame && row.type !== "run") return { duplicate: true };
     const { id, state } = this.#job;
     if (hasEnded(state) && state !== "parked") throw refuse("wrong_state", `job ${id} is ${state}`);
-    if (row.state === "timeout" || row.type === "sleep") throw refuse("too_late", "its time is up");
-    if (row.type === "run") throw refuse("key_conflict", "it does work, and takes no signal");
-    if (row.state !== "open") throw refuse("key_conflict", "it has ended with another value");
+    if (row.state === "timeout" || row.type === "sleep")
+      throw refuse("too_late", "the wait timed out before the signal arrived");
+    if (row.type === "run") throw refuse("key_conflict", "a run step cannot receive signals");
+    if (row.state !== "open")
+      throw refuse("key_conflict", "the step already completed with a different value");
     this.#updateRow(row, error ? "failed" : "done", error ? { error } : { result });
     for (const wait of this.#rows.values()) this.#takeSignal(wait);
     return { duplicate: false };

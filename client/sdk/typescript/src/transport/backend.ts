@@ -94,9 +94,7 @@ export async function request<Value>(
 /** Checks the ID, since it may come from an end user and must not lead to another route. */
 function jobPath(id: string): string {
   if (typeof id === "string" && /^[0-9a-z]{13}$/i.test(id)) return `/v1/jobs/${id}`;
-  throw invalidError(
-    `${JSON.stringify(id)} is not the ID of a job, which has 13 letters and digits`,
-  );
+  throw invalidError(`invalid job ID ${JSON.stringify(id)}: expected 13 letters and digits`);
 }
 
 function batchPath(name: string): string {

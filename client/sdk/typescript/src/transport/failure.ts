@@ -103,7 +103,9 @@ export function failureFromError(code: string, message: string, status = 500): F
 
 /** Builds the Failure for an answer that is not muster's, such as a proxy's error page. */
 export function badAnswerFailure(url: string, status: number): Failure {
-  const message = `${url} answered with status ${status}, but not as muster web does`;
+  const message =
+    `unexpected response from ${url} (status ${status}); ` +
+    "check that the URL points to muster web";
   const error = new MusterError("bad_answer", message);
   Object.defineProperty(error, "proxyStatus", { value: status }); // not enumerable
 

@@ -55,7 +55,7 @@ let fetchWasAnswered = false;
 
 const fetchTransport: Transport = async ({ url, timeoutMs, keptTimeoutMs, signal, ...init }) => {
   const controller = new AbortController();
-  const abort = () => controller.abort(new Error("no answer in time"));
+  const abort = () => controller.abort(new Error("request timed out"));
   const limitMs = fetchWasAnswered ? keptTimeoutMs : timeoutMs;
   const timer = setTimeout(abort, limitMs);
   signal?.addEventListener("abort", abort);
@@ -80,7 +80,10 @@ function normalizeUrl(text: string): string {
   if (isValid) return url;
 
   const shown = url.replace(/\/\/.*@/, "//...@");
-  throw invalidError(`MUSTER_URL or url is "${shown}"; use an address such as ${DEFAULT_URL}`);
+  throw invalidError(
+    `invalid URL "${shown}" in MUSTER_URL or the url setting; ` +
+      `expected a URL such as ${DEFAULT_URL}`,
+  );
 }
 
 let checked: { setting: string; urls: readonly string[] } | undefined;
@@ -96,7 +99,8 @@ export function buildHeaders(body: string | undefined, token?: string): Record<s
   token ??= state.config.token ?? readEnv("MUSTER_API_TOKEN") ?? readEnv("MUSTER_TOKEN");
   if (token && !VISIBLE_ASCII.test(token))
     throw invalidError(
-      "MUSTER_API_TOKEN, MUSTER_TOKEN or token has a space or a character that no token has",
+      "the API token contains whitespace or an invalid character; " +
+        "check MUSTER_API_TOKEN, MUSTER_TOKEN or the token setting",
     );
 
   const headers: Record<string, string> = {};
@@ -115,7 +119,7 @@ function failureFromResponse(url: string, response: Response): Failure {
   if ("error" in response) {
     const { message, code } = Object(response.error);
     const hint = url === DEFAULT_URL ? "; start `muster dev`, or set MUSTER_URL" : "";
-    const text = `no answer from ${url} (${message || code})${hint}`;
+    const text = `no response from ${url} (${message || code})${hint}`;
     const error = new MusterError("unreachable", text, { cause: response.error });
     return { error, temporary: true, inDoubt: response.sent, maySpool: true, isHeld: false };
   }

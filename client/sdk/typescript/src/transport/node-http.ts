@@ -68,7 +68,7 @@ export const nodeTransport: Transport = ({
     closeIdleSockets(client.globalAgent, IDLE_MAX_MS);
     const request = client.request(url, options);
 
-    const giveUp = () => request.destroy(new Error("no answer in time"));
+    const giveUp = () => request.destroy(new Error("request timed out"));
     const limitMs = request.reusedSocket ? keptTimeoutMs : timeoutMs;
     const stopTimer = startTimer(giveUp, limitMs, background);
     if (background) unrefRequest(request, giveUp);

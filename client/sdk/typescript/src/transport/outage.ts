@@ -9,7 +9,7 @@ function isFailFastOn(): boolean {
   const setting = String(state.config.failFast ?? readEnv("MUSTER_FAIL_FAST") ?? true);
   if (/^(true|1|yes|on)$/i.test(setting)) return true;
   if (/^(false|0|no|off)$/i.test(setting)) return false;
-  throw invalidError(`MUSTER_FAIL_FAST is "${setting}"; use true or false`);
+  throw invalidError(`MUSTER_FAIL_FAST must be true or false, got "${setting}"`);
 }
 
 /** What the process knows about one list of URLs. Times are those of `performance.now()`. */

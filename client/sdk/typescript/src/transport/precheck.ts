@@ -62,7 +62,10 @@ function exceeds(json: string, limit: number): boolean {
 export function checkPayloadSize(kind: string, json: string, limit: number): void {
   if (!exceeds(json, limit)) return;
   const problem = `${kind}: args exceed the broker's max-payload of ${limit} bytes`;
-  throw new MusterError("too_big", `${problem}; store the data elsewhere, and pass on its name`);
+  throw new MusterError(
+    "too_big",
+    `${problem}; store the data elsewhere and pass a reference to it`,
+  );
 }
 
 function cachedMaxPayload(): Promise<number> {

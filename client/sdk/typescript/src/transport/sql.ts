@@ -108,6 +108,7 @@ export async function submitInSql(sql: Sql, jobs: NewJobs): Promise<SubmittedInS
   const answer = await sql(text, bindings.values, toTemplate(text));
 
   const rows: unknown = Object(answer).rows ?? answer;
-  if (!Array.isArray(rows)) throw invalidError("sql must return what the database driver returns");
+  if (!Array.isArray(rows))
+    throw invalidError("the sql function must return the database driver's query result");
   return Array.from(rows, (row) => ({ idempotencyKey: row.key }));
 }

@@ -42,7 +42,7 @@ function connect(address: string, socketName: string | undefined): net.Socket {
   }
   const [, host, port] = /^tcp:\/\/\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
   if (host) return net.connect({ host, port: Number(port), noDelay: true });
-  throw invalidError(`MUSTER_CHANNEL is "${address}"; use tcp://HOST:PORT`);
+  throw invalidError(`MUSTER_CHANNEL must have the form tcp://HOST:PORT, got "${address}"`);
 }
 
 function exitWithError(message: string): never {
@@ -66,7 +66,7 @@ export function connectToWorker(
   socket.on("error", (error: NodeJS.ErrnoException) => {
     // Before it closes the channel, the worker awaits neither pongs nor withdrawn jobs' answers.
     const isClose = channel.usesMarks && (error.code === "EPIPE" || error.code === "ECONNRESET");
-    if (!isClose) exitWithError(`no connection to the worker: ${error.message}`);
+    if (!isClose) exitWithError(`connection to the worker failed: ${error.message}`);
     if (!socket.readableEnded) onClose();
   });
   process.on("exit", channel.flush);

@@ -49,7 +49,7 @@ export function teeConsole(): void {
 
 /** Prints a failed attempt with console.error, where error trackers and log shippers listen. */
 export function printFailure({ id, kind, attempt }: Run, error: Error): void {
-  console.error(`job ${id} (${kind}) failed in attempt ${attempt}:`, toBareError(error));
+  console.error(`job ${id} (${kind}) failed on attempt ${attempt}:`, toBareError(error));
 }
 
 /** Makes an unhandled rejection fail only the job that caused it, and not the whole process. */

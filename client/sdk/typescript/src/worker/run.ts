@@ -71,7 +71,7 @@ const REPORT_INTERVAL_MS = 100;
 const STOP_MESSAGES: Record<string, string> = {
   timeout: "the job has reached its time limit",
   cancel: "the job was cancelled",
-  abandon: "the job runs elsewhere now",
+  abandon: "the job is now running elsewhere",
   drain: "the worker is stopping",
 };
 
@@ -96,15 +96,15 @@ async function validateArgs(schema: Schema, args: unknown): Promise<unknown> {
 }
 
 function answerForHold({ delay, scope }: Hold): Answer {
-  const json = `"${parseDuration(delay, "the delay of Hold")}ms"`;
+  const json = `"${parseDuration(delay, "the Hold delay")}ms"`;
   if (scope === "group") return ["hold", json];
   if (scope === "kind" || scope === "queue") return ["hold", json, scope];
-  throw invalidError(`the scope of Hold is "${scope}"; use "group", "kind" or "queue"`);
+  throw invalidError(`the Hold scope must be "group", "kind" or "queue", got "${scope}"`);
 }
 
 function answerForSnooze({ delay }: Snooze): Answer {
   if (delay === undefined) return ["snooze", "true"];
-  return ["snooze", `"${parseDuration(delay, "the delay of Snooze")}ms"`];
+  return ["snooze", `"${parseDuration(delay, "the Snooze delay")}ms"`];
 }
 
 export class JobRun implements Run, StepHost {
@@ -174,7 +174,7 @@ export class JobRun implements Run, StepHost {
 
   /** The steps are made on first use, so that a job without steps does not pay for them. */
   get step(): Steps {
-    if (!this.#reject) throw invalidError("steps are for the handler, not for a hook");
+    if (!this.#reject) throw invalidError("steps can only be used in a handler, not in a hook");
     this.#steps ??= new StepRunner(this);
     return this.#steps;
   }
@@ -192,7 +192,9 @@ export class JobRun implements Run, StepHost {
 
   readonly saveCheckpoint = (value: unknown): void => {
     if (value == null)
-      throw invalidError(`checkpoint is ${value}; save a value that says what is done`);
+      throw invalidError(
+        `checkpoint must not be ${value}; pass a value that records the job's progress`,
+      );
     this.#heldCheckpoint = encode(value, "checkpoint", FOR_LINE);
     this.#flushReports();
   };
@@ -200,7 +202,7 @@ export class JobRun implements Run, StepHost {
   /** May be called for every row: of reports in quick succession, only the last is sent. */
   readonly progress = (report: ProgressReport): void => {
     if (typeof report !== "object" || !report)
-      throw invalidError("progress() needs { done, total, text } or { percent, text }");
+      throw invalidError("progress() expects { done, total, text } or { percent, text }");
     const { done, total, percent, text } = report as Record<string, unknown>;
     this.#heldProgress = {
       done: toNumberIfSet(done),

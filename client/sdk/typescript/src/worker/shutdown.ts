@@ -47,7 +47,7 @@ export async function runStopHooks(all: readonly Hooks[] = []): Promise<void> {
 export async function runStopHooksInTime(all: readonly Hooks[] = []): Promise<void> {
   // The worker kills the process after this time, but it may be gone or on another host.
   const timer = setTimeout(() => {
-    console.error(`muster: a stop hook has not ended within ${SHUTDOWN_MS / 1000} s`);
+    console.error(`muster: a stop hook did not finish within ${SHUTDOWN_MS / 1000} s`);
     process.exit(1);
   }, SHUTDOWN_MS + 250);
   await runStopHooks(all);

@@ -41,7 +41,10 @@ export function markStarted({ fd }: StartMarks, offset: number, token: string): 
     if (writeSync(fd, token, offset + 1) !== token.length) return false;
     return readSync(fd, withdrawnFlag, 0, 1, offset) === 1 && withdrawnFlag[0] === 0;
   } catch (error) {
-    process.emitWarning(`muster: returning job ${token}, as its start cannot be marked: ${error}`);
+    process.emitWarning(
+      `muster: cannot mark job ${token} as started, ` +
+        `so it is being returned to the worker: ${error}`,
+    );
     return false;
   }
 }

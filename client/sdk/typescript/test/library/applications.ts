@@ -75,7 +75,7 @@ test("an inline submit runs nested jobs and the failure handler, and throws", as
   await assert.rejects(outer.submit(), RangeError);
   assert.deepEqual(seen, ["failed"]);
   const again = job("again");
-  await assert.rejects(again.handle(() => again.submit()).submit(), /without end/);
+  await assert.rejects(again.handle(() => again.submit()).submit(), /possible infinite loop/);
 });
 
 test("a job's own error is not hidden by its failure handler or by discardFailed", async () => {
@@ -94,7 +94,7 @@ test("a failure handler runs only for a failure that asks for it", async () => {
   assert.equal((await jobs.run()).length, 1);
   for (const meta of [undefined, "text", "null", "{}"]) {
     const sent = await broken.failureJob?.submit(undefined, { meta });
-    await assert.rejects(async () => sent?.result(), /parked: the job's meta names no failure/);
+    await assert.rejects(async () => sent?.result(), /parked: no failure details found/);
     assert.equal((await sent?.get())?.failures, 1);
   }
 });
@@ -105,18 +105,21 @@ test("a schedule is sent with its definition's options, or not at all", async (t
   const sync = job("sync", { args, groupKey: "g", ordered: true, priority: 1, onFailure() {} });
   const entry = { job: sync, every: "1h", groupKey: null, args: { n: 2n ** 60n } };
   const wrong: [object, RegExp][] = [
-    [{ groupKey: undefined }, /schedule b cannot have a groupKey; set `groupKey: null`/],
+    [{ groupKey: undefined }, /schedule b cannot use the groupKey option; set `groupKey: null`/],
     [{ args: {} }, /schedule b: args.n/],
     [{ job: "sync" }, /schedule b: job must be/],
-    [{ every: undefined }, /schedule b needs either cron or every/],
-    [{ cron: "* * * * *" }, /schedule b needs either cron or every/],
-    [{ runTimeout: 5 }, /schedule b: runTimeout is 5/],
-    [{ end: new Date(Number.NaN) }, /schedule b.end is an instance of Date without a valid/],
+    [{ every: undefined }, /schedule b must specify exactly one of 'cron' and 'every'/],
+    [{ cron: "* * * * *" }, /schedule b must specify exactly one of 'cron' and 'every'/],
+    [{ runTimeout: 5 }, /schedule b: runTimeout must be .*, got 5/],
+    [{ end: new Date(Number.NaN) }, /schedule b.end is an instance of Date with an invalid/],
   ];
   for (const [change, message] of wrong)
     await assert.rejects(syncSchedules("s", { a: entry, b: { ...entry, ...change } }), message);
   for (const set of [undefined, [], new Map([["a", entry]]), Promise.resolve({ a: entry })])
-    await assert.rejects(syncSchedules("s", set as never, { allowEmpty: true }), /needs an object/);
+    await assert.rejects(
+      syncSchedules("s", set as never, { allowEmpty: true }),
+      /expects an object/,
+    );
   await putSchedule("a/b", { ...entry, catchUp: "all", start: new Date(1500) });
   assert.deepEqual(requests, [
     'PUT /v1/schedules/a%2Fb {"priority":1,"on_failure":"sync:failed","every":"1h","catch_up":"all",' +
@@ -160,7 +163,7 @@ test("api() repeats a PUT but no POST, and reads an export", async (t) => {
     return { code: "busy", detail: "busy" };
   });
   for (const path of ["queues/../jobs/retry", "queues/%2E./x", "..?a=b"])
-    await assert.rejects(api("POST", path), /a path cannot contain \.\./);
+    await assert.rejects(api("POST", path), /the path must not contain '\.\.'/);
   await assert.rejects(api("POST", "jobs/retry?all=true"), { code: "busy" });
   assert.deepEqual(await api("PUT", "/v1/limits", { queue: "q" }), { set: true });
   assert.deepEqual(await api("POST", "jobs/export", {}), [{ kind: "a" }, { kind: "b" }]);
@@ -194,7 +197,7 @@ test("the page stays below its base, and works behind a proxy", async (t) => {
     response.setHeader("cache-control", "public, max-age=31536000, immutable");
     return {};
   });
-  assert.throws(() => page({ base: "/jobs" } as never), /write page\(\{ base/);
+  assert.throws(() => page({ base: "/jobs" } as never), /page\(\) requires base and user/);
   const { GET, POST } = page({ base: "/admin/jobs/", user: async () => "ada" });
   const get = (path: string) => GET(new Request(`http://localhost/admin/jobs${path}`));
   for (const path of ["/../x", "/%2e%2e/x", "x", "/v1/%252e%252e/x", "/v1/queues/..~x/groups"])
@@ -213,7 +216,7 @@ test("the page stays below its base, and works behind a proxy", async (t) => {
     `GET /v1/jobs/${ID}/events?brief=true`,
   ]);
   const wrong = page({ base: "/jobs", user: () => true as never });
-  await assert.rejects(wrong.GET(new Request("http://localhost/jobs/")), /user returned a value/);
+  await assert.rejects(wrong.GET(new Request("http://localhost/jobs/")), /must return a username/);
 });
 
 test("the page tries the next URL, unless the request may have arrived", async (t) => {

@@ -32,10 +32,10 @@ test("each way to end a handler has its outcome", async () => {
     [fail(undefined), "scheduled", "Error", /undefined/],
     [fail(new Park("no", { code: "no_user" })), "parked", "no_user"],
     [fail(new Snooze("1m")), "scheduled"],
-    [fail(new Snooze("soon")), "scheduled", "invalid", /the delay of Snooze is "soon"/],
+    [fail(new Snooze("soon")), "scheduled", "invalid", /the Snooze delay must be .*, got "soon"/],
     [fail(new Hold("1m", { scope: "queue" })), "scheduled"],
-    [fail(new Hold(30 as never)), "scheduled", "invalid", /the delay of Hold is 30; use/],
-    [fail(new Hold("1m", { scope: "all" as never })), "scheduled", "invalid", /scope of Hold/],
+    [fail(new Hold(30 as never)), "scheduled", "invalid", /the Hold delay must be .*, got 30/],
+    [fail(new Hold("1m", { scope: "all" as never })), "scheduled", "invalid", /Hold scope/],
     [fail(new Discard()), "cancelled"],
     [fail(wrap(wrap(new Discard()))), "cancelled"],
     [fail(wrap(new Snooze("1m"))), "scheduled"],
@@ -60,7 +60,7 @@ test("a result that cannot be stored completes the job, and its readers get an e
     Object.defineProperty({}, "lazy", { enumerable: true, get: () => assert.fail(error as Error) });
   const cases: [unknown, RegExp][] = [
     [{ at: new Date() }, /result\.at is an instance of Date/],
-    [cycle, /is circular/],
+    [cycle, /contains a circular reference/],
     [doubled, /result is too large/],
     ["é".repeat(8 << 20), /result is too large/],
     [throwing(new Error("the session is closed")), /the session is closed/],
@@ -162,10 +162,13 @@ test("keys come from the args, and wrong ones are refused before anything is sen
   const two = [{ user: 1, doc: "a" }, { user: 2 }];
   // @ts-expect-error: it may be undefined
   const lacking = sync.submitMany(two, { uniqueKey: ({ doc }) => doc });
-  await assert.rejects(lacking, /sync: the result of uniqueKey is undefined; use a string/);
+  await assert.rejects(lacking, /sync: the result of uniqueKey must be a string .*, got undefined/);
   assert.equal(jobs.all.length, 4);
   assert.throws(() => job("a", { unique: true } as object), /did you mean "uniqueKey"/);
-  assert.throws(() => job("a", { uniqueKey: true } as object), /uniqueKey is true; use a string/);
+  assert.throws(
+    () => job("a", { uniqueKey: true } as object),
+    /uniqueKey must be a string .*, got true/,
+  );
   assert.throws(() => job("a", { ordered: "yes" } as object), /ordered must be true or false/);
 });
 
@@ -177,7 +180,7 @@ test("an ordered job waits while the one before it is retried or parked", async 
   await step.submit("other", { groupKey: "h" });
   const ran = async () => (await jobs.run()).map(({ args }) => args);
   assert.deepEqual([await ran(), await ran(), await ran()], [["bad", "other"], ["bad"], []]);
-  await assert.rejects(async () => next?.result(), /waits behind job 0+1 of its group, which is/);
+  await assert.rejects(async () => next?.result(), /blocked by parked job 0+1 in the same group/);
   await bad?.cancel();
   assert.deepEqual(await ran(), ["next"]);
 });
@@ -203,7 +206,7 @@ test("a waiter runs after all members, also those that are added later", async (
   );
   await assert.rejects(
     sum.submit(undefined, { after: ["a,b"] }),
-    /after "a,b" is not a valid name/,
+    /after must be a name .*, got "a,b"/,
   );
 });
 
@@ -213,7 +216,7 @@ test("waiting for a job behind a parked member throws, and a lost one cancels th
   const first = await step.submit(undefined, { batch: "a" });
   await step.submit(undefined, { batch: "b", after: "a" });
   const last = await step.submit(undefined, { after: "b" });
-  await assert.rejects(last.result(), /waits for b, which a parked job holds up/);
+  await assert.rejects(last.result(), /batch b, which is blocked by a parked job/);
   await first.cancel();
   assert.deepEqual(
     jobs.all.slice(1).map(({ error }) => error?.code),

@@ -108,7 +108,7 @@ describe("the spool", () => {
     );
     assert.deepEqual(printed, ["exit", "fsyncSync", "fsyncSync", "readdirSync"]);
     assert.equal(files.length, 2);
-    assert.match(stderr, /exiting with 2 of its jobs.*without process\.exit/);
+    assert.match(stderr, /exiting with 2 of its jobs.*avoid calling process\.exit/);
   });
 
   test("unawaited submits keep their order, also through two copies of the package", async (t) => {
@@ -180,7 +180,7 @@ describe("the spool", () => {
       process.exit();`,
       { unanswered: 1 },
     );
-    assert.match(printed, /muster answers again/);
+    assert.match(printed, /muster is reachable again/);
   });
 
   test("a file system that cannot sync a folder still spools", async (t) => {

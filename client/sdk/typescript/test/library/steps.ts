@@ -50,7 +50,10 @@ test("hooks get the error of a step as it was thrown", async () => {
   const error = new RangeError("declined");
   const failing = defineStepsJob(({ step }) => step.run("charge", () => Promise.reject(error)));
   await assert.rejects(failing.submit(), (thrown) => thrown === error);
-  assert.match(jobs.all[0]?.attempts[0]?.log ?? "", /^step charge: failed in try 1\nRangeError/);
+  assert.match(
+    jobs.all[0]?.attempts[0]?.log ?? "",
+    /^step charge: failed on attempt 1\nRangeError/,
+  );
 });
 
 test("run() stops at a wait, and the next call lets the earliest deadline pass", async () => {
@@ -95,7 +98,10 @@ test("steps that nobody awaits are finished, and those after the run are not beg
   const [ran] = await jobs.run();
   while (!warn.mock.callCount()) await setImmediate();
   assert.deepEqual([ran?.state, ran?.steps?.map(({ result }) => result)], ["completed", [1]]);
-  assert.match(warn.mock.calls[0]?.arguments[0], /step late of job \d+ came after its run/);
+  assert.match(
+    warn.mock.calls[0]?.arguments[0],
+    /step late of job \d+ was skipped because the run/,
+  );
 });
 
 test("work that returns because its signal was aborted is not stored", async () => {
@@ -116,7 +122,7 @@ test("only an ordered caller is kept from calling into its own group", async () 
   const caller = defineStepsJob(({ step }) => step.call("sync", child, "acme"));
   assert.equal(await (await caller.submit(undefined, { groupKey: "acme" })).result(), 1);
   const unique = await caller.submit(undefined, { uniqueKey: "acme" });
-  await assert.rejects(unique.result(), /step sync: child would wait behind its caller/);
+  await assert.rejects(unique.result(), /step sync: the child job child would deadlock/);
 });
 
 test("a deadline that has passed ends a sleep or wait at once", async () => {

@@ -170,7 +170,7 @@ for (const transport of [nodeTransport, undefined]) {
       });
       // With mocked timers, fetch could not clear those of earlier connections, and would throw.
       const timers = t.mock.method(globalThis, "setTimeout");
-      await assert.rejects(echo.submit(1), { mayExist: true, message: /no answer in time/ });
+      await assert.rejects(echo.submit(1), { mayExist: true, message: /request timed out/ });
     });
 
     check("connections that have silently died cost no submit", async (t) => {
@@ -212,7 +212,7 @@ for (const transport of [nodeTransport, undefined]) {
     });
 
     check("retries end before the key does, even if the machine was suspended", async (t) => {
-      assert.throws(() => configure({ timeout: "6m" }), /use "1ms" to "5m"/);
+      assert.throws(() => configure({ timeout: "6m" }), /between 1ms and 5m/);
       const { requests } = await startFakeWeb(t, (response) => {
         advanceClock(t, 11 * 60_000);
         response.destroy();
@@ -244,9 +244,9 @@ for (const transport of [nodeTransport, undefined]) {
       const { requests } = await startFakeWeb(t, accept);
       await assert.rejects(echo.submitMany([1, Number.NaN]), /echo: args\[1\] is NaN/);
       await assert.rejects(echo.submit(1, { idempotencyKey: "" }), /idempotencyKey is empty/);
-      await assert.rejects(getJob("../queues"), /is not the ID of a job/);
+      await assert.rejects(getJob("../queues"), /invalid job ID/);
       configure({ url: "localhost:7680" });
-      await assert.rejects(echo.submit(1), /use an address such as http:/);
+      await assert.rejects(echo.submit(1), /expected a URL such as http:/);
       assert.deepEqual(requests, []);
     });
 

@@ -136,7 +136,9 @@ export class Background {
     const outageHasEnded = goal && (pass.hasHeldLines || !this.folder.has(goal));
     if (outageHasEnded) {
       this.outageFile = undefined;
-      const news = pass.hasHeldLines ? "holds jobs, but muster answers again" : "has caught up";
+      const news = pass.hasHeldLines
+        ? "still has undelivered jobs, although muster is reachable again"
+        : "has caught up";
       log("warn", `the spool ${this.folder.path} ${news}`);
     }
 

@@ -134,7 +134,7 @@ export class Pass {
   #reportHeld(name: string, { error: { code, message } }: Failure): void {
     const count = (this.#heldFilesByCode.get(code) ?? 0) + 1;
     this.#heldFilesByCode.set(code, count);
-    const text = `jobs wait in ${this.folder.pathOf(name)}: ${code}: ${message}`;
+    const text = `cannot deliver spooled jobs in ${this.folder.pathOf(name)}: ${code}: ${message}`;
     if (count <= NAMED_FILES_MAX) log("error", text, `${code} ${count}`);
   }
 
@@ -142,7 +142,7 @@ export class Pass {
   readonly #holdFile = ({ code, message }: NodeJS.ErrnoException): void => {
     if (code === "ENOENT") return; // another process has delivered it
     this.hasHeldLines = true;
-    log("error", `jobs wait in ${this.folder.path}: ${message}`, "file");
+    log("error", `cannot deliver spooled jobs in ${this.folder.path}: ${message}`, "file");
   };
 
   async #finish({ name, lines, heldBy }: ReadFile): Promise<void> {

@@ -26,7 +26,7 @@ export class ExitWait {
   /** Resolves when the jobs are delivered, or have made no progress for a whole timeout. */
   async wait(wake: () => void): Promise<void> {
     const warnAt = performance.now() + SILENT_MS;
-    const limit = `this ends after ${timeoutMs() / 1000}s without progress`;
+    const limit = `will give up after ${timeoutMs() / 1000}s without progress`;
 
     let files = await this.#countBacklog();
     while (files && !this.isFutile && !this.#hasTimedOut) {
@@ -61,7 +61,7 @@ export class ExitWait {
 export function reportJobsLeft(folder: Folder, hasCalledExit: boolean): void {
   const jobs = folder.countWrittenJobsSync();
   if (!jobs) return;
-  const advice = hasCalledExit ? " (to wait for them, end without process.exit())" : "";
+  const advice = hasCalledExit ? " (to wait for delivery, avoid calling process.exit())" : "";
   log(
     "error",
     `this process is exiting with ${jobs} of its jobs still in the spool ${folder.path}; ` +

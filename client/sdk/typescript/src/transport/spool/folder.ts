@@ -8,7 +8,7 @@ const DEFAULT_MAX_FILES = 100_000;
 const DEFAULT_MAX_BYTES = 2 ** 30;
 const FILE_MAX_BYTES = 64 << 20;
 const FILE_MAX_LINES = 10_000;
-export const UNFIT = "the file is empty, unreadable, or over 64 MiB or 10,000 lines";
+export const UNFIT = "the file is empty or unreadable, or exceeds 64 MiB or 10,000 lines";
 const BLANK = /^(\xef\xbb\xbf)?\s*$/;
 const NAME = /^\d{16}-[0-9a-f]{8}-\d+\.jsonl$/;
 const ABANDONED_MS = 3_600_000;
@@ -150,8 +150,8 @@ export class Folder {
     const ownUid = process.geteuid?.() ?? 0;
     if (stats.isFile() && stats.uid === ownUid) return stats;
 
-    const problem = "it belongs to another user, or is not a regular file";
-    log("warn", `${this.pathOf(name)} is not delivered: ${problem}`, "foreign");
+    const problem = "it belongs to another user or is not a regular file";
+    log("warn", `${this.pathOf(name)} was skipped: ${problem}`, "foreign");
     return undefined;
   }
 
@@ -233,9 +233,9 @@ export class Folder {
     const maxBytes = state.config.spoolMaxBytes ?? DEFAULT_MAX_BYTES;
     const { files, bytes } = this.usage ?? new Usage();
 
-    if (size > FILE_MAX_BYTES) throw new Error("the job has more than 64 MiB");
-    if (files >= maxFiles) throw new Error("the limit spoolMaxFiles is reached");
-    if (bytes + size > maxBytes) throw new Error("the limit spoolMaxBytes is reached");
+    if (size > FILE_MAX_BYTES) throw new Error("the job is larger than 64 MiB");
+    if (files >= maxFiles) throw new Error("the spool is full; increase spoolMaxFiles");
+    if (bytes + size > maxBytes) throw new Error("the spool is full; increase spoolMaxBytes");
   }
 
   /** Writes a file without a sync, and returns its name. */

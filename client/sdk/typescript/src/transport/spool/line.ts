@@ -70,7 +70,7 @@ function agingEncoder(text: string, job: Fields, fileName: string): (() => strin
 
   const expires = durationsMs(job).some(({ name }) => name === "expires_in");
   if (expires && !options.expires_in)
-    throw new Error("invalid: its expires_in comes after its args; put the args last");
+    throw new Error("invalid: expires_in must come before args; make args the last key");
   if (!durationsMs(options).length) return undefined;
 
   return () => {

@@ -9,7 +9,7 @@ type ByOption<Value> = { [name in Name]?: Value };
 
 interface Rule {
   isValid(text: string): boolean;
-  advice: string;
+  expected: string;
 }
 
 const BATCHES_MAX = 32;
@@ -19,23 +19,23 @@ const TIME =
 const BACKOFF = /^(?:fixed|linear|exponential):([^:]+)(?::([^:]+))?$/;
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
 
-const toMs = (text: unknown) => parseDuration(text, "a delay of backoff");
+const toMs = (text: unknown) => parseDuration(text, "the backoff delay");
 
 function range(min: string, max: string, parse: (text: string) => number = toMs): Rule {
   const isValid = (text: string) => {
     const value = parse(text);
     return parse(min) <= value && value <= parse(max);
   };
-  return { isValid, advice: `${min} to ${max}` };
+  return { isValid, expected: `between ${min} and ${max}` };
 }
 
 function bytes(max: number): Rule {
   const isValid = (text: string) => Buffer.byteLength(text) <= max && !text.includes("\0");
-  return { isValid, advice: `up to ${max} bytes, without a NUL` };
+  return { isValid, expected: `at most ${max} bytes long and must not contain NUL characters` };
 }
 
-function matching(pattern: RegExp, advice: string): Rule {
-  return { isValid: (text) => pattern.test(text), advice };
+function matching(pattern: RegExp, expected: string): Rule {
+  return { isValid: (text) => pattern.test(text), expected };
 }
 
 function isTime(text: string): boolean {
@@ -75,17 +75,20 @@ const RULES: ByOption<Rule> = {
   groupKey: bytes(256),
   uniqueKey: bytes(256),
   meta: bytes(1024),
-  at: { isValid: isTime, advice: "a Date from 1970 on, or text like 2030-01-31T09:00:00Z" },
+  at: {
+    isValid: isTime,
+    expected: "a Date no earlier than 1970 or a string such as 2030-01-31T09:00:00Z",
+  },
   backoff: {
     isValid: isBackoff,
-    advice: "one like fixed:30s, or linear:5s:10m with the shorter delay first",
+    expected: "a policy such as fixed:30s or linear:5s:10m (shorter delay first)",
   },
   traceparent: matching(TRACEPARENT, "00-TRACEID-PARENTID-FLAGS"),
   uniqueUntil: matching(/^ended$/, "started or ended"),
   idempotencyUntil: matching(/^(ended|deleted)$/, "ended or deleted"),
   runIf: matching(/^(completed|ended|failed)$/, "completed, ended or failed"),
-  batch: { isValid: areBatches, advice: "a name that is not the ID of a job" },
-  after: { isValid: areBatches, advice: "up to 32 names of batches, each once" },
+  batch: { isValid: areBatches, expected: "a batch name such as order-17/pay, not a job ID" },
+  after: { isValid: areBatches, expected: "a list of at most 32 batch names, with no duplicates" },
 };
 const NEEDS: ByOption<Name> = {
   ordered: "groupKey",
@@ -109,7 +112,7 @@ const UNSET = /^((at|backoff|traceparent|\w+Until)=none|uniqueUntil=started|dela
 function checkOption(kind: string, name: Name, given: CheckedOptions): void {
   const rule = RULES[name];
   if (rule && !rule.isValid(String(given[name])))
-    throw invalidError(`${kind}: ${name} is not valid; use ${rule.advice}`);
+    throw invalidError(`${kind}: ${name} must be ${rule.expected}`);
 
   const needed = NEEDS[name];
   if (needed && !given[needed]) throw invalidError(`${kind}: ${name} needs ${needed}`);
@@ -128,7 +131,7 @@ export function checkOptionRules(kind: string, options: CheckedOptions): void {
   const given = withoutUnset(options);
   if (given.uniqueKey && !given.groupKey) {
     if (options.ordered === false)
-      throw invalidError(`${kind}: uniqueKey needs groupKey unless ordered`);
+      throw invalidError(`${kind}: uniqueKey needs groupKey if the job is not ordered`);
     // A unique key without a group is an ordered group of its own.
     given.groupKey = given.uniqueKey;
     given.ordered = true;

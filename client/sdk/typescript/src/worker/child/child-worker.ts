@@ -62,8 +62,8 @@ export class ChildWorker {
     this.channel = undefined;
     const pauseMs = wasKilled ? RESTART_AFTER_SIGNAL_MS : RESTART_AFTER_EXIT_MS;
     if (!this.#isEnding) this.#restart = setTimeout(() => this.start(), pauseMs);
-    const next = this.#isEnding ? "its jobs may run again" : `it starts again in ${pauseMs} ms`;
-    const error = new MusterError("io", `muster-worker has ended with ${cause}; ${next}`);
+    const next = this.#isEnding ? "its jobs may run again" : `restarting in ${pauseMs} ms`;
+    const error = new MusterError("io", `muster-worker exited with ${cause}; ${next}`);
     this.listeners.onExit(this.#isEnding && !wasKilled ? undefined : error);
   }
 

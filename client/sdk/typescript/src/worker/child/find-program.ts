@@ -22,7 +22,7 @@ function findInPackage(name: string): string | undefined {
       if (!(fs.statSync(path).mode & 0o100)) fs.chmodSync(path, 0o755);
     } catch {
       throw invalidError(
-        `${path} is not executable; as its owner, run chmod +x on the files in that folder`,
+        `${path} is not executable; run chmod +x on the files in that directory as their owner`,
       );
     }
   }
@@ -49,13 +49,12 @@ export function findProgram(name: string): string {
   if (MUSTER_BIN) {
     const path = resolve(MUSTER_BIN, name);
     if (isElfProgram(path)) return path;
-    throw invalidError(
-      `MUSTER_BIN is ${MUSTER_BIN}, which is not a folder with the compiled program ${name}`,
-    );
+    throw invalidError(`binary ${name} not found in MUSTER_BIN (${MUSTER_BIN})`);
   }
   if (process.platform !== "linux") {
     throw invalidError(
-      "muster's programs need Linux. Run them in a container, and set MUSTER_CHANNEL here; " +
+      "the muster binaries require Linux. " +
+        "Run them in a container and set MUSTER_CHANNEL for this process; " +
         'see "Developing on macOS and Windows" in muster\'s docs/containers.md',
     );
   }
@@ -63,9 +62,11 @@ export function findProgram(name: string): string {
   const path = findInPackage(name) ?? onPath.find(isElfProgram);
   if (path) return path;
   throw invalidError(
-    `muster's programs are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
-      "`./run release` builds in muster's source, or set MUSTER_BIN to their folder. " +
-      "npm leaves that file out with --omit=optional. For a standalone build of Next.js, add " +
+    `the muster binaries are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
+      "`./run release` builds in the muster source tree, " +
+      "or set MUSTER_BIN to the directory that contains the binaries. " +
+      "npm skips that package when run with --omit=optional. " +
+      "For a standalone build of Next.js, add " +
       `outputFileTracingIncludes: { "/*": ["./node_modules/${PACKAGE}/**/*"] } to next.config`,
   );
 }
