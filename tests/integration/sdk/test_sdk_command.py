@@ -164,12 +164,12 @@ class Command(Case):
     def test_mistakes(self):
         self.write_files({"jobs.tsx": "", "jobs.js": "", ".env.production": "A\0"})
         for words, environment, told in (
-                (["dev", "none.ts"], {}, f"there is no file {self.project}/none.ts"),
-                (["work", "--slots", "2"], {}, "name the file that exports your jobs"),
+                (["dev", "none.ts"], {}, f"file {self.project}/none.ts not found"),
+                (["work", "--slots", "2"], {}, "must be the file that exports your jobs"),
                 (["dev", "jobs.tsx"], {}, "needs tsx to run jobs.tsx; install it"),
                 (["up", "jobs.js"], {}, "cannot read .env.production"),
                 (["dev", "jobs.js", "--inspect=70000"], {}, "use --inspect=[HOST:]PORT"),
-                (["list"], {"MUSTER_BIN": str(self.wrapper.parent)}, "not a folder with")):
+                (["list"], {"MUSTER_BIN": str(self.wrapper.parent)}, "not found in MUSTER_BIN")):
             with self.subTest(words):
                 status, output = self.run_to_end(*words, **environment)
                 self.assertEqual(status, 2, output)
@@ -181,7 +181,7 @@ class Command(Case):
         self.addCleanup(self.programs.rename(self.top / "away").rename, self.programs)
         (self.project / "node").symlink_to(shutil.which("node"))
         path = f"{self.wrapper.parent}:{self.project}"
-        self.assertIn("programs are not installed", self.run_to_end("--version", PATH=path)[1])
+        self.assertIn("binaries are not installed", self.run_to_end("--version", PATH=path)[1])
         self.assertEqual(self.run_to_end("--version", PATH=f"{path}:{bin_folder()}")[0], 0)
 
     def test_other_commands_keep_status_and_signals(self):
@@ -214,7 +214,7 @@ class Command(Case):
         self.write_files({"jobs.cjs": "exports.word = 1;",
                           ".env.production": f"MUSTER_BACKEND={self.cluster.endpoints['backend']}"})
         worker = self.start_wrapper("work", "jobs.cjs", "--slots", "2")
-        self.wait_output(worker, "jobs.cjs exports no job")
+        self.wait_output(worker, "jobs.cjs does not export any jobs")
         self.write_files({
             "jobs.cjs": 'const cause = Object.assign(Error("refused"), { k: 47 + "11x" });'
                         'throw Error("no settings", { cause });'})

@@ -103,7 +103,7 @@ class Library(WebCase):
                                  r"jobs\.js.*\nCaused by RangeError: the cause of .*\n")
                 self.assertNotIn(SECRET, json.dumps(job))
                 self.assertIn("uncaught exception: TypeError" if kind == "crash" else
-                              f"job {job['id']} ({kind}) failed in attempt 1: TypeError",
+                              f"job {job['id']} ({kind}) failed on attempt 1: TypeError",
                               worker.log())
                 if kind != "rethrow":  # The handler `rethrow` prints the whole error itself.
                     self.assertNotIn(SECRET, worker.log())

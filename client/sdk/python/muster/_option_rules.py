@@ -90,7 +90,7 @@ def _find_conflict(options: dict[str, Any]) -> str | None:
         if excluded := given.intersection(_EXCLUDES.get(name, ())):
             return f"{name} cannot be combined with {min(excluded)}"
     if options.get("batch") in options.get("after", ()):
-        return "after cannot have the name in batch: the job would wait for itself"
+        return "after cannot include the name given in batch: the job would wait for itself"
     if "debounce_max" in given and (to_milliseconds(options["debounce_max"], "debounce_max")
                                     < to_milliseconds(options["debounce"], "debounce")):
         return "debounce_max must be at least as long as debounce"

@@ -48,7 +48,7 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
         raise TypeError("the user callback must return a username or None, got "
                         f"{type(user).__name__}")
     if method not in _READ_METHODS and not _is_same_origin(headers):
-        return _problem_reply(403, "denied", "pages of other sites cannot change anything here")
+        return _problem_reply(403, "denied", "cross-site requests cannot make changes")
     # A proxy may normalize the path, and muster web also takes a route after its own --base-path.
     route = "".join(f"/{part}" for part in re.split(r"[/\\]", path) if part not in ("", "."))
     if re.search("/v1/jobs/[^/]+/(replay|steps)$", route):  # these show what --hide hides

@@ -52,7 +52,7 @@ function responseIfNotForwarded(
 ): Response | undefined {
   const changes = request.method !== "GET" && request.method !== "HEAD";
   if (changes && !isSameOrigin(request))
-    return problemResponse(403, "denied", "pages of other sites cannot change anything here");
+    return problemResponse(403, "denied", "cross-site requests cannot make changes");
   if (DOT_DOT.test(route)) return problemResponse(400, "invalid", "the path must not contain '..'");
   if (query.has("wait") || route.endsWith("/v1/jobs/bulk"))
     return problemResponse(

@@ -89,7 +89,7 @@ module Muster
 
       def check_after_and_debounce_max(given)
         if given[:after]&.include?(given[:batch])
-          raise Error, "after cannot have the name in batch: the job would wait for itself"
+          raise Error, "after cannot include the name given in batch: the job would wait for itself"
         end
         return unless given[:debounce_max] && given[:debounce_max].to_i < given[:debounce].to_i
 

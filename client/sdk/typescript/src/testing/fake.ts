@@ -144,7 +144,7 @@ export class Fake implements FakeBackend {
     const own = this.#batches.get(batch ?? "");
     if (own?.sealed) this.settleWaiters();
     if (own?.hasEnded)
-      return new MusterError("batch_ended", `batch ${batch} has ended, and takes no more members`);
+      return new MusterError("batch_ended", `batch ${batch} has ended and accepts no more members`);
     const least = Number(options.expect ?? 1);
     const short = after?.find((name) => (this.#batches.get(name)?.members.length ?? 0) < least);
     if (!short) return undefined;

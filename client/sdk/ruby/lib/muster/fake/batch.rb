@@ -25,7 +25,7 @@ module Muster
       def check_not_ended
         return unless @sealed && members.all?(&:ended?)
 
-        raise Error.new("batch #{@name} has ended, and takes no more members", code: "batch_ended")
+        raise Error.new("batch #{@name} has ended and accepts no more members", code: "batch_ended")
       end
 
       def check_min_members(least)

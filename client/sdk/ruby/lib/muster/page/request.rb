@@ -21,7 +21,7 @@ module Muster
       # The status, code and detail with which to refuse the request, or nil.
       def refusal
         if verb != "GET" && !same_origin?
-          [403, "denied", "pages of other sites cannot change anything here"]
+          [403, "denied", "cross-site requests cannot make changes"]
         elsif malformed?
           [400, "invalid", "the URL must not contain '..' or invalid characters"]
         elsif route.match?(%r{/v1/jobs/[^/]+/(replay|steps)\z}) # these show what --hide hides
