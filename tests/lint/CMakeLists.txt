@@ -1,3 +1,6 @@
 # ./run lint checks the sources; this tests the checks.
 add_test(NAME lint.checks COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_lint.py)
 set_tests_properties(lint.checks PROPERTIES LABELS lint COST 50)
+add_test(NAME lint.library_checks
+         COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_library_checks.py)
+set_tests_properties(lint.library_checks PROPERTIES LABELS lint)

@@ -17,11 +17,13 @@ import compilers
 import docs
 import includes
 import layers
+import library_layers
 import links
 import manual
 import packages
 import page
 import purity
+import python_style
 import ruby
 import rules
 import sdk
@@ -38,6 +40,10 @@ CHECKS = {
     "page-eslint": page.run_eslint,
     "sdk-types": sdk.check_types,
     "sdk-biome": sdk.run_biome,
+    "sdk-layers": library_layers.find_upward_imports,
+    "sdk-cycles": library_layers.find_import_cycles,
+    "python-private": python_style.find_private_access,
+    "python-conditionals": python_style.find_nested_conditionals,
     "ruby-rubocop": ruby.run_rubocop,
     "ruby-types": ruby.check_signatures,
     "musl": compilers.musl,
