@@ -18,10 +18,10 @@ TYPESCRIPT = "client/sdk/typescript/src/"
 # those below it.
 LAYERS = {
     PYTHON: {
-        "base": "_config _current _errors _info _integration _option_rules _options _process "
-                "_values/",
+        "base": "_concurrency _config _current _dev_sources _errors _info _integration "
+                "_option_rules _options _values/",
         "transport": "_backend _transport/",
-        "client": "_api _client _configure _job _page _queries _schedules _signals _sql",
+        "client": "_api _client _configure _job _page _queries _schedules _send_signal _sql",
         "worker": "_steps/ _worker/",
         "testing": "testing/",
         "integrations": "_django_integration _pytest_plugin celery/ cli django/ otel",

@@ -7,6 +7,7 @@ from ._client import Submission, Submitted, asubmit_many, prepare, submit_many
 from ._config import Hook, add_hook
 from ._configure import configure
 from ._current import current
+from ._dev_sources import report_sources_to_dev
 from ._errors import (
     Discard, Hold, InvalidError, JobFailedError, MusterError, Park, Snooze, StepError, Stopped,
     SubmitError, SubmitManyError,
@@ -14,7 +15,6 @@ from ._errors import (
 from ._info import Attempt, BatchInfo, JobFailure, JobInfo, QueueInfo, StepInfo
 from ._job import AsyncJob, Job, job, registered_jobs
 from ._options import JobOptions, Options
-from ._process import report_sources_to_dev
 from ._queries import (
     abatch_results, acancel, aget_batch, aget_job, await_for, batch_results, cancel, get_batch,
     get_job, wait_for,
@@ -23,7 +23,7 @@ from ._schedules import (
     Schedule, Synced, adelete_schedule, aput_schedule, delete_schedule, put_schedule,
     sync_schedules,
 )
-from ._signals import Signalled, asend_signal, send_signal
+from ._send_signal import Signalled, asend_signal, send_signal
 from ._sql import asubmit_sql, submit_sql
 from ._steps.api import AsyncSteps, Steps
 from ._transport.spool import get_spool, spool_status

@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager, nullcontext
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
-from ._process import run_on_loop
+from ._concurrency import run_on_loop
 
 if TYPE_CHECKING:
     from ._backend import Backend

@@ -5,7 +5,7 @@ read each other's pickles.
 """
 import sys
 
-from ._signals import Signalled
+from ._send_signal import Signalled
 from ._steps.runner import Signal
 from ._transport import spool
 from ._transport.spool.folder import SpoolStatus

@@ -17,7 +17,7 @@ from .._errors import (
     Discard, EndOfRun, InvalidError, MusterError, Park, Release, Snooze, unwrap_control_error,
 )
 from .._options import Duration, to_milliseconds
-from .._signals import check_step_name
+from .._send_signal import check_step_name
 from .._values import load
 from .._values.annotations import return_hint_of
 from .._worker.limits import REASON_MAX, error_code_and_message

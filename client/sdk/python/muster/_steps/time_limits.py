@@ -10,7 +10,7 @@ from functools import partial
 from types import MethodType
 from typing import Any, NamedTuple
 
-from .._process import list_awaiting_coroutines
+from .._concurrency import list_awaiting_coroutines
 from .journal import Task
 
 

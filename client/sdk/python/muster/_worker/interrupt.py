@@ -9,9 +9,9 @@ from contextlib import suppress
 from types import FrameType, TracebackType
 from typing import Any
 
+from .._concurrency import get_thread, list_awaiting_coroutines
 from .._current import running
 from .._errors import Stopped
-from .._process import get_thread, list_awaiting_coroutines
 from .perform import await_handler, call_handler
 from .run import state_of
 from .state import POLL_PAUSE, RunState

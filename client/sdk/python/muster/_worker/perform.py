@@ -8,10 +8,10 @@ from functools import partial
 from threading import current_thread, main_thread
 from typing import Any
 
+from .._concurrency import get_thread
 from .._config import config
 from .._current import running
 from .._errors import Snooze
-from .._process import get_thread
 from .._steps.async_runner import AsyncStepRunner
 from .._steps.calls import COLLECTOR_KIND
 from .._steps.journal import Journal

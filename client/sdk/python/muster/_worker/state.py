@@ -11,10 +11,10 @@ from contextvars import Context
 from threading import Event
 from typing import Any
 
+from .._concurrency import get_thread
 from .._config import config
 from .._errors import ArgsError, Discard, Park, Snooze, Stopped, unwrap_control_error
 from .._job import Handler
-from .._process import get_thread
 from .._steps.journal import Journal, current_task
 from .channel import Line
 from .limits import TEXT_MAX

@@ -14,12 +14,12 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any
 
+from .._concurrency import open_event_loop, run_on_loop
 from .._config import Hook, config
 from .._current import running
 from .._errors import InvalidError, MusterError
 from .._job import Handler, Job, handler_of, index_by_kind, registered_jobs
 from .._options import check_name
-from .._process import install_sigterm_handler, open_event_loop, run_on_loop
 from .._steps.calls import collector
 from .answers import log_traceback
 from .channel import Channel, Line
@@ -27,6 +27,7 @@ from .interrupt import describe_hang, raise_in_handler, run_in_tracked_thread
 from .perform import aperform, perform
 from .run import Run, state_of
 from .sentry import copy_context_with_span, new_job_context
+from .shutdown import install_sigterm_handler
 
 SLOTS = 10
 

@@ -15,7 +15,7 @@ from .._config import config
 from .._job import add_on_failure_option, bind_arguments
 from .._options import ExceptionClasses, Options, normalize_retry_only, options_from_celery
 from .._values.annotations import signature_of
-from . import _commit, _database, _placement, _results, _tasks
+from . import _commit, _placement, _results, _sql, _tasks
 from ._precheck import check_options_and_size
 
 if TYPE_CHECKING:
@@ -137,7 +137,7 @@ def _try_insert(transactions: list[Any], submission: Submission[Any], note: str 
         return ""
     id = _results.new_early_id()
     marks = {"idempotency_key": id, "meta": f"{id} {note}" if note else id}
-    return id if _database.try_insert([with_defaults(submission, marks)], transactions) else ""
+    return id if _sql.try_insert([with_defaults(submission, marks)], transactions) else ""
 
 
 def _prepare_submission(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any],

@@ -12,8 +12,8 @@ from .._client import Submission, Submitted, submit_now, waits_for_commit
 from .._current import running
 from .._errors import MusterError, SubmitManyError
 from .._worker.run import state_of
-from ._database import try_insert, wants_sql
 from ._precheck import check_options_and_size
+from ._sql import try_insert, wants_sql
 
 _IN_ERROR = 3  # a status of transactions in libpq
 _clock = count(1)  # orders submits and savepoints

@@ -6,7 +6,7 @@ import { toBareError } from "../bare-error.js";
 import { isJob, type WorkOptions, work } from "../worker.js";
 import { type Mode, readEnvFiles } from "./env.js";
 import { openInspectorWhenPortFree } from "./inspector.js";
-import { installLoaderHooks, reportMissingFile, treatTypeScriptAsModules } from "./loader.js";
+import { installLoaderHooks, reportMissingFile, treatTypeScriptAsModules } from "./module-hooks.js";
 import { SOURCES_FD } from "./remote.js";
 import { findTsx, defineLazyReactGlobal } from "./tsx.js";
 
@@ -15,7 +15,7 @@ type Exports = Record<string, unknown>;
 const [mode, file, debugAddress] = process.argv.slice(2) as [Mode, string, string?];
 const stripsTypes = process.execArgv.includes("--experimental-strip-types");
 const INTERNAL_FRAMES =
-  /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/(runner|loader)\.js).*\n?/gm;
+  /^\s+at .*(node:|\/node_modules\/(tsx|esbuild)\/|\/cli\/(runner|module-hooks)\.js).*\n?/gm;
 const NEEDS_TSX = /ERR_(MODULE_NOT_FOUND|UNSUPPORTED_(DIR|TYPESCRIPT))|not provide an export/;
 
 function exitWithError(message: string): never {

@@ -1,16 +1,10 @@
-"""What concerns a process of handlers as a whole: its event loop, SIGTERM, and its source files."""
+"""Helpers for threads, greenlets and event loops."""
 import asyncio
-import os
-import signal
 import sys
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import contextmanager, suppress
-from functools import partial
-from pathlib import Path
+from collections.abc import Coroutine, Iterator
+from contextlib import contextmanager
 from threading import get_ident
 from typing import Any
-
-_INSTALLED = {"site-packages", "dist-packages"}
 
 
 def has_green_threads() -> bool:
@@ -79,46 +73,3 @@ def _isolate_loops_by_greenlet(greenlet: Any) -> None:
         if earlier:
             earlier(event, greenlets)
     earlier = greenlet.settrace(on_switch)
-
-
-def install_sigterm_handler(handler: Callable[[], None]) -> None:
-    """Installs the handler in this process only.
-
-    SIGTERM still ends a forked child, even right after the fork.
-    """
-    try:
-        earlier = signal.signal(signal.SIGTERM, lambda *_: handler())
-    except ValueError:  # this is not the main thread
-        return
-    block = partial(signal.pthread_sigmask, signal.SIG_BLOCK, {signal.SIGTERM})
-    unblock = partial(signal.pthread_sigmask, signal.SIG_UNBLOCK, {signal.SIGTERM})
-    os.register_at_fork(
-        after_in_child=partial(signal.signal, signal.SIGTERM, earlier or signal.SIG_DFL))
-    os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=unblock)
-
-
-def report_sources_to_dev() -> None:
-    """Reports the application's source files to `muster dev`, which watches them.
-
-    It reports those that are loaded now, and each one that is loaded later.
-    """
-    if not (listing := os.environ.get("MUSTER_DEV_SOURCES", "")):
-        return
-    library_folders = {Path(os.__file__).parent, Path(__file__).parent}
-
-    def append_to_source_list(name: object) -> None:
-        if not isinstance(name, str) or not name.endswith(".py"):
-            return
-        path = Path(os.path.abspath(name))
-        if library_folders.isdisjoint(path.parents) and _INSTALLED.isdisjoint(path.parts):
-            with suppress(OSError), open(listing, "ab", buffering=0) as file:
-                file.write(os.fsencode(path) + b"\n")
-
-    def on_audit_event(event: str, args: tuple[Any, ...]) -> None:
-        if event == "compile":  # a file with a syntax error never reaches "exec"
-            append_to_source_list(args[1])
-        elif event == "exec":
-            append_to_source_list(getattr(args[0], "co_filename", None))
-    for module in [*sys.modules.values()]:
-        append_to_source_list(getattr(module, "__dict__", {}).get("__file__"))
-    sys.addaudithook(on_audit_event)
