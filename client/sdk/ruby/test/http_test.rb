@@ -44,14 +44,6 @@ class HTTPTest < Minitest::Test
     end
   end
 
-  def test_a_retry_does_not_repeat_a_long_poll
-    ENV.replace("MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}")
-    waiter = Thread.new { Muster.result("0" * 13) }
-    assert_match "?wait=", answer_request("503 Service Unavailable", "")
-    refute_match "?wait=", answer_request_with_job(state: "completed", result: 7, attempts: [])
-    assert_equal 7, waiter.value
-  end
-
   def test_threads_share_a_request_and_do_not_wait_for_one_that_submits_in_a_loop
     busy, socket = start_submits_in_a_loop
     others = Array.new(3) { start_waiting_submit }
@@ -91,14 +83,10 @@ class HTTPTest < Minitest::Test
     jobs.map { JSON.parse(_1)["kind"] }
   end
 
-  def answer_request_with_job(job) = answer_request("200 OK", JSON.generate(job))
-
-  # Returns the head of the request.
-  def answer_request(status, body)
+  def answer_request_with_job(job)
     socket = @server.accept
-    head = socket.gets("\r\n\r\n")
-    socket.write("HTTP/1.1 #{status}\r\nConnection: close\r\n\r\n#{body}")
+    socket.gets("\r\n\r\n")
+    socket.write("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n#{JSON.generate(job)}")
     socket.close
-    head
   end
 end

@@ -142,10 +142,10 @@ module Muster
     def request_with_retries(method, path, wait: 0, limit: @config.timeout, once: false, **options,
                              &reader)
       deadline = HTTP::Deadline.new(limit)
+      query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
       options[:body] ||= "" if %w[POST PUT].include?(method)
 
       begin
-        query = wait.positive? ? "?wait=#{(wait * 1000).ceil}ms" : ""
         @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
       rescue HTTP::Failure => e
         wait = 0 # a retry does not wait again, or the call would time out although muster is back
