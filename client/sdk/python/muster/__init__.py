@@ -52,7 +52,7 @@ if not typing.TYPE_CHECKING:  # a type checker would accept any misspelled name
         from .celery import Transport
         return Transport
 
-_config.config.integration = _django_integration.DjangoIntegration()
-_pickle_names.restore()
+_config.config.integration = _django_integration.integration
+_pickle_names.install_aliases()
 report_sources_to_dev()  # as early as possible, since loading the application may fail
 get_spool()  # delivers what earlier processes have left

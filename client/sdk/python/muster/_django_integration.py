@@ -113,3 +113,6 @@ class DjangoIntegration(Integration):
         transactions = state_of(run).own_transactions() if run else self.open_transactions()
         if transactions:
             _warn_once_of_transaction()
+
+
+integration = DjangoIntegration()

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 class MusterError(Exception):
     """Something was refused or did not work. `code` is one of muster's error codes."""
 
-    is_worth_waiting = False  # a Failure decides this, and the errors that wrap it copy it
+    is_worth_waiting = False  # internal: a Failure decides this, and errors that wrap it copy it
 
     def __init__(self, message: str, code: str = "invalid") -> None:
         super().__init__(message)

@@ -17,7 +17,7 @@ _RELEASED_MODULES: dict[type, str] = {
 }
 
 
-def restore() -> None:
+def install_aliases() -> None:
     sys.modules["muster._spool"] = spool  # pickle imports the parent of a module first
     for cls, name in _RELEASED_MODULES.items():
         sys.modules[name] = sys.modules[cls.__module__]

@@ -5,6 +5,7 @@ import pickle
 import sys
 from datetime import date
 from typing import TYPE_CHECKING
+from unittest import mock
 
 import pytest
 
@@ -228,3 +229,13 @@ def test_open_telemetry(monkeypatch):
     with Fake(), pytest.raises(muster.SubmitError):
         muster.prepare("job", {}, after="empty").submit()
     assert Collect.spans[-1].attributes["error.type"] == "SubmitError"
+
+
+@pytest.mark.parametrize("check", [muster.Run.raise_if_stopped, lambda run: run.sleep(0)])
+def test_a_test_can_patch_inline_and_stopping(check):
+    job = muster.Job(lambda: check(muster.current()), "checking")
+    with Fake([job]) as fake:
+        with mock.patch.object(fake, "inline", True), mock.patch("muster.Run.stopping", True):
+            with pytest.raises(muster.Stopped):
+                job.submit()
+        assert job.submit().get().state == "ready"

@@ -7,15 +7,14 @@ import { checkCount, checkName } from "./options.js";
 import { state } from "./state.js";
 import { collector } from "./steps/calls.js";
 import { indexByKind } from "./worker/run.js";
-import {
-  type RunningWorker,
-  Runs,
-  workInsideApplication,
-  workUnderWorker,
-} from "./worker/worker.js";
+import { Runs, workInsideApplication, workUnderWorker } from "./worker/worker.js";
 
-export type { RunningWorker } from "./worker/worker.js";
 export { isJob };
+
+export interface RunningWorker {
+  /** Takes no more jobs. Resolves when the results of the running ones are stored. */
+  close(): Promise<void>;
+}
 
 export interface WorkOptions {
   /** How many jobs this process runs at once. Default: 10. The worker's `--slots` wins. */

@@ -36,7 +36,8 @@ Convert = Callable[[Row], object]  # turns a row that is done into the handler's
 _STEPS_MAX, _SIGNALS_MAX = 1000, 16
 _THREAD_PATIENCE = 1  # seconds without a step, after which a thread counts as idle, as in a pool
 _RETRY_PAUSE = 0.5  # seconds between the submits of a call, which fail fast during an outage
-_CALL_TIMEOUT = {"code": "timeout", "message": "timed out waiting for child jobs"}
+# Every replay hands this text to the handler, so it must not change between versions.
+_CALL_TIMEOUT = {"code": "timeout", "message": "its jobs have not ended in time"}
 _current_step = contextvars.ContextVar[tuple[Journal | None, str]](
     "muster.step", default=(None, ""))
 

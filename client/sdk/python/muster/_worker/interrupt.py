@@ -19,7 +19,7 @@ from .state import POLL_PAUSE, RunState
 with suppress(ImportError):  # some builds of Python lack it
     import ctypes
 
-_LIBRARY = __name__.partition(".")[0]
+_LIBRARY = __name__.removesuffix("._worker.interrupt")
 
 
 def run_in_tracked_thread(run_in_executor: Callable[..., Any], executor: object,

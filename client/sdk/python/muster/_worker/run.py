@@ -61,10 +61,12 @@ class Run:
 
     def raise_if_stopped(self) -> None:
         """Raises Stopped at a time limit, after a cancel, and when the worker stops."""
-        self._state.raise_if_stopped()
+        if self.stopping:  # a test may have patched it
+            self._state.raise_stopped()
 
     def sleep(self, seconds: float) -> None:
         """Sleeps for `seconds`, but raises Stopped as soon as the job has to stop."""
+        self.raise_if_stopped()
         self._state.sleep(seconds)
 
     @property

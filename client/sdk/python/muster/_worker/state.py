@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import Context
 from threading import Event
-from typing import Any
+from typing import Any, NoReturn
 
 from .._concurrency import get_thread
 from .._config import config
@@ -71,9 +71,12 @@ class RunState:
 
     def raise_if_stopped(self) -> None:
         if self.stopping:
-            if self.is_in_handler():
-                self.is_unwinding = True
-            raise Stopped(self.stop_reason)
+            self.raise_stopped()
+
+    def raise_stopped(self) -> NoReturn:
+        if self.is_in_handler():
+            self.is_unwinding = True
+        raise Stopped(self.stop_reason)
 
     def sleep(self, seconds: float) -> None:
         woken = Event()

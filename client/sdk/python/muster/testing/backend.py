@@ -1,7 +1,7 @@
 """The fake backend: answers each call of _backend.Backend from memory."""
 import asyncio
 import threading
-from collections.abc import AsyncIterator, Awaitable, Iterable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from typing import Any, NoReturn
 
@@ -21,10 +21,10 @@ class FakeBackend:
     supports_sql = False
 
     def __init__(self, broker: FakeBroker, handlers: Iterable[Job[..., Any]] = (),
-                 inline: bool = False) -> None:
+                 is_inline: Callable[[], bool] = lambda: False) -> None:
         self.broker = broker
         self.worker = FakeWorker(broker, handlers)
-        self.inline = inline
+        self._is_inline = is_inline
 
     def submit(self, jobs: list[NewJob]) -> list[Entry]:
         return self.broker.store_jobs([job.fields for job in jobs])
@@ -48,7 +48,7 @@ class FakeBackend:
 
     def _inline_jobs_from_now_on(self) -> Iterable[FakeJob]:
         """The result is lazy, so it has the jobs that are stored before it is read."""
-        if not self.inline:
+        if not self._is_inline():
             return ()
         return self.worker.yield_inline_jobs_then_raise(older=set(self.broker.jobs))
 

@@ -27,9 +27,12 @@ class Fake:
 
     def __init__(self, jobs: Iterable[Job[..., Any] | _DjangoTask] = (), *,
                  inline: bool = False) -> None:
+        self.inline = inline
+        handlers = map(config.integration.job_of, jobs)
         self._broker = FakeBroker()
-        self._backend = FakeBackend(self._broker, map(config.integration.job_of, jobs), inline)
+        self._backend = FakeBackend(self._broker, handlers, is_inline=lambda: self.inline)
         self._worker = self._backend.worker
+        self.clear()
 
     def __enter__(self) -> Fake:
         self._outer = config.entered_fake
@@ -42,23 +45,7 @@ class Fake:
     def clear(self) -> None:
         """Forgets all jobs, keys, batches and schedules."""
         self._broker.clear()
-
-    @property
-    def inline(self) -> bool:
-        return self._backend.inline
-
-    @inline.setter
-    def inline(self, inline: bool) -> None:
-        self._backend.inline = inline
-
-    @property
-    def schedules(self) -> dict[str, dict[str, Any]]:
-        """The schedules by name, as muster would get them."""
-        return self._broker.schedules.entries
-
-    @schedules.setter
-    def schedules(self, entries: dict[str, dict[str, Any]]) -> None:
-        self._broker.schedules.entries = entries
+        self.schedules = self._broker.schedules.entries  # by name, as muster would get them
 
     @property
     def all(self) -> list[FakeJob]:

@@ -74,10 +74,7 @@ module Muster
     # returns payloads with their times, after skipping those that stay in Redis.
     def move_jobs_by_page(read_page, &remove)
       left_before = @left
-      loop do
-        entries = read_page.call(@left - left_before)
-        break if entries.empty?
-
+      until (entries = read_page.call(@left - left_before)).empty?
         move_page(entries, &remove)
       end
     end

@@ -183,7 +183,7 @@ module Muster
     def state_for_log(row, took_ms)
       return "done, but not stored: #{row[:error][:message]}" if row.dig(:error, :code) == UNSTORED
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
-      return ("abandoned" if Steps.given_up?(row)) if row in { type: "run", state: "open" }
+      return ("given up" if Steps.given_up?(row)) if row in { type: "run", state: "open" }
 
       row[:state] == "open" ? "waiting" : row[:state]
     end

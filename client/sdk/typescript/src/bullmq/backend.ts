@@ -83,8 +83,7 @@ export function createBackend(name: string, opts: Options, owner: Owner): IQueue
     if (backend.closing) return backend.closing;
 
     const runnerClosed = Promise.resolve(runner?.close(force));
-    const afterwards = force ? null : finishChanges;
-    backend.closing = runnerClosed.then(afterwards);
+    backend.closing = force ? runnerClosed : runnerClosed.then(finishChanges);
     return backend.closing;
   }
 

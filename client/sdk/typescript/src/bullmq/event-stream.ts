@@ -62,7 +62,7 @@ export class EventStream {
 
   async *#readOnce(base: string): AsyncGenerator<FeedEvent[]> {
     const query = new URLSearchParams(this.topics.map((topic) => ["topic", topic]));
-    const headers = { ...buildHeaders(undefined) };
+    const headers = buildHeaders(undefined);
     if (this.#lastId) headers["last-event-id"] = this.#lastId;
 
     const { signal } = this.#abort;

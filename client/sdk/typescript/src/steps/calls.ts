@@ -140,7 +140,8 @@ async function cancelChildren(batch: string): Promise<boolean> {
 export async function failIfCallTimedOut(caller: Run, row: StepRow): Promise<StepRow> {
   if (row.type !== "call" || row.state !== "timeout") return row;
   if (!(await cancelChildren(`${caller.id}/${row.origin}`))) throw new Snooze("1s");
-  const error = { code: "timeout", message: "timed out waiting for child jobs" };
+  // Every replay hands this text to the handler, so it must not change between versions.
+  const error = { code: "timeout", message: "its jobs have not ended in time" };
   return { ...row, state: "failed", error };
 }
 

@@ -299,7 +299,7 @@ export class StepRunner implements Steps {
       const state = triesLeft <= 1 || (control && triesLeft < Infinity) ? "failed" : "open";
       const row = await write({ state, error: storedError(error) });
       if (row.state !== "open") return row;
-      this.#run.appendToLog(`step ${name}: failed on attempt ${row.tries}\n`);
+      this.#run.appendToLog(`step ${name}: failed on try ${row.tries}\n`);
       throw error;
     } finally {
       this.#working.delete(work);

@@ -63,14 +63,16 @@ export function endsOutage({ error: { code } }: Failure): boolean {
 }
 
 /** A step's call retries without a time limit, so it must not wait for an upgrade. */
-export function isWorthWaiting({ code, temporary }: MusterError): boolean {
+export function isWorthWaiting(error: MusterError): boolean {
+  const { code, temporary } = error;
   if (temporary) return !TOO_OLD_CODES.includes(code);
   return code === "unreachable";
 }
 
 /** Whether muster is up, and waiting long would only hold up other calls, such as those that could
  * free its disk. */
-export function isTemporaryRefusal({ code, proxyStatus = BAD_GATEWAY }: MusterError): boolean {
+export function isTemporaryRefusal(error: MusterError): boolean {
+  const { code, proxyStatus = BAD_GATEWAY } = error;
   return code === "disk_reserve" || code === "disk_full" || isProxyRefusal(proxyStatus);
 }
 

@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { AnyJob } from "../handler.js";
 import { state } from "../state.js";
 import { collector } from "../steps/calls.js";
+import type { RunningWorker } from "../worker.js";
 import { type Channel, connectToWorker, type Message } from "./channel.js";
 import { ChildWorker } from "./child/child-worker.js";
 import {
@@ -23,11 +24,6 @@ import {
   runStopHooksAndExit,
   runStopHooksInTime,
 } from "./shutdown.js";
-
-export interface RunningWorker {
-  /** Takes no more jobs. Resolves when the results of the running ones are stored. */
-  close(): Promise<void>;
-}
 
 const START_RETRY_MS = 10_000;
 

@@ -50,10 +50,7 @@ test("hooks get the error of a step as it was thrown", async () => {
   const error = new RangeError("declined");
   const failing = defineStepsJob(({ step }) => step.run("charge", () => Promise.reject(error)));
   await assert.rejects(failing.submit(), (thrown) => thrown === error);
-  assert.match(
-    jobs.all[0]?.attempts[0]?.log ?? "",
-    /^step charge: failed on attempt 1\nRangeError/,
-  );
+  assert.match(jobs.all[0]?.attempts[0]?.log ?? "", /^step charge: failed on try 1\nRangeError/);
 });
 
 test("run() stops at a wait, and the next call lets the earliest deadline pass", async () => {

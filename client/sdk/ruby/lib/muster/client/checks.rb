@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "../packed_size"
+
 module Muster
   class Client
     # Finds out early whether muster would refuse a job that waits for a commit or in the spool.

@@ -59,8 +59,7 @@ module Muster
       def unchanged_payload(json)
         job = Envelope.round_trip(::Sidekiq.load_json(json))
         job["retry"] ||= @payload["retry"] # the option of the class
-        previous_count = job["retry_count"] || -1
-        job.merge("retry_count" => previous_count + 1)
+        job.merge("retry_count" => Payload.retry_count(job) + 1)
       end
 
       # Another queue for retry_queue, or more attempts for a max_retries that only the server

@@ -79,8 +79,8 @@ export class Spool {
   }
 
   async #tryOrSpool(submits: Submit[]): Promise<void> {
-    const isInOutage = this.#folder.has(this.#background.outageFile);
-    if (isInOutage) return this.#spool(submits);
+    const isBehindOutage = this.#folder.has(this.#background.outageFile);
+    if (isBehindOutage) return this.#spool(submits);
 
     const couldOvertake = submits.some(follows) && (await this.#folder.hasFileBefore(Infinity));
     const sendable = couldOvertake ? submits.filter((submit) => !follows(submit)) : submits;
