@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "channel"
+require_relative "steps"
 
 module Muster
   # Runs jobs in threads. muster-worker takes care of leases, time limits and reconnects.

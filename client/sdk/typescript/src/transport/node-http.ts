@@ -1,6 +1,5 @@
 // Makes requests with Node's own HTTP client, which takes a quarter of the time that fetch takes.
 import http from "node:http";
-import https from "node:https";
 import { isIP, type Socket } from "node:net";
 import type { Transport } from "./http.js";
 
@@ -53,18 +52,26 @@ function startTimer(giveUp: () => void, ms: number, background = false): () => v
   return () => clearTimeout(timer);
 }
 
+let loadingHttps: Promise<typeof import("node:https")> | undefined;
+
+/** TLS is slow to load, and many applications never need it. */
+function loadHttps() {
+  loadingHttps ??= import("node:https").then((module) => module.default);
+  return loadingHttps;
+}
+
 // The global agents keep connections, and have the application's settings for proxies and TLS.
-export const nodeTransport: Transport = ({
+export const nodeTransport: Transport = async ({
   url,
   body,
   timeoutMs,
   keptTimeoutMs,
   background,
   ...options
-}) =>
-  new Promise((resolve) => {
-    const secure = url.startsWith("https:");
-    const client = secure ? https : http;
+}) => {
+  const secure = url.startsWith("https:");
+  const client = secure ? await loadHttps() : http;
+  return new Promise((resolve) => {
     closeIdleSockets(client.globalAgent, IDLE_MAX_MS);
     const request = client.request(url, options);
 
@@ -106,3 +113,4 @@ export const nodeTransport: Transport = ({
 
     request.end(body);
   });
+};

@@ -48,7 +48,7 @@ export class Pass {
 
   /** Delivers the files up to `newest`. Throws if muster takes no jobs, or if a read fails. */
   async run(newest: string): Promise<void> {
-    this.blocked.forgetIfDue();
+    await this.blocked.beginPass();
     for (const name of await this.folder.sortedNames(newest)) {
       if (this.failure) break;
       await this.#addFile(name);
