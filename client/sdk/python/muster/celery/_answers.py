@@ -13,8 +13,8 @@ _DEATHS_MAX = 5  # in a row, of the process that runs a task with reject_on_work
 
 WORKER_LOST: Line = {"park": {
     "code": "worker_lost",
-    "message": "the worker was lost and may have started this task; tasks without acks_late are "
-               "not rerun automatically, so retry it if that is safe"}}
+    "message": "this task may have started before its worker was lost; tasks without acks_late "
+               "are not rerun automatically, so retry it manually if it is safe to do so"}}
 REFUSED: Line = {"park": {
     "code": "refused",
     "message": "Celery rejected the message, possibly because its serializer is not listed in "

@@ -59,8 +59,8 @@ def _check_tasks(app: Any) -> None:
     for task in app.tasks.values():
         if task.Strategy != Task.Strategy:
             raise ImproperlyConfigured(
-                f"task {task.name} uses a custom Strategy (as in celery-batches), which muster "
-                "does not support; convert it to an ordinary task")
+                f"task {task.name} uses a custom Strategy (for example, from celery-batches), "
+                "which muster does not support; convert it to a regular task")
 
 
 class MusterStep(bootsteps.StartStopStep):

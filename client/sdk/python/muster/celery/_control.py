@@ -26,7 +26,7 @@ _REVOKED_MAX = 2000  # IDs that a new worker is told; as UUIDs, they fit the def
 _COMMAND_OPTIONS = {"max_attempts": 1, "discard_failed": True, "expires_in": "5m",
                     "run_timeout": LONGEST_RUN}
 _RESIZE = "restart the worker with a different pool size, or use `muster limit set`"
-_INSTEAD = {"enable_events": "use muster's web page or `muster monitor`",
+_INSTEAD = {"enable_events": "use muster's web page or `muster monitor` instead",
             "pool_grow": _RESIZE, "pool_shrink": _RESIZE, "autoscale": _RESIZE}
 _QUEUE_COMMANDS = "add_consumer", "cancel_consumer"
 CHANGES_QUEUES = "/queues"  # ends the control kind of a worker that can follow those two commands
@@ -106,7 +106,7 @@ def _await_reply(job_id: str, deadline: float) -> Any:
             "unrestricted token)",
             "denied")
     if isinstance(job["result"], str):
-        raise MusterError("a worker's reply exceeds the broker's max-payload", "too_big")
+        raise MusterError("a worker's reply exceeds the broker's max-payload limit", "too_big")
     return job["result"]
 
 
@@ -147,8 +147,9 @@ def _check_can_change_queues(method: str, kinds: set[str]) -> None:
         if not kind.endswith(CHANGES_QUEUES):
             worker = kind.split("/")[-2]
             raise ImproperlyConfigured(
-                f"worker {worker} does not support {method} because it is older than muster 0.4 or "
-                "runs under --queue or --processes; restart it with a different -Q")
+                f"worker {worker} does not support {method} because it runs a muster version older "
+                "than 0.4 or was started with --queue or --processes; to change its queues, "
+                "restart it with a different -Q option")
 
 
 def _submit_command(queue: str, kinds: set[str], message: Message) -> list[str]:
@@ -201,7 +202,8 @@ def broadcast(exchange: str, message: Message) -> None:
                                   message["content-encoding"], force=True)
     method = command["method"]
     if method in _INSTEAD:
-        raise ImproperlyConfigured(f"muster does not support {method}; {_INSTEAD[method]}")
+        raise ImproperlyConfigured(
+            f"muster does not support the {method} command; {_INSTEAD[method]}")
 
     with _optional_if_hello(method):
         queue = control_queue(exchange)

@@ -120,7 +120,7 @@ class Dispatcher:
                 stored_job = ask("GET", f"jobs/{job.line['id']}", _HISTORY_TIMEOUT)
                 job.attempts = stored_job["attempts"]
         except MusterError as error:
-            logger.warning("cannot check whether job %s has already run, will retry: %s",
+            logger.warning("cannot check whether job %s has already run (will retry): %s",
                            job.line["id"], error)
             self._consumer.timer.call_after(_HISTORY_TIMEOUT, self._start_or_fail, (job,))
             return

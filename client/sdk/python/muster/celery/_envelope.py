@@ -130,7 +130,8 @@ def unpack(job: dict[str, Any]) -> Message:
     envelope = job.get("checkpoint") or job["args"] or {}
     if not isinstance(envelope, dict) or not _ENVELOPE_KEYS.issuperset(envelope):
         raise InvalidError(
-            'the args of a Celery task must look like {"args": [1], "kwargs": {"a": 2}}')
+            "invalid args for a Celery task; "
+            'expected an object such as {"args": [1], "kwargs": {"a": 2}}')
 
     message = {**JSON_CONTENT, "queue": job["queue"], **_unpack_fields(envelope)}
     default_headers = {"task": job["kind"], "id": job["id"]}

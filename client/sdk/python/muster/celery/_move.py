@@ -61,15 +61,17 @@ def _reason_to_stay(job: Job) -> str | None:
     """Returns why a job cannot move to Redis, or None if it can."""
     envelopes = json.dumps([job["args"], job["checkpoint"]])
     if '"[hidden]"' in envelopes:
-        return "it has hidden values; set MUSTER_URL to a muster web that runs without --hide"
+        return ("the job contains hidden values; point MUSTER_URL at a `muster web` instance "
+                "running without --hide")
 
     waits = job["waits"] or {}
     if waits.get("reason") == "restart":
-        return ("it may have been running when the broker went down; rerun this command after the "
-                "broker's restart-grace period")
+        return ("the job may have been running when the broker went down; rerun this command "
+                "after the broker's restart-grace period has ended")
 
     if job["state"] == "parked" or was_interrupted(job["attempts"]):
-        return "it failed or may have started; review it on the web page and retry it if needed"
+        return ("the job has failed or may have started already; review it on muster's web page "
+                "and retry it if needed")
     return None
 
 
@@ -108,7 +110,7 @@ class Move:
         topic = self._prefix + self._channel._get_publish_topic(exchange, "")
         listeners = self._redis.publish(topic, _PING)
         if listeners:
-            raise MusterError("a Celery worker is still connected to Redis and is holding the "
+            raise MusterError("a Celery worker is still connected to Redis and may be holding "
                               "delayed tasks; stop it first")
 
         lists = self._find_lists()
@@ -132,8 +134,8 @@ class Move:
             if real_queues:
                 if self._is_chosen(queue) or self._is_wanted(key, real_queues):
                     _ask_for_app(f"the list {key.decode(errors='replace')!r} holds tasks for the "
-                                 f"queue {min(real_queues)!r}, so their sender has a different "
-                                 "sep, priority_steps or global_keyprefix")
+                                 f"queue {min(real_queues)!r}, which means they were sent with a "
+                                 "different sep, priority_steps or global_keyprefix setting")
             elif self._is_chosen(queue) and (self._queues or tasks):
                 lists[key] = queue
         return lists
@@ -145,8 +147,9 @@ class Move:
             texts = (_unacknowledged_text(entry) for _, entry in self._redis.hscan_iter(key))
             queues = self._layout.destinations(_parse_tasks(texts), any_prefix=True)
             if self._is_wanted(key, queues):
-                _ask_for_app(f"{key.decode(errors='replace')!r} holds unacknowledged tasks, so "
-                             "their worker has a different global_keyprefix or unacked_key")
+                _ask_for_app(f"the key {key.decode(errors='replace')!r} holds unacknowledged "
+                             "tasks from a worker with a different global_keyprefix or "
+                             "unacked_key setting")
 
     def _is_wanted(self, key: bytes, queues: set[str]) -> bool:
         """Whether the user expects a key with tasks for these queues to be moved."""
@@ -185,7 +188,7 @@ class Move:
             exchange, routing_key = route_of(task)
             self._leave(f"task {task['headers']['id']}",
                         f"exchange {exchange!r} has no queue bound to routing key {routing_key!r}; "
-                        "run the task with a worker on Redis")
+                        "run this task on a worker that still uses Redis")
         else:
             self._leave("an unacknowledged message", "not a Celery protocol 2 task")
 
@@ -207,7 +210,7 @@ class Move:
         """Returns whether muster has stored the task."""
         message = _parse_task(text)
         if not message:
-            self._leave(f"a message in {queue}", "not a Celery protocol 2 task")
+            self._leave(f"a message in queue {queue!r}", "not a Celery protocol 2 task")
             return False
 
         message["queue"] = queue
@@ -234,7 +237,7 @@ class Move:
         sender = Sender(retry_policy_of(self._app), may_spool=False)
         sender.store([submit])
         if submit.is_repeat:
-            raise MusterError("another job already uses its idempotency key")
+            raise MusterError("the task's idempotency key is already in use by another job")
 
     # ---- to Redis ----
 
@@ -255,7 +258,8 @@ class Move:
             if queue not in served:
                 _ask_for_app(f"queue {queue!r} uses a global_keyprefix in this Redis database")
             if job["priority"] and queue not in served_by_priority:
-                _ask_for_app(f"queue {queue!r} uses a different sep in this Redis database")
+                _ask_for_app(
+                    f"queue {queue!r} uses a different sep setting in this Redis database")
 
     def to_redis(self) -> None:
         self._check_no_worker_on_muster()
@@ -317,7 +321,7 @@ def _build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="muster celery",
         description="Moves waiting tasks from Redis to the muster instance at MUSTER_URL, or back. "
-                    "First stop the workers of the broker that you are moving from.")
+                    "Before you run it, stop all workers connected to the source broker.")
     parser.add_argument("command", choices=["move"])
 
     direction = parser.add_mutually_exclusive_group(required=True)
@@ -357,5 +361,5 @@ def main(words: Sequence[str]) -> int:
     except (MusterError, *app.connection_for_write(url).connection_errors) as error:
         sys.exit(f"muster: {error}\nIt is safe to rerun the command; no task will be moved twice.")
 
-    print(f"moved {move.moved} tasks, and left {move.left}")
+    print(f"moved {move.moved} task(s), skipped {move.left}")
     return 1 if move.left else 0

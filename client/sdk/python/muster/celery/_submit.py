@@ -27,7 +27,7 @@ class _TemporaryError(MusterError):
 
 def _warn_of_outage(error: MusterError, pauses: Iterator[float], retries: int) -> float:
     if retries % 30 == 0:
-        logging.getLogger("muster").warning("failed to send a task, will keep trying: %s", error)
+        logging.getLogger("muster").warning("failed to send a task (will keep trying): %s", error)
     return next(pauses)
 
 

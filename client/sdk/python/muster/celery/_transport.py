@@ -27,11 +27,11 @@ def _refuse_consumer(queue: str) -> NoReturn:
     check_result_backend(current_app)
     if queue.startswith(current_app.conf.event_queue_prefix):
         raise ImproperlyConfigured(
-            "Flower and `celery events` are not supported because muster drops Celery's events; "
-            "use muster's web page or `muster monitor`")
+            "Flower and `celery events` are not supported because muster discards Celery events; "
+            "use muster's web page or `muster monitor` instead")
     raise ImproperlyConfigured(
         f"cannot consume from {queue!r}: only a Celery worker can consume from muster, and only "
-        "from its -Q queues; use a separate broker for this consumer")
+        "from the queues selected with -Q; use a separate broker for this consumer")
 
 
 def muster_priority(channel: Any, message: Message, options: dict[str, Any]) -> int:
@@ -60,8 +60,8 @@ class Channel(virtual.Channel):
     def _refuse_broadcast(self, exchange: str) -> None:
         if self.typeof(exchange).type == "fanout":
             raise ImproperlyConfigured(
-                f"muster does not support Broadcast queues ({exchange!r}); give each worker its "
-                "own queue and send the task to each queue")
+                f"muster does not support Broadcast queues (exchange {exchange!r}); "
+                "give each worker its own queue and send the task to each queue")
 
     def _lookup(self, exchange: str, routing_key: str, default: str | None = None) -> list[str]:
         """muster stores no bindings, so they come from the sending application's task_queues."""
@@ -140,8 +140,8 @@ class Transport(virtual.Transport):
     def __init__(self, client: Any = None, **options: Any) -> None:
         if client is None:  # Celery is creating a result backend
             raise ImproperlyConfigured(
-                "muster.broker:// cannot be the result backend; set result_backend to a Redis or "
-                "db+postgresql:// URL")
+                "muster.broker:// cannot be used as a result backend; "
+                "set result_backend to a Redis or db+postgresql:// URL")
         if client.port or client.hostname not in (None, "localhost"):
             raise ImproperlyConfigured(
                 "the muster.broker:// URL must not include a host or port; set MUSTER_URL instead "

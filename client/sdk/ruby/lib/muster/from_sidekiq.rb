@@ -25,8 +25,8 @@ module Muster
     # Moves all jobs and prints a summary. Returns whether every job could be moved.
     def call(dead_file)
       if Sidekiq::Processes.count_plain.positive?
-        raise Error, "Sidekiq is running on Redis, so jobs could run twice; stop it first " \
-                     "(a killed process stays listed in Redis for a minute)"
+        raise Error, "Sidekiq is running against Redis, so moving jobs could cause them to run " \
+                     "twice; stop Sidekiq first (a killed process stays listed for up to a minute)"
       end
 
       dead_count = export_dead_jobs_to_file(dead_file)
@@ -45,10 +45,13 @@ module Muster
     def redis(&block) = ::Sidekiq.redis(&block)
 
     def print_summary(dead_count, dead_file)
-      @moved.sort.each { |(kind, queue), count| puts "moved #{count} #{kind} to queue #{queue}" }
+      @moved.sort.each do |(kind, queue), count|
+        puts "moved #{count} #{kind} job(s) to queue #{queue}"
+      end
 
       total = @moved.values.sum
-      puts "#{total} moved, #{dead_count} dead in #{dead_file}, #{@left} could not be moved"
+      puts "#{total} moved, #{dead_count} dead job(s) saved in #{dead_file}, " \
+           "#{@left} could not be moved"
     end
 
     # Moves a queue's jobs, oldest first. The oldest is at the end of the Redis list.
@@ -102,7 +105,7 @@ module Muster
     end
 
     def report_unmoved_job(payload, error)
-      warn "job left in Redis: #{error.message[0, 500]}: #{payload[0, 200]}"
+      warn "job left in Redis: #{error.message[0, 500]} (payload: #{payload[0, 200]})"
       @left += 1
       nil
     end

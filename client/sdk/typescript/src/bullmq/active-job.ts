@@ -25,7 +25,8 @@ const LOG_ROW_MAX = 65_536;
 const PROGRESS_TEXT_BYTES = 200;
 const POLL_MIN_MS = 2;
 const POLL_MAX_MS = 100;
-const DROPPED = "BullMQ could neither complete nor fail the job; see the Worker's errors";
+const DROPPED =
+  "BullMQ could not mark the job as completed or failed; check the Worker's error events";
 const GIVEN_BACK = ["released", "snoozed"];
 
 /** Also replaces NULs and lone surrogates, which the worker would not accept. */
@@ -118,7 +119,7 @@ export class ActiveJob {
     const bytes = estimateStoredBytes(packSaved({ data, progress }));
     if (bytes > UPDATES_MAX_BYTES)
       throw invalidError(
-        `${call}() failed: the updated data and progress exceed 40 KiB; ` +
+        `${call}() failed: the job's updated data and progress exceed the 40 KiB limit; ` +
           "store large values elsewhere",
       );
 

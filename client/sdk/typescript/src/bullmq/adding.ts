@@ -54,7 +54,9 @@ function serializeMeta(meta: Meta): string {
   const text = JSON.stringify(meta);
   const mayBeTooLong = BYTES_PER_UNIT_MAX * text.length > META_MAX_BYTES;
   if (mayBeTooLong && Buffer.byteLength(text) > META_MAX_BYTES)
-    throw invalidError("the job's name and options exceed 1 KiB; move long values into its data");
+    throw invalidError(
+      "the job's name and options exceed the 1 KiB limit; move long values into the job data",
+    );
   return text;
 }
 

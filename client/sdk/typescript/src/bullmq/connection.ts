@@ -74,17 +74,19 @@ export function checkSameDatabase(queue: string, options: RedisOptions): void {
   if (addresses.size < ADDRESSES_MAX) addresses.set(queue, first);
 
   const advice =
-    "but muster has only one queue with that name; give each distinct queue its own prefix, " +
-    "and use the same connection options for the same queue";
+    "but muster treats them as a single queue. If they should be separate, give each its own " +
+    "prefix; otherwise, use the same connection options everywhere.";
   if (first.db !== address.db) {
     const databases = `${first.db} and ${address.db}`;
     throw invalidError(
-      `queue "${queue}" is configured with Redis databases ${databases}, ${advice}`,
+      `queues named "${queue}" are configured in Redis databases ${databases}, ${advice}`,
     );
   }
   if (first.server !== address.server) {
     const servers = `${first.server} and ${address.server}`;
-    const message = `queue "${queue}" is configured with Redis servers ${servers}, ${advice}`;
-    warnOnce(`hosts ${queue}`, message);
+    warnOnce(
+      `hosts ${queue}`,
+      `queues named "${queue}" are configured on Redis servers ${servers}, ${advice}`,
+    );
   }
 }

@@ -3,8 +3,8 @@ import { ErrorCode, type JobsOptions } from "bullmq";
 import { MusterError } from "../errors.js";
 
 const FLOW_ADVICE = "use muster's batches, or add the next job from a processor";
-const ADD_AGAIN_ADVICE = "remove the job, and add it again";
-const DEDUPLICATION_ADVICE = "use deduplication: { id }, or muster's debounce";
+const ADD_AGAIN_ADVICE = "remove the job and add it again instead";
+const DEDUPLICATION_ADVICE = "use `deduplication: { id }` or muster's debounce option instead";
 
 /** The backend's methods that only throw: the name that the application knows, and the advice. */
 export const REFUSED_CALLS = {
@@ -18,27 +18,38 @@ export const REFUSED_CALLS = {
   clearLogs: { feature: "clearLogs()", advice: "logs are truncated automatically" },
   removeDeduplicationKey: {
     feature: "removeDeduplicationKey()",
-    advice: "remove the job that has the key",
+    advice: "remove the job that holds the key instead",
   },
   deleteDeduplicationKey: {
     feature: "removeDeduplicationKey()",
-    advice: "remove the job that has the key",
+    advice: "remove the job that holds the key instead",
   },
-  getCountsPerPriority: { feature: "getCountsPerPriority()", advice: "use getWaitingCount()" },
+  getCountsPerPriority: {
+    feature: "getCountsPerPriority()",
+    advice: "use getWaitingCount() instead",
+  },
   publishEvent: { feature: "custom events", advice: "send them as jobs on a dedicated queue" },
 } as const;
 
 export function checkSupported({ parent, lifo, jobId, deduplication }: JobsOptions): void {
   if (parent) refuse("the parent option", FLOW_ADVICE);
   if (lifo)
-    refuse("the lifo option", "omit priority for urgent jobs, and set it to 1 for the rest");
+    refuse(
+      "the lifo option",
+      "to run urgent jobs first, add them without a priority and give all other jobs priority 1",
+    );
 
   const { ttl, replace, keepLastIfActive, reschedule } = Object(deduplication);
-  if (jobId && keepLastIfActive) refuse("jobId together with keepLastIfActive", "omit jobId");
+  if (jobId && keepLastIfActive)
+    refuse("combining the jobId and keepLastIfActive options", "omit jobId");
   // BullMQ itself ignores the ttl of a job with keepLastIfActive.
   if (ttl && !keepLastIfActive) refuse("the deduplication.ttl option", DEDUPLICATION_ADVICE);
   if (replace) refuse("the deduplication.replace option", DEDUPLICATION_ADVICE);
-  if (reschedule) warnOnce("reschedule", "deduplication.reschedule does not postpone a job");
+  if (reschedule)
+    warnOnce(
+      "reschedule",
+      "the deduplication.reschedule option is not supported and will be ignored",
+    );
 }
 
 const warnedTopics = new Set<string>();
@@ -50,7 +61,7 @@ export function warnOnce(topic: string, message: string): void {
 }
 
 export function refuse(feature: string, advice: string): never {
-  const reference = "See docs/moving/bullmq.md in muster";
+  const reference = "See docs/moving/bullmq.md in the muster repository.";
   const message = `muster does not support ${feature}; ${advice}. ${reference}`;
   throw new MusterError("unsupported", message);
 }

@@ -11,7 +11,7 @@ import type { Row } from "./format.js";
 import type { RemoteQueue } from "./remote-queue.js";
 
 if (typeof setDefaultBackendFactory !== "function")
-  throw invalidError("muster-jobs/bullmq needs BullMQ 6; upgrade with: npm install bullmq@6");
+  throw invalidError("muster-jobs/bullmq requires BullMQ 6; run `npm install bullmq@6` to upgrade");
 
 let owner: Owner = {};
 let hasLogged = false;
@@ -57,7 +57,7 @@ function warnAtFirstUseOfRedis(): void {
   prototype.execCommand = function (...args) {
     prototype.execCommand = execCommand;
     const advice = "import muster-jobs/bullmq before that queue is created";
-    console.warn(`muster: ${this.qualifiedName} still uses Redis; ${advice}`);
+    console.warn(`muster: queue ${this.qualifiedName} still uses Redis; ${advice}`);
     return execCommand.apply(this, args);
   };
 }

@@ -62,8 +62,8 @@ export class Limiter {
     if (!isFirstRemoval) return;
     this.#removedAt = performance.now();
     console.warn(
-      `muster: removed the rate limit ${limit.rate} from queue ${this.queue.name}, ` +
-        "because this Worker has no limiter",
+      `muster: removed the rate limit (${limit.rate}) from queue ${this.queue.name} ` +
+        "because this Worker has no limiter configured",
     );
   }
 

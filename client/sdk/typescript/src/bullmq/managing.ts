@@ -15,9 +15,9 @@ const musterIds = (rows: Row[]) => rows.map(({ id }) => id);
 const dueAt = (row: Row) => toMillis(row.run_at) ?? 0;
 
 function checkRetry(state: string, isReset: unknown = false): void {
-  const advice = "add a new job with the same data";
+  const advice = "add a new job with the same data instead";
   if (state !== "failed") refuse("retrying a completed job", advice);
-  if (isReset) refuse("resetAttemptsMade and resetAttemptsStarted", advice);
+  if (isReset) refuse("the resetAttemptsMade and resetAttemptsStarted options", advice);
 }
 
 export function managingMethods(

@@ -101,7 +101,7 @@ export class PendingCall {
     const { outage, closesAt } = this.queue;
     if (!outage || outage.at < this.#began) return undefined;
     if (!this.hasRoom) {
-      const reason = "too many calls are waiting for muster (the limit is 128 MiB)";
+      const reason = "too many calls are waiting for muster (the 128 MiB buffer is full)";
       return new MusterError(outage.error.code, `${reason}: ${outage.error.message}`);
     }
 

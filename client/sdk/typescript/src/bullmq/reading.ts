@@ -97,7 +97,8 @@ export function readingMethods(queue: RemoteQueue) {
     },
 
     async getCounts(types, delayedBefore) {
-      if (delayedBefore !== undefined) refuse("getDelayedCount(timestamp)", "use getDelayed()");
+      if (delayedBefore !== undefined)
+        refuse("getDelayedCount(timestamp)", "use getDelayed() instead");
 
       const { ready = 0, blocked = 0, ...totals } = await queue.totals();
       const counts: Partial<Record<JobType, number | undefined>> = {

@@ -50,7 +50,10 @@ export class Runner {
       supply.child.start();
     } catch (error) {
       if (worker.closing) return;
-      worker.emit("error", new Error(`cannot check or set the limiter of ${queue.name}: ${error}`));
+      worker.emit(
+        "error",
+        new Error(`cannot check or set the rate limit for queue ${queue.name}: ${error}`),
+      );
       this.#limiterTimer = setTimeout(() => this.#start(), LIMITER_RETRY_MS);
     }
   }
@@ -255,7 +258,10 @@ export function runningMethods(queue: RemoteQueue, trimmers: Trimmers, runner?: 
     async updateData(job, data) {
       const active = ownJob(job.id, "updateData", Object(job).token);
       if (!active)
-        refuse("updateData() outside of the job's processor", "store the data in your database");
+        refuse(
+          "calling updateData() outside of the job's processor",
+          "store the data in your own database instead",
+        );
       await active.updateData(data, queue.offline);
     },
 

@@ -39,9 +39,11 @@ function toSecond(ms: number | undefined): string | undefined {
 
 export function toTiming(repeat: Repeat): object {
   const { pattern, every, tz, limit, startDate, endDate } = repeat;
-  if (pattern && every) refuse("pattern together with every", "use only one of them");
-  if (limit) refuse("limit in a job scheduler", "use endDate");
-  if (every && every % 1000) refuse(`every: ${every}`, "use a multiple of 1000 ms");
+  if (pattern && every)
+    refuse("combining the `pattern` and `every` options", "use only one of them");
+  if (limit) refuse("the limit option for job schedulers", "use endDate instead");
+  if (every && every % 1000)
+    refuse(`a repeat interval of ${every} ms`, "set `every` to a multiple of 1000");
 
   const timezone = tz || Intl.DateTimeFormat().resolvedOptions().timeZone;
   const rule = every ? { every: toDuration(every) } : { cron: pattern, timezone };

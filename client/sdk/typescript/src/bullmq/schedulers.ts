@@ -26,9 +26,9 @@ function dateToMillis(date: Date | string | number | undefined): number | undefi
 }
 
 const UPGRADE_ADVICE =
-  "upgrade the broker and muster web, and then upsert your job schedulers again; until " +
-  "then, `every` intervals are aligned to the Unix epoch, and a run that hangs or is " +
-  "waiting for a retry blocks later runs";
+  "this server version does not fully support job schedulers: `every` intervals are aligned to " +
+  "the Unix epoch, and a run that hangs or is waiting for a retry blocks later runs. To fix " +
+  "this, upgrade the broker and muster web, then upsert your job schedulers again.";
 
 /** Returns the scheduler as BullMQ reads it from a hash in Redis. */
 function toHash({ entry, next }: Schedule): Record<string, string> {
@@ -73,7 +73,8 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     { name, ...repeat }: RepeatableOptions,
     strategy: Strategy,
   ): Promise<[id: string, delay: number]> {
-    if (hasOwnStrategy) refuse("repeatStrategy", "use `pattern` or `every`");
+    if (hasOwnStrategy)
+      refuse("a custom repeatStrategy", "use the `pattern` or `every` option instead");
 
     const opts = { ...template, repeat: { ...repeat, offset: repeat.offset || undefined } };
     const options = sharedOptions(queue.name, { bullmq: name, opts, scheduler: key });
@@ -97,7 +98,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
       return putWith({ ...phase, ignore_started: true }).catch((error) => {
         if (!isTooOld(error)) throw error;
         if (repeat.offset)
-          refuse("the offset option in this version", "upgrade the broker and muster web");
+          refuse("the offset option on this server version", "upgrade the broker and muster web");
         warnOnce("scheduler version", UPGRADE_ADVICE);
         return putWith({ overlap: "queue_one" });
       });
@@ -122,7 +123,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
     const startDate = dateToMillis(repeat.startDate);
     const endDate = dateToMillis(repeat.endDate);
 
-    if (offset) refuse("offset in the repeat option", "use upsertJobScheduler()");
+    if (offset) refuse("the repeat.offset option", "use upsertJobScheduler() instead");
     if (pattern) defaultRepeatStrategy(Date.now(), { pattern, tz }); // throws if it is invalid
 
     const identity = JSON.stringify([opts.jobId, endDate, tz, pattern, every]);

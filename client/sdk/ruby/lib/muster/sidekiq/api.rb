@@ -18,12 +18,11 @@ module Muster
       # What to use instead of an unsupported call.
       ALTERNATIVES = {
         "SortedEntry#reschedule" =>
-          "perform_at to push a new job, then call delete on this entry (delete it first if the " \
-          "job has a unique key or lock)",
+          "`perform_at` followed by `delete` (or the reverse, if the job has a unique key or lock)",
         "SortedEntry#retry" => 'Muster.api("POST", "jobs/ID/retry") with the muster job ID',
         "SortedEntry#add_to_queue" =>
-          'Muster.api("POST", "jobs/ID/run-now") with the muster job ID, or "jobs/ID/retry" for ' \
-          "a failed job"
+          'Muster.api("POST", "jobs/ID/run-now") (or "jobs/ID/retry" for a failed job) ' \
+          "with the muster job ID"
       }.freeze
 
       class << self
@@ -148,8 +147,8 @@ module Muster
         def refuse(suffix = "")
           call = "#{name}#{suffix}"
           API.refuse(call.delete_prefix("Sidekiq::")) unless FROM_HEARTBEAT.include?(name)
-          raise Error, "#{call} does not work without Redis, which is not responding; check " \
-                       "REDIS_URL, or use Muster.api"
+          raise Error, "#{call} requires Redis, which is not responding; " \
+                       "check REDIS_URL, or use Muster.api instead"
         end
       end
 

@@ -11,14 +11,14 @@ module Muster
 
       class << self
         def refuse(what, instead)
-          raise Error, "#{what} does not work on muster; use #{instead}"
+          raise Error, "#{what} does not work on muster; use #{instead} instead"
         end
 
         def check_version
           return if VERSIONS.satisfied_by?(Gem::Version.new(::Sidekiq::VERSION))
 
-          raise Error, "muster/sidekiq requires Sidekiq 6.4 to 8, not #{::Sidekiq::VERSION}; " \
-                       "use a supported version, #{UPDATE_ADVICE}"
+          raise Error, "muster/sidekiq requires Sidekiq 6.4 through 8.x, but found " \
+                       "#{::Sidekiq::VERSION}; use a supported version, #{UPDATE_ADVICE}"
         end
 
         # Checks that Sidekiq has the internal methods that muster calls or replaces.
@@ -26,8 +26,8 @@ module Muster
           missing = names - owner.instance_methods - owner.private_instance_methods
           return if missing.empty?
 
-          raise Error, "muster/sidekiq requires #{owner}##{missing.first}, which is not defined " \
-                       "with Sidekiq #{::Sidekiq::VERSION}; #{UPDATE_ADVICE}"
+          raise Error, "muster/sidekiq requires #{owner}##{missing.first}, which is not " \
+                       "available in Sidekiq #{::Sidekiq::VERSION}; #{UPDATE_ADVICE}"
         end
 
         # Plugins are checked before the :startup hooks, in which they begin their work, and again
@@ -40,7 +40,8 @@ module Muster
             if UNDER_MUSTER
               Plugins.check
             else
-              warn "muster: this worker does not run Sidekiq; use #{COMMAND}"
+              warn "muster: this worker is not running Sidekiq; to process Sidekiq jobs, " \
+                   "run #{COMMAND}"
             end
           end
         end
@@ -51,7 +52,7 @@ module Muster
           Plugins.check if Sidekiq.enabled? || UNDER_MUSTER
           return if Sidekiq.enabled? == UNDER_MUSTER
 
-          command = UNDER_MUSTER ? "plain `sidekiq`, or unset MUSTER_SIDEKIQ" : COMMAND
+          command = UNDER_MUSTER ? "`sidekiq` directly or unset MUSTER_SIDEKIQ" : COMMAND
           warn "muster: this process will not receive new jobs; to process them, run #{command}"
         end
       end

@@ -15,7 +15,7 @@ module Muster
       # The options that stay in the payload, and so also hold when it is pushed again.
       KEPT_IN_PAYLOAD = %i[priority group_key ordered skip_parked batch keep_result run_timeout
                            stall meta on_failure discard_failed handle_cancelled retain_for].freeze
-      EQUIVALENTS = { queue: "sidekiq_options queue:", max_attempts: "sidekiq_options retry:",
+      EQUIVALENTS = { queue: "`sidekiq_options queue:`", max_attempts: "`sidekiq_options retry:`",
                       backoff: "sidekiq_retry_in", idempotency_key: "unique_key" }.freeze
 
       class << self

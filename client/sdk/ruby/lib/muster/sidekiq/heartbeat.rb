@@ -53,8 +53,8 @@ module Muster
           if @reachable && !was_reachable
             inspect_redis
           elsif was_reachable && !@reachable
-            warn "muster: Redis is not responding. Jobs keep running, but Sidekiq's process " \
-                 "list and metrics are not updated."
+            warn "muster: Redis is not responding. Jobs will keep running, but Sidekiq's process " \
+                 "list and metrics will not be updated."
           end
           @reachable
         end
@@ -66,7 +66,7 @@ module Muster
           Sidekiq.on_redis { warn_about_leftover_jobs } if Sidekiq.enabled?
           Sidekiq.on_redis { ::Sidekiq::ProcessSet.new(false).cleanup }
         rescue StandardError => e
-          warn "muster: cannot check whether jobs are left in Redis: #{e.message}"
+          warn "muster: cannot check for jobs left in Redis: #{e.message}"
         end
 
         def warn_about_leftover_jobs
@@ -76,8 +76,8 @@ module Muster
           found = counts.filter_map { |state, count| "#{count} #{state}" if count.positive? }
           return if found.empty?
 
-          warn "muster: jobs are left in Redis (#{found.join(", ")}). muster does not run them, " \
-               "and Sidekiq's API does not find them. To move them, run " \
+          warn "muster: some jobs are still in Redis (#{found.join(", ")}). muster will not run " \
+               "them, and Sidekiq's API will not list them. To move them, run " \
                "`bundle exec muster-from-sidekiq dead.ndjson`."
         end
       end

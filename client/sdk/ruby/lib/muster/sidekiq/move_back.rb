@@ -43,7 +43,7 @@ module Muster
       end
 
       def print_summary(moved, left)
-        puts "#{moved} moved to Redis, #{left} still in muster"
+        puts "#{moved} job(s) moved to Redis, #{left} still in muster"
         puts "Keep muster's workers running, and rerun this command later." if left.positive?
 
         unfinished = Muster.list_queues.sum { |info| info.to_h.values_at(*UNFINISHED).sum }
@@ -79,7 +79,7 @@ module Muster
       def warn_if_paused_by_user(queue)
         return if paused_for_move?(queue)
 
-        warn "queue #{queue} was paused in muster, but Sidekiq will run its jobs"
+        warn "queue #{queue} was paused in muster, but Sidekiq will run its jobs after the move"
       end
 
       def resume(queue)
@@ -112,7 +112,7 @@ module Muster
 
       def reason_to_stay(job)
         if JSON.generate(job.args).include?('":"[hidden]"')
-          "its args are masked; use a `muster web` without --hide"
+          "its args contain hidden values; use a `muster web` instance running without --hide"
         elsif job.batch || job.after || steps?(job)
           "it uses a batch or steps, which Sidekiq does not support"
         elsif job.args["sidekiq"].dig("muster", "handle_cancelled")

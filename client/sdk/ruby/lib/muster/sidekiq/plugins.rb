@@ -9,11 +9,12 @@ module Muster
       autoload :UniqueJobs, "#{__dir__}/plugins/unique_jobs"
 
       LIMITS = "`muster limit set`"
-      UNIQUE = "`sidekiq_options muster: { unique_key: }`"
+      UNIQUE = "`sidekiq_options muster: { unique_key: ... }`"
       # By the plugin's constant: its name, and what to use instead.
       REFUSED = {
         "Sidekiq::Enterprise" => ["Sidekiq Enterprise", "#{LIMITS} and #{UNIQUE}"],
-        "Sidekiq::Pro" => ["Sidekiq Pro", "`set(muster: { batch: })` and `after`"],
+        "Sidekiq::Pro" =>
+          ["Sidekiq Pro", "muster batches (`set(muster: { batch: ... })` and the `after` option)"],
         "Sidekiq::LimitFetch" => ["sidekiq-limit_fetch", "#{LIMITS} or --queue-slots"],
         "Sidekiq::Embedded" => ["Sidekiq.configure_embed", Checks::COMMAND]
       }.freeze

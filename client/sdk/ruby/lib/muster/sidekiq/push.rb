@@ -70,8 +70,8 @@ module Muster
         def check_pool(pool)
           return if default_pool?(pool) || configured_pool?(pool)
 
-          Checks.refuse("pushing to another Redis with `pool:` or Sidekiq::Client.via",
-                        "a separate queue, or push inside Muster::Sidekiq.on_redis { }")
+          Checks.refuse("pushing to another Redis server with `pool:` or Sidekiq::Client.via",
+                        "a separate queue or a Muster::Sidekiq.on_redis block")
         end
 
         def default_pool?(pool)

@@ -41,7 +41,7 @@ module Muster
       end
 
       def park(error)
-        report("the parked job does not keep the changes to its #{changes}") if @changed.any?
+        report("the job was parked without the changes to its #{changes}") if @changed.any?
         @run.fail_with(error, :park)
       end
 
@@ -77,7 +77,7 @@ module Muster
         Successor.submit(@run, submission, reason)
         true
       rescue Error => e
-        loss = ", so the changes to its #{changes} are lost" if @changed.any?
+        loss = " (changes to its #{changes} will be lost)" if @changed.any?
         report("cannot submit the retry as a new job in queue #{@payload["queue"]}#{loss}: " \
                "#{e.message}")
         false

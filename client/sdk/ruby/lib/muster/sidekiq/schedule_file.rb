@@ -31,7 +31,7 @@ module Muster
         return found.to_a.map { |name, entry| [name, switch_off(entry)] } unless enabled?
         return found if found
 
-        raise Error, "no schedules found; expected entries like NAME: {cron: ..., class: ...}"
+        raise Error, "no schedules found; expected entries like `NAME: {cron: ..., class: ...}`"
       end
 
       private

@@ -29,7 +29,8 @@ module Muster
         # sidekiq-scheduler also accepts a list, in which options follow the time.
         def read_time(value)
           time, *options = Array(value)
-          Checks.refuse("the option #{options.first}", "a time without options") if options.any?
+          raise Error, "unsupported timing option #{options.first}; remove it" if options.any?
+
           time&.to_s
         end
 

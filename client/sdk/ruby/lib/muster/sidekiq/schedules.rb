@@ -33,8 +33,8 @@ module Muster
         private
 
         def refuse_gem(gem)
-          raise Error, "remove #{gem} or the call to Muster::Sidekiq::Schedules.sync; with both, " \
-                       "each job runs twice"
+          raise Error, "using both #{gem} and Muster::Sidekiq::Schedules.sync would run each " \
+                       "job twice; remove #{gem} or the call to `sync`"
         end
 
         def check_unique_names(names)
@@ -44,7 +44,9 @@ module Muster
 
         def check_keys(entry)
           unknown = entry.keys - KEYS
-          Checks.refuse("the key #{unknown.first}", "only #{KEYS.join(", ")}") unless unknown.empty?
+          return if unknown.empty?
+
+          raise Error, "unsupported key `#{unknown.first}` (supported keys: #{KEYS.join(", ")})"
         end
 
         # As with those gems, a run that waits for its retry does not hold back the next ones.
@@ -113,7 +115,7 @@ module Muster
           end
 
           if entry.key?("retry")
-            Checks.refuse("setting retry for #{job_class}", "muster_options in that class")
+            Checks.refuse("the `retry` key for #{job_class}", "muster_options in that class")
           end
 
           options = { queue: entry["queue"] }.compact

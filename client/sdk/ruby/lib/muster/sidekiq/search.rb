@@ -38,8 +38,8 @@ module Muster
           jid = job.args["sidekiq"].fetch("jid", job.id)
           return jid unless jid == "[hidden]"
 
-          raise Error, "find_job cannot compare jids, because muster web hides them; remove jid " \
-                       "from --hide"
+          raise Error, "find_job cannot search by jid because muster web hides that field; " \
+                       "remove jid from the --hide list"
         end
 
         def candidates_for_jid(set, jid)

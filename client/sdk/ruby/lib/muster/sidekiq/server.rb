@@ -184,8 +184,9 @@ module Muster
       def claim_queue(capsule)
         queue, *more = capsule.queues.map(&:to_s).uniq
         if more.any? || @weights.key?(queue)
-          Checks.refuse("the capsule #{capsule.name}, which has several queues or shares one,",
-                        "a capsule for each queue, or another `sidekiq` process")
+          raise Error, "capsule `#{capsule.name}` must have exactly one queue that no other " \
+                       "capsule uses; define one capsule per queue, or run a separate " \
+                       "`sidekiq` process"
         end
         @weights[queue] = 1
         queue

@@ -45,7 +45,7 @@ module Muster
       def request_quiet
         return @channel.write({ quiet: true }) if SUPPORTED
 
-        warn "muster: TSTP has no effect with this worker; use `muster workers drain NAME`"
+        warn "muster: this worker does not support TSTP; use `muster workers drain NAME` instead"
       end
 
       private

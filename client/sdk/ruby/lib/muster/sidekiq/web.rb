@@ -8,13 +8,14 @@ module Muster
       autoload :Router, "#{__dir__}/web/router"
 
       SWITCHED_OFF = <<~TEXT
-        Sidekiq::Web cannot show the jobs in muster. To serve muster's page here instead, set
+        Sidekiq::Web cannot show jobs stored in muster. To serve muster's web page here instead, set
         MUSTER_SIDEKIQ_WEB=on. First check that this route requires a login: the page can read,
         submit and delete jobs in all queues. You can also mount Muster::Page yourself.
       TEXT
       HAS_HOOKS = <<~TEXT
-        muster's page would skip the `before` hooks of Sidekiq::Web, which may check a login.
-        Turn them into middleware for Sidekiq::Web.use, or mount Muster::Page yourself.
+        Cannot serve muster's web page here because it would bypass Sidekiq::Web's `before` hooks,
+        which may handle authentication. Convert the hooks to middleware (Sidekiq::Web.use), or
+        mount Muster::Page yourself.
       TEXT
 
       @stacks = {}

@@ -63,8 +63,9 @@ module Muster
             return unless owner.method_defined?(name, false)
 
             method = innermost(owner, name)
-            warn "muster: #{method.source_location&.first} overwrites #{owner}##{name}, so that " \
-                 "code is skipped for jobs in muster; load it after muster/sidekiq, or use prepend"
+            warn "muster: #{method.source_location&.first} overwrites #{owner}##{name}, but the " \
+                 "patch will not apply to jobs in muster; load the file after muster/sidekiq, " \
+                 "or use Module#prepend"
             replace(owner, name, method)
           end
         end

@@ -9,8 +9,8 @@ module Muster
       module Fetch
         RELIABLE = /ReliableFetch(er)?\z/ # the name of the class
         KNOWN_FILES = %r{/sidekiq/(fetch|throttled/patches/\w+)\.rb\z}
-        ADVICE = "Sidekiq's default instead (muster recovers jobs after a crash automatically, " \
-                 "and provides #{LIMITS} and `muster pause`)".freeze
+        ADVICE = "use Sidekiq's default fetcher instead (muster automatically recovers jobs " \
+                 "after a crash, and provides #{LIMITS} and `muster pause`)".freeze
 
         # GitLab's fetcher starts a heartbeat as soon as it is set up, which would require a Redis.
         module NoHeartbeat
@@ -32,17 +32,22 @@ module Muster
 
             plugin_class = value.is_a?(Module) ? value : value.class
             name = plugin_class.to_s
-            Checks.refuse("Sidekiq's setting #{key} (#{name})", ADVICE) unless RELIABLE.match?(name)
+            unless RELIABLE.match?(name)
+              raise Error, "setting Sidekiq's `#{key}` option to #{name} does not work on " \
+                           "muster; #{ADVICE}"
+            end
 
             Sidekiq.settings[key] = nil # or Sidekiq would call the fetcher at shutdown
-            ::Sidekiq.logger.info("muster: ignoring #{name}, since muster recovers jobs by itself")
+            ::Sidekiq.logger.info("muster: ignoring #{name}; muster has built-in job recovery")
           end
 
           def check_patches(method)
             file, = method.source_location
             unless KNOWN_FILES.match?(file)
-              Checks.refuse("the patch to Sidekiq::BasicFetch in #{file}", ADVICE)
+              raise Error, "the patch to Sidekiq::BasicFetch in #{file} does not work on " \
+                           "muster; #{ADVICE}"
             end
+
             check_patches(method.super_method) if method.super_method
           end
         end

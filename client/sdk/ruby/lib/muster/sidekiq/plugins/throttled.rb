@@ -21,7 +21,8 @@ module Muster
             version = ::Sidekiq::Throttled::VERSION
             return if VERSIONS.satisfied_by?(Gem::Version.new(version))
 
-            Checks.refuse("sidekiq-throttled #{version}", "version 1.4 to 2.x, or #{LIMITS}")
+            Checks.refuse("sidekiq-throttled #{version}",
+                          "a supported version (1.4 through 2.x) or #{LIMITS}")
           end
 
           def loaded? = defined?(::Sidekiq::Throttled::Registry)

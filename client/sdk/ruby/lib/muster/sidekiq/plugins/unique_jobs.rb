@@ -31,7 +31,7 @@ module Muster
           def check
             return if supported?
 
-            Checks.refuse("sidekiq-unique-jobs #{version}".strip, "version 8, or #{UNIQUE}")
+            Checks.refuse("sidekiq-unique-jobs #{version}".strip, "version 8.x or #{UNIQUE}")
           end
 
           def install

@@ -15,7 +15,7 @@ module Muster
                     retries: :retry_size, dead: :dead_size,
                     default_latency: :default_queue_latency }.freeze
         NO_REDIS = { error: "Redis statistics are not available on muster" }.freeze
-        NO_TABS = "muster's page replaces Sidekiq::Web, and cannot show the tabs of its plugins.\n"
+        NO_TABS = "Plugin tabs are not available because muster's web page replaces Sidekiq::Web.\n"
 
         class << self
           def call(env)

@@ -51,14 +51,14 @@ module Muster
           rescue StandardError => e
             raise if outage?(e)
 
-            report(e, "is not throttled")
+            report(e, "will run without throttling")
             true
           end
 
           def requeue_target
             @throttle.requeue_target
           rescue StandardError => e
-            report(e, "stays in its queue")
+            report(e, "will stay in its current queue")
             [@run.queue, nil]
           end
 

@@ -31,7 +31,7 @@ module Muster
             # Which of several jobs the gem replaces depends on where they are stored in Redis.
             def check_client(payload, strategy)
               if strategy == "reject"
-                refuse(payload, ":reject on the client", "{ client: :log, server: :reject }")
+                refuse(payload, ":reject on the client", "`{ client: :log, server: :reject }`")
               elsif strategy == "replace" && payload["lock_limit"].to_i > 1
                 refuse(payload, ":replace with a lock_limit above 1", ":log or :reschedule")
               elsif strategy == "replace" && Muster.current_bulk
@@ -42,11 +42,11 @@ module Muster
             def check_server(payload, strategy)
               return unless strategy == "replace"
 
-              refuse(payload, ":replace with lock: :#{payload["lock"]}", ":reschedule")
+              refuse(payload, ":replace with `lock: :#{payload["lock"]}`", ":reschedule")
             end
 
             def refuse(payload, what, instead)
-              option = "sidekiq-unique-jobs' on_conflict: #{what}"
+              option = "the sidekiq-unique-jobs conflict strategy #{what}"
               Checks.refuse("#{payload["class"]}: #{option}", instead)
             end
           end

@@ -18,7 +18,8 @@ module Muster
 
             def track(submission, digest, jid)
               if submission.options[:after_commit] || submission.options[:sql]
-                Checks.refuse("combining sidekiq-unique-jobs with after_commit or sql", UNIQUE)
+                Checks.refuse("combining sidekiq-unique-jobs with the after_commit or sql option",
+                              UNIQUE)
               end
 
               Holder.link(digest, jid, "pushing")
