@@ -13,16 +13,17 @@ REFUSED = {
     "parent": 'queue.add("x", {}, { parent: { id: "p", queue: "bull:shop" } })',
     "lifo": 'queue.addBulk([{ name: "x" }, { name: "x", opts: { lifo: true } }])',
     "deduplication.ttl": 'queue.add("x", {}, { deduplication: { id: "d", ttl: 9 } })',
-    "jobId together": 'queue.add("x", {}, { jobId: "j",'
-                      ' deduplication: { id: "d", keepLastIfActive: true } })',
+    "jobId and keepLastIfActive":
+        'queue.add("x", {}, { jobId: "j", deduplication: { id: "d", keepLastIfActive: true } })',
     "changeDelay()": "job.changeDelay(1)",
     "changePriority()": "job.changePriority({ priority: 1 })",
     "updateData() outside": "job.updateData({})",
     "retrying a completed": 'job.retry("completed")',
     "resetAttemptsMade": 'job.retry("failed", { resetAttemptsMade: true })',
-    "limit in": 'queue.upsertJobScheduler("s", { every: 1000, limit: 2 })',
-    "every: 1500": 'queue.upsertJobScheduler("s", { every: 1500 })',
-    "together with every": 'queue.add("x", {}, { repeat: { every: 1000, pattern: "* * * * *" } })',
+    "the limit option": 'queue.upsertJobScheduler("s", { every: 1000, limit: 2 })',
+    "interval of 1500 ms": 'queue.upsertJobScheduler("s", { every: 1500 })',
+    "`pattern` and `every`":
+        'queue.add("x", {}, { repeat: { every: 1000, pattern: "* * * * *" } })',
     "getDelayedCount(timestamp)": "queue.getDelayedCount(1)",
     "custom events": 'new QueueEventsProducer("shop", { connection }).publishEvent({})',
     "lastEventId": 'new QueueEvents("shop", { connection, lastEventId: "0" })',
@@ -75,7 +76,7 @@ class Backend(BullmqCase):
         (module / "index.js").write_text("exports.Queue = class {};\n")
         program = self.start_node(*ON_MUSTER, "-e", "")
         self.assertEqual(program.wait(), 1)
-        self.assertIn("needs BullMQ 6; upgrade with: npm install bullmq@6", program.log())
+        self.assertIn("requires BullMQ 6; run `npm install bullmq@6`", program.log())
 
     def test_a_queue_from_before_the_import_warns_that_it_uses_redis(self):
         self.start_redis(self.folder)
@@ -111,7 +112,8 @@ class Backend(BullmqCase):
         for message in denied:
             self.assertIn("--manage-queues", message)
         limited = self.start_worker({"limiter": {"max": 1, "duration": 1000}}, **token)
-        self.assertRegex(self.await_notes("error")[0][0], "limiter of shop.*--manage-queues")
+        self.assertRegex(self.await_notes("error")[0][0],
+                         "rate limit for queue shop.*--manage-queues")
         self.assertEqual((limited.tree(), limited.stop()), ([limited.pid], 0))
         self.start_worker(**token)
         self.await_notes("completed")

@@ -29,7 +29,8 @@ refused("pool_grow", lambda: app.control.pool_grow())
 refused("task_protocol 2", lambda: Celery(task_protocol=1).send_task("a", ignore_result=True))
 refused("MUSTER_URL", lambda: kombu.Connection("muster.broker://host:7680").connect())
 del os.environ["CELERY_RESULT_BACKEND"]
-refused("cannot be the result backend", lambda: Celery(backend="muster.broker://").backend)
+refused("cannot be used as a result backend",
+        lambda: Celery(backend="muster.broker://").backend)
 refused("rpc://", lambda: Celery(backend="rpc://").send_task("a").get(1))
 def start(count, backend=None, **options):
     other = Celery(backend=backend)

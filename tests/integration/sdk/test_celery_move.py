@@ -114,7 +114,7 @@ class Newest(MoveCase):
         worker.signal_tree(signal.SIGKILL)
         self.cluster.start_broker(restart_grace="1h")
         wait_for(lambda: self.ask("GET", "/readyz").status == 200, "web has reconnected")
-        self.assertIn("it may have been running", self.move("--to", 1))
+        self.assertIn("job may have been running", self.move("--to", 1))
         self.cluster.restart_broker(restart_grace="1s")
         wait_for(lambda: self.show(self.jobs("wait")[0]["id"])["attempts"], "it counts as lost")
         self.assertIn("may have started", self.move("--to", 1))

@@ -58,7 +58,7 @@ class Sidekiq(SidekiqCase):
 
     def test_find_job_says_that_the_jid_is_hidden(self) -> None:
         self.start_web("--hide=jid")
-        self.assertIn("remove jid from --hide",
+        self.assertIn("remove jid from the --hide list",
                       self.run_to_end(*RUBY, READ, status=1, MUSTER_URL=self.url))
 
 

@@ -74,7 +74,8 @@ class Leaving(SidekiqCase):
                      "it has begun to remove jobs")
             script.kill()
         self.assertIn("3 could not be moved", self.run_to_end(*SCRIPT, status=1))
-        self.assertIn("0 moved, 1 dead in dead.ndjson, 3 could", self.run_to_end(*SCRIPT, status=1))
+        self.assertIn("0 moved, 1 dead in dead.ndjson, 3 could",
+                      self.run_to_end(*SCRIPT, status=1))
         self.assertEqual([self.query_redis("llen", "queue:mail"),
                           self.query_redis("llen", "queue:no name"),
                           self.query_redis("exists", "retry", "schedule")], [2, 1, 0])
@@ -166,7 +167,8 @@ class Leaving(SidekiqCase):
         self.await_completed("ActionMailer::MailDeliveryJob", "ReportJob", "SyncJob", "WelcomeJob")
         self.assertEqual(self.count_mails(), 2)
         self.start_redis()
-        self.assertIn("1 moved to Redis", self.run_to_end(*shlex.split(find_block("--back"))))
+        self.assertIn("1 moved to Redis",
+                      self.run_to_end(*shlex.split(find_block("--back"))))
         self.assertEqual(self.query_redis("zcard", "schedule"), 1)
 
     def run_kinds(self, *kinds: str) -> None:

@@ -85,7 +85,8 @@ class Throttled(SidekiqCase):
             await { Sidekiq::Queue.new("slow").map(&:args) == [%w[Moved gate]] }
             await { Sidekiq::ScheduledSet.new.any? { _1.at > Time.now + 3000 } }""")
         self.await_events("Broken", ["start", "start"])
-        wait_for(lambda: "Broken is not throttled" in worker.out() + worker.log(), "a warning")
+        wait_for(lambda: "Broken will run without throttling" in worker.out() + worker.log(),
+                 "a warning")
 
     def test_throttled_jobs_wait_for_redis(self):
         worker = self.start_worker()

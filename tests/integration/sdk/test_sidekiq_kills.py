@@ -138,8 +138,9 @@ class Counted(Kills, SidekiqCase):
             def move.remove(jobs, _state) = jobs.size == 3 && exit!(0)
             move.call; abort""")  # ends between Redis and muster
         said = self.run_to_end(*BACK, status=1)
-        for words in ("5 moved to Redis, 3 still in muster", "without --hide", "uses a batch",
-                      "uses handle_cancelled", "Non-Sidekiq jobs still in muster: 1",
+        for words in ("5 moved to Redis, 3 still in muster", "without --hide",
+                      "uses a batch", "uses handle_cancelled",
+                      "Non-Sidekiq jobs still in muster: 1",
                       "a/b was paused in muster"):
             self.assertIn(words, said)
         self.assertEqual(self.show(other)["state"], "ready")

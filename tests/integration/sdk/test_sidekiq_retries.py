@@ -30,7 +30,7 @@ class Retries(SidekiqCase):
         self.assertEqual([job["args"]["args"] for job in self.json("list")]
                          .count(["middleware", 0]), 1)
         self.assertEqual(self.json("queues")[0]["failed"], len(expected))
-        self.assertIn("the parked job does not keep the changes to its args", worker.out())
+        self.assertIn("the job was parked without the changes to its args", worker.out())
 
     def test_the_installed_sidekiq(self):
         self.compare(newer=False)
@@ -68,7 +68,7 @@ class Retries(SidekiqCase):
         self.assertEqual([cursor for _, cursor, *_ in self.notes("attempt")], [0] * 8)
         self.assertEqual(worker.stop(), 0)
         for log in worker.out(), *(job["attempts"][0]["log"] for job in self.json("list")):
-            self.assertIn("the changes to its args are lost", log)
+            self.assertIn("changes to its args will be lost", log)
 
 
 if __name__ == "__main__":

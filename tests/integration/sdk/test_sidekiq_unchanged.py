@@ -251,14 +251,15 @@ development: {concurrency: 1}
                               "; module Sidekiq::Cron; end": "remove sidekiq-cron"})
 
     def test_what_muster_lacks_is_refused(self):
-        files = {"Echo: {every: 1m, date_as_argument: true}": "Echo: the key date_as_argument",
+        files = {"Echo: {every: 1m, date_as_argument: true}":
+                 "Echo: unsupported key `date_as_argument`",
                  "Echo: {every: [1m, {first_in: 5s}]}": "first_in",
                  "Echo: {every: 1 month}": '"1 month"', "Echo: {cron: every day}": "cron",
                  "NotAJob: {every: 1m}": "is not a job", "gone: {every: 1m}": "schedule gone",
                  ":concurrency: 5": "no schedules found", "a: [": "7.yml",
                  "Echo: {every: 1m, args: '[1]'}": "args as a JSON string",
                  "{a b: &a {every: 1m, class: Echo}, a-b: *a}": "duplicate schedule name a-b",
-                 "Edited: {every: 1m, retry: false}": "retry for Edited does not work",
+                 "Edited: {every: 1m, retry: false}": "`retry` key for Edited does not work",
                  "Echo: {every: <%= ENV.fetch('NOPE') %>}": ".yml: key not found",
                  "a > b: {every: 1m, class: Echo}": '"a->-b"'}
         self.assert_messages({
@@ -270,14 +271,15 @@ development: {concurrency: 1}
 
 class Refusals(Unchanged):
     def test_at_the_start(self):
-        before = {'Sidekiq.send(:remove_const, :VERSION); Sidekiq::VERSION = "9.0.0"': "not 9.0.0",
+        before = {'Sidekiq.send(:remove_const, :VERSION); Sidekiq::VERSION = "9.0.0"':
+                  "found 9.0.0",
                   "Sidekiq::JobRetry.remove_method(:send_to_morgue)": "JobRetry#send_to_morgue",
                   'module SidekiqUniqueJobs; VERSION = "7.1.33"; end':
                       "sidekiq-unique-jobs 7.1.33 does not work on muster; use",
                   "Sidekiq.configure_server { _1[:fetch_class] = Class }": "fetch_class",
                   "Sidekiq::BasicFetch.prepend(Module.new { def retrieve_work = 1 })": "BasicFetch",
                   'Sidekiq.default_configuration.capsule("two") { _1.queues = %w[a b] }':
-                      "the capsule two",
+                      "capsule `two`",
                   'ENV["MUSTER_STOP_TIMEOUT_MS"] = "5000"': "update muster-worker"}
         for code, words in before.items():
             self.write_file("app.rb", f'{code}\nrequire "muster/sidekiq"')
@@ -291,11 +293,11 @@ class Refusals(Unchanged):
             "Enterprise = Pro = Class.new; Echo.perform_in(900) && :accepted": "accepted",
             "Sidekiq::Client.via(ConnectionPool.new { 1 }) { Echo.perform_async }": "Client.via",
             "Fails.sidekiq_options(pool: ConnectionPool.new { 1 }); Fails.perform_async": "pool:",
-            "Echo.set(muster: { max_attempts: 2 }).perform_async": "use sidekiq_options retry",
+            "Echo.set(muster: { max_attempts: 2 }).perform_async": "use `sidekiq_options retry",
             "Echo.set(muster: { uniq: 2 }).perform_async": "unknown option :uniq",
             "Sidekiq::RetrySet.new.kill_all": "RetrySet#kill_all does not work on muster; use",
             "Sidekiq::ScheduledSet.new.first.reschedule(1)":
-                "SortedEntry#reschedule does not work on muster; use perform_at",
+                "SortedEntry#reschedule does not work on muster; use `perform_at`",
             "Sidekiq::Stats::History.new(1)": "Stats::History",
             'require "sidekiq/web"; Sidekiq::Web.call("REQUEST_METHOD" => "GET")': "Muster::Page",
             "module Sidekiq::Status; def self.delete_and_unschedule(_) = false; end; "
@@ -306,7 +308,8 @@ class Refusals(Unchanged):
             **{f"Sidekiq::{name} = 1; value_or_message {{ Echo.perform_async }}"
                f".tap {{ Sidekiq.send(:remove_const, :{name}) }}": words
                for name, words in plugins.items()}}
-        self.assert_messages({**calls, "Sidekiq::Metrics::Query.new": "Metrics::Query does not",
+        self.assert_messages({**calls,
+                              "Sidekiq::Metrics::Query.new": "Metrics::Query requires Redis",
                               "Sidekiq.configure_embed {}; Echo.perform_async":
                               "configure_embed does not"})
         self.assertIn("Sidekiq::Status.cancel does not work on muster; use", self.run_to_end(
@@ -316,7 +319,7 @@ class Refusals(Unchanged):
         self.use_sidekiq(newer=False)
         self.assert_messages({**calls, "Sidekiq::Stats::Queues.new": "Stats::Queues does not",
                               'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
-                              'MUSTER_SIDEKIQ is "of"'})
+                              'MUSTER_SIDEKIQ must be true or false, got "of"'})
 
 
 if __name__ == "__main__":

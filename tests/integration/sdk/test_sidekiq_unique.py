@@ -131,8 +131,8 @@ class Locks(SidekiqCase):
     def test_refusals(self) -> None:
         calls = {
             'Locked.set(on_conflict: "reject").perform_async(1)': ":reject on the client",
-            'Rejects.set(on_conflict: "replace").perform_async(1)': ":replace with lock",
-            'Replaces.set(lock: "while_busy").perform_async(1)': ":replace with lock: :while_busy",
+            'Rejects.set(on_conflict: "replace").perform_async(1)': ":replace with `lock",
+            'Replaces.set(lock: "while_busy").perform_async(1)': ":replace with `lock: :while_busy",
             "Replaces.set(lock_limit: 2).perform_async(1)": ":replace with a lock_limit",
             "Muster.bulk { Replaces.perform_async(1) }": ":replace within Muster.bulk",
             "Locked.set(muster: { after_commit: true }).perform_async(1)": "after_commit",
@@ -144,7 +144,7 @@ class Locks(SidekiqCase):
         self.assertEqual(locks, 0)
         self.write_file("app.rb", f"""require "{FLAGS[1]}"
             TwoLocks.sidekiq_options on_conflict: :reject""")
-        self.assertIn("TwoLocks: sidekiq-unique-jobs",
+        self.assertIn("TwoLocks: the sidekiq-unique-jobs",
                       self.run_to_end(*SIDEKIQ, "-r", "./app.rb", status=1, MUSTER_CHANNEL="3"))
 
 

@@ -361,5 +361,5 @@ def main(words: Sequence[str]) -> int:
     except (MusterError, *app.connection_for_write(url).connection_errors) as error:
         sys.exit(f"muster: {error}\nIt is safe to rerun the command; no task will be moved twice.")
 
-    print(f"moved {move.moved} task(s), skipped {move.left}")
+    print(f"moved {move.moved} tasks, and left {move.left}")
     return 1 if move.left else 0

@@ -46,11 +46,11 @@ module Muster
 
     def print_summary(dead_count, dead_file)
       @moved.sort.each do |(kind, queue), count|
-        puts "moved #{count} #{kind} job(s) to queue #{queue}"
+        puts "moved #{count} #{kind} to queue #{queue}"
       end
 
       total = @moved.values.sum
-      puts "#{total} moved, #{dead_count} dead job(s) saved in #{dead_file}, " \
+      puts "#{total} moved, #{dead_count} dead in #{dead_file}, " \
            "#{@left} could not be moved"
     end
 

@@ -3,7 +3,7 @@ import { ErrorCode, type JobsOptions } from "bullmq";
 import { MusterError } from "../errors.js";
 
 const FLOW_ADVICE = "use muster's batches, or add the next job from a processor";
-const ADD_AGAIN_ADVICE = "remove the job and add it again instead";
+const ADD_AGAIN_ADVICE = "replace the job with a new one instead";
 const DEDUPLICATION_ADVICE = "use `deduplication: { id }` or muster's debounce option instead";
 
 /** The backend's methods that only throw: the name that the application knows, and the advice. */

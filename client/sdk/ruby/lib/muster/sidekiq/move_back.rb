@@ -43,7 +43,7 @@ module Muster
       end
 
       def print_summary(moved, left)
-        puts "#{moved} job(s) moved to Redis, #{left} still in muster"
+        puts "#{moved} moved to Redis, #{left} still in muster"
         puts "Keep muster's workers running, and rerun this command later." if left.positive?
 
         unfinished = Muster.list_queues.sum { |info| info.to_h.values_at(*UNFINISHED).sum }
