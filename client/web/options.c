@@ -31,7 +31,7 @@ static int append_keys_to_redact(struct options *o, const char *keys, char *why,
 {
     char *all;
     if (!*keys) {
-        (void)snprintf(why, why_size, "hide must not be empty");
+        (void)snprintf(why, why_size, "the list of keys must not be empty");
         return MUSTER_EINVAL;
     }
     if (asprintf(&all, "%s,%s", o->hide ? o->hide : "", keys) < 0)

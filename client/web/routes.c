@@ -172,11 +172,11 @@ static bool check_params(struct request *r)
             nearest_offer(&best, words[w]);
         }
         if (known && is_repeated_param(r, i)) {
-            answer_problem(r, MUSTER_EINVAL, "the parameter %s appears twice", name);
+            answer_problem(r, MUSTER_EINVAL, "the parameter \"%s\" appears twice", name);
             return false;
         }
         if (known && !utf8_is_text(slice_str(r->params[i].value))) {
-            answer_problem(r, MUSTER_EINVAL, "the parameter %s is not valid UTF-8", name);
+            answer_problem(r, MUSTER_EINVAL, "the parameter \"%s\" is not valid UTF-8", name);
             return false;
         }
         if (known)

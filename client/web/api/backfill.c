@@ -90,8 +90,8 @@ static void answer_error(struct request *r, int error, const muster_reply_t *rep
         answer_broker_error(r, error, reply, f->run.paging ? "" : r->name);
     else
         answer_problem(r, error,
-                       "%s: %s; some runs may have been created; it is safe to repeat the request, "
-                       "which creates no duplicates",
+                       "the backfill of %s did not finish: %s; some runs may have been created, "
+                       "but repeating the request will not duplicate them",
                        r->name, err_text(error));
 }
 
@@ -150,7 +150,7 @@ static void on_schedule_reply(struct request *r, int error, muster_reply_t *repl
     if (!schedule_parse_or_answer_error(r, error, reply, &status))
         return;
     if (!status.planned) {
-        answer_problem(r, MUSTER_EINVAL, "%s: %s", r->name, status.why);
+        answer_problem(r, MUSTER_EINVAL, "cannot backfill schedule %s: %s", r->name, status.why);
         return;
     }
     backfill_begin(&f->run, &status, f->from_ms, f->until_ms);
@@ -168,9 +168,9 @@ void web_backfill(struct request *r)
         !param_time(r, "until", &parsed.until_ms) || !param_flag(r, "dry_run", &parsed.run.dry_run))
         return;
     if (!http_param(r, "from") || parsed.from_ms > parsed.until_ms) {
-        answer_problem(
-            r, MUSTER_EINVAL,
-            "from (the start of the backfill) is required and must not be later than until");
+        answer_problem(r, MUSTER_EINVAL,
+                       "the \"from\" parameter (the start of the backfill) is required and must "
+                       "not be later than \"until\"");
         return;
     }
     if (overlap && backfill_parse_overlap(overlap, &parsed.run.overlap)) {

@@ -312,7 +312,7 @@ static void refuse_remaining_lines(struct bulk *b, int error, const char *why)
     char text[128];
     struct entry *e = b->closed ? NULL : append_line_result(b);
     b->closed = true;
-    (void)snprintf(text, sizeof text, "%s: this line and the following lines were not submitted",
+    (void)snprintf(text, sizeof text, "%s; this line and the following lines were not submitted",
                    why);
     if (e)
         set_line_error(b, e, error, text);
@@ -327,7 +327,7 @@ static bool process_line(struct bulk *b, struct slice text)
     if (b->line_error == MUSTER_ETOOBIG && !b->closed) {
         struct entry *e = append_line_result(b);
         if (e)
-            set_line_error(b, e, MUSTER_ETOOBIG, "the line is longer than max-body");
+            set_line_error(b, e, MUSTER_ETOOBIG, "the line exceeds the max-body limit");
     } else if (b->line_error) {
         refuse_remaining_lines(b, b->line_error, problem_text(b->line_error));
     } else if (b->closed || ndjson_is_blank(text)) {
@@ -414,11 +414,10 @@ static bool refuse_if_not_ndjson(struct request *r, struct slice begin)
     if (other)
         answer_problem(r, MUSTER_EINVAL, "the body is %s", other);
     else if (what)
-        answer_problem(
-            r, MUSTER_EINVAL,
-            "the body %s, but this call needs one job per line; for rows of data, use: muster "
-            "import FILE --kind KIND --each",
-            what);
+        answer_problem(r, MUSTER_EINVAL,
+                       "the body %s, but this endpoint expects one job per line; to import rows of "
+                       "data, use `muster import FILE --kind KIND --each`",
+                       what);
     return other || what;
 }
 

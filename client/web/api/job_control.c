@@ -28,7 +28,7 @@ static void answer_job_or_conflict(struct request *r, int error, muster_reply_t 
     } else if (success_states & 1u << field_job_state(job)) {
         answer_msgpack(r, 200, job);
     } else {
-        answer_problem(r, MUSTER_ESTATE, "job %s is %.*s: %s", r->name,
+        answer_problem(r, MUSTER_ESTATE, "job %s is %.*s; %s", r->name,
                        SLICE_FMT(field_text(job, "state")), state_error);
     }
 }
@@ -38,7 +38,7 @@ static void on_cancel_reply(struct request *r, int error, muster_reply_t *reply)
     bool unfinished = field_job_state(field_first_entry(reply)) <= JOB_RUNNING;
     answer_job_or_conflict(
         r, error, reply, 1u << JOB_CANCELLED,
-        unfinished ? "a worker may already be running it; cancel it without unless_running"
+        unfinished ? "a worker may already be running it (omit unless_running to cancel it anyway)"
                    : "there is nothing to cancel");
 }
 
@@ -64,7 +64,7 @@ static unsigned retry_success_states(const muster_reply_t *reply)
 static void on_run_now_reply(struct request *r, int error, muster_reply_t *reply)
 {
     answer_job_or_conflict(r, error, reply, retry_success_states(reply),
-                           "it is not scheduled for later");
+                           "only jobs that are scheduled for later can be run early");
 }
 
 void web_run_now(struct request *r)
@@ -79,7 +79,7 @@ void web_run_now(struct request *r)
 static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
 {
     answer_job_or_conflict(r, error, reply, retry_success_states(reply),
-                           "it has not failed, or it has expired");
+                           "a job cannot be retried if it has not failed or if it has expired");
 }
 
 /* Chooses the action of a retry. With state=parked, jobs that wait for their next attempt stay as
@@ -97,7 +97,8 @@ static bool parse_retry_params(struct request *r, enum muster_parked_action *ret
     if (new_keys && !from_start)
         answer_problem(r, MUSTER_EINVAL, "new_keys requires from_start=true");
     else if (state && strcmp(state, "parked") != 0)
-        answer_problem(r, MUSTER_EINVAL, "state must be parked or omitted, not \"%.100s\"", state);
+        answer_problem(r, MUSTER_EINVAL, "if given, state must be \"parked\", not \"%.100s\"",
+                       state);
     else
         return true;
     return false;
@@ -249,10 +250,11 @@ static void order_by_ids_or_filter(struct request *r, enum muster_parked_action 
         return;
     if (!filter.queue && !filter.kind && !group_key && !batch && !all) {
         answer_problem(r, MUSTER_EINVAL,
-                       "set queue, kind, group_key or batch, or all=true for all jobs");
+                       "specify a filter (queue, kind, group_key or batch), or pass all=true to "
+                       "select all jobs");
         return;
     }
-    if (!filter.queue && !token_scope_require_all_queues(r, "a request without queue="))
+    if (!filter.queue && !token_scope_require_all_queues(r, "a request without a queue filter"))
         return;
     struct filter_order *o = malloc(sizeof *o);
     if (!o) {
@@ -270,7 +272,8 @@ void web_cancel_all(struct request *r)
 {
     if (!r->body.len && http_param(r, "unless_running"))
         answer_problem(r, MUSTER_EINVAL,
-                       "unless_running requires ids; with a filter, use state instead");
+                       "unless_running requires a list of job IDs; with a filter, use the state "
+                       "parameter instead");
     else
         order_by_ids_or_filter(r, 0);
 }

@@ -17,7 +17,7 @@
 #include "proto/json/json.h"
 #include "proto/wire/map_writer.h"
 
-#define BODY     "{\"ids\": [\"6h8jeybb000r0\"]}, with 1 to 1000 ids"
+#define BODY     "an object with 1 to 1000 job IDs, such as {\"ids\": [\"6h8jeybb000r0\"]}"
 #define TEXT_MAX ((size_t)1 << 30) /* the reply is already in memory */
 
 struct id_order {
@@ -125,7 +125,7 @@ static void add_refusal(struct id_order *c, uint64_t id, int error, const char *
 static void add_state_refusal(struct id_order *c, uint64_t id, struct slice job)
 {
     char text[128];
-    (void)snprintf(text, sizeof text, "it is %.*s", SLICE_FMT(field_text(job, "state")));
+    (void)snprintf(text, sizeof text, "the job is %.*s", SLICE_FMT(field_text(job, "state")));
     add_refusal(c, id, MUSTER_ESTATE, text);
 }
 
@@ -159,7 +159,9 @@ void answer_order_incomplete(struct request *r, int error, const muster_reply_t 
                              uint64_t count, enum muster_parked_action action)
 {
     char about[128];
-    (void)snprintf(about, sizeof about, "%" PRIu64 " %s; repeat the request for the remaining jobs",
+    (void)snprintf(about, sizeof about,
+                   "the request stopped early (%" PRIu64 " %s so far; "
+                   "repeat it for the remaining jobs)",
                    count, order_action_past_tense(action));
     answer_broker_error(r, error, reply, about);
 }
@@ -309,7 +311,7 @@ static void on_delete_finished_reply(struct request *r, int error, muster_reply_
             c->done++;
         else if (!field_is_job(job, reply, &why))
             add_refusal(c, field_job_id(job), why,
-                        why == MUSTER_ESTATE ? "it has not finished" : problem_text(why));
+                        why == MUSTER_ESTATE ? "the job has not finished" : problem_text(why));
     }
     answer_counts_or_error(r, error);
 }
@@ -378,7 +380,8 @@ static void on_export_reply(struct request *r, int error, muster_reply_t *reply)
     }
     if (lacking.len)
         answer_problem(r, MUSTER_ESTATE,
-                       "job %.*s has ended, and its args were null or not kept (retain-args)",
+                       "cannot export job %.*s: it has finished, and its args were null or were "
+                       "not kept (see the retain-args setting)",
                        SLICE_FMT(lacking));
     else if (lines.error)
         answer_problem(r, lines.error, "%s", "");

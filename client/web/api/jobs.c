@@ -79,7 +79,7 @@ void web_job(struct request *r)
         struct slice step = slice_str(http_param(r, "step"));
         if (wait_ms || !utf8_is_text(step) || !step_name_valid(step)) {
             answer_problem(r, MUSTER_EINVAL, "%s",
-                           wait_ms ? "use either wait or step, not both"
+                           wait_ms ? "use either the \"wait\" or the \"step\" parameter, not both"
                                    : "step must be a UTF-8 string of " STEP_NAME_RULE);
             return;
         }
@@ -99,7 +99,8 @@ static bool parse_cursor_params(struct request *r, struct id_page *ret)
         !param_parse_before(r, &before))
         return false;
     if (after && http_param(r, "before")) {
-        answer_problem(r, MUSTER_EINVAL, "use either before or after, not both");
+        answer_problem(r, MUSTER_EINVAL,
+                       "use either the \"before\" or the \"after\" parameter, not both");
         return false;
     }
     ret->from = after ? ret->from : before;
@@ -170,7 +171,7 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
-        answer_problem(r, MUSTER_EINVAL, "text must be at most %d words and %d bytes",
+        answer_problem(r, MUSTER_EINVAL, "the search text must be at most %d words and %d bytes",
                        TEXT_SEARCH_WORDS, TEXT_SEARCH_BYTES - 1);
         return false;
     }

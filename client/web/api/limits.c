@@ -77,8 +77,8 @@ static bool parse_limit_field(struct request *r, const char *name, const json_t 
         i++;
     if (i == count) {
         answer_problem(r, MUSTER_EINVAL,
-                       "unknown key \"%.100s\"; valid keys: queue kind group_key each_group "
-                       "concurrency rate burst max_waiting hold",
+                       "unknown key \"%.100s\"; valid keys: queue, kind, group_key, each_group, "
+                       "concurrency, rate, burst, max_waiting, hold",
                        name);
         return false;
     }

@@ -121,8 +121,8 @@ static void check_and_send_changes(struct request *r)
     c->next_obsolete = json_object_iter(c->obsolete);
     if (!*r->name && !c->entries.count && c->next_obsolete && !c->allow_empty)
         answer_problem(r, MUSTER_EINVAL,
-                       "the set is empty, which would delete all schedules from the source %s "
-                       "(%zu); if this is intended, set allow_empty",
+                       "an empty set would delete all schedules from source %s (%zu in total); if "
+                       "this is intended, set allow_empty",
                        c->source, json_object_size(c->obsolete));
     else
         send_next_change(r, 0, NULL);
@@ -145,7 +145,7 @@ static int check_conflict_or_mark_obsolete(void *request, const struct schedule_
         return 0;
     if (!reached) {
         (void)snprintf(c->why, sizeof c->why,
-                       "this token has no access to the queue of schedule %s", name);
+                       "this token has no access to the queue used by schedule %s", name);
         admission_log_refusal(r, c->why);
         return MUSTER_EDENIED;
     }
@@ -256,7 +256,8 @@ static bool parse_params_into_new_change(struct request *r)
         !param_name(r, "source", &source))
         return false;
     if (source ? !source_is_application(source) : !*r->name) {
-        answer_problem(r, MUSTER_EINVAL, "source must be app or app/NAME, such as app/shop");
+        answer_problem(r, MUSTER_EINVAL,
+                       "source must be \"app\" or \"app/NAME\", such as \"app/shop\"");
         return false;
     }
     struct change *c = calloc(1, sizeof *c);

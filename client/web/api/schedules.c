@@ -297,8 +297,8 @@ static void on_fire_reply(struct request *r, int error, muster_reply_t *reply)
     if (!reply &&
         (error == MUSTER_ENOBROKER || error == MUSTER_ETIMEOUT || error == MUSTER_ESHUTDOWN))
         answer_problem(r, MUSTER_ETIMEOUT,
-                       "%s: %s; the run may still start, so check the schedule's runs before "
-                       "triggering it again",
+                       "schedule %s: %s; the run may still start, so check the schedule's runs "
+                       "before triggering it again",
                        r->name, pending_error_text(r, error));
     else if (error)
         answer_broker_error(r, error, reply, r->name);
@@ -329,7 +329,7 @@ static void fetch_schedule_and_fire(struct request *r)
 
 static void answer_trigger_gave_up(struct request *r, int error)
 {
-    answer_problem(r, error, "%s: %s", r->name,
+    answer_problem(r, error, "cannot trigger schedule %s: %s", r->name,
                    error == MUSTER_EBUSY ? "the broker is still busy; try again later"
                                          : problem_text(error));
 }
@@ -341,8 +341,8 @@ void web_trigger(struct request *r)
         return;
     if (http_header(r, "Idempotency-Key")) {
         answer_problem(r, MUSTER_EINVAL,
-                       "triggers do not support Idempotency-Key: each request starts a new run, so "
-                       "check the schedule's runs before retrying");
+                       "triggers do not support the Idempotency-Key header: each request starts a "
+                       "new run, so check the schedule's runs before retrying");
         return;
     }
     struct manual_run *t = calloc(1, sizeof *t);

@@ -89,7 +89,7 @@ static bool parse_body_object(struct body *b, const char *keys)
     struct slice name = field_text(buf_slice(&b->packed), "name");
     b->name = step_name_valid(name) ? name : SLICE_EMPTY;
     if (error || (*why && body_field(b, "error").kind == WIRE_NIL))
-        return refuse_body(b, "not valid JSON: %s", why);
+        return refuse_body(b, "the body is not valid JSON: %s", why);
     return check_allowed_keys(b, "the body", buf_slice(&b->packed), keys);
 }
 
@@ -113,7 +113,8 @@ static bool parse_run_token(const struct body *b, uint64_t *ret_run)
     *ret_run = strtoull(run, &end, 10);
     if (!whole || job_id_parse(text, &id) || *run < '1' || *run > '9' || *end ||
         *ret_run > UINT32_MAX)
-        return refuse_body(b, "token must be the run's token, such as \"%s.1\"", b->request->name);
+        return refuse_body(b, "the token field must be a run token, such as \"%s.1\"",
+                           b->request->name);
     return id == b->id || refuse_body(b, "the token is for job %s, not %s", text, b->request->name);
 }
 
@@ -162,7 +163,8 @@ static bool parse_error_field(struct body *b, struct slice *ret_code, struct sli
         return false;
     enum wire_kind message = field_wire_token(error, "message").kind;
     if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
-        return refuse_body(b, "an error needs a code; its code and message must be strings");
+        return refuse_body(b,
+                           "the error must have a code, and its code and message must be strings");
     *ret_code = mend_and_truncate_utf8(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
     *ret_message =
         mend_and_truncate_utf8(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);
@@ -218,10 +220,11 @@ static bool parse_step_body(struct body *b, struct msg *m)
     if (body_field(b, "result").kind != WIRE_NIL)
         s->value = field_value(buf_slice(&b->packed), "result");
     if (s->state == STEP_DONE)
-        return !s->code.len || refuse_body(b, "a step that is done cannot have an error");
+        return !s->code.len || refuse_body(b, "a step with state \"done\" cannot have an error");
     if (s->value.len)
-        return refuse_body(b, "only a step that is done can have a result");
-    return s->state == STEP_OPEN || s->code.len || refuse_body(b, "a failed step needs an error");
+        return refuse_body(b, "only a step with state \"done\" can have a result");
+    return s->state == STEP_OPEN || s->code.len ||
+           refuse_body(b, "a step with state \"failed\" must have an error");
 }
 
 /* The audit log gets the name, but not the value, which may be a secret. */
@@ -245,7 +248,7 @@ static bool parse_signal_body(struct body *b, struct msg *m)
     s->origin = field_text(buf_slice(&b->packed), "origin");
     if (body_field(b, "origin").kind != WIRE_NIL &&
         (!s->origin.len || s->origin.len >= STEP_ORIGIN_BYTES || !utf8_is_text(s->origin)))
-        return refuse_body(b, "origin must be the step's origin, such as \"1.2\"");
+        return refuse_body(b, "invalid step origin; expected a value such as \"1.2\"");
     s->name = b->name;
     s->value = s->code.len ? SLICE_EMPTY : field_value(buf_slice(&b->packed), "value");
     char why[512];

@@ -46,10 +46,10 @@ const char *submit_error_suffix(int error)
 {
     switch (error) {
     case MUSTER_ETIMEOUT:
-        return "; the job may have been stored; with an idempotency key it is safe to repeat the "
-               "request";
+        return "; the job may have been stored; it is safe to repeat the request if it has an "
+               "idempotency key";
     case MUSTER_EPARKED_FULL:
-        return "; retry or delete parked jobs, or raise the broker's parked-bytes" NOT_STORED;
+        return "; retry or delete parked jobs, or raise the broker's parked-bytes limit" NOT_STORED;
     case MUSTER_EDISK_RESERVE:
     case MUSTER_ENOSPACE:
         return "; free some disk space for the broker or its database" NOT_STORED;
@@ -190,12 +190,13 @@ bool submit_parse_idempotency_key(struct request *r, size_t most, char ret[KEY_M
     }
     ret[len] = '\0';
     if (len == 0 || at < end) {
-        answer_problem(r, MUSTER_EINVAL, "Idempotency-Key must be 1 to %zu bytes long", most);
+        answer_problem(r, MUSTER_EINVAL, "the Idempotency-Key header must be 1 to %zu bytes long",
+                       most);
         return false;
     }
     if (!job_option_set(&any, JOB_OPTION_idempotency_key, ret, why))
         return true;
-    answer_problem(r, MUSTER_EINVAL, "Idempotency-Key: %s", why);
+    answer_problem(r, MUSTER_EINVAL, "invalid Idempotency-Key header: %s", why);
     return false;
 }
 

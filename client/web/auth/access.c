@@ -107,10 +107,11 @@ static bool authenticate_signed_token(const struct access_rules *rules, enum sig
     const char *what = kind == SIGNED_TOKEN_WATCH ? "token" : "session";
     v->any_origin = kind == SIGNED_TOKEN_WATCH; /* also lets the page read why it is refused */
     if (!signer && rules->open)
-        return set_denial_verdict(v, 401,
-                                  "unknown %s: it is corrupt, or muster web has restarted since it "
-                                  "was issued; use %s or --data to keep it valid across restarts",
-                                  what, NAME_OF_SETTING("web", "tokens"));
+        return set_denial_verdict(
+            v, 401,
+            "unknown %s: it is corrupt, or muster web has restarted since it was issued; use %s or "
+            "--data to keep tokens and sessions valid across restarts",
+            what, NAME_OF_SETTING("web", "tokens"));
     if (!signer || (kind == SIGNED_TOKEN_WATCH) != (content.job != 0))
         return set_denial_verdict(v, 401, "unknown %s: it is corrupt or has been revoked", what);
     if (content.until_unix <= now_unix)
@@ -123,7 +124,8 @@ static bool authenticate_header(const struct access_rules *rules, struct slice t
                                 uint64_t now_unix, struct access_verdict *v)
 {
     if (!strip_bearer_prefix(&text))
-        return set_denial_verdict(v, 401, "the header must be \"Authorization: Bearer TOKEN\"");
+        return set_denial_verdict(v, 401,
+                                  "invalid header; expected \"Authorization: Bearer TOKEN\"");
     struct token *token = tokens_find(rules->tokens, text);
     if (!token && text.len == SIGNED_TOKEN_TEXT_BYTES - 1)
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, text, now_unix, v);
@@ -154,7 +156,7 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
             return set_denial_verdict(
                 v, 401,
                 "only watch tokens are allowed in the URL, because URLs are logged; send other "
-                "tokens in \"Authorization: Bearer TOKEN\"");
+                "tokens in the \"Authorization: Bearer TOKEN\" header");
         return authenticate_signed_token(rules, SIGNED_TOKEN_WATCH, r->token, now_unix, v);
     case CREDENTIAL_COOKIE:
         return authenticate_signed_token(rules, SIGNED_TOKEN_SESSION, session, now_unix, v);
@@ -164,7 +166,7 @@ static bool authenticate(const struct access_rules *rules, const struct access_r
     v->challenge = CHALLENGE;
     return set_denial_verdict(
         v, 401,
-        "a token is required: set MUSTER_API_TOKEN (or MUSTER_TOKEN) for a library, or send "
+        "a token is required: set MUSTER_API_TOKEN (or MUSTER_TOKEN) if you use a library, or send "
         "\"Authorization: Bearer TOKEN\"; create one with `muster web token NAME --role %s`",
         least_role_name(r->right));
 }
@@ -211,7 +213,7 @@ static bool check_role_or_watch_token(const struct access_request *r, struct acc
         return true;
     if (r->right == RIGHT_SCHEDULE && !access_is_whole(&token->schedules))
         return set_denial_verdict(
-            v, 403, "the token %s is limited by --schedule, so it cannot change schedules",
+            v, 403, "the token %s was created with --schedule, so it cannot change schedules",
             token->name);
     if (rights[r->right].roles[token->role] ||
         (r->right == RIGHT_SCHEDULE && token->manages_schedules) ||
@@ -220,11 +222,12 @@ static bool check_role_or_watch_token(const struct access_request *r, struct acc
     if (r->right == RIGHT_SCHEDULE || r->right == RIGHT_MANAGE)
         return set_denial_verdict(
             v, 403,
-            "the token %s has the role %s, but this request requires operate, or a token from "
-            "`muster web token NAME --role submit --manage-%s`",
+            "the token %s has the %s role, but this request requires the operate role or a token "
+            "created with `muster web token NAME --role submit --manage-%s`",
             token->name, web_role_names[token->role],
             r->right == RIGHT_MANAGE ? "queues" : "schedules");
-    return set_denial_verdict(v, 403, "the token %s has the role %s, but this request requires %s",
+    return set_denial_verdict(v, 403,
+                              "the token %s has the %s role, but this request requires the %s role",
                               token->name, web_role_names[token->role], least_role_name(r->right));
 }
 
@@ -242,9 +245,9 @@ static bool check_queue_and_schedule_scope(const struct access_request *r, struc
         return true;
     if (r->about != ABOUT_SCHEDULES && !access_is_whole(&token->schedules)) {
         const char *first = first_pattern(&token->schedules, &len);
-        return set_denial_verdict(v, 403, "the token %s is restricted to schedules (%.*s%s)",
-                                  token->name, len, first,
-                                  token->schedules.count > 1 ? " ..." : "");
+        return set_denial_verdict(
+            v, 403, "the token %s is restricted to specific schedules (%.*s%s)", token->name, len,
+            first, token->schedules.count > 1 ? " ..." : "");
     }
     if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
         return set_denial_verdict(v, 403, "the token %s has no access to the schedule %.*s",
@@ -328,8 +331,8 @@ int access_check_server_exposure(const struct access_rules *rules, const struct 
             "public-url: invalid URL \"%s\"; expected a URL such as https://jobs.example.org",
             rules->public_url);
     else if (rules->open && !is_local_address(address))
-        (void)snprintf(why, why_size, "serving other machines requires tokens: %s, and %s", make,
-                       use);
+        (void)snprintf(why, why_size, "accepting remote connections requires tokens: %s, and %s",
+                       make, use);
     else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
         (void)snprintf(why, why_size,
                        "public-url: %s is not a local address, so tokens are required: %s, and %s",

@@ -141,26 +141,27 @@ static int parse_token_line(struct reader *r, struct slice line, struct token *t
                                   NAME_MAX_BYTES);
     memcpy(token->name, name.data, name.len);
     if (!role.len || !hash.len)
-        return access_file_refuse(f, "%s: the %s is missing: " LINE_FORMAT, token->name,
+        return access_file_refuse(f, "%s: the %s is missing; " LINE_FORMAT, token->name,
                                   role.len ? "hash" : "role");
     int which = access_file_parse_role_index(f, role, web_role_names, WEB_ROLE_COUNT);
     if (which < 0)
         return which;
     token->role = (enum web_role)which;
     if (token_has_secret_prefix(hash))
-        return access_file_refuse(
-            f,
-            "%s: expected the token's hash, not the token itself; run printf %%s TOKEN | sha256sum",
-            token->name);
+        return access_file_refuse(f,
+                                  "%s: expected the token's hash, not the token itself; compute it "
+                                  "with `printf %%s TOKEN | sha256sum`",
+                                  token->name);
     if (curve_parse(hash, token->hash))
         return access_file_refuse(f, "%s: the hash must be 64 hex digits", token->name);
     if (strmap_get(&r->tokens->by_name, name))
         return access_file_refuse(f, "duplicate token name %s", token->name);
     const struct token *other = strmap_get(&r->by_hash, slice_of(token->hash, sizeof token->hash));
     if (other)
-        return access_file_refuse(f, "%s has the same hash as %s above", token->name, other->name);
+        return access_file_refuse(f, "token %s has the same hash as token %s", token->name,
+                                  other->name);
     if (r->tokens->by_name.count == TOKENS_MAX)
-        return access_file_refuse(f, "more than %d tokens", TOKENS_MAX);
+        return access_file_refuse(f, "too many tokens (the maximum is %d)", TOKENS_MAX);
     derive_signing_key(token);
     return parse_token_scope(f, line, token);
 }
@@ -186,9 +187,10 @@ static int check_file_is_private(struct access_file *f)
     struct stat info;
     if (stat(f->path, &info) || !(info.st_mode & S_IRWXO))
         return 0;
-    (void)snprintf(f->why, f->why_size,
-                   "%s controls access but is open to every user on this machine; run chmod 600 %s",
-                   f->path, f->path);
+    (void)snprintf(
+        f->why, f->why_size,
+        "the tokens file %s is accessible to every user on this machine; run `chmod 600 %s`",
+        f->path, f->path);
     return MUSTER_EINVAL;
 }
 
@@ -354,8 +356,10 @@ int tokens_load(const char *path, struct tokens **ret, char *why, size_t why_siz
         return tokens_read_nonempty(path, ret, why, why_size);
     struct slice text = blanks_trim(slice_str(token_from_environment()));
     if (!is_well_formed_token(text)) {
-        (void)snprintf(why, why_size, "%s must be the output of: echo %s$(openssl rand -hex 32)",
-                       TOKEN_VARIABLE, TOKEN_PREFIX);
+        (void)snprintf(
+            why, why_size,
+            "%s is not a valid token; generate one with `echo %s$(openssl rand -hex 32)`",
+            TOKEN_VARIABLE, TOKEN_PREFIX);
         return MUSTER_EINVAL;
     }
     *ret = NULL;

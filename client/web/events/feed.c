@@ -325,12 +325,12 @@ static void on_disconnected(struct broker_feed *l, uint64_t now_ms)
     enum conn_trouble trouble = l->conn.trouble;
     if (trouble != l->last_trouble && trouble == CONN_DENIED)
         log_line("warn",
-                 "no events: the feed at %s rejected this key; use a monitor or admin key with "
-                 "access to all queues",
+                 "cannot receive events: the feed at %s rejected this server's key; use a monitor "
+                 "or admin key with access to all queues",
                  l->endpoint);
     else if (trouble != l->last_trouble && trouble != CONN_BROKEN)
-        log_line("warn", "no events yet: cannot connect to the feed at %s: %s", l->endpoint,
-                 l->conn.why);
+        log_line("warn", "events are not available yet: cannot connect to the feed at %s: %s",
+                 l->endpoint, l->conn.why);
     l->last_trouble = trouble;
     disconnect_feed(l, now_ms);
     if (trouble == CONN_DENIED)

@@ -94,7 +94,8 @@ void queue_history_file_fini(struct queue_history_file *f)
 /* Logs why the file cannot be used, and closes it. From then on, the history is only in memory. */
 static void continue_without_file(struct queue_history_file *f, const char *why)
 {
-    log_line("warn", "the history will be lost when this program exits: %s: %s", f->path, why);
+    log_line("warn", "cannot use %s: %s; queue history will be lost when this process exits",
+             f->path, why);
     queue_history_file_fini(f);
 }
 
@@ -176,7 +177,7 @@ static void read_columns_and_rows(const struct queue_history_file *f, struct que
             if (!read_row_section(f, &h->rows[i], s, row_offset(s, i)))
                 damaged++;
     if (damaged)
-        log_line("warn", "%s: skipped %zu corrupt sections", f->path, damaged);
+        log_line("warn", "%s: skipped corrupt sections (%zu in total)", f->path, damaged);
 }
 
 /* ---- opening ---- */
@@ -244,7 +245,7 @@ bool queue_history_file_load(struct queue_history_file *f, struct queue_history 
     if (fault)
         error = move_file_aside(f, fault) ? open_and_lock(f, &info) : errno;
     if (error) {
-        continue_without_file(f, error == EINVAL ? "not a file" : strerror(error));
+        continue_without_file(f, error == EINVAL ? "not a regular file" : strerror(error));
         return true;
     }
     read_columns_and_rows(f, h);

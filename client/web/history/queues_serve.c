@@ -234,8 +234,8 @@ static bool check_figure_name(struct request *r, const char *name)
         if (!name || strcmp(name, figure_keys[i].key) == 0)
             return true;
     answer_problem(r, MUSTER_EINVAL,
-                   "figure must be ready, blocked, running, submitted_per_s, completed_per_s, "
-                   "failed_per_s, wait_ms or run_ms, not \"%.100s\"",
+                   "the figure parameter must be ready, blocked, running, submitted_per_s, "
+                   "completed_per_s, failed_per_s, wait_ms or run_ms, not \"%.100s\"",
                    name);
     return false;
 }

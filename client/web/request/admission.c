@@ -117,7 +117,9 @@ static bool consume_log_quota(struct quota *quota, const char *who)
     if (quota_take(quota, LINES_PER_S, clock_ms()))
         return true;
     if (quota->refused == 1)
-        log_line("warn", "audit: further entries suppressed for this second token=%s", who);
+        log_line("warn",
+                 "audit: too many entries; suppressing the rest for up to one second token=%s",
+                 who);
     return false;
 }
 
@@ -193,7 +195,7 @@ static bool parse_user_header(struct request *r)
         return true;
     }
     answer_problem(r, MUSTER_EINVAL,
-                   "Muster-User must be up to %zu bytes of UTF-8, percent-encoded",
+                   "the Muster-User header must be percent-encoded UTF-8, at most %zu bytes long",
                    sizeof r->user - 1);
     return false;
 }

@@ -269,7 +269,7 @@ void answer_broker_error(struct request *r, int error, const muster_reply_t *rep
 void answer_no_job(struct request *r, int error)
 {
     if (error == MUSTER_EGONE)
-        answer_problem(r, error, "job %s: %s", r->name, problem_text(error));
+        answer_problem(r, error, "cannot find job %s: %s", r->name, problem_text(error));
     else if (error == MUSTER_ENOTFOUND)
         answer_problem(r, error, "no such job: %s", r->name);
     else

@@ -61,7 +61,7 @@ OF_ONE = (
     ("muster-worker", "--strict word", 2, 'unexpected argument "word"'),
     ("muster-worker", "--app --version --slots=0", 2, "--slots: "),
     ("muster-web", "--max 1", 2, "--max is ambiguous"),
-    ("muster-web", "--hide=", 2, "hide must not be empty"),
+    ("muster-web", "--hide=", 2, "the list of keys must not be empty"),
     ("muster-alerts", "check --timeout 1s missing.yaml", 2, "missing.yaml"),
     ("muster-alerts", "check -- -missing.yaml", 2, "-missing.yaml"),
     ("muster-alerts", "check missing.yaml --timeout=1ms", 2, "--timeout: "),

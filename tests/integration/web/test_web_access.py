@@ -125,7 +125,7 @@ class Roles(TokenCase):
         self.revoke_token("operate")
         self.cluster.broker.signal(signal.SIGCONT)
         self.assert_problem(Answer(self.connection.getresponse()), 403, "denied",
-                            "repeat the request for the remaining jobs")
+                            "repeat it for the remaining jobs")
 
     def test_a_browser(self):
         """A browser exchanges its token for a cookie, which stays valid after a restart."""
@@ -358,7 +358,7 @@ class Start(WebCase):
     def test_refused(self):
         """muster web refuses to serve other machines without tokens. The address here is reserved
         for examples, and the check comes before the bind."""
-        for flag, said in (("--listen=192.0.2.1:*", "serving other machines"),
+        for flag, said in (("--listen=192.0.2.1:*", "accepting remote connections"),
                            ("--public-url=https://jobs.example", "tokens are required"),
                            ("--public-url=jobs.example", "expected a URL such as"),
                            ("--tokens=/nowhere/tokens", "cannot read /nowhere/tokens")):

@@ -141,7 +141,7 @@ class Orders(Case):
         told = self.post("/v1/jobs/delete", {"ids": [first, good, none, first]})
         self.assertEqual((told["deleted"], self.refusal_codes(told)),
                          (1, [(good, "wrong_state"), (none, "gone")]))
-        self.assertEqual(told["refused"][0]["error"]["message"], "it is completed")
+        self.assertEqual(told["refused"][0]["error"]["message"], "the job is completed")
         told = self.post("/v1/jobs/cancel", {"ids": [held, later, good]})
         self.assertEqual((told["cancelled"], told["running"], self.refusal_codes(told)),
                          (2, 1, [(good, "wrong_state")]))

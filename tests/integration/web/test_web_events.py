@@ -439,7 +439,7 @@ class WithKeys(KeyCase):
         [job] = self.admin.submit("never")
         reader = Reader(self, f"/v1/jobs/{wire.id_text(job)}/events")
         reader.wait_until(lambda r: r.data_of_type("state"))
-        wait_for(lambda: "rejected this key" in self.web.log(), self.web.log)
+        wait_for(lambda: "rejected this server's key" in self.web.log(), self.web.log)
         self.assertEqual(self.ask("GET", "/v1/events").status, 502)
         self.admin.ask("CANCEL", ids=[job])
         reader.wait_end()

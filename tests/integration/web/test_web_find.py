@@ -28,7 +28,7 @@ class Far(WebCase):
         self.assertGreaterEqual(times[-2], created)
         self.assertEqual(self.get(f"/v1/jobs?text=ada&until={created}")["jobs"], [])
         self.assert_problem(self.ask("GET", "/v1/jobs?text=M%FCller"), 400, "invalid",
-                            "text is not valid UTF-8")
+                            '"text" is not valid UTF-8')
         [found] = self.get("/v1/jobs?text=ada&after=0000000000000&limit=1")["jobs"]
         self.assertEqual(found["id"], job)
 

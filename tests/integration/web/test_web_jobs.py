@@ -53,7 +53,7 @@ class Submit(WebCase):
         for path in "/v1/jobs", "/v1/jobs/bulk":  # http.client sends text as Latin-1
             self.assert_problem(self.ask("POST", path, body, Idempotency_Key="caf\u00e9"), 400,
                                 "invalid",
-                                "Idempotency-Key: must be UTF-8")
+                                "Idempotency-Key header: must be UTF-8")
         self.post("/v1/jobs", body, 201, Idempotency_Key="caf\u00e9".encode())
 
     def test_retry_of_parked_jobs_alone(self):
@@ -62,7 +62,7 @@ class Submit(WebCase):
         wait_for(lambda: self.get(f"/v1/jobs/{job}")["failures"] == 1, "it has failed")
         self.assertEqual(self.post("/v1/jobs/retry?all=true&state=parked"), {"retried": 0})
         self.assert_problem(self.ask("POST", "/v1/jobs/retry?all=true&state=ready"), 400, "invalid",
-                            "state must be parked")
+                            'state must be "parked"')
         self.assertEqual(self.post("/v1/jobs/retry?all=true"), {"retried": 1})
 
     def test_key_of_a_trigger(self):
@@ -70,7 +70,7 @@ class Submit(WebCase):
         prevent a second run."""
         self.assert_problem(self.ask("POST", "/v1/schedules/nightly/trigger",
                                      Idempotency_Key="t-1"),
-                            400, "invalid", "not support Idempotency-Key", "schedule's runs")
+                            400, "invalid", "not support the Idempotency-Key", "schedule's runs")
 
     def test_trace(self):
         """The request's traceparent reaches the handler. An invalid one is ignored."""

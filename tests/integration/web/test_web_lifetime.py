@@ -106,7 +106,8 @@ class Lifetime(WebCase):
         many = "/v1/jobs/cancel?unless_running=true"
         counts = self.post(many, {"ids": [first, self.submit("k", "--queue=new")]})
         self.assertEqual((counts["cancelled"], counts["refused"][0]["id"]), (1, first))
-        self.assert_problem(self.ask("POST", f"{many}&queue=new"), 400, "invalid", "requires ids")
+        self.assert_problem(self.ask("POST", f"{many}&queue=new"), 400, "invalid",
+                            "requires a list of job IDs")
         cancelled = self.post(f"/v1/jobs/{second}/cancel?unless_running=true")
         self.assertEqual((cancelled["state"], self.show(first)["state"]), ("cancelled", "running"))
         self.cluster.restart_broker(restart_grace="1h")  # Now the job is in doubt.

@@ -131,7 +131,7 @@ class Rights(Changes, TokenCase):
                         status=2)
         self.web.signal(signal.SIGHUP)
         wait_for(lambda: "tokens reloaded" in self.web.log(), "the new tokens")
-        for who, said in ("submit", "--manage-schedules"), ("cron", "limited by --schedule"):
+        for who, said in ("submit", "--manage-schedules"), ("cron", "created with --schedule"):
             for method, path in ("PUT", SHOP), ("PUT", "/v1/schedules/a"), ("DELETE",
                                                                             "/v1/schedules/a"):
                 self.assert_problem(self.ask(method, path, DAILY, **self.auth_header(who)), 403,

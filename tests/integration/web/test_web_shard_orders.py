@@ -109,7 +109,7 @@ class Orders(ShardsCase):
         self.brokers[0].signal(signal.SIGSTOP)
         try:
             self.assert_problem(self.ask("POST", "/v1/jobs/cancel?kind=k"), 504, "timeout",
-                                "1 cancelled; repeat the request for the remaining jobs: "
+                                "(1 cancelled so far; repeat it for the remaining jobs): "
                                 f"no response from shard 0 ({self.endpoint_list(0)})")
         finally:
             self.brokers[0].signal(signal.SIGCONT)

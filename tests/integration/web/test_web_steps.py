@@ -146,20 +146,21 @@ class Steps(StepsCase):
         tokens = (None, 1, self.job, f"{self.job}.", f"{self.job}.-1", f"{self.job}.1x",
                   f"{self.job}.{2**32 + 1}", f"{self.job}.1\0")
         for change, words in (
-                *(({"token": token}, "step pay: token must be") for token in tokens),
+                *(({"token": token}, "step pay: the token field must be") for token in tokens),
                 ({"token": f"{other}.1"}, f"step pay: the token is for job {other}"),
                 *(({"name": name}, "name must be") for name in (None, 5, "", "a\nb", "é" * 65)),
                 ({"type": "nap"}, "step pay: type must be"),
                 ({"state": "timeout"}, "step pay: state must be"),
                 *(({"timeout_ms": ms}, "step pay: timeout_ms") for ms in (-1, "1s", 1e12)),
                 ({"value": 1}, 'step pay: the body has an unknown key "value"'),
-                *(({"result": value}, "step pay: not valid JSON")
+                *(({"result": value}, "step pay: the body is not valid JSON")
                   for value in (float("nan"), 2**64, "\ud800")),
-                ({"error": {"code": "x"}}, "step pay: a step that is done cannot"),
-                ({"state": "open", "result": 1}, "step pay: only a step that is done"),
-                ({"state": "failed"}, "step pay: a failed step needs an error"),
+                ({"error": {"code": "x"}}, 'step pay: a step with state "done" cannot'),
+                ({"state": "open", "result": 1}, 'step pay: only a step with state "done"'),
+                ({"state": "failed"}, 'step pay: a step with state "failed" must have an error'),
                 ({"state": "failed", "error": "x"}, "step pay: error must be a JSON object"),
-                ({"state": "failed", "error": {"message": "x"}}, "step pay: an error needs")):
+                ({"state": "failed", "error": {"message": "x"}},
+                 "step pay: the error must have a code")):
             with self.subTest(change):
                 self.assert_problem(self.post_to_job("steps", {**good, **change}), 400, "invalid",
                                     words)

@@ -128,7 +128,7 @@ class Token(DeployCase):
             self.token = token
             new = self.launch()
             self.assertEqual(new.wait(), 2)
-            self.assertIn("MUSTER_WEB_ADMIN_TOKEN must be", new.log())
+            self.assertIn("MUSTER_WEB_ADMIN_TOKEN is not a valid token", new.log())
             self.assertNotRegex(new.log(), "hunter2|[0-9a-f]{64}")
 
     def test_whitespace_around_it_is_ignored(self):

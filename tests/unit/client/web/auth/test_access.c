@@ -338,7 +338,7 @@ static void each_role_has_exactly_its_rights(void **state)
         for (size_t who = 0; who < 3; who++) {
             char header[40], needs[60];
             (void)snprintf(header, sizeof header, "Bearer <%s>", names[who]);
-            (void)snprintf(needs, sizeof needs, "but this request requires %s",
+            (void)snprintf(needs, sizeof needs, "but this request requires the %s role",
                            right < RIGHT_SCHEDULE ? "submit" : "operate");
             const struct row row = {.right = right,
                                     .changes = true,
@@ -366,8 +366,8 @@ static void a_token_reaches_only_its_queues_and_schedules(void **state)
         {CRON, .about = ABOUT_ITSELF, .expected_text = "cron"},
         {CRON, .about = ABOUT_SCHEDULES, .schedule = "x", .status = 403,
          .expected_text = "the schedule x"},
-        {CRON, .status = 403, .expected_text = "restricted to schedules (nightly)"},
-        {CRON, .queue = "mail", .status = 403, .expected_text = "restricted to schedules"},
+        {CRON, .status = 403, .expected_text = "restricted to specific schedules (nightly)"},
+        {CRON, .queue = "mail", .status = 403, .expected_text = "restricted to specific schedules"},
     };
     CHECK(rows, false);
 }
@@ -539,8 +539,8 @@ static void unsafe_listen_addresses_are_refused(void **state)
     } rows[] = {
         {INADDR_LOOPBACK, true, NULL, NULL},
         {INADDR_LOOPBACK + 1, true, "https://localhost:8443", NULL},
-        {INADDR_ANY, true, NULL, "serving other machines"},
-        {0x0a000005, true, NULL, "serving other machines"},
+        {INADDR_ANY, true, NULL, "accepting remote connections"},
+        {0x0a000005, true, NULL, "accepting remote connections"},
         {INADDR_LOOPBACK, true, "https://jobs.example", "tokens are required"},
         {INADDR_ANY, false, "https://jobs.example/x", NULL},
         {INADDR_ANY, false, "jobs.example", "expected a URL such as"},
