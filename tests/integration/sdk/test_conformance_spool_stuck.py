@@ -203,7 +203,7 @@ class Age(OutageCase):
         app.gateway.await_tries("young", 2)
         self.assertNotIn(OLD, process.program.log())
         file = app.leave_file(app.line("old"), age_s=600)
-        process.await_log(f"{OLD} 10 minutes: the oldest is in {file}: refused on purpose")
+        process.await_log(f"{OLD} 10 minutes: the oldest job is in {file}: refused on purpose")
         app.gateway.await_tries("old", app.gateway.tries_of("old") + 2)
         self.assertEqual(process.program.log().count(OLD), 1)
         process.ask("skip_time", seconds=60)

@@ -125,7 +125,8 @@ for alias, pool in {"small": {"max_size": 4}, "usual": True, "enough": {"min_siz
         [job] = self.run_muster_json("list", "--kind=shop.process.fork")
         self.assertNotIn("child", self.run_muster_json("show", job["id"])["attempts"][0]["log"])
         log = self.reader.programs[-1].log()
-        self.assertEqual([log.count(f"'{alias}' has ") for alias in ("small", "usual", "enough")],
+        self.assertEqual([log.count(f"'{alias}' is too small")
+                          for alias in ("small", "usual", "enough")],
                          [1, 1, 0])
 
     def test_gevent(self):

@@ -76,7 +76,7 @@ class Rails(Case):
         self.assertEqual(cases.wait(120), 0, cases.out() + cases.log())
         self.assertIn("0 failures, 0 errors, 0 skips", cases.out())
         self.assertEqual((dev.out() + dev.log()).count(
-            "database primary has only 5 connections for 6 slots"), 1)
+            "database primary is too small (size 5 for 6 slots)"), 1)
 
     def run_job(self, kind: str) -> object:
         body = json.dumps({"kind": kind, "max_attempts": 1}).encode()

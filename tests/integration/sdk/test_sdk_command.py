@@ -168,7 +168,7 @@ class Command(Case):
                 (["work", "--slots", "2"], {}, "must be the file that exports your jobs"),
                 (["dev", "jobs.tsx"], {}, "needs tsx to run jobs.tsx; install it"),
                 (["up", "jobs.js"], {}, "cannot read .env.production"),
-                (["dev", "jobs.js", "--inspect=70000"], {}, "use --inspect=[HOST:]PORT"),
+                (["dev", "jobs.js", "--inspect=70000"], {}, "with --inspect=[HOST:]PORT"),
                 (["list"], {"MUSTER_BIN": str(self.wrapper.parent)}, "not found in MUSTER_BIN")):
             with self.subTest(words):
                 status, output = self.run_to_end(*words, **environment)

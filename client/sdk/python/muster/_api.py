@@ -44,8 +44,8 @@ def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter])
     query = normalize_options("list_jobs", filter, JobFilter.__annotations__)
     # A filter that is None by mistake must not select every job.
     if unset := filter.keys() - query.keys() - {"kind", "queue", "state", "before"}:
-        raise InvalidError(f"list_jobs: {min(unset)} must not be None; omit the filter to list "
-                           "all jobs")
+        raise InvalidError(f"list_jobs: the {min(unset)} filter must not be None; "
+                           "omit it to list all jobs")
     if limit < 1:
         raise InvalidError(f"list_jobs: limit must be a positive integer, got {limit}")
     if isinstance(job, Job):
@@ -53,8 +53,8 @@ def list_jobs(job: Any = None, *, limit: int = 100, **filter: Unpack[JobFilter])
     elif hasattr(job, "module_path"):
         query = {"kind": job.module_path, "queue": job.queue_name, **query}
     elif job is not None:
-        raise InvalidError(f"list_jobs: {job!r} is not a job or a task; use kind= to "
-                           "filter by name")
+        raise InvalidError(f"list_jobs: {job!r} is not a job or a task; "
+                           "use the kind argument to filter by name")
     return current_backend().list_jobs(query, limit)
 
 

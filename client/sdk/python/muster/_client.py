@@ -94,10 +94,10 @@ class WithoutId(_KeyFields, Submitted[R]):
         if name not in ("id", "watch_token", "batch_watch_token"):
             raise AttributeError(name)
         if not self.spooled:
-            raise MusterError(f"a job submitted through SQL has no {name}; submit it with "
-                              "sql=False if you need one", "wrong_state")
-        raise MusterError(f"the job was saved to the spool and has no {name} yet; submit it with "
-                          "spool=False if you need its ID or result", "spooled")
+            raise MusterError(f"a job submitted through SQL has no {name}; "
+                              "submit it with sql=False if you need one", "wrong_state")
+        raise MusterError(f"the job was saved to the spool and has no {name} yet; "
+                          "submit it with spool=False if you need its ID or result", "spooled")
 
 
 def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[Any]:
@@ -105,7 +105,7 @@ def prepare(kind: str, args: Any, /, **options: Unpack[Options]) -> Submission[A
 
     `args` is plain JSON.
     """
-    check_name(kind, "the kind")
+    check_name(kind, "the job kind")
     data = dump_lossless(args, Any, f"{kind}: args")
     return Submission(kind, data, evaluate_options(kind, options, lambda: args))
 
@@ -204,7 +204,8 @@ def _to_fields(submission: Submission[R]) -> dict[str, Any]:
     options = submission.options
     # muster cannot tell, since a job without a key is sent with a generated one.
     if "idempotency_until" in options and "idempotency_key" not in options:
-        raise InvalidError(f"{submission.kind}: idempotency_until needs idempotency_key")
+        raise InvalidError(f"{submission.kind}: "
+                           "the idempotency_until option requires idempotency_key")
 
     fields = {"kind": submission.kind, **submission._defaults, **options, "args": submission.args}
     for name in LOCAL_OPTIONS:

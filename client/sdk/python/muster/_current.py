@@ -13,6 +13,6 @@ running: ContextVar[Run | None] = ContextVar("muster.running")
 def current() -> Run:
     """The attempt that this thread or task is running. Raises LookupError outside of a job."""
     if (run := running.get(None)) is None:
-        raise LookupError("not inside a running job; in tests, submit the job to "
-                          "muster.testing.Fake")
+        raise LookupError("not inside a running job; "
+                          "in tests, submit the job to muster.testing.Fake")
     return run

@@ -29,9 +29,9 @@ def _loaded(module: str, name: str) -> Any:
 @cache
 def _warn_once_of_transaction() -> None:
     logging.getLogger("muster").warning(
-        "send_signal() was called inside a transaction, so the job may resume before the commit or "
-        "despite a rollback; pass after_commit=True to wait for the commit, or after_commit=False "
-        "to silence this warning")
+        "send_signal() was called inside a transaction, so the job may resume "
+        "before the transaction commits, or even if it rolls back; pass after_commit=True to wait "
+        "for the commit, or after_commit=False to silence this warning")
 
 
 class DjangoIntegration(Integration):

@@ -47,8 +47,8 @@ class SubmitManyError(MusterError):
 
     def __init__(self, results: list[Submitted[Any] | SubmitError]) -> None:
         errors = [result for result in results if isinstance(result, SubmitError)]
-        super().__init__(f"{len(errors)} of {len(results)} submits failed, the first at index "
-                         f"{results.index(errors[0])}: {errors[0]}", errors[0].code)
+        super().__init__(f"{len(errors)} of {len(results)} submissions failed; first error at "
+                         f"index {results.index(errors[0])}: {errors[0]}", errors[0].code)
         self.is_worth_waiting = errors[0].is_worth_waiting
         self.results = results
 

@@ -130,8 +130,8 @@ def parse_failure_meta(meta: str | None) -> JobFailure:
     try:
         return JobFailure(**_known_fields(JobFailure, json.loads(meta or "{}")))
     except (TypeError, ValueError):
-        raise Park("no failure details found in the job's meta; failure handlers cannot be "
-                   "submitted directly") from None
+        raise Park("no failure details found in the job's meta; "
+                   "failure handlers cannot be submitted directly") from None
 
 
 def parse_job(answer: dict[str, Any]) -> JobInfo:

@@ -50,11 +50,11 @@ class Job(Generic[P, R]):
                  after_commit: bool = False) -> None:
         refuse_generator(function, kind)
         if after_commit and not find_spec("django"):
-            raise InvalidError(f"{kind}: after_commit requires Django; without it, use "
-                               "submit_sql()")
+            raise InvalidError(f"{kind}: after_commit requires Django; "
+                               "outside Django, use submit_sql()")
         functools.update_wrapper(self, function, updated=())
         self.function = function
-        self.kind = check_name(kind, f"the kind of {function!r}")
+        self.kind = check_name(kind, f"the job kind of {function!r}")
         self.options = normalize_options(kind, options or {}, JobOptions.__annotations__)
         self._retry_only = normalize_retry_only(kind, retry_only)
         self._keep_unset, self._after_commit = keep_unset, after_commit
@@ -124,7 +124,7 @@ class Job(Generic[P, R]):
 
     def on_failure(self, handler: F) -> F:
         """Runs `handler(failure, *arguments)` as a job when one of these has failed for good."""
-        kind = check_name(f"{self.kind}:failed", "the handler's kind")
+        kind = check_name(f"{self.kind}:failed", "the failure handler's job kind")
         refuse_generator(handler, kind)
         other: Job[..., Any] = copy.copy(self)
         other.kind, other.is_async = kind, inspect.iscoroutinefunction(handler)
@@ -193,8 +193,7 @@ class Job(Generic[P, R]):
             data = {}
         if not isinstance(data, dict):
             raise Park("the args must be an object whose keys match the function's parameters "
-                       f"({', '.join(names)})",
-                       "invalid_args")
+                       f"({', '.join(names)})", "invalid_args")
         if missing := self._required - data.keys():
             raise ArgsError(f"missing required arguments: {', '.join(sorted(missing))}",
                             "invalid_args")
@@ -202,8 +201,8 @@ class Job(Generic[P, R]):
                  if key in names and key != self._kwargs_name}
         rest = {key: value for key, value in data.items() if key not in known}
         if rest and not self._kwargs_name:
-            raise ArgsError(f"unexpected arguments: {', '.join(rest)}; the function accepts "
-                            f"({', '.join(names)})", "invalid_args")
+            raise ArgsError(f"unexpected arguments: {', '.join(rest)}; "
+                            f"the function accepts ({', '.join(names)})", "invalid_args")
         return {**known, self._kwargs_name: rest} if self._kwargs_name else known
 
 
@@ -300,8 +299,8 @@ def job(kind: Any = None, /, *, retry_only: ExceptionClasses | None = None,
         # The same function may be registered again, when its module is reloaded.
         if old and _describe_wrapper_chain(old.function) != _describe_wrapper_chain(function):
             raise InvalidError(
-                f"job kind {new.kind} is already registered by "
-                f"{_describe_wrapper_chain(old.function)}; "
+                f"job kind {new.kind} is already registered "
+                f"by {_describe_wrapper_chain(old.function)}; "
                 f'give {_describe_wrapper_chain(function)} a different kind with '
                 '@muster.job("KIND")')
         registry[new.kind] = new

@@ -43,23 +43,24 @@ def _find_wrong_value(name: str, value: Any) -> str | None:
     if name in ("batch", "after"):
         return _find_wrong_batch(name, [value] if name == "batch" else value)
     if name in _MAX_BYTES and (len(text.encode()) > _MAX_BYTES[name] or "\0" in text):
-        return (f"{name} must be at most {_MAX_BYTES[name]} bytes long and must not contain NUL "
-                "characters")
+        return (f"the {name} option must be at most {_MAX_BYTES[name]} bytes long and "
+                "must not contain NUL characters")
     if name in _PATTERNS and text != "none" and not _is_well_formed(name, text):
-        return f"invalid value {value!r} for {name}; see `muster submit --help` for valid values"
+        return (f"invalid value {value!r} for the {name} option; "
+                "see `muster submit --help` for valid values")
     if name in _RANGES and text != "none":
         (least, most), unit = _RANGES[name], "ms" if name in DURATIONS else ""
         number = re.fullmatch("([0-9]{1,19})" + unit, text)
         if not number or not least <= int(number[1]) <= most:
-            return f"{name} must be between {least} and {most}{unit}, got {value}"
+            return f"the {name} option must be between {least} and {most}{unit}, got {value}"
     return None
 
 
 def _find_wrong_batch(option: str, names: list[str]) -> str | None:
     if any(map(_JOB_ID.fullmatch, names)):
-        return f"{option} must be a batch name such as order-17/pay, not a job ID"
+        return f"the {option} option must be a batch name such as order-17/pay, not a job ID"
     if len(names) > min(len(set(names)), _AFTER_MAX):
-        return f"{option} must list at most {_AFTER_MAX} batches, with no duplicates"
+        return f"the {option} option must list at most {_AFTER_MAX} batches, with no duplicates"
     return None
 
 
@@ -82,15 +83,16 @@ def _find_conflict(options: dict[str, Any]) -> str | None:
              if value not in _UNSET_VALUES or name in _ALWAYS_SET}
     if "unique_key" in given and "group_key" not in given:  # the unique key is also the group
         if "ordered" in options.keys() - given:
-            return "unique_key needs group_key if the job is not ordered"
+            return "the unique_key option requires group_key unless the job is ordered"
         given |= {"group_key", "ordered"}
     for name in sorted(given):
         if _NEEDS.get(name, name) not in given:
-            return f"{name} needs {_NEEDS[name]}"
+            return f"the {name} option requires the {_NEEDS[name]} option"
         if excluded := given.intersection(_EXCLUDES.get(name, ())):
-            return f"{name} cannot be combined with {min(excluded)}"
+            return f"the {name} and {min(excluded)} options cannot be combined"
     if options.get("batch") in options.get("after", ()):
-        return "after cannot include the name given in batch: the job would wait for itself"
+        return ("the after option cannot include the job's own batch, "
+                "because the job would wait for itself")
     if "debounce_max" in given and (to_milliseconds(options["debounce_max"], "debounce_max")
                                     < to_milliseconds(options["debounce"], "debounce")):
         return "debounce_max must be at least as long as debounce"

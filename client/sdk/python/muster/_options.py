@@ -104,24 +104,24 @@ def to_milliseconds(duration: object, what: str) -> int:
         return -(-duration // timedelta(milliseconds=1))  # rounds up
     if isinstance(duration, str) and (match := _DURATION.fullmatch(duration)):
         return sum(int(count) * unit for count, unit in zip(match.groups("0"), _UNITS_MS))
-    raise InvalidError(f"{what} must be a non-negative timedelta or a duration in whole units such "
-                       f"as '1500ms' or '1h30m', got {duration!r}")
+    raise InvalidError(f"{what} must be a non-negative timedelta or a duration string "
+                       f"such as '1500ms' or '1h30m' (whole numbers only), got {duration!r}")
 
 
 def check_name(name: object, what: str) -> str:
     if isinstance(name, str) and NAME.fullmatch(name):
         return name
-    raise InvalidError(f"{what} must be a name of up to 128 characters (letters, digits and ._:/-) "
-                       f"that starts with a letter or digit, got {name!r}")
+    raise InvalidError(f"{what} must be a string of up to 128 characters (letters, digits and "
+                       f"._:/-) that starts with a letter or digit, got {name!r}")
 
 
 def normalize_options(kind: str, options: Mapping[str, Any],
                       known: Mapping[str, object] = Options.__annotations__) -> dict[str, Any]:
     """Returns the options that are set, in the API's JSON form. Functions are left uncalled."""
     if unknown := options.keys() - known.keys():
-        raise TypeError(f"{kind}: unsupported option {min(unknown)}; valid options are "
-                        f"{', '.join(known)}")
-    return {name: _normalize_option(name, value, f"{kind}: {name}")
+        raise TypeError(f"{kind}: unsupported option {min(unknown)}; "
+                        f"valid options are {', '.join(known)}")
+    return {name: _normalize_option(name, value, f"{kind}: the {name} option")
             for name, value in options.items() if value is not None}
 
 
@@ -151,8 +151,8 @@ def normalize_retry_only(kind: str, given: ExceptionClasses | None) -> tuple[typ
         return (BaseException,)
     classes = tuple(given) if isinstance(given, Sequence) else (given,)
     if not all(isinstance(one, type) and issubclass(one, BaseException) for one in classes):
-        raise InvalidError(f"{kind}: retry_only must be a tuple of exception classes, got "
-                           f"{given!r}")
+        raise InvalidError(f"{kind}: retry_only must be a tuple of exception classes, "
+                           f"got {given!r}")
     return classes
 
 
@@ -168,6 +168,6 @@ def options_from_celery(countdown: float | None, eta: datetime | None,
         expires = expires.timestamp() - time.time()
     if expires is not None:
         if expires <= 0:
-            raise InvalidError("apply_async(): the expires time has already passed")
+            raise InvalidError("apply_async(): the expiration time (expires) is in the past")
         options["expires_in"] = timedelta(seconds=expires)
     return options

@@ -45,8 +45,8 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
     if not user:
         return _problem_reply(404, "not_found", "not found")
     if not isinstance(user, str):  # such as True, or Django's AnonymousUser
-        raise TypeError("the user callback must return a username or None, got "
-                        f"{type(user).__name__}")
+        raise TypeError("the user callback must return a username or None, "
+                        f"got {type(user).__name__}")
     if method not in _READ_METHODS and not _is_same_origin(headers):
         return _problem_reply(403, "denied", "cross-site requests cannot make changes")
     # A proxy may normalize the path, and muster web also takes a route after its own --base-path.
@@ -54,14 +54,14 @@ def forward(user: object, token: str | None, method: str, path: str, query: str,
     if re.search("/v1/jobs/[^/]+/(replay|steps)$", route):  # these show what --hide hides
         return _problem_reply(403, "denied", "step requests must be sent directly to muster web")
     if method not in _READ_METHODS and route.endswith("/v1/session"):
-        return _problem_reply(403, "denied", "sign-in and sign-out are handled by the host "
-                              "application")
+        return _problem_reply(403, "denied", "sign-in and sign-out are handled "
+                                             "by the host application")
     if ".." in route.split("/"):
         return _problem_reply(400, "invalid", "the path must not contain '..'")
     parameters = [pair for pair in parse_qsl(query, keep_blank_values=True) if pair[0] != "brief"]
     if "wait" in dict(parameters) or route.endswith("/v1/jobs/bulk"):
-        return _problem_reply(400, "invalid", "wait and bulk submit requests must be sent directly "
-                              "to muster web")
+        return _problem_reply(400, "invalid", "requests that wait for jobs or submit them in bulk "
+                                              "must be sent directly to muster web")
     if route.endswith("/v1/events"):  # without a stream of events, the page polls
         return 204, {"cache-control": "no-store"}, b""
     if view := _VIEW_WITH_SLASH.fullmatch(path):  # the page's relative links would fail from there

@@ -71,6 +71,6 @@ def check_result_stored(id: str, result: Any) -> Any:
     if isinstance(result, str) and (note := _NOT_STORED_NOTE.fullmatch(result)):
         raise MusterError(f"the result of job {id} was not stored: {note[1]}", "invalid_result")
     if isinstance(result, str) and _CUT_NOTE.search(result):
-        raise MusterError(f"the result of job {id} was truncated because it exceeds the broker's "
-                          "max-payload", "too_big")
+        raise MusterError(f"the result of job {id} was truncated "
+                          "because it exceeds the broker's max-payload limit", "too_big")
     return result

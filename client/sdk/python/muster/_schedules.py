@@ -55,8 +55,8 @@ class Synced:
 
 def _prepare_job(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> Submission[Any]:
     if not isinstance(args, (list, tuple)):
-        raise InvalidError(f"{what}: args must be a list or a tuple; pass keyword arguments "
-                           "in kwargs")
+        raise InvalidError(f"{what}: args must be a list or a tuple; "
+                           "pass keyword arguments in kwargs")
     try:
         if isinstance(job, Job):
             return job.prepare(*args, **kwargs)
@@ -64,11 +64,12 @@ def _prepare_job(what: str, job: Any, args: Any, kwargs: Mapping[str, Any]) -> S
             return config.integration.prepare_task(job, args, kwargs)
     except (TypeError, InvalidError) as error:
         raise InvalidError(f"{what}: {error}") from None
-    raise InvalidError(f"{what}: job must be a @muster.job function or a Django task, got {job!r}")
+    raise InvalidError(f"{what}: 'job' must be a @muster.job function "
+                       f"or a Django task, got {job!r}")
 
 
 def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
-    what, own = f"schedule {check_name(name, 'the schedule')}", dict[str, Any](schedule)
+    what, own = f"schedule {check_name(name, 'the schedule name')}", dict[str, Any](schedule)
     job = _prepare_job(what, own.pop("job", None), own.pop("args", ()), own.pop("kwargs", {}))
     own |= {key: at.replace(microsecond=0) for key, at in own.items() if isinstance(at, datetime)}
     entry = {key: job.options[key] for key in job.options.keys() - own.keys() - _DEPENDENT_OPTIONS}
@@ -77,7 +78,7 @@ def _schedule_to_json(name: str, schedule: Schedule) -> dict[str, Any]:
     if key := next((key for key in _FORBIDDEN_OPTIONS if key in entry), None):
         raise InvalidError(f"{what} cannot use the {key} option; set it to None in the schedule")
     if ("cron" in entry) == ("every" in entry):
-        raise InvalidError(f"{what} must specify exactly one of 'cron' and 'every'")
+        raise InvalidError(f"{what} must specify exactly one of 'cron' or 'every'")
     return {**entry, "kind": job.kind, "args": job.args}
 
 
@@ -94,7 +95,7 @@ def delete_schedule(name: str) -> bool:
 def sync_schedules(name: str, schedules: Mapping[str, Schedule], *,
                    allow_empty: bool = False) -> Synced:
     """Replaces the schedules of the set `name`. If any schedule is invalid, nothing changes."""
-    source = f"app/{check_name(name, 'the schedule set')}"
+    source = f"app/{check_name(name, 'the schedule set name')}"
     entries = {key: _schedule_to_json(key, schedule) for key, schedule in schedules.items()}
     names, deleted = current_backend().sync_schedules(source, entries, allow_empty)
     return Synced(names, deleted)

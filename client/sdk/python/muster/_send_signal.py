@@ -25,8 +25,8 @@ class Signalled:
 def check_step_name(name: object) -> str:
     if isinstance(name, str) and _NAME.fullmatch(name) and len(name.encode()) <= _NAME_MAX:
         return name
-    raise InvalidError(f"invalid step name {name!r}: must be a string of 1 to {_NAME_MAX} bytes "
-                       "with no control characters")
+    raise InvalidError(f"invalid step name {name!r}: "
+                       f"must be a string of 1 to {_NAME_MAX} bytes with no control characters")
 
 
 def send_signal(id: str, name: str, value: object = True, *,

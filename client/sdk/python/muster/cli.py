@@ -33,8 +33,8 @@ def main() -> NoReturn:
         try:
             from .celery._move import main as move_tasks
         except ImportError as error:
-            sys.exit(f"muster: {error}; run this command in your application's environment, with "
-                     "the celery and redis packages installed")
+            sys.exit(f"muster: {error}; run this command in your application's environment, "
+                     "with the celery and redis packages installed")
         sys.exit(move_tasks(words))
     modules = list(itertools.takewhile(lambda word: not word.startswith("-"), words))
     if command in ("dev", "up", "work") and modules:
@@ -59,8 +59,8 @@ def exec_muster_with_app(command: str, options: Sequence[str], app: Sequence[str
     """
     if command == "dev" and os.environ.get("MUSTER_CHANNEL", "").startswith("tcp://"):
         if options:
-            sys.exit(f"muster: {options[0]} cannot be used when MUSTER_CHANNEL is set; pass it to "
-                     "the server instead")
+            sys.exit(f"muster: {options[0]} cannot be used when MUSTER_CHANNEL is set; "
+                     "pass it to the server instead")
         _run_handlers_with_reload(app)
     if command == "work":
         _exec_program("muster-worker", [*options, "--app", f"exec {shlex.join(app)}"])
@@ -82,11 +82,10 @@ def find_program(name: str) -> str:
     if not path and chosen:
         sys.exit(f"muster: binary {name} not found in MUSTER_BIN ({chosen})")
     if not path:
-        sys.exit("muster: the muster binaries are not installed. On Linux, install the "
-                 "manylinux wheel "
-                 "that `./run release` builds in the muster source tree, or set MUSTER_BIN to the "
-                 'directory that contains the binaries. On other platforms, see "macOS and '
-                 'Windows" in muster\'s docs/python.md')
+        sys.exit("muster: the muster binaries are not installed. On Linux, install the manylinux "
+                 "wheel that `./run release` builds in the muster source tree, or set MUSTER_BIN "
+                 "to the directory that contains the binaries. On other platforms, "
+                 'see "macOS and Windows" in docs/python.md in the muster repository')
     return str(path)
 
 

@@ -94,7 +94,8 @@ def test_celerys_calls(fake):
 
 @pytest.mark.parametrize("options, why", [
     ({"priority": 1}, "priority"), ({"countdown": 1, "eta": LATER}, "both"),
-    ({"expires": LATER.replace(year=2020)}, "passed"), ({"eta": datetime(2090, 1, 1)}, "zone")])
+    ({"expires": LATER.replace(year=2020)}, "in the past"),
+    ({"eta": datetime(2090, 1, 1)}, "zone")])
 def test_apply_async_refuses(fake, options, why):
     with pytest.raises((TypeError, muster.InvalidError), match=why):
         double.apply_async([1], **options)
@@ -133,10 +134,10 @@ def test_a_schedule_has_the_arguments_of_a_submit(fake):
 
 @pytest.mark.parametrize("fields, why", [
     ({"args": ["one"]}, "number"), ({"args": []}, "number"), ({"args": {"number": 1}}, "kwargs"),
-    ({"job": "double"}, "job must be"), ({"crontab": "*"}, "crontab"),
+    ({"job": "double"}, "'job' must be"), ({"crontab": "*"}, "crontab"),
     ({"job": double.using(batch="b")}, "batch"), ({"every": None}, "exactly one of 'cron' "
-                                                  "and 'every'"),
-    ({"cron": "@daily"}, "exactly one of 'cron' and 'every'")])
+                                                  "or 'every'"),
+    ({"cron": "@daily"}, "exactly one of 'cron' or 'every'")])
 def test_a_wrong_schedule_is_named_and_changes_nothing(fake, fields, why):
     good = {"job": double, "args": [1], "every": "1h"}
     with pytest.raises((TypeError, muster.InvalidError), match=f"schedule wrong.*{why}"):
@@ -157,11 +158,11 @@ def test_a_paging_loop_begins_with_none(fake):
 
 
 def test_a_wrong_filter_selects_no_jobs(fake):
-    with pytest.raises(muster.InvalidError, match="use kind="):
+    with pytest.raises(muster.InvalidError, match="use the kind argument"):
         muster.list_jobs("double")
-    with pytest.raises(muster.InvalidError, match="unique_key must not be None"):
+    with pytest.raises(muster.InvalidError, match="unique_key filter must not be None"):
         muster.list_jobs(double, unique_key=None)
-    with pytest.raises(muster.InvalidError, match="batch must not be None"):
+    with pytest.raises(muster.InvalidError, match="batch filter must not be None"):
         muster.list_jobs(batch=None)
     with pytest.raises(muster.InvalidError, match="limit must be a positive integer, got 0"):
         muster.list_jobs(limit=0)

@@ -80,7 +80,8 @@ def test_arrives_as_it_was_sent(hint, value):
 
 
 @pytest.mark.parametrize("hint, value, told", [
-    (Any, {"a": [float("nan")]}, "value.a[0] is nan"), (Any, 2**64, "value exceeds 64 bits"),
+    (Any, {"a": [float("nan")]}, "value.a[0] is nan"),
+    (Any, 2**64, "value does not fit in 64 bits"),
     (Any, ["\ud83d"], "value[0] contains a lone surrogate"), (Any, {1: 2}, "value has an "
                                                               "invalid key 1"),
     (bytes, b"", "value is of type bytes"), (Any, CIRCLE, "contains a circular reference"),
@@ -223,5 +224,5 @@ def test_options():
     ("queue", "_q"), ("after", ["a b"]), ("unique_key", ""), ("group_key", object()),
 ])
 def test_wrong_option(name, value):
-    with pytest.raises(muster.InvalidError, match=f"^take: {name} "):
+    with pytest.raises(muster.InvalidError, match=f"^take: the {name} option "):
         make_echo_job(int).using(**{name: value})

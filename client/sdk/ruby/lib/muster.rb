@@ -64,7 +64,10 @@ module Muster
     # Returns the job when it has ended or is parked. After `timeout`, it raises; the job goes on.
     def wait(id, timeout: nil)
       job = backend.wait(id, timeout ? Options.to_seconds(timeout, "timeout") : Float::INFINITY)
-      job.ended? ? job : raise(Error.new("job #{id} is still #{job.state}", code: "timeout"))
+      return job if job.ended?
+
+      raise Error.new("timed out waiting for job #{id}, which is still #{job.state}",
+                      code: "timeout")
     end
 
     def result(id, timeout: nil) = wait(id, timeout:).result!

@@ -87,7 +87,7 @@ class ApplicationTest < Minitest::Test
       message = error_message { Muster.sync_schedules("shop", { good: { job: Base }, wrong: }) }
       assert_match(/\Aschedule wrong: .*#{hint}/, message)
     end
-    assert_match "the schedule must be a name",
+    assert_match "the schedule name must be a string",
                  (error_message { Muster.delete_schedule("../jobs") })
     assert_empty @jobs.schedules
   end
@@ -95,9 +95,9 @@ class ApplicationTest < Minitest::Test
   def test_a_missing_key_finds_no_job_of_somebody_else
     Base.set(unique_key: 7).perform_async
     assert_equal 1, Muster.list_jobs(job: Base, unique_key: 7).size
-    assert_match(/unique_key must be .*, got nil/,
+    assert_match(/unique_key option must be .*, got nil/,
                  error_message { Muster.list_jobs(job: Base, unique_key: nil) })
-    assert_match(/batch must be .*, got nil/, error_message { Muster.list_jobs(batch: nil) })
+    assert_match(/batch option must be .*, got nil/, error_message { Muster.list_jobs(batch: nil) })
   end
 
   def test_lists_go_backwards

@@ -53,8 +53,8 @@ class LibraryTest < Minitest::Test
 
   def test_wrong_options_say_what_to_use
     { { retry: 3 } => "max_attempts", { delay: "1.5s" } => "1h30m", { delay: -1 } => "seconds",
-      { queue: "a b" } => "letters", { group_key: [] } => "Integer", { at: true } => "Time",
-      { ordered: 1 } => "true or false", { priority: "1" } => "Integer" }.each do |options, hint|
+      { queue: "a b" } => "letters", { group_key: [] } => "integer", { at: true } => "Time",
+      { ordered: 1 } => "true or false", { priority: "1" } => "integer" }.each do |options, hint|
       assert_match hint, (error_message { Echo.set(**options).perform_async })
     end
   end
@@ -82,7 +82,8 @@ class LibraryTest < Minitest::Test
   def test_an_unknown_kind_is_not_looked_up
     Object.autoload(:Unregistered, "/no/such/file")
     answer = Muster::Run.new({ "kind" => "Unregistered" }) { nil }.perform
-    assert_equal "this process has no handler for Unregistered", answer.dig(:error, :message)
+    assert_equal "this process has no handler for job kind Unregistered",
+                 answer.dig(:error, :message)
   end
 
   def test_bulk_sends_all_or_nothing

@@ -50,21 +50,21 @@ class StepsTest < StepsCase
   end
 
   def test_a_jump_out_of_the_block_parks
-    assert_misuse(/\Astep a: .*use next/) { _1.run("a") { break } }
-    assert_misuse(/\Astep a: .*use next/) { |steps| catch { |tag| steps.run("a") { throw tag } } }
-    assert_misuse(/\Astep a: .*use next/) { return_from_step(_1) }
+    assert_misuse(/\Astep a: .*use `next`/) { _1.run("a") { break } }
+    assert_misuse(/\Astep a: .*use `next`/) { |steps| catch { |tag| steps.run("a") { throw tag } } }
+    assert_misuse(/\Astep a: .*use `next`/) { return_from_step(_1) }
   end
 
   def return_from_step(steps) = steps.run("a") { return 1 }
 
   def test_wrong_arguments_park_before_the_work
     assert_misuse(/\Astep a: a block is required/) { _1.run("a") }
-    assert_misuse(/\Astep a: attempts must be .*, got 0/) do |steps|
+    assert_misuse(/\Astep a: the attempts option must be .*, got 0/) do |steps|
       steps.run("a", attempts: 0) { @seen << 1 }
     end
     assert_misuse(/\Astep a: .*1h30m/) { _1.sleep("a", "soon") }
     assert_misuse(/\Astep a: expected a job class .*, got String/) { _1.call("a", String) }
-    assert_misuse(/\Astep a: .*list must be an array/) { _1.call_many("a", Add, nil) }
+    assert_misuse(/\Astep a: .*expected an array/) { _1.call_many("a", Add, nil) }
     assert_misuse(/\Astep a: unknown option/) { _1.call("a", Add, left: 1) }
     [nil, "", "\xff", "a\n", "é" * 65].each do |name|
       assert_misuse(/\Astep .*name/m) { _1.run(name) { @seen << 1 } }

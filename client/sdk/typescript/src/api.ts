@@ -42,7 +42,8 @@ export async function api<Reply = unknown>(
   body?: unknown,
   { token }: { token?: string | undefined } = {},
 ): Promise<Reply> {
-  if (state.fake) throw invalidError(`the fake does not support api("${method}", "${path}")`);
+  if (state.fake)
+    throw invalidError(`the fake backend does not support api("${method}", "${path}")`);
   if (DOT_DOT.test(path.replace(/\?.*/s, ""))) throw invalidError("the path must not contain '..'");
   const json = body == null ? undefined : encode(body, "body");
   const options = { body: json, token, once: method.toUpperCase() === "POST" };
@@ -61,7 +62,9 @@ function normalizeFilter(given: JobFilter, job: AnyJob | undefined): Filter {
       filter[name] = toKeyText(value, `the ${name} filter`);
   }
   if (filter.uniqueKey && !(filter.kind && filter.queue))
-    throw invalidError("the uniqueKey filter requires either job or both kind and queue");
+    throw invalidError(
+      "the uniqueKey filter requires either the job filter or both the kind and queue filters",
+    );
   return filter;
 }
 

@@ -37,7 +37,7 @@ export async function getJob<Result = unknown>(id: string): Promise<JobInfo<Resu
 
 function warnOfStarvation({ id, kind, queue }: JobInfo): void {
   console.warn(
-    `muster: a handler is waiting for job ${id} (${kind}), which has been ready ` +
+    `muster: a handler is waiting for job ${id} (${kind}), which has been ready to run ` +
       `in queue ${queue} for 10 s. Waiting jobs can deadlock if they occupy every slot; ` +
       "move the awaited job to a queue with dedicated slots (queueSlots)",
   );

@@ -11,6 +11,7 @@ export function parseDuration(text: unknown, what: string): number {
   if (ms !== null && Number.isSafeInteger(ms)) return ms;
   const shown = typeof text === "string" ? `"${text}"` : String(text);
   throw invalidError(
-    `${what} must be a duration in whole units such as "1500ms" or "1h30m", got ${shown}`,
+    `${what} must be a duration string such as "1500ms" or "1h30m" ` +
+      `(whole numbers only), got ${shown}`,
   );
 }

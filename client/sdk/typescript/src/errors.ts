@@ -58,8 +58,11 @@ export class SubmitManyError extends MusterError {
 
   constructor(results: SubmitManyError["results"], first: SubmitError) {
     const failed = results.filter((result) => result instanceof SubmitError).length;
-    const place = `the first at index ${results.indexOf(first)}`;
-    super(first.code, `${failed} of ${results.length} submits failed, ${place}: ${first.message}`);
+    const place = `first error at index ${results.indexOf(first)}`;
+    super(
+      first.code,
+      `${failed} of ${results.length} submissions failed; ${place}: ${first.message}`,
+    );
     if (first.temporary) this.temporary = true;
     this.results = results;
   }
@@ -119,7 +122,7 @@ export class Snooze extends Error {
   readonly delay: Duration | undefined;
 
   constructor(delay?: Duration) {
-    super(`run again ${delay === undefined ? "later" : `in ${delay}`}`);
+    super(`the job will run again ${delay === undefined ? "later" : `in ${delay}`}`);
     this.delay = delay;
   }
 }
@@ -137,7 +140,7 @@ export class Hold extends Error {
   readonly scope: "group" | "kind" | "queue";
 
   constructor(delay: Duration, { scope = "group" }: { scope?: Hold["scope"] | undefined } = {}) {
-    super(`put similar jobs on hold for ${delay}`);
+    super(`similar jobs will be put on hold for ${delay}`);
     this.delay = delay;
     this.scope = scope;
   }

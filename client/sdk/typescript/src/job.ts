@@ -47,16 +47,20 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
 
   constructor(kind: string, { args, run, onFailure, ...rest }: JobSpec<Args, Result, Input>) {
     const options = rest as JobOptions;
-    checkName(kind, "the kind");
+    checkName(kind, "the job kind");
     if (onFailure === true || typeof onFailure === "function")
       this.failureJob = new Job(`${kind}:failed`, { args, queue: options.queue });
     if (onFailure) options.onFailure = this.failureJob?.kind ?? (onFailure as string);
     const checked = checkOptions(kind, options);
     for (const name of SUBMIT_ONLY_OPTIONS)
       if (name in checked)
-        throw invalidError(`${kind}: ${name} must be passed when submitting, not to job()`);
+        throw invalidError(
+          `${kind}: the ${name} option cannot be set in job(); pass it when submitting the job`,
+        );
     if (args !== undefined && typeof args?.["~standard"]?.validate !== "function")
-      throw invalidError(`${kind}: args must be a Standard Schema, such as z.object({ ... })`);
+      throw invalidError(
+        `${kind}: the args option must be a Standard Schema validator, such as z.object({ ... })`,
+      );
     this.kind = kind;
     this.options = options;
     this.schema = args;
@@ -82,7 +86,9 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
   handleFailure(handler: FailureHandler<Args>): this {
     // The definition must declare it, because the submitting process may not load the handler.
     if (!this.failureJob)
-      throw invalidError(`${this.kind}: add \`onFailure: true\` to its definition`);
+      throw invalidError(
+        `${this.kind}: handleFailure() requires \`onFailure: true\` in the job definition`,
+      );
     if (typeof handler !== "function")
       throw invalidError(`${this.kind}: the handler is not a function`);
     this.failureJob.handle((args, run) => handler(args, parseFailureMeta(run.meta), run));
@@ -116,7 +122,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       const options = checkOptions(kind, submission.options);
       // muster cannot tell, since a job without a key is sent with a generated one.
       if (options.idempotencyUntil && !options.idempotencyKey)
-        throw invalidError(`${kind}: idempotencyUntil needs idempotencyKey`);
+        throw invalidError(`${kind}: the idempotencyUntil option requires idempotencyKey`);
 
       const jsonb = sql !== undefined;
       const args: string[] = [];
@@ -130,7 +136,7 @@ export class Job<Args = unknown, Result = unknown, Input = Args> {
       if (!jsonb) return storeJobs(jobs);
 
       if (typeof sql !== "function")
-        throw invalidError(`${kind}: sql must be a function that takes (text, values)`);
+        throw invalidError(`${kind}: the sql option must be a function that takes (text, values)`);
       if (!state.fake) return submitInSql(sql, jobs);
 
       const stored = await storeJobs(jobs);

@@ -116,7 +116,7 @@ export class Encoder {
     if (typeof value === "bigint") return this.#encodeBigint(value);
     if (typeof value === "boolean" || value === null) return String(value);
     if (value === undefined && this.#options.lenient) return "null";
-    if (value === undefined) return this.#throwInvalid("is undefined; use null");
+    if (value === undefined) return this.#throwInvalid("is undefined; use null instead");
     if (typeof value !== "object")
       return this.#throwInvalid(`is a ${typeof value}, which is not JSON serializable`);
     if (this.#path.length === DEPTH_MAX)
@@ -150,7 +150,7 @@ export class Encoder {
 
   #encodeBigint(value: bigint): string {
     if (value < INTEGER_MIN || value > INTEGER_MAX)
-      this.#throwInvalid("exceeds 64 bits; use a string");
+      this.#throwInvalid("does not fit in 64 bits; use a string");
     if (Number.isSafeInteger(Number(value)))
       this.#recordOrRefuseConversion("a BigInt below 2^53", Number(value));
     return String(value);
@@ -192,7 +192,9 @@ export class Encoder {
       if (isOrdinary && Object.keys(value).length) return this.#encodeObject(value);
     }
     if (typeof text !== "string")
-      return this.#throwInvalid(`is ${what}; use plain objects and arrays`);
+      return this.#throwInvalid(
+        `is ${what}, which is not JSON serializable; use plain objects and arrays`,
+      );
     this.#recordOrRefuseConversion(what, text);
     return this.#encodeString(text);
   }

@@ -150,7 +150,8 @@ export type CheckedOptions = {
 export function checkName(name: unknown, what: string): void {
   if (typeof name === "string" && /^[A-Za-z0-9][\w.:/-]{0,127}$/.test(name)) return;
   const rule =
-    "a name of up to 128 characters (letters, digits and ._:/-) that starts with a letter or digit";
+    "a string of up to 128 characters (letters, digits and ._:/-) that starts " +
+    "with a letter or digit";
   throw invalidError(`${what} must be ${rule}, got ${JSON.stringify(name)}`);
 }
 
@@ -162,7 +163,7 @@ export function checkStepName(name: unknown, what = "step"): void {
   const isText = typeof name === "string" && STEP_NAME.test(name);
   if (isText && new TextEncoder().encode(name).length <= STEP_NAME_MAX_BYTES) return;
   const rule = `must be a string of 1 to ${STEP_NAME_MAX_BYTES} bytes with no control characters`;
-  throw invalidError(`${what} ${JSON.stringify(name)}: invalid name: ${rule}`);
+  throw invalidError(`${what} ${JSON.stringify(name)}: the name ${rule}`);
 }
 
 export function checkSpoolMode(mode: unknown, what: string): void {
@@ -175,7 +176,7 @@ function isKeyOption(name: string): boolean {
 }
 
 export function toKeyText(value: unknown, what: string): string {
-  if (value === "") throw invalidError(`${what} is empty`);
+  if (value === "") throw invalidError(`${what} must not be empty`);
   if (typeof value === "string" || typeof value === "bigint" || Number.isFinite(value))
     return String(value);
   const shown = Object(value) === value ? "an object" : String(value);
@@ -195,7 +196,7 @@ function checkOption(name: OptionName, value: unknown, what: string): unknown {
     return names;
   }
   if (name === "queue" || name === "batch" || name === "onFailure") checkName(value, what);
-  if (name === "idempotencyKey" && value === "") throw invalidError(`${what} is empty`);
+  if (name === "idempotencyKey" && value === "") throw invalidError(`${what} must not be empty`);
   if (type === "interval") parseDuration(value, what);
   if (type === "int4" || type === "int8") {
     if (Number.isSafeInteger(value)) return value as number;
@@ -212,7 +213,7 @@ function checkOption(name: OptionName, value: unknown, what: string): unknown {
  * which options go together, are left to muster, or to the spool.
  */
 export function checkOptions(kind: string, { spool, ...options }: SubmitOptions): CheckedOptions {
-  checkSpoolMode(spool, `${kind}: spool`);
+  checkSpoolMode(spool, `${kind}: the spool option`);
   const checked: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(OPTIONS, key)) {
@@ -223,7 +224,7 @@ export function checkOptions(kind: string, { spool, ...options }: SubmitOptions)
     }
     const name = key as OptionName;
     if (value == null || (isKeyOption(name) && typeof value === "function")) continue;
-    checked[name] = checkOption(name, value, `${kind}: ${name}`);
+    checked[name] = checkOption(name, value, `${kind}: the ${name} option`);
   }
   return checked;
 }
@@ -238,7 +239,7 @@ export function computeKeyOptions(
   for (const name of KEYS) {
     const keyOf = options[name];
     if (typeof keyOf !== "function") continue;
-    const what = `${kind}: the result of ${name}`;
+    const what = `${kind}: the return value of the ${name} function`;
     keys = all.map((args = {}, i) => ({ ...keys?.[i], [name]: toKeyText(keyOf(args), what) }));
   }
   return keys;

@@ -58,7 +58,7 @@ function responseIfNotForwarded(
     return problemResponse(
       400,
       "invalid",
-      "wait and bulk submit requests must be sent directly to muster web",
+      "requests that wait for jobs or submit them in bulk must be sent directly to muster web",
     );
   if (changes && route.endsWith("/v1/session"))
     return problemResponse(
@@ -155,7 +155,7 @@ export function page<In extends Request = Request>(
 ): Record<"GET" | "POST" | "PUT" | "DELETE", (request: In) => Promise<Response>> {
   if (typeof options?.user !== "function" || !options.base?.startsWith?.("/"))
     throw invalidError(
-      "page() requires base and user, for example: " +
+      "page() requires the base and user options, for example: " +
         'page({ base: "/admin/jobs", user: (request) => usernameOrNull })',
     );
   const base = options.base.replace(/\/+$/, "");

@@ -16,7 +16,7 @@ export function errorIfResultNotStored(id: string, result: unknown): MusterError
   if (CUT.test(result))
     return new MusterError(
       "too_big",
-      `${subject} was truncated because it exceeds the broker's max-payload`,
+      `${subject} was truncated because it exceeds the broker's max-payload limit`,
     );
   const reason = NOT_STORED.exec(result)?.[1];
   if (reason === undefined) return undefined;

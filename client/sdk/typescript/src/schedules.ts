@@ -57,9 +57,10 @@ export type Schedule<J = AnyJob> = { job: J & AnyJob } & ArgsField<InputOf<J>> &
 
 /** Builds the schedule as it is stored. muster checks the fields that are not job options. */
 async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEntry> {
-  checkName(name, "the schedule");
+  checkName(name, "the schedule name");
   const what = `schedule ${name}`;
-  if (!isJob(schedule?.job)) throw invalidError(`${what}: job must be a job created with job()`);
+  if (!isJob(schedule?.job))
+    throw invalidError(`${what}: the job property must be a job definition created with job()`);
   const { job, args = {}, ...own } = schedule;
   const entry: ScheduleEntry = { ...job.options };
   for (const option of DEPENDENT_OPTIONS) delete entry[option];
@@ -71,7 +72,7 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
     if (entry[key] != null)
       throw invalidError(`${what} cannot use the ${key} option; set \`${key}: null\``);
   if (!entry.cron === !entry.every)
-    throw invalidError(`${what} must specify exactly one of 'cron' and 'every'`);
+    throw invalidError(`${what} must specify exactly one of 'cron' or 'every'`);
   const given = Object.entries(entry).filter(([key, value]) => value != null && key !== "spool");
   checkOptions(what, Object.fromEntries(given.filter(([key]) => key in OPTIONS)));
   const root = `${what}: args`;
@@ -95,7 +96,7 @@ export async function putSchedule<J>(name: string, schedule: Schedule<J>): Promi
 
 /** Deletes a schedule of `putSchedule()`. Returns whether it existed. */
 export async function deleteSchedule(name: string): Promise<boolean> {
-  checkName(name, "the schedule");
+  checkName(name, "the schedule name");
   if (state.fake) return state.fake.schedules.remove("app", name);
   return request(isObject, "DELETE", schedulePath(name)).then(Boolean, (error: MusterError) => {
     if (error.code === "not_found") return false;
@@ -112,7 +113,7 @@ export async function syncSchedules<Jobs>(
   schedules: { [Name in keyof Jobs]: Schedule<Jobs[Name]> },
   { allowEmpty = false }: { allowEmpty?: boolean | undefined } = {},
 ): Promise<Synced> {
-  checkName(set, "the schedule set");
+  checkName(set, "the schedule set name");
   if (!isPlainObject(schedules))
     throw invalidError("syncSchedules() expects an object that maps names to schedules");
   const entries: Record<string, ScheduleEntry> = {};

@@ -20,7 +20,7 @@ export interface Schema<Input = unknown, Output = Input> {
 const ISSUES_SHOWN = 5;
 
 function describeUncoercedValue(root: string, { path, complaint }: Converted): string {
-  return `${formatValuePath(root, path)} ${complaint}, or let the schema coerce it`;
+  return `${formatValuePath(root, path)} ${complaint} or let the schema coerce it`;
 }
 
 function describeIssue(root: string, issue: Issue, converted: readonly Converted[]): string {

@@ -30,27 +30,29 @@ function buildHello(
   { slots = 10, queueSlots, queues, ...rest }: WorkOptions,
 ): object {
   for (const key of Object.keys(rest))
-    console.warn(`muster: ignoring the unknown option "${key}"; use slots, queueSlots or queues`);
+    console.warn(
+      `muster: ignoring unknown option "${key}"; valid options are slots, queueSlots and queues`,
+    );
   if (!kinds.size)
     throw invalidError(
-      "none of the jobs has a handler; add `run` to a job's definition or call its handle()",
+      "none of the jobs has a handler; add `run` to a job's definition or call its handle() method",
     );
   for (const { kind, failureJob } of kinds.values())
     if (failureJob && !kinds.has(failureJob.kind))
       throw invalidError(
-        `${kind} has \`onFailure: true\`, but no handler; call its handleFailure()`,
+        `${kind} has \`onFailure: true\` but no failure handler; register one with handleFailure()`,
       );
   checkCount(slots, "slots");
   if (queueSlots !== undefined && !isPlainObject(queueSlots))
     throw invalidError("queueSlots must be an object such as { video: 1 }");
   for (const [queue, own] of Object.entries(queueSlots ?? {})) {
-    checkName(queue, "queueSlots: the queue");
+    checkName(queue, "each queue name in queueSlots");
     checkCount(own, `queueSlots.${queue}`);
   }
   queues ??= Array.from(kinds.values(), (job) => job.options.queue ?? "default");
   if (!Array.isArray(queues) || !queues.length)
-    throw invalidError("queues must be an array of names");
-  for (const queue of queues) checkName(queue, "the queue");
+    throw invalidError("the queues option must be an array of queue names");
+  for (const queue of queues) checkName(queue, "the queue name");
   queues = [...new Set(queues)];
   const names = [...kinds.keys(), collector.kind];
   return { hello: 1, slots, queue_slots: queueSlots, kinds: names, queues };

@@ -79,7 +79,7 @@ class EnqueueTest < MusterTest
   end
 
   test "queue, priority and wait" do
-    assert_output(nil, /\Amuster: Shop::EchoJob has out-of-range priority 20, using 9.*\n\z/) do
+    assert_output(nil, /\Amuster: Shop::EchoJob has priority 20, .* range .*using 9.*\n\z/) do
       { 2 => 2, 20 => 9, -3 => 0, nil => 5 }.each do |given, priority|
         stored = show(EchoJob.set(queue: :other, priority: given, wait: 1.hour).perform_later)
         assert_equal ["other", priority, "scheduled"],

@@ -100,8 +100,8 @@ def _refuse_own_ordered_group(run: RunState, children: list[Submission[Any]]) ->
     if run.group_key is None or (run.queue, run.group_key) not in places:
         return
     if current_backend().is_ordered(run.id):
-        raise InvalidError("the child job would deadlock with its parent in ordered group "
-                           f"{run.group_key}; use a different group or queue")
+        raise InvalidError("the child job would deadlock with its parent "
+                           f"in ordered group {run.group_key}; use a different group or queue")
 
 
 def submit_call_jobs(run: RunState, name: str, origin: str, children: list[Submission[Any]],
@@ -117,8 +117,9 @@ def submit_call_jobs(run: RunState, name: str, origin: str, children: list[Submi
         return True
     except MusterError as error:
         if error.code == "key_conflict":
-            raise InvalidError("an earlier run called different jobs; compute their args in a step "
-                               "so that they stay the same") from error
+            raise InvalidError("the child jobs differ from those of an earlier run; "
+                               "compute their args inside a step "
+                               "so that they are the same on every run") from error
         if not error.is_worth_waiting:
             raise
         return False
@@ -150,7 +151,8 @@ def _describe_failure(id: str) -> dict[str, str]:
     if job and (not job.ended or job.state == "completed"):
         raise Snooze("1s")  # it was retried meanwhile
     error = job and job.error or {"code": job.state if job else "gone"}
-    message = f"job {id} failed with {error['code']}: {error.get('message') or 'it has no result'}"
+    reason = error.get("message") or "it has no result"
+    message = f"job {id} failed with {error['code']}: {reason}"
     return {"code": "child_failed", "message": message}
 
 
@@ -158,7 +160,7 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
     """Returns the children's results in the order of `ids`. Snoozes while one is parked."""
     info = get_batch(batch)
     if if_failed == "wait" and (info.lost or info.state == "failed"):
-        raise MusterError(f"a job in batch {batch} expired, or was cancelled or deleted",
+        raise MusterError(f"a job in batch {batch} has expired or been cancelled or deleted",
                           "batch_failed")
     if info.pending or if_failed == "wait" and info.state != "completed":
         raise Snooze("1m")  # somebody may retry the parked job
@@ -173,8 +175,8 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
             raise MusterError(**_describe_failure(id))
         results[id] = {_ERROR_KEY: _describe_failure(id)}
     if hidden := next((id for id in ids if '"[hidden]"' in to_json(results[id])), None):
-        raise MusterError(f"`muster web --hide` masks a key in the result of job {hidden}; "
-                          "rename that key", "hidden_result")
+        raise MusterError(f"the result of job {hidden} contains a key that is masked "
+                          "by `muster web --hide`; rename that key", "hidden_result")
     return [results[id] for id in ids]
 
 

@@ -107,8 +107,8 @@ class Journal:
                 self.idle = Future()
                 self.idle.set_running_or_notify_cancel()  # a waiter cannot cancel it now
             elif type != "run" or other_type != "run":
-                raise InvalidError(f"cannot run concurrently with step {other}; a sleep, wait or "
-                                   "call must run alone")
+                raise InvalidError(f"cannot run concurrently with step {other}; "
+                                   "sleep, wait and call steps must run on their own")
             self._names.add(name)
             self._unrelated_threads.discard(threading.current_thread())
             self._running[name] = type

@@ -17,8 +17,9 @@ KEYS_ROW = "muster.keys"  # left by `muster retry --new-keys`; no handler reache
 _TICK = 0.002  # seconds; long enough for the broker's clock to show another millisecond
 _PATIENCE = 500  # ticks to wait for a stored step that the handler has not reached
 _HEAD_START = 5  # ticks in which a thread can use its step's value before the next step returns
-_TOO_LATE = ("reached too late during replay, so steps may return in a different order than in "
-             "earlier runs; unless the code has changed, move slow work and locks into the steps")
+_TOO_LATE = ("this step was reached too late during replay, "
+             "so steps may return in a different order than in earlier runs; "
+             "if this is not due to a code change, move slow work and locking inside steps")
 
 
 class Waiter(Protocol):

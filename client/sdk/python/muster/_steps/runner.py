@@ -54,7 +54,7 @@ def _timeout_field(duration: Duration | datetime) -> Row:
         duration = duration - datetime.now(timezone.utc)
     # The time until a deadline is negative when a run computes it again after the wait.
     left = max(duration, timedelta()) if isinstance(duration, timedelta) else duration
-    return {"timeout_ms": to_milliseconds(left, "the time")}
+    return {"timeout_ms": to_milliseconds(left, "the duration")}
 
 
 def _prepare_child(job: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterable[Any]:
@@ -64,8 +64,8 @@ def _prepare_child(job: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> I
     elif hasattr(job, "prepare"):
         yield job.prepare(*args, **kwargs)
     else:
-        raise InvalidError(f"{job!r} cannot be called; use a job or a task with its arguments, "
-                           "or muster.prepare(kind, args)")
+        raise InvalidError(f"{job!r} cannot be called as a child job; pass a job "
+                           "or a task followed by its arguments, or use muster.prepare(kind, args)")
 
 
 def _misuse_to_park(name: str, error: Exception) -> Exception:
@@ -112,8 +112,8 @@ class StepRunner:
             more = {} if timeout is None else _timeout_field(timeout)
             if signals is not None:
                 if isinstance(signals, str) or not 1 <= len(signals) <= _SIGNALS_MAX:
-                    raise InvalidError(f"signals must be a list of 1 to {_SIGNALS_MAX} names, got "
-                                       f"{signals!r}")
+                    raise InvalidError("the signals option must be a list "
+                                       f"of 1 to {_SIGNALS_MAX} names, got {signals!r}")
                 more["signals"] = [*map(check_step_name, signals)]
             return await self._write_row(name, "wait", "open", **more)
 
@@ -139,8 +139,8 @@ class StepRunner:
 
         async def open_row_and_submit_jobs(row: Row | None) -> Row:
             if if_failed not in ("wait", "throw", "return"):
-                raise InvalidError("if_failed must be 'wait', 'throw' or 'return', got "
-                                   f"{if_failed!r}")
+                raise InvalidError("if_failed must be 'wait', 'throw' or 'return', "
+                                   f"got {if_failed!r}")
             if not row and not children:
                 return await self._write_row(name, "call", "done", result=[])
             more = {} if timeout is None else _timeout_field(timeout)
@@ -157,8 +157,8 @@ class StepRunner:
         """Returns the step's value, or raises StepError. Any other outcome ends the run."""
         if self._journal.is_closed or self._run.answer:
             logging.getLogger("muster").warning(
-                "job %s (%s): step %r was skipped because the run had already ended; finish all "
-                "other work before waiting and before the handler returns",
+                "job %s (%s): step %r was skipped because the run had already ended; "
+                "finish all concurrent work before the handler waits or returns",
                 self._run.id, self._run.kind, name)
             raise EndOfRun(name)
         row = await self._reach_outcome(name, type, begin, convert)
@@ -224,12 +224,12 @@ class StepRunner:
             rows = await self._call_blocking(self._load_rows)
         row = rows.setdefault(name, None)
         if not row and len(rows) > _STEPS_MAX:
-            raise InvalidError(f"a job can have at most {_STEPS_MAX} steps; split the work across "
-                               "several jobs")
+            raise InvalidError(f"a job can have at most {_STEPS_MAX} steps; "
+                               "split the work across several jobs")
         is_skipped = row and (type, row["type"]) == ("sleep", "wait") and row["state"] != "open"
         if row and row["type"] != type and not is_skipped:
-            raise InvalidError(f"the step type changed from {row['type']} to {type}; rename "
-                               "the step")
+            raise InvalidError(f"the step type changed from {row['type']} to {type}; "
+                               "rename the step")
         await self._give_up_aborted_steps(type)
         if row and (row["state"] != "open" or run_error_code(row) == GIVEN_UP):
             return row
@@ -304,8 +304,8 @@ class StepRunner:
     async def _replay_given_up_step(self, name: str, reason: str) -> None:
         """Parks the job, since only a cancel by asyncio can be raised again."""
         self._journal.set_ending_exception(Park(
-            f"step {name}: an earlier run abandoned this step ({reason}), and that outcome cannot "
-            "be replayed; rename the step to run it again", "invalid_step"))
+            f"step {name}: an earlier run abandoned this step ({reason}), "
+            "and that outcome cannot be replayed; rename the step to run it again", "invalid_step"))
         await self._end_run(name)
 
     async def _try_work(self, name: str, work: Callable[[str], object], attempts: int | None,
@@ -314,7 +314,7 @@ class StepRunner:
         if not callable(work):
             raise InvalidError(f"{work!r} is not a function; use `lambda key: ...`")
         if attempts is not None and (type(attempts) is not int or attempts < 1):
-            raise InvalidError(f"attempts must be a positive integer, got {attempts!r}")
+            raise InvalidError(f"the attempts option must be a positive integer, got {attempts!r}")
         if config.is_draining and self._journal.has_worked:  # each run gets one step further
             raise Release
         tries = row["tries"] if row else 0

@@ -187,8 +187,8 @@ def _post_with_run_token(run: RunState, route: str, body: dict[str, Any]) -> dic
                 run.request_stop(run.stop_reason or "abandon")
             run.raise_if_stopped()
             if failure.status in _NO_STEPS_STATUSES:
-                raise MusterError(f"to use steps, upgrade muster web and the broker: {failure}",
-                                  failure.code) from None
+                raise MusterError("muster web or the broker is too old to support steps "
+                                  f"({failure}); upgrade both", failure.code) from None
             if not failure.temporary or failure.status == 500:
                 raise MusterError(str(failure), failure.code) from None
         if not call.fail_over_and_pause():

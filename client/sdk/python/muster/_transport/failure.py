@@ -59,7 +59,7 @@ def failure_from_error(code: str, message: str, status: int = 500) -> Failure:
     if code == "too_big":
         names_the_limit = "max-" in message or message.startswith("step ")
         if not names_the_limit:
-            message = "its args exceed the broker's max-payload"
+            message = "the job's args exceed the broker's max-payload limit"
 
     may_spool = status >= 500 and code not in PERMANENT_CODES
     needs_operator = code == "parked_full"

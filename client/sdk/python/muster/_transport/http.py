@@ -44,8 +44,8 @@ def _request_headers(token: str | None) -> dict[str, str]:
     if token:
         if not re.fullmatch("[!-~]+", token):
             raise InvalidError(
-                "the API token contains whitespace or an invalid character; check "
-                "MUSTER_API_TOKEN, MUSTER_TOKEN or the token setting")
+                "the API token contains whitespace or an invalid character; "
+                "check MUSTER_API_TOKEN, MUSTER_TOKEN or the token setting")
         headers["Authorization"] = f"Bearer {token}"
     return headers
 
@@ -55,8 +55,8 @@ def _parse_urls(setting: str) -> list[str]:
     urls = [url.strip().rstrip("/") for url in setting.split(",")]
     if not all(map(_URL.fullmatch, urls)):
         shown = re.sub("//.*@", "//...@", setting)
-        raise InvalidError(f"invalid URL {shown!r} in MUSTER_URL or the url setting; expected a "
-                           f"URL such as {DEFAULT_URL}")
+        raise InvalidError(f"invalid URL {shown!r} in MUSTER_URL or the url setting; "
+                           f"expected a URL such as {DEFAULT_URL}")
     return urls
 
 

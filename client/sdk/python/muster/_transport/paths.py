@@ -9,7 +9,7 @@ from .._options import check_name
 def check_job_id(id: str) -> str:
     if isinstance(id, str) and re.fullmatch("[0-9a-zA-Z]{13}", id):
         return id
-    raise InvalidError(f"invalid job ID {id!r}: expected 13 letters and digits")
+    raise InvalidError(f"invalid job ID {id!r}: expected 13 alphanumeric characters")
 
 
 def job_path(id: str) -> str:
@@ -17,11 +17,11 @@ def job_path(id: str) -> str:
 
 
 def batch_path(name: str) -> str:
-    return "/v1/batches/" + quote(check_name(name, "the batch"), safe="")
+    return "/v1/batches/" + quote(check_name(name, "the batch name"), safe="")
 
 
 def schedule_path(name: str) -> str:
-    return "/v1/schedules/" + quote(check_name(name, "the schedule"), safe="")
+    return "/v1/schedules/" + quote(check_name(name, "the schedule name"), safe="")
 
 
 def api_path(path: str) -> str:

@@ -28,8 +28,9 @@ def check_settings_and_size(kind: str, args: Any) -> None:
         refresh_max_payload()
     limit = _cached_max_payload()
     if size > limit:
-        raise MusterError(f"{kind}: args ({size} bytes) exceed the broker's max-payload of {limit} "
-                          "bytes; store the data elsewhere and pass a reference to it", "too_big")
+        raise MusterError(f"{kind}: args ({size} bytes) exceed the broker's max-payload "
+                          f"limit of {limit} bytes; "
+                          "store the data elsewhere and pass a reference to it", "too_big")
 
 
 def refresh_max_payload() -> None:

@@ -47,8 +47,8 @@ def _build_statements(package: str, jobs: list[dict[str, Any]]) -> list[tuple[An
         while part := list(islice(alike, _JOBS_PER_STATEMENT)):
             data = to_json(part)
             if _NUL.search(data):
-                raise InvalidError(f"{kind}: the job contains a NUL character, which PostgreSQL "
-                                   "cannot store")
+                raise InvalidError(f"{kind}: the job contains a NUL character, "
+                                   "which PostgreSQL cannot store")
             if package == "sqlalchemy":
                 statements.append((sys.modules[package].text(text), {"jobs": data}))
             else:
@@ -75,7 +75,8 @@ async def _resolve(value: Any) -> Any:
 
 def insert_jobs(database: Any, jobs: list[dict[str, Any]]) -> list[str]:
     if iscoroutinefunction(database.execute):
-        raise TypeError(f"this {type(database).__name__} is async; use await asubmit_sql()")
+        raise TypeError(f"this {type(database).__name__} is async; "
+                        "use `await asubmit_sql()` instead")
     package = _package_of(database)
     rows = []
     for statement in _build_statements(package, jobs):

@@ -49,9 +49,9 @@ class _SlotWarning:
         if run and time.monotonic() - self._ready_since >= _SLOT_WARNING_AFTER:
             self._ready_since = math.inf
             logging.getLogger("muster").warning(
-                "job %s (%s) is waiting for job %s (%s), which has been ready in queue %s for %d "
-                "s. Waiting jobs can deadlock if they occupy every slot; move the awaited job to a "
-                "queue with dedicated slots (queue_slots or --queue-slots QUEUE=N)",
+                "job %s (%s) is waiting for job %s (%s), which has been ready to run in queue %s "
+                "for %d s. Waiting jobs can deadlock if they occupy every slot; move the awaited "
+                "job to a queue with dedicated slots (queue_slots or --queue-slots QUEUE=N)",
                 run.id, run.kind, job.id, job.kind, job.queue, _SLOT_WARNING_AFTER)
 
 

@@ -40,7 +40,7 @@ def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) ->
     if isinstance(value, str) and not value.isascii() and _SURROGATE.search(value):
         raise InvalidError(f"{where} contains a lone surrogate, which cannot be encoded as UTF-8")
     if isinstance(value, int) and not -2**63 <= value < 2**64:
-        raise InvalidError(f"{where} exceeds 64 bits; use a string")
+        raise InvalidError(f"{where} does not fit in 64 bits; use a string")
     if isinstance(value, float) and not math.isfinite(value):
         raise InvalidError(f"{where} is {value}, which is not JSON serializable")
     if value is None or isinstance(value, (str, int, float)):
@@ -48,8 +48,8 @@ def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) ->
     if isinstance(value, (date, time, *_AS_TEXT)):
         return dump(value.isoformat() if isinstance(value, (date, time)) else str(value), where)
     if depth >= _DEPTH_MAX:
-        raise InvalidError(f"{where} contains a circular reference or is nested more than "
-                           f"{_DEPTH_MAX} levels deep")
+        raise InvalidError(f"{where} contains a circular reference "
+                           f"or is nested more than {_DEPTH_MAX} levels deep")
     if isinstance(value, _SEQUENCES):
         items = [dump(item, f"{where}[{i}]", depth + 1, write) for i, item in enumerate(value)]
         # Sets are sorted, since an idempotency key needs the same args in every process.
@@ -57,12 +57,12 @@ def dump(value: Any, where: str, depth: int = 0, write: _Writer = dump_model) ->
     if is_model(type(value)):
         return dump(_dump_model(value, where, write), where, depth)
     if (fields := field_values_of(value)) is None:
-        raise InvalidError(f"{where} is of type {type(value).__name__}, which is not JSON "
-                           "serializable")
+        raise InvalidError(f"{where} is of type {type(value).__name__}, "
+                           "which is not JSON serializable")
     for key in fields:
         if not isinstance(key, str) or "\0" in key:
-            raise InvalidError(f"{where} has an invalid key {key!r}; keys must be strings without "
-                               "NUL characters")
+            raise InvalidError(f"{where} has an invalid key {key!r}; "
+                               "keys must be strings without NUL characters")
     return {dump(key, where): dump(item, f"{where}.{key}", depth + 1, write)
             for key, item in fields.items()}
 
@@ -71,7 +71,7 @@ def _dump_model(model: Any, where: str, write: _Writer) -> Any:
     try:
         return write(model)
     except (TypeError, ValueError) as error:
-        raise InvalidError(f"{where} cannot be written as JSON: {error}") from error
+        raise InvalidError(f"{where} cannot be serialized to JSON: {error}") from error
 
 
 def load(data: Any, hint: Any, where: str) -> Any:
@@ -213,8 +213,8 @@ def _check_round_trip(sent: Any, arrived: Any, where: str, keep_unset: bool,
     if sent is arrived or type(sent) in (str, int, float) and (not exact or sent == arrived):
         return
     if exact and _outline(sent) != _outline(arrived) and sent != arrived:
-        raise InvalidError(f"{where} would not survive a JSON round trip through its model; check "
-                           "the field's aliases, `exclude`, serializers and validators")
+        raise InvalidError(f"{where} would not survive a JSON round trip through its model; "
+                           "check the field's aliases, `exclude`, serializers and validators")
     if type(sent) in (list, tuple) and isinstance(arrived, (list, tuple)):
         for i, (item, other) in enumerate(zip(sent, arrived)):
             _check_round_trip(item, other, f"{where}[{i}]", keep_unset, exact)

@@ -39,8 +39,8 @@ def _connect_to_parent() -> socket.socket:
     # The variables are removed, so that programs that a job starts do not use this channel.
     address = os.environ.pop("MUSTER_CHANNEL", "")
     if not address:
-        raise InvalidError("not running under a worker; start this process with `muster "
-                           "work MODULE`")
+        raise InvalidError("not running under a worker; "
+                           "start this process with `muster work MODULE`")
     try:
         return _connect(address, os.environ.pop("MUSTER_CHANNEL_SOCKET", None))
     except (OSError, ValueError) as error:

@@ -23,6 +23,6 @@ def error_message(error: BaseException, default: str) -> str:
 
 def check_fits_channel(data: Any, what: str) -> Any:
     if isinstance(data, (str, list, dict)) and len(to_json(data).encode()) > VALUE_MAX:
-        raise InvalidError(f"{what} is too large; store the data elsewhere and pass a "
-                           "reference to it")
+        raise InvalidError(f"{what} is too large; store the data elsewhere "
+                           "and pass a reference to it")
     return data

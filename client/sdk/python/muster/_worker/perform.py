@@ -52,7 +52,7 @@ def run_if_coroutine(state: RunState, value: Any) -> Any:
 
 def call_handler(state: RunState) -> Any:
     if not state.handler:
-        raise LookupError(f"this process has no handler for {state.kind}")
+        raise LookupError(f"this process has no handler for job kind {state.kind}")
     return state.handler.call(state.args)
 
 

@@ -45,8 +45,8 @@ class Run:
     def save_checkpoint(self, value: object) -> None:
         """Records how far the job has got. The next attempt gets this JSON as `checkpoint`."""
         if value is None:
-            raise InvalidError("checkpoint must not be None; pass a value that records the job's "
-                               "progress")
+            raise InvalidError("checkpoint must not be None; "
+                               "pass a value that records the job's progress")
         data = dump_lossless(value, Any, "checkpoint")
         self._state.send_report(checkpoint=check_fits_channel(data, "the checkpoint"))
 

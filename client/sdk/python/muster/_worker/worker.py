@@ -116,7 +116,8 @@ class _Worker:
     def _on_channel_line(self, line: Line) -> Run | None:
         """Starts or stops a run. A run for the event loop is returned instead of started."""
         if "refused" in line:
-            raise MusterError(f"the worker refused this process: {line['refused']}", "denied")
+            raise MusterError("the worker refused the connection from this process: "
+                              f"{line['refused']}", "denied")
         if "token" not in line:
             if "draining" in line:  # the channel closes after the last answer
                 config.is_draining = True
@@ -263,16 +264,17 @@ def work(jobs: Iterable[Job[..., Any]] | None = None, *, slots: int = SLOTS,
     """
     kinds = index_by_kind(registered_jobs() if jobs is None else jobs)
     if not kinds:
-        raise InvalidError("no jobs are defined; decorate a function with @muster.job and make "
-                           "sure that the worker imports its module")
+        raise InvalidError("no jobs are defined; decorate a function with @muster.job "
+                           "and make sure that the worker imports its module")
     own = dict(queue_slots or {})
     for name, count in own.items():
         if type(count) is not int or count < 1:
-            raise InvalidError(f"queue_slots for {name} must be a positive integer, got {count!r}")
+            raise InvalidError(f"the queue_slots value for queue {name} "
+                               f"must be a positive integer, got {count!r}")
     queues = [queues] if isinstance(queues, str) else queues
     queues = queues or (job.options.get("queue", "default") for job in kinds.values())
     hello = {"hello": 1, "slots": slots, "kinds": [*kinds, collector.kind],
-             "queues": sorted({check_name(name, "the queue") for name in (*queues, *own)})}
+             "queues": sorted({check_name(name, "the queue name") for name in (*queues, *own)})}
     channel = Channel()
     config.is_worker = True
     logging.basicConfig(level=logging.INFO)  # unless the application has set it up

@@ -47,8 +47,8 @@ def _check_json(name: str, value: object) -> None:
     try:
         _results.to_plain_json(value)
     except (TypeError, ValueError, RecursionError) as error:
-        raise TypeError(f"{name} is not JSON serializable: {error}; pass an ID or a "
-                        "string instead") from None
+        raise TypeError(f"{name} is not JSON serializable: {error}; "
+                        "pass an ID or a string instead") from None
 
 
 class _Task(Task):

@@ -64,6 +64,6 @@ def warn_of_small_pools(slots: int) -> None:
             sizes = pool if isinstance(pool, dict) else {}
             if (size := sizes.get("max_size") or sizes.get("min_size") or _POOL_SIZE) < slots:
                 logging.getLogger("muster").warning(
-                    "the connection pool for database %r has only %d connections for %d slots, so "
-                    "jobs will wait and may time out; increase its max_size or reduce --slots",
+                    "the connection pool for database %r is too small (size %d for %d slots), "
+                    "so jobs will wait and may time out; increase its max_size or reduce --slots",
                     alias, size, slots)

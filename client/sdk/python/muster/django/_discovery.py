@@ -28,8 +28,8 @@ def find_and_import_task_modules() -> list[ModuleType]:
                 if _defines_task(path):
                     modules.append(importlib.import_module(name))
             except (Exception, SystemExit):  # one broken module must not stop the other tasks
-                logging.getLogger("muster").exception("cannot import %s, so its tasks will "
-                                                      "stay queued", name)
+                logging.getLogger("muster").exception("cannot import %s, "
+                                                      "so its tasks will stay queued", name)
     return modules
 
 

@@ -45,7 +45,7 @@ def to_plain_json(value: Any) -> Any:
     if isinstance(value, (str, bytes)) or not isinstance(value, Sequence):
         return normalize_json(value)
     if len(value) > VALUE_MAX:  # a lazy one, such as a range, would fill the memory
-        raise ValueError(f"a {type(value).__name__} of {len(value)} items is too large")
+        raise ValueError(f"the {type(value).__name__} is too large ({len(value)} items)")
     return [to_plain_json(item) for item in value]
 
 

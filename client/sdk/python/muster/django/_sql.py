@@ -52,6 +52,7 @@ def try_insert(submissions: list[Submission[Any]], transactions: list[Any]) -> l
             if not report or report.sqlstate not in _NOT_SET_UP:
                 raise
             raise ImproperlyConfigured(
-                f"cannot submit to MUSTER_SQL_DATABASE {alias!r}: {report.message_primary}; run "
-                "`musterd --migrate` for that database, and GRANT USAGE ON SCHEMA muster"
+                f"cannot submit to MUSTER_SQL_DATABASE {alias!r}: {report.message_primary}; "
+                "run `musterd --migrate` on that database, "
+                "and give your database role access with `GRANT USAGE ON SCHEMA muster`"
             ) from error

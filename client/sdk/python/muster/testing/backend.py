@@ -119,9 +119,9 @@ class FakeBackend:
         return asyncio.to_thread(threading.Event().wait, seconds)
 
     def api(self, method: str, path: str, body: object, token: str | None) -> NoReturn:
-        raise InvalidError(f"the fake does not support {method} {path}; mock muster.api in "
-                           "this test")
+        raise InvalidError(f"the fake backend does not support {method} {path}; "
+                           "mock muster.api in this test")
 
     def forward(self, method: str, target: str, body: bytes, headers: dict[str, str],
                 token: str | None) -> NoReturn:
-        raise MusterError("the web page is unavailable while the fake is active")
+        raise MusterError("the web page is unavailable while the fake backend is active")

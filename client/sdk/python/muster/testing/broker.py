@@ -69,14 +69,15 @@ class FakeBroker:
             stored = self._add_or_merge(job)
             self._keys[key] = stored, (kind, args), get("idempotency_until")
         elif request != (kind, args) and not until:
-            raise MusterError("the idempotency key was already used with a different kind or "
-                              "different args", "key_conflict")
+            raise MusterError("the idempotency key was already used with a different kind "
+                              "or different args", "key_conflict")
         return stored
 
     def _add_or_merge(self, job: FakeJob) -> FakeJob:
         """Returns the job, or the one that it was merged into."""
         if job.batch in self._sealed and not self.get_batch(job.batch).pending:
-            raise MusterError(f"batch {job.batch} has ended", "batch_ended")
+            raise MusterError(f"batch {job.batch} has ended and no longer accepts new members",
+                              "batch_ended")
         for name in job.after or ():
             if len(self._members[name]) < job.options.get("expect", 1):
                 raise MusterError(f"batch {name} has too few members", "too_few_members")

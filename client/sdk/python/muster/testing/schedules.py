@@ -22,15 +22,15 @@ class FakeSchedules:
     def sync(self, source: str, entries: dict[str, Any], allow_empty: bool) -> list[str]:
         rest = [name for name, of in self._sources.items() if of == source and name not in entries]
         if rest and not entries and not allow_empty:
-            raise MusterError(f"an empty set would delete all schedules from source {source}; pass "
-                              "allow_empty=True to confirm")
+            raise MusterError("syncing an empty set would delete all schedules from source "
+                              f"{source}; pass allow_empty=True to confirm")
         self._update(source, entries, rest)
         return rest
 
     def _update(self, source: str, entries: dict[str, Any], deleted: Iterable[str] = ()) -> None:
         for name in {*entries, *deleted}:
             if (owner := self._sources.get(name, source)) != source:
-                raise MusterError(f"schedule {name} belongs to the source {owner}", "owned")
+                raise MusterError(f"schedule {name} belongs to another source ({owner})", "owned")
         self.entries |= entries
         self._sources |= dict.fromkeys(entries, source)
         for name in deleted:

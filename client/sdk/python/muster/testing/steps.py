@@ -25,8 +25,8 @@ class FakeSteps:
     def write_row(self, id: str, change: Row) -> Row:
         step = self._find_or_add_step(id, change["name"], change["type"])
         if step.type != change["type"]:
-            raise MusterError(f"step {step.name}: already stored as a {step.type} step; rename "
-                              "the step")
+            raise MusterError(f"step {step.name}: already stored as a {step.type} step; "
+                              "rename the step")
         if step.state != "open":
             return self._as_row(id, step)
         self._record_times(id, step, change.get("took_ms", 0))
@@ -76,7 +76,7 @@ class FakeSteps:
             raise MusterError(f"step {name}: the wait timed out before the signal arrived",
                               "too_late")
         elif step.state != "open" or step.type == "run" or step.signals:
-            raise MusterError(f"step {name}: the step already completed with a different value",
+            raise MusterError(f"step {name}: the step has already completed with a different value",
                               "key_conflict")
         _set_outcome(step, "failed" if "error" in signal else "done", *outcome)
         for wait in job.steps:
@@ -91,8 +91,8 @@ class FakeSteps:
     def _check_signals(self, id: str, name: str, signals: list[str]) -> None:
         steps = {step.name for step in self._find_job(id).steps if step.type != "wait"}
         if steps.intersection(signals) or self._taken_signals(id).issuperset(signals):
-            raise MusterError(f"step {name}: a signal name conflicts with a step name, or earlier "
-                              "waits already consumed all of these signals")
+            raise MusterError(f"step {name}: a signal name conflicts with a step name, "
+                              "or earlier wait steps have already consumed all of these signals")
 
     def _take_signal(self, id: str, wait: StepInfo) -> None:
         """Closes an open wait with the earliest of its signals that no other wait has taken."""

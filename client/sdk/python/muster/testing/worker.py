@@ -82,7 +82,8 @@ class FakeWorker:
 
     def _begin_attempt(self, job: FakeJob) -> Run:
         if not (handler := self._handlers_by_kind().get(job.kind)):
-            raise LookupError(f"{job.kind} has no handler; import the module that defines it")
+            raise LookupError(f"no handler found for job kind {job.kind}; "
+                              "import the module that defines it")
         job.state, job.started_at = "running", job.started_at or datetime.now(timezone.utc)
         job.attempts.append(Attempt(len(job.attempts) + 1))
         line = {"max_attempts": MAX_ATTEMPTS, **job.options, **vars(job), "attempts": None,

@@ -59,8 +59,8 @@ module Muster
     def self.warn_of_early_signal(name)
       @warned = true
       warn "muster: signal #{name} was sent inside a transaction, so the job may resume before " \
-           "the commit or despite a rollback; pass after_commit: true to wait for the commit, " \
-           "or after_commit: false to silence this warning (shown only once)"
+           "the transaction commits, or even if it rolls back; pass `after_commit: true` to wait " \
+           "for the commit, or `after_commit: false` to silence this warning (shown only once)"
     end
 
     def initialize(connection, submissions)

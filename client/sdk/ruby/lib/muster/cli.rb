@@ -119,10 +119,10 @@ module Muster
         return found if found
         raise Error, "binary #{name} not found in MUSTER_BIN (#{own})" unless own.empty?
 
-        raise Error, "the muster binaries are not installed. On Linux, install the gem that " \
-                     "`./run release` builds in the muster source tree, or set MUSTER_BIN to the " \
-                     "directory that contains the binaries. On other platforms, " \
-                     "see \"macOS and Windows\" in muster's docs/ruby.md"
+        raise Error, "the muster binaries are not installed. On Linux, install the gem " \
+                     "that `./run release` builds in the muster source tree, or set MUSTER_BIN " \
+                     "to the directory that contains the binaries. On other platforms, " \
+                     "see \"macOS and Windows\" in docs/ruby.md in the muster repository"
       end
 
       # Whether the file is the compiled program. This command is on PATH under the same name, as a

@@ -23,9 +23,10 @@ module Muster
     PATIENCE = 10 # seconds that a job may wait for a ready one before a warning
     TIME_FIELDS = %i[created_at run_at started_at finished_at].freeze
     JOB_ID = /\A[0-9a-z]{13}\z/i
-    ID_FORMAT = ": expected 13 letters and digits"
-    WHY_NO_ID = "; no ID is returned inside a transaction or Muster.bulk, or when the job is " \
-                "spooled or submitted through SQL (disable those with spool: false and sql: false)"
+    ID_FORMAT = ": expected 13 alphanumeric characters"
+    WHY_NO_ID = "; no ID is returned inside a transaction or Muster.bulk, " \
+                "or when the job is spooled or submitted through SQL " \
+                "(pass `spool: false` or `sql: false` to prevent that)"
 
     attr_reader :pid
 
@@ -161,7 +162,7 @@ module Muster
     end
 
     def batch_path(name)
-      escaped = Options.to_name(name, "the batch").gsub("/", "%2F")
+      escaped = Options.to_name(name, "the batch name").gsub("/", "%2F")
       "/v1/batches/#{escaped}"
     end
 

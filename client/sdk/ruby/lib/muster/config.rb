@@ -71,7 +71,7 @@ module Muster
                      "such as { video: 1 }, got #{slots.inspect}"
       end
 
-      @queue_slots = slots.transform_keys { Options.to_name(_1, "the queue") }.freeze
+      @queue_slots = slots.transform_keys { Options.to_name(_1, "the queue name") }.freeze
     end
 
     # Calls the block within the hooks that have this method; the first is the outermost.

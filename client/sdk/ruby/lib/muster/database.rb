@@ -35,8 +35,9 @@ module Muster
         raise unless NOT_SET_UP.include?(e.cause.class.name)
 
         raise Error, "cannot submit to sql_database #{Muster.config.sql_database.inspect}: " \
-                     "#{e.cause.result.error_field(::PG::PG_DIAG_MESSAGE_PRIMARY)}; run `musterd " \
-                     "--migrate` for that database, and GRANT USAGE ON SCHEMA muster"
+                     "#{e.cause.result.error_field(::PG::PG_DIAG_MESSAGE_PRIMARY)}; " \
+                     "run `musterd --migrate` on that database, " \
+                     "and give your database role access with `GRANT USAGE ON SCHEMA muster`"
       end
 
       private
@@ -74,8 +75,8 @@ module Muster
         config = ::ActiveRecord::Base.configurations.configs_for(name:)
         return config if config&.adapter&.match?("postg")
 
-        raise Error, "sql_database must be the database.yml name (such as :primary) of the " \
-                     "PostgreSQL database that stores muster's jobs, got #{name.inspect}"
+        raise Error, "sql_database must name the database.yml entry (such as :primary) " \
+                     "for the PostgreSQL database that stores muster's jobs, got #{name.inspect}"
       end
     end
   end

@@ -38,8 +38,8 @@ module Muster
 
     def initialize(results)
       errors = results.grep(SubmitError)
-      super("#{errors.size} of #{results.size} submits failed, the first at index " \
-            "#{results.index(errors.first)}: #{errors.first.message}",
+      super("#{errors.size} of #{results.size} submissions failed; " \
+            "first error at index #{results.index(errors.first)}: #{errors.first.message}",
             code: errors.first.code, worth_waiting: errors.first.worth_waiting?)
       @results = results
     end
@@ -117,7 +117,7 @@ module Muster
 
     def initialize(delay = nil)
       @answer = { snooze: delay ? Options.to_ms_text(delay, "the Snooze delay") : true }
-      super("run again later")
+      super("the job will run again later")
     end
   end
 
@@ -141,7 +141,7 @@ module Muster
 
       @answer = { hold: Options.to_ms_text(delay, "the Hold delay") }
       @answer[:scope] = scope unless scope.to_s == "group"
-      super("put similar jobs on hold for #{@answer[:hold]}")
+      super("similar jobs will be put on hold for #{@answer[:hold]}")
     end
   end
 end

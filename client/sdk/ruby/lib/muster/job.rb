@@ -60,7 +60,7 @@ module Muster
       # Sets options for this class and its subclasses, and returns all that it has.
       # `kind` replaces the name of this class.
       def muster_options(kind: nil, **options)
-        @muster_kind = Options.to_name(kind, "the kind") if kind
+        @muster_kind = Options.to_name(kind, "the job kind") if kind
         @muster_options = { **@muster_options.to_h, **Options.normalize(options) } if options.any?
         muster_register if kind || options.any?
         inherited = superclass.include?(Job) ? superclass.muster_options : {}

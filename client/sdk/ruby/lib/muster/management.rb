@@ -25,12 +25,12 @@ module Muster
 
     # The newest jobs that match. `job` stands for the kind and the queue of its class.
     def list_jobs(job: nil, limit: 100, **filter)
-      raise Error, "limit must be a positive Integer" unless limit.is_a?(Integer) && limit.positive?
+      raise Error, "limit must be a positive integer" unless limit.is_a?(Integer) && limit.positive?
       unless job in nil | OnFailure
-        raise Error, "job must be a job class; use kind: to filter by name"
+        raise Error, "the job filter must be a job class; use `kind:` to filter by name"
       end
       if filter.slice(:after, :since, :until).compact.any?
-        raise Error, "the after:, since: and until: filters are only available through Muster.api"
+        raise Error, "the :after, :since and :until filters are only available through Muster.api"
       end
 
       keys = filter.slice(:unique_key, :idempotency_key, :group_key, :batch)
@@ -56,14 +56,14 @@ module Muster
     def api(method, path, body = nil, token: nil)
       route = path.to_s.b.sub(%r{\A/?(v1/)?}, "")
       if route.match?(%r{[^!-~]|\A([^?]*/)?(\.|%2e){2}([/?]|\z)}i)
-        raise Error, "invalid API path #{path.inspect}; expected a path such as " \
-                     "queues/mail/pause, with special characters percent-encoded"
+        raise Error, "invalid API path #{path.inspect}; expected a path " \
+                     "such as queues/mail/pause, with special characters percent-encoded"
       end
       backend.api(method.to_s.upcase, route, body && Values.dump(body, "the body"), token:)
     end
 
     private
 
-    def check_schedule_name(name) = Options.to_name(name, "the schedule")
+    def check_schedule_name(name) = Options.to_name(name, "the schedule name")
   end
 end

@@ -30,7 +30,7 @@ module Muster
     def muster_failure_kind
       return unless method_defined?(:muster_on_failure)
 
-      Options.to_name("#{muster_kind}#{SUFFIX}", "the kind of the failure handler")
+      Options.to_name("#{muster_kind}#{SUFFIX}", "the failure handler's job kind")
     end
   end
 end

@@ -6,10 +6,10 @@ module Muster
   module OptionFormats
     TIME = /\A(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:\.\d+)?)?(Z|[+-]\d\d:?\d\d)\z/i
     FORMATS = {
-      at: [TIME, "a Time no earlier than 1970 or a string such as 2030-01-31T09:00:00Z"],
-      unique_until: [/\A(started|ended)\z/, "started or ended"],
-      idempotency_until: [/\A(ended|deleted)\z/, "ended or deleted"],
-      run_if: [/\A(completed|ended|failed)\z/, "completed, ended or failed"],
+      at: [TIME, "a Time (1970 or later) or a string such as 2030-01-31T09:00:00Z"],
+      unique_until: [/\A(started|ended)\z/, "'started' or 'ended'"],
+      idempotency_until: [/\A(ended|deleted)\z/, "'ended' or 'deleted'"],
+      run_if: [/\A(completed|ended|failed)\z/, "'completed', 'ended' or 'failed'"],
       backoff: [/\A(fixed|linear|exponential)(:[^:]{1,31}){1,2}\z/,
                 "a policy such as fixed:30s or linear:5s:10m (shorter delay first)"],
       traceparent: [/\A(?!ff|.*[A-F])\h{2}-(?!0{32})\h{32}-(?!0{16})\h{16}-\h{2}\z/,
@@ -24,7 +24,7 @@ module Muster
         valid = value.match?(format)
         valid &&= possible_time?(value) if name == :at
         valid &&= possible_backoff?(value) if name == :backoff
-        raise Error, "#{name} must be #{example}, got #{value.inspect}" unless valid
+        raise Error, "the #{name} option must be #{example}, got #{value.inspect}" unless valid
       end
 
       private

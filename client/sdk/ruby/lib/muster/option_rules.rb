@@ -32,7 +32,7 @@ module Muster
         given.each { |name, value| check_value(name, value) }
         if given[:unique_key] && !given[:group_key] # the key is its group, which is ordered
           if options[:ordered] == false
-            raise Error, "unique_key needs group_key if the job is not ordered"
+            raise Error, "the unique_key option requires group_key unless the job is ordered"
           end
 
           given.merge!(group_key: true, ordered: true)
@@ -45,7 +45,7 @@ module Muster
       def check_own_key(options)
         return if options[:idempotency_key] || !options[:idempotency_until]
 
-        raise Error, "idempotency_until needs idempotency_key"
+        raise Error, "the idempotency_until option requires idempotency_key"
       end
 
       private
@@ -60,36 +60,41 @@ module Muster
       def check_range(name, value, range)
         return if range.cover?(value.to_i)
 
-        raise Error, "#{name} must be between #{range.min} and #{range.max}#{value.to_s[/ms/]}, " \
-                     "got #{value}"
+        raise Error, "the #{name} option must be between #{range.min} " \
+                     "and #{range.max}#{value.to_s[/ms/]}, got #{value}"
       end
 
       def check_text(name, value, max)
-        raise Error, "#{name} must not contain NUL characters" if value.include?("\0")
+        raise Error, "the #{name} option must not contain NUL characters" if value.include?("\0")
         return if value.bytesize <= max
 
-        raise Error.new("#{name} is longer than #{max} bytes", code: "too_big")
+        raise Error.new("the #{name} option must be at most #{max} bytes long", code: "too_big")
       end
 
       def check_batches(option, names)
         if names.any?(JOB_ID)
-          raise Error, "#{option} must be a batch name such as order-17/pay, not a job ID"
+          raise Error, "the #{option} option must be a batch name " \
+                       "such as order-17/pay, not a job ID"
         end
         return if names == names.uniq.first(MAX_AFTER)
 
-        raise Error, "#{option} must list at most #{MAX_AFTER} batches, with no duplicates"
+        raise Error, "the #{option} option must list at most #{MAX_AFTER} batches, " \
+                     "with no duplicates"
       end
 
       def check_combinations(given)
-        NEEDS.each { |a, b| raise Error, "#{a} needs #{b}" if given[a] && !given[b] }
+        NEEDS.each do |a, b|
+          raise Error, "the #{a} option requires the #{b} option" if given[a] && !given[b]
+        end
         EXCLUDES.each do |a, b|
-          raise Error, "#{a} cannot be combined with #{b}" if given[a] && given[b]
+          raise Error, "the #{a} and #{b} options cannot be combined" if given[a] && given[b]
         end
       end
 
       def check_after_and_debounce_max(given)
         if given[:after]&.include?(given[:batch])
-          raise Error, "after cannot include the name given in batch: the job would wait for itself"
+          raise Error, "the after option cannot include the job's own batch, " \
+                       "because the job would wait for itself"
         end
         return unless given[:debounce_max] && given[:debounce_max].to_i < given[:debounce].to_i
 

@@ -53,8 +53,8 @@ module Muster
         return value.to_s if value.to_s.b.match?(NAME)
 
         raise_invalid(value, what,
-                      "a name of up to 128 characters (letters, digits and ._:/-) " \
-                      "that starts with a letter or digit")
+                      "a string of up to 128 characters (letters, digits and ._:/-) that starts " \
+                      "with a letter or digit")
       end
 
       # Takes seconds, an ActiveSupport::Duration, or text such as "1h30m".
@@ -64,7 +64,7 @@ module Muster
         parts = DURATION.match(value.b) if value.is_a?(String)
         unless parts
           raise_invalid(value, what,
-                        'a number of seconds or a duration in whole units such as "1h30m"')
+                        'a number of seconds or a string such as "1h30m" (whole numbers only)')
         end
         parts.captures.zip(UNITS).sum { |count, unit| count.to_i * unit }.to_f
       end
@@ -80,7 +80,7 @@ module Muster
       def to_key(value, what)
         return to_text(value.to_s, what) if (value in String | Symbol | Integer) && value != ""
 
-        raise_invalid(value, what, "a string or an Integer (such as a user ID)")
+        raise_invalid(value, what, "a string or an integer (such as a user ID)")
       end
 
       def to_time(value, what)
@@ -115,14 +115,15 @@ module Muster
       def to_names(value, what) = Array(value).map { to_name(_1, what) }
 
       def to_number(value, what)
-        value.is_a?(Integer) ? value : raise_invalid(value, what, "an Integer")
+        value.is_a?(Integer) ? value : raise_invalid(value, what, "an integer")
       end
 
       # `true` stands for the class's own handler, whose kind only the Submission knows.
       def to_handler(value, what) = value == !!value ? value : to_name(value, what)
 
       def raise_invalid(value, what, use)
-        raise Error, "#{what} must be #{use}, got #{value.inspect[0, 80]}"
+        subject = what.is_a?(Symbol) ? "the #{what} option" : what
+        raise Error, "#{subject} must be #{use}, got #{value.inspect[0, 80]}"
       end
     end
   end

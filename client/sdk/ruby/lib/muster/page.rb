@@ -24,7 +24,9 @@ module Muster
 
     # `user` gets the Rack environment of each request, and returns a name, or nil for 404.
     def initialize(user:, token: nil)
-      raise Error, "user must be a lambda that returns a name or nil" unless user.respond_to?(:call)
+      unless user.respond_to?(:call)
+        raise Error, "the user option must be a lambda that returns a username or nil"
+      end
 
       @user = user
       @token = token
@@ -65,8 +67,8 @@ module Muster
                                                     HTTP::Deadline.new(TIMEOUT),
                                                     body: request.body, token: @token, headers:)
       if %w[401 421].include?(response.code)
-        raise Error.new("muster web rejected the application's token; set MUSTER_API_TOKEN, or " \
-                        "pass token to Muster::Page.new", code: "denied")
+        raise Error.new("muster web rejected the application's token; set MUSTER_API_TOKEN, " \
+                        "or pass `token:` to Muster::Page.new", code: "denied")
       end
       passed = RESPONSE_HEADERS.to_h { [_1, response[_1]] }.compact
       passed["Cache-Control"] &&= passed["Cache-Control"].sub("public", "private")

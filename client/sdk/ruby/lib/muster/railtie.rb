@@ -90,8 +90,8 @@ module Muster
       own = ENV.fetch("MUSTER_QUEUE_SLOTS", "").scan(/=(\d+)/).flatten.map(&:to_i)
       slots += (own.any? ? own : Muster.config.queue_slots.values).sum
       pool = AfterCommit.pools.find { _1.size && _1.size < slots } or return
-      warn "muster: the connection pool for database #{pool.db_config.name} has only " \
-           "#{pool.size} connections for #{slots} slots; " \
+      warn "muster: the connection pool for database #{pool.db_config.name} is too small " \
+           "(size #{pool.size} for #{slots} slots); " \
            "increase `pool` in config/database.yml or reduce --slots"
     end
   end

@@ -162,7 +162,7 @@ module Muster
 
     def dispatch
       handler = Muster.handlers.fetch(kind) do
-        raise Error, "this process has no handler for #{kind}"
+        raise Error, "this process has no handler for job kind #{kind}"
       end
       handler.block.call(args, self)
     end

@@ -42,9 +42,9 @@ module Muster
         wrong = options.compact.keys - JOB_OPTIONS - OptionRules::NEEDS.keys - LIBRARY_OPTIONS
         return if wrong.empty?
 
-        raise Error, "unsupported keys: #{wrong.join(", ")}; to omit an option inherited from " \
-                     "the job class, set it to nil. Valid keys are job, args, " \
-                     "#{(FIELDS + JOB_OPTIONS).join(", ")}"
+        raise Error, "unsupported keys: #{wrong.join(", ")}; " \
+                     "to omit an option inherited from the job class, set it to nil. " \
+                     "Valid keys are job, args, #{(FIELDS + JOB_OPTIONS).join(", ")}"
       end
 
       def convert_field(key, value)

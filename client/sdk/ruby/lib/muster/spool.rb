@@ -16,7 +16,8 @@ module Muster
   # @api private
   class Spool
     TRY = 1 # seconds that muster gets before a job is spooled
-    BEHIND = Error.new("this job could overtake jobs still in the spool; enable spooling for it, " \
+    BEHIND = Error.new("if sent now, this job could overtake jobs still in the spool; " \
+                       "enable spooling for it, " \
                        "or retry after they have been delivered", code: "spool_behind")
 
     attr_reader :folder

@@ -35,8 +35,8 @@ module Muster
         text = Options.to_text(name, "the step name").encode(Encoding::UTF_8)
         return text if text.bytesize <= MAX_NAME && text.match?(NAME)
 
-        raise Error, "invalid name: " \
-                     "must be a string of 1 to #{MAX_NAME} bytes with no control characters"
+        raise Error, "the name must be a string of 1 to #{MAX_NAME} bytes " \
+                     "with no control characters"
       end
 
       # The Park for a wrong use of steps. muster's own messages already name the step.
@@ -66,7 +66,8 @@ module Muster
 
         unless attempts.nil? || (attempts.is_a?(Integer) && attempts.positive?)
           raise Steps.misuse_error(name,
-                                   "attempts must be a positive integer, got #{attempts.inspect}")
+                                   "the attempts option must be a positive integer, " \
+                                   "got #{attempts.inspect}")
         end
         # A run does at least one step, so that the job advances even if each process is drained.
         raise Pause.new(release: true) if @worked && @run.draining?
@@ -99,7 +100,7 @@ module Muster
       value = perform_step(name, "wait") do |row|
         names = Steps.park_if_refused(name) { Array(signals).map { Steps.to_name(_1) } }
         unless names.size in 1..16
-          raise Steps.misuse_error(name, "signals must be a list of 1 to 16 names")
+          raise Steps.misuse_error(name, "the signals option must be a list of 1 to 16 names")
         end
 
         write_row(row, signals: names, **timeout_of(row, timeout))
@@ -181,7 +182,9 @@ module Muster
     end
 
     def state_for_log(row, took_ms)
-      return "done, but not stored: #{row[:error][:message]}" if row.dig(:error, :code) == UNSTORED
+      if row.dig(:error, :code) == UNSTORED
+        return "done, but the return value was not stored: #{row[:error][:message]}"
+      end
       return "#{row[:error] ? "failed" : "done"} after #{took_ms} ms" if took_ms
       return ("given up" if Steps.given_up?(row)) if row in { type: "run", state: "open" }
 

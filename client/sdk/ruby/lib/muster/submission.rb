@@ -20,7 +20,7 @@ module Muster
 
     # `index` is the job's place among many that share these options.
     def initialize(kind, args, options = {}, index = nil)
-      @kind = Options.to_name(kind, "the kind")
+      @kind = Options.to_name(kind, "the job kind")
       @json = encode_args(args, index)
       @awaited = []
 
@@ -114,8 +114,8 @@ module Muster
     def result(timeout: nil)
       return Muster.result(id, timeout:) if id
 
-      raise Error.new("a job submitted through SQL has no ID; submit it with sql: false " \
-                      "to wait for its result", code: "wrong_state")
+      raise Error.new("a job submitted through SQL has no ID; " \
+                      "submit it with `sql: false` to wait for its result", code: "wrong_state")
     end
   end
 
@@ -125,8 +125,8 @@ module Muster
     def spooled? = true
 
     def id
-      raise Error.new("the job was saved to the spool and has no ID yet; submit it with " \
-                      "spool: false if you need one", code: "spooled")
+      raise Error.new("the job was saved to the spool and has no ID yet; " \
+                      "submit it with `spool: false` if you need one", code: "spooled")
     end
     alias watch_token id
     alias batch_watch_token id

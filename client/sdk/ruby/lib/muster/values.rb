@@ -45,8 +45,8 @@ module Muster
           raise Error.new("the result of job #{id} was not stored: #{Regexp.last_match(1)}",
                           code: "invalid_result")
         when /\[cut: the \w+ had \d+ bytes\]\z/
-          raise Error.new("the result of job #{id} was truncated because it exceeds the broker's " \
-                          "max-payload", code: "too_big")
+          raise Error.new("the result of job #{id} was truncated " \
+                          "because it exceeds the broker's max-payload limit", code: "too_big")
         else value
         end
       end
@@ -77,12 +77,12 @@ module Muster
 
       def find_fault(value, depth, symbol_keys)
         case value
-        when String then " is not valid UTF-8; encode bytes as Base64" unless valid_utf8?(value)
-        when Integer then " exceeds 64 bits; use a string" unless INTEGERS.cover?(value)
+        when String then " is not valid UTF-8; encode it as Base64" unless valid_utf8?(value)
+        when Integer then " does not fit in 64 bits; use a string" unless INTEGERS.cover?(value)
         when Float then " is #{value}, which is not JSON serializable" unless value.finite?
         when Array, Hash then find_fault_within(value, depth, symbol_keys)
         when nil, true, false then nil
-        when Unstored then " is #{value.inspect}"
+        when Unstored then " is not available #{value.inspect}"
         else
           " is of class #{value.class}, which is not JSON serializable; " \
           "use a string, number, array or hash"

@@ -56,7 +56,7 @@ module Muster
     def build_hello
       queues = Array(Muster.config.queues || Muster.handlers.values.flat_map(&:queues))
       { hello: 1, slots: Muster.config.slots, kinds:,
-        queues: queues.map { Options.to_name(_1, "the queue") }.uniq,
+        queues: queues.map { Options.to_name(_1, "the queue name") }.uniq,
         queue_slots: (Muster.config.queue_slots if Muster.config.queue_slots.any?) }
     end
 
@@ -78,7 +78,7 @@ module Muster
       elsif message["kind"] && message["token"] then start_run(message)
       elsif message["draining"] then drain
       elsif message["refused"]
-        raise Error, "the worker refused this process: #{message["refused"]}"
+        raise Error, "the worker refused the connection from this process: #{message["refused"]}"
       end
     end
 

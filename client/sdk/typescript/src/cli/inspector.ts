@@ -24,7 +24,10 @@ async function portIfFree(host: string, port: number): Promise<number | undefine
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "EADDRINUSE") return undefined;
-    fail(`the debugger cannot listen on ${host}:${port} (${code}); use --inspect=[HOST:]PORT`);
+    fail(
+      `the debugger cannot listen on ${host}:${port} (${code}); ` +
+        "choose another address with --inspect=[HOST:]PORT",
+    );
   }
   const { port: free } = server.address() as AddressInfo;
   await once(server.close(), "close");

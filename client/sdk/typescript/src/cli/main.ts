@@ -42,7 +42,10 @@ function typeStrippingFlags(file: string): string[] {
   if (!TYPESCRIPT.test(file) || findTsx(file)) return [];
   const strip = "--experimental-strip-types";
   if (file.endsWith("x") || !process.allowedNodeEnvironmentFlags.has(strip)) {
-    fail(`Node.js ${process.versions.node} needs tsx to run ${file}; install it: npm install tsx`);
+    fail(
+      `Node.js ${process.versions.node} needs tsx to run ${file}; ` +
+        "install it with `npm install tsx`",
+    );
   }
   return [strip, "--disable-warning=ExperimentalWarning"];
 }

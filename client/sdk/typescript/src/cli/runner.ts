@@ -24,7 +24,8 @@ function exitWithError(message: string): never {
 }
 
 function exitWithLoadError(error: unknown): never {
-  if (!(error instanceof Error)) exitWithError(`${file} threw: ${toBareError(error).message}`);
+  if (!(error instanceof Error))
+    exitWithError(`cannot load ${file}: ${toBareError(error).message}`);
   reportMissingFile(error);
   error.stack = (error.stack ?? String(error)).replace(INTERNAL_FRAMES, "").trimEnd();
   // Node.js shows the place of a syntax error in an ES module only if nobody catches it.
@@ -33,7 +34,8 @@ function exitWithLoadError(error: unknown): never {
   if (error.cause) console.error("Caused by", toBareError(error.cause));
   if (!tsx && stripsTypes && NEEDS_TSX.test(error.stack)) {
     console.error(
-      "For `@/` paths, imports without .ts or `type`, and enums, install tsx: npm install tsx",
+      "Run `npm install tsx` if your code uses enums, `@/` path aliases, " +
+        "imports without a .ts extension, or type imports without the `type` keyword.",
     );
   }
   process.exit(1);

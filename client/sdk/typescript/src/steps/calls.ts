@@ -155,7 +155,7 @@ async function readChildError(id: string): Promise<StepOutcome["error"]> {
   const job = await getJob(id).catch(ignoreIfEnded);
   if (job && (!hasEnded(job.state) || job.state === "completed")) throw new Snooze("1s"); // retried
   const state = job?.state ?? "gone";
-  const why = `${job?.error?.code ?? state}: ${job?.error?.message ?? `it is ${state}`}`;
+  const why = `${job?.error?.code ?? state}: ${job?.error?.message ?? `the job is ${state}`}`;
   return { code: "child_failed", message: `job ${id} failed with ${why}` };
 }
 
@@ -179,7 +179,7 @@ async function readOutcomeOrSnooze(
   if (!if_failed && (lost || state === "failed"))
     throw new MusterError(
       "batch_failed",
-      `a job in batch ${batch} expired, or was cancelled or deleted`,
+      `a job in batch ${batch} has expired or been cancelled or deleted`,
     );
   // Somebody may retry a parked child, or has just done so.
   if (if_failed ? pending : state !== "completed") throw new Snooze("1m");
@@ -188,7 +188,8 @@ async function readOutcomeOrSnooze(
     if (containsMaskedValue(result))
       throw new MusterError(
         "hidden_result",
-        `\`muster web --hide\` masks a key in the result of job ${id}; rename that key`,
+        `the result of job ${id} contains a key that is masked ` +
+          "by `muster web --hide`; rename that key",
       );
     results.set(id, result);
   }

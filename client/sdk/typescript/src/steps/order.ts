@@ -20,8 +20,8 @@ const TICK_MS = 2;
 /** How many ticks to wait for a stored step that the handler has not reached. */
 const PATIENCE = 500;
 const TOO_LATE =
-  "reached too late during replay, so steps may return in a different order than in " +
-  "earlier runs; unless the code has changed, move slow work and locks into the steps";
+  "this step was reached too late during replay, so steps may return in a different order than " +
+  "in earlier runs; if this is not due to a code change, move slow work and locking inside steps";
 // These are read before a test installs fake timers.
 const { nextTick } = process;
 const { setTimeout } = timers;

@@ -21,6 +21,6 @@ const SIGNALS_MAX = 16;
 
 export function checkSignals(names: readonly string[]): void {
   if (!Array.isArray(names) || !names.length || names.length > SIGNALS_MAX)
-    throw invalidError(`signals must be a list of 1 to ${SIGNALS_MAX} names`);
+    throw invalidError(`the signals option must be a list of 1 to ${SIGNALS_MAX} names`);
   for (const name of names) checkStepName(name, "signal");
 }

@@ -100,7 +100,10 @@ export class StepRunner implements Steps {
   async run<Value>(name: string, work: Work<Value>, { attempts }: RunOptions = {}) {
     const { result } = await this.#performStep(name, "run", async (row) => {
       if (row?.error?.code === MARKS.givenUp)
-        throw misuseError(name, `an earlier run abandoned this step after ${row.error.message}`);
+        throw misuseError(
+          name,
+          `an earlier run abandoned this step after an error (${row.error.message})`,
+        );
       if (typeof work !== "function") throw misuseError(name, "the step body must be a function");
       if (attempts !== undefined) await parkIfRefused(name, () => checkCount(attempts, "attempts"));
       // Each run does at least one step, so that a job advances even if every process is drained.
@@ -220,7 +223,7 @@ export class StepRunner implements Steps {
   }
 
   #skipLateStep(name: string): Promise<never> {
-    const advice = "await all other work before a sleep, wait or call, and before returning";
+    const advice = "await all concurrent work before the handler waits or returns";
     if (this.#lastWaits || this.#run.ended)
       console.warn(
         `muster: step ${name} of job ${this.#run.id} was skipped ` +
@@ -254,7 +257,9 @@ export class StepRunner implements Steps {
     this.#run.throwIfStopped();
     const row = await perform(stored);
     const waits = row.state === "open" && type !== "run";
-    const end = row.error?.code === MARKS.unstored ? `done, but ${row.error.message}` : row.state;
+    let end: string = row.state;
+    if (row.error?.code === MARKS.unstored)
+      end = `done, but the return value was not stored: ${row.error.message}`;
     this.#run.appendToLog(`step ${name}: ${waits ? WAITING[type] : end}\n`);
     if (waits) throw new Snooze(`${row.left_ms}ms`);
     return row;
@@ -264,7 +269,8 @@ export class StepRunner implements Steps {
     if (this.#pending.size && (type !== "run" || this.#lastWaits))
       throw misuseError(
         name,
-        "cannot run concurrently with another step; a sleep, wait or call must run alone",
+        "cannot run concurrently with another step; " +
+          "sleep, wait and call steps must run on their own",
       );
     if (this.#names.has(name))
       throw misuseError(name, "duplicate step name; in a loop, include the index in the name");
@@ -325,7 +331,7 @@ export class StepRunner implements Steps {
   ): Promise<StepRow> {
     return parkIfRefused(name, () => {
       if (signals !== undefined) checkSignals(signals);
-      const what = type === "sleep" ? "the time" : "timeout";
+      const what = type === "sleep" ? "the duration" : "timeout";
       const timeout_ms = type !== "sleep" && time === undefined ? undefined : msUntil(time, what);
       return this.#writeRow({ name, type, state: "open", timeout_ms, signals });
     });
@@ -345,7 +351,7 @@ export class StepRunner implements Steps {
       const { code, message } = error as MusterError;
       if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);
       const advice = "if muster web or the broker is too old to support steps, upgrade it";
-      throw new MusterError(code, `the job's steps cannot be read: ${message}; ${advice}`);
+      throw new MusterError(code, `cannot read the job's steps: ${message}; ${advice}`);
     }
   }
 

@@ -144,11 +144,17 @@ export class Fake implements FakeBackend {
     const own = this.#batches.get(batch ?? "");
     if (own?.sealed) this.settleWaiters();
     if (own?.hasEnded)
-      return new MusterError("batch_ended", `batch ${batch} has ended and accepts no more members`);
+      return new MusterError(
+        "batch_ended",
+        `batch ${batch} has ended and no longer accepts new members`,
+      );
     const least = Number(options.expect ?? 1);
     const short = after?.find((name) => (this.#batches.get(name)?.members.length ?? 0) < least);
     if (!short) return undefined;
-    return new MusterError("too_few_members", `batch ${short} has fewer than ${least} members`);
+    return new MusterError(
+      "too_few_members",
+      `batch ${short} has too few members (expected at least ${least})`,
+    );
   }
 
   #getOrCreateBatch(name: string): FakeBatch<FakeJob> {
@@ -263,7 +269,8 @@ export class Fake implements FakeBackend {
     const snoozes = new Map<Entry, number>();
     this.settleWaiters();
     for (let runs = 0; wait?.ms && !hasEnded(entry.job.state); runs++) {
-      if (runs === limit) throw new Error(`${entry.job.kind} did not finish after ${runs} runs`);
+      if (runs === limit)
+        throw new Error(`job ${entry.job.kind} did not finish after ${runs} runs`);
       const waiting = new Set<Entry>();
       let next = this.#runnableJobOrBlocker(entry, waiting);
       const asleep = next ? undefined : [...waiting].find(({ steps }) => steps?.blockingStep);
@@ -271,7 +278,7 @@ export class Fake implements FakeBackend {
       if (!next && asleep)
         throw new Error(
           `job ${asleep.job.id} is waiting at step ${asleep.steps?.blockingStep?.name}, ` +
-            "which has no timeout, and no other job can signal it",
+            "but the step has no timeout and no other job can signal it",
         );
       if (!next && this.#waiters.has(entry))
         throw new Error(
@@ -398,7 +405,10 @@ export class Fake implements FakeBackend {
     const { job } = entry;
     const definition = this.#handlers.get(job.kind) ?? entry.definition;
     if (!definition.handler)
-      throw new Error(`${job.kind} has no handler; import the file that calls its handle()`);
+      throw new Error(
+        `no handler found for job kind ${job.kind}; ` +
+          "import the file that calls handle() for this job",
+      );
     const number = job.attempts.length + 1;
     const attempt: Attempt = {
       attempt: number,

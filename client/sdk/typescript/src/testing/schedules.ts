@@ -6,7 +6,7 @@ export class FakeSchedules extends Map<string, ScheduleEntry> implements Schedul
   #checkOwner(source: string, name: string): void {
     const owner = this.get(name)?.source ?? source;
     if (owner !== source)
-      throw new MusterError("owned", `schedule ${name} belongs to the source ${owner}`);
+      throw new MusterError("owned", `schedule ${name} belongs to another source (${owner})`);
   }
 
   put(source: string, entries: Record<string, ScheduleEntry>): void {
@@ -25,8 +25,8 @@ export class FakeSchedules extends Map<string, ScheduleEntry> implements Schedul
     const deleted = own.filter((name) => !schedules.includes(name));
     if (deleted.length && !schedules.length && !allowEmpty)
       throw invalidError(
-        `an empty set would delete all schedules from source ${source}; ` +
-          "pass allowEmpty: true to confirm",
+        `syncing an empty set would delete all schedules from source ${source}; ` +
+          "pass { allowEmpty: true } to confirm",
       );
     this.put(source, entries);
     for (const name of deleted) this.delete(name);

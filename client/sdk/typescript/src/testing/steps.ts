@@ -44,7 +44,7 @@ export class FakeSteps {
     if (signals?.some((signal) => (this.#rows.get(signal)?.type ?? "wait") !== "wait"))
       throw invalidError("a signal name conflicts with a step name; rename one of them");
     if (signals?.every((signal) => this.#isTaken(signal)))
-      throw invalidError("earlier waits already consumed all of these signals");
+      throw invalidError("earlier wait steps have already consumed all of these signals");
     if (signals) row = { ...row, signals };
     if (type === "run") row = { ...row, tries: nextTry(row) };
     else this.#awaited = name;
@@ -69,7 +69,7 @@ export class FakeSteps {
       throw refuse("too_late", "the wait timed out before the signal arrived");
     if (row.type === "run") throw refuse("key_conflict", "a run step cannot receive signals");
     if (row.state !== "open")
-      throw refuse("key_conflict", "the step already completed with a different value");
+      throw refuse("key_conflict", "the step has already completed with a different value");
     this.#updateRow(row, error ? "failed" : "done", error ? { error } : { result });
     for (const wait of this.#rows.values()) this.#takeSignal(wait);
     return { duplicate: false };

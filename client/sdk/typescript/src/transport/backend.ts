@@ -94,11 +94,11 @@ export async function request<Value>(
 /** Checks the ID, since it may come from an end user and must not lead to another route. */
 function jobPath(id: string): string {
   if (typeof id === "string" && /^[0-9a-z]{13}$/i.test(id)) return `/v1/jobs/${id}`;
-  throw invalidError(`invalid job ID ${JSON.stringify(id)}: expected 13 letters and digits`);
+  throw invalidError(`invalid job ID ${JSON.stringify(id)}: expected 13 alphanumeric characters`);
 }
 
 function batchPath(name: string): string {
-  checkName(name, "the batch");
+  checkName(name, "the batch name");
   return `/v1/batches/${encodeURIComponent(name)}`;
 }
 

@@ -86,7 +86,8 @@ function markIfTemporary(failure: Failure): Failure {
 /** Adapts muster's message to the library's users, and names the limit where muster does not. */
 function adaptServerErrorMessage(code: string, message: string): string {
   const namesCause = message.includes("max-") || message.startsWith("step ");
-  if (code === "too_big" && !namesCause) return "its args exceed the broker's max-payload";
+  if (code === "too_big" && !namesCause)
+    return "the job's args exceed the broker's max-payload limit";
   return message.replace(STORED_CLAUSE, "").replace(/set allow_empty$/, "set allowEmpty");
 }
 

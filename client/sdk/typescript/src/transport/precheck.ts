@@ -61,7 +61,7 @@ function exceeds(json: string, limit: number): boolean {
 
 export function checkPayloadSize(kind: string, json: string, limit: number): void {
   if (!exceeds(json, limit)) return;
-  const problem = `${kind}: args exceed the broker's max-payload of ${limit} bytes`;
+  const problem = `${kind}: args exceed the broker's max-payload limit of ${limit} bytes`;
   throw new MusterError(
     "too_big",
     `${problem}; store the data elsewhere and pass a reference to it`,

@@ -98,7 +98,8 @@ export class Channel implements Reporter {
         const message = parseLine(line);
         if (!message)
           return onError(`the worker sent a line that is not a JSON object: ${line.slice(0, 80)}`);
-        if (message.refused) return onError(`the worker refused this process: ${message.refused}`);
+        if (message.refused)
+          return onError(`the worker refused the connection from this process: ${message.refused}`);
         if (message.draining) this.draining = true;
         if (message.mark_at) this.usesMarks = true;
         if (message.ping) this.bufferLine('{"pong":true}');

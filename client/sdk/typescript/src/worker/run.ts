@@ -257,7 +257,10 @@ export class JobRun implements Run, StepHost {
    * `await`, so the handler goes on, and its hooks must keep waiting for it.
    */
   interrupt(code: string, onFailure: Hooks["failure"]): void {
-    if (this.stopped) this.log("the job did not stop; pass its `signal` to whatever it awaits");
+    if (this.stopped)
+      this.log(
+        "the job did not stop when asked to; pass its `signal` to the operations that it awaits",
+      );
     this.#interrupted = true;
     const error = this.stop(code);
     if (code === "timeout") this.#callFailureHooks(error, onFailure, this.#handlerScope);
@@ -324,7 +327,8 @@ export class JobRun implements Run, StepHost {
    */
   #validateAndCallHandler(job: AnyJob | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      if (!job?.handler) throw invalidError(`this process has no handler for ${this.kind}`);
+      if (!job?.handler)
+        throw invalidError(`this process has no handler for job kind ${this.kind}`);
       this.#resolve = resolve;
       this.#reject = reject;
       this.#steps = this.#thrown = undefined; // a hook may call the handler again
@@ -415,7 +419,8 @@ export function indexByKind(jobs: readonly AnyJob[]): Map<string, AnyJob> {
   for (const job of jobs.flatMap((job) => [job, job.failureJob])) {
     if (!job?.handler) continue;
     const other = kinds.get(job.kind);
-    if (other && other.handler !== job.handler) throw invalidError(`${job.kind} has two handlers`);
+    if (other && other.handler !== job.handler)
+      throw invalidError(`job kind ${job.kind} has two handlers; register only one`);
     kinds.set(job.kind, job);
   }
   return kinds;

@@ -42,8 +42,7 @@ export function markStarted({ fd }: StartMarks, offset: number, token: string): 
     return readSync(fd, withdrawnFlag, 0, 1, offset) === 1 && withdrawnFlag[0] === 0;
   } catch (error) {
     process.emitWarning(
-      `muster: cannot mark job ${token} as started, ` +
-        `so it is being returned to the worker: ${error}`,
+      `muster: cannot mark job ${token} as started (${error}); returning it to the worker`,
     );
     return false;
   }

@@ -49,8 +49,8 @@ test("a definition asks for the failure handler that the worker sets", async () 
   using jobs = fakeJobs();
   const args = z.object({ at: z.coerce.date() });
   const late = job("late", { args, queue: "q", maxAttempts: 1, onFailure: true }).handle(fail);
-  assert.throws(() => work([late]), /late has `onFailure: true`, but no handler/);
-  assert.throws(() => job("other").handleFailure(() => {}), /add `onFailure: true`/);
+  assert.throws(() => work([late]), /late has `onFailure: true` but no failure handler/);
+  assert.throws(() => job("other").handleFailure(() => {}), /requires `onFailure: true`/);
   late.handleFailure(({ at }, { id, code }, { queue }) => [at.getTime(), id, code, queue]);
   const { id } = await late.submit({ at: new Date(5) });
   const [, handler] = await jobs.run();
@@ -107,10 +107,10 @@ test("a schedule is sent with its definition's options, or not at all", async (t
   const wrong: [object, RegExp][] = [
     [{ groupKey: undefined }, /schedule b cannot use the groupKey option; set `groupKey: null`/],
     [{ args: {} }, /schedule b: args.n/],
-    [{ job: "sync" }, /schedule b: job must be/],
-    [{ every: undefined }, /schedule b must specify exactly one of 'cron' and 'every'/],
-    [{ cron: "* * * * *" }, /schedule b must specify exactly one of 'cron' and 'every'/],
-    [{ runTimeout: 5 }, /schedule b: runTimeout must be .*, got 5/],
+    [{ job: "sync" }, /schedule b: the job property must be/],
+    [{ every: undefined }, /schedule b must specify exactly one of 'cron' or 'every'/],
+    [{ cron: "* * * * *" }, /schedule b must specify exactly one of 'cron' or 'every'/],
+    [{ runTimeout: 5 }, /schedule b: the runTimeout option must be .*, got 5/],
     [{ end: new Date(Number.NaN) }, /schedule b.end is an instance of Date with an invalid/],
   ];
   for (const [change, message] of wrong)
@@ -197,7 +197,7 @@ test("the page stays below its base, and works behind a proxy", async (t) => {
     response.setHeader("cache-control", "public, max-age=31536000, immutable");
     return {};
   });
-  assert.throws(() => page({ base: "/jobs" } as never), /page\(\) requires base and user/);
+  assert.throws(() => page({ base: "/jobs" } as never), /page\(\) requires the base and user/);
   const { GET, POST } = page({ base: "/admin/jobs/", user: async () => "ada" });
   const get = (path: string) => GET(new Request(`http://localhost/admin/jobs${path}`));
   for (const path of ["/../x", "/%2e%2e/x", "x", "/v1/%252e%252e/x", "/v1/queues/..~x/groups"])

@@ -162,14 +162,20 @@ test("keys come from the args, and wrong ones are refused before anything is sen
   const two = [{ user: 1, doc: "a" }, { user: 2 }];
   // @ts-expect-error: it may be undefined
   const lacking = sync.submitMany(two, { uniqueKey: ({ doc }) => doc });
-  await assert.rejects(lacking, /sync: the result of uniqueKey must be a string .*, got undefined/);
+  await assert.rejects(
+    lacking,
+    /sync: the return value of the uniqueKey function must be a string .*, got undefined/,
+  );
   assert.equal(jobs.all.length, 4);
   assert.throws(() => job("a", { unique: true } as object), /did you mean "uniqueKey"/);
   assert.throws(
     () => job("a", { uniqueKey: true } as object),
-    /uniqueKey must be a string .*, got true/,
+    /uniqueKey option must be a string .*, got true/,
   );
-  assert.throws(() => job("a", { ordered: "yes" } as object), /ordered must be true or false/);
+  assert.throws(
+    () => job("a", { ordered: "yes" } as object),
+    /ordered option must be true or false/,
+  );
 });
 
 test("an ordered job waits while the one before it is retried or parked", async () => {
@@ -206,7 +212,7 @@ test("a waiter runs after all members, also those that are added later", async (
   );
   await assert.rejects(
     sum.submit(undefined, { after: ["a,b"] }),
-    /after must be a name .*, got "a,b"/,
+    /after option must be a string .*, got "a,b"/,
   );
 });
 

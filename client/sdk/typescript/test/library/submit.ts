@@ -243,7 +243,10 @@ for (const transport of [nodeTransport, undefined]) {
     check("wrong input sends nothing", async (t) => {
       const { requests } = await startFakeWeb(t, accept);
       await assert.rejects(echo.submitMany([1, Number.NaN]), /echo: args\[1\] is NaN/);
-      await assert.rejects(echo.submit(1, { idempotencyKey: "" }), /idempotencyKey is empty/);
+      await assert.rejects(
+        echo.submit(1, { idempotencyKey: "" }),
+        /idempotencyKey option must not be empty/,
+      );
       await assert.rejects(getJob("../queues"), /invalid job ID/);
       configure({ url: "localhost:7680" });
       await assert.rejects(echo.submit(1), /expected a URL such as http:/);

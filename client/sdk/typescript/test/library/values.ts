@@ -31,7 +31,7 @@ test("other values are refused by name", () => {
     [{ "b c": Number.NaN }, /args\.a\["b c"\] is NaN/],
     [-Infinity, /args\.a is -Infinity/],
     [5n, /args\.a is a BigInt below 2\^53 but would be deserialized as a number/],
-    [2n ** 64n, /args\.a exceeds 64 bits/],
+    [2n ** 64n, /args\.a does not fit in 64 bits/],
     [new Date(0), /args\.a is an instance of Date but would be deserialized as a string/],
     [new Date(Number.NaN), /args\.a is an instance of Date with an invalid value/],
     [new Map(), /args\.a is an instance of Map/],
@@ -126,16 +126,20 @@ test("the options are those of job_options.def", () => {
 
 test("wrong definitions are refused", () => {
   const cases: [string, object, RegExp][] = [
-    ["a b", {}, /the kind must be a name .*, got "a b"/],
-    ["a", { queue: "_q" }, /a: queue must be a name .*, got "_q"/],
-    ["a", { runTimeout: "1.5s" }, /a: runTimeout must be a duration in whole units .*, got "1.5s"/],
-    ["a", { delay: 5000 }, /a: delay must be .*, got 5000/],
-    ["a", { idempotencyKey: "k" }, /a: idempotencyKey must be passed when submitting/],
-    ["a", { batch: "b" }, /a: batch must be passed when submitting/],
-    ["a", { delay: "" }, /a: delay must be .*, got ""/],
-    ["a", { maxAttempts: "3" }, /a: maxAttempts must be an integer/],
+    ["a b", {}, /the job kind must be a string .*, got "a b"/],
+    ["a", { queue: "_q" }, /a: the queue option must be a string .*, got "_q"/],
+    [
+      "a",
+      { runTimeout: "1.5s" },
+      /a: the runTimeout option must be a duration string .*, got "1.5s"/,
+    ],
+    ["a", { delay: 5000 }, /a: the delay option must be .*, got 5000/],
+    ["a", { idempotencyKey: "k" }, /a: the idempotencyKey option cannot be set in job\(\)/],
+    ["a", { batch: "b" }, /a: the batch option cannot be set in job\(\)/],
+    ["a", { delay: "" }, /a: the delay option must be .*, got ""/],
+    ["a", { maxAttempts: "3" }, /a: the maxAttempts option must be an integer/],
     ["a", { attempts: 3 }, /unknown option "attempts"; valid options are .*maxAttempts/],
-    ["a", { args: { id: z.number() } }, /args must be a Standard Schema/],
+    ["a", { args: { id: z.number() } }, /args option must be a Standard Schema/],
     ["a", async () => {}, /job\("a", \{ run/],
   ];
   for (const [kind, spec, message] of cases) assert.throws(() => job(kind, spec), message);

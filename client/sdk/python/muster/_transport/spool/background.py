@@ -223,8 +223,8 @@ class Background:
         if self._is_stuck:
             news = "still has undelivered jobs, although muster is reachable again"
         else:
-            news = "has caught up"
-        log(logging.WARNING, f"the spool {self._folder.path} {news}")
+            news = "has caught up on its backlog"
+        log(logging.WARNING, f"the spool at {self._folder.path} {news}")
 
     def _report_failure(self, error: Exception) -> None:
         if isinstance(error, Failure) and self._folder.owns(self._newest_own):
@@ -232,7 +232,7 @@ class Background:
 
         is_temporary = isinstance(error, Failure) and error.temporary
         if not is_temporary:
-            self._folder.report(f"the spool {self._folder.path} is stuck", error)
+            self._folder.report(f"delivery from the spool at {self._folder.path} is stuck", error)
 
     def _report_if_old(self, oldest: str, cause: Exception | None) -> None:
         if not oldest:
@@ -243,7 +243,7 @@ class Background:
             return
 
         condition = f"spooled jobs have been waiting for {age // 60:.0f} minutes"
-        detail = f"the oldest is in {path}"
+        detail = f"the oldest job is in {path}"
         if cause:
             detail += f": {cause}"
         self._folder.report(condition, detail, topic="age")

@@ -31,7 +31,7 @@ class ExitWait:
         while files and not self.is_futile and not self.has_timed_out():
             if waited >= _SILENT_TIME:  # the process may be killed before it can report
                 self._folder.report("waiting to deliver spooled jobs before exiting",
-                                    f"will give up after {config.timeout:g}s without progress",
+                                    f"will give up if there is no progress for {config.timeout:g}s",
                                     logging.WARNING)
 
             wake()
@@ -68,5 +68,6 @@ def report_jobs_left(folder: Folder) -> None:
             jobs += sum(1 for line in lines if line)
 
     if jobs:
-        log(logging.ERROR, f"this process is exiting with {jobs} of its jobs still in the spool "
-            f"{folder.path}; delivery resumes when another process uses that folder")
+        log(logging.ERROR, f"this process is exiting with {jobs} of its jobs still "
+                           f"in the spool at {folder.path}; "
+                           "delivery will resume when another process uses that directory")

@@ -135,7 +135,7 @@ class Folder:
     def ensure_writable(self) -> None:
         os.makedirs(self.path, 0o700, exist_ok=True)
         if not os.access(self.path, os.W_OK):
-            raise OSError("the folder is not writable")
+            raise OSError("the directory is not writable")
 
     def owns(self, name: str) -> bool:
         """Whether this is the name of a regular file of our user."""
@@ -248,7 +248,7 @@ class Folder:
                 _sync_path(f"{self.path}/{name}")
             except OSError as error:  # a file may be gone, and some systems cannot sync a folder
                 if error.errno not in (errno.ENOENT, errno.EINVAL, errno.EACCES):
-                    self.report(f"the spool {self.path} cannot be synced", error)
+                    self.report(f"cannot sync the spool at {self.path} to disk", error)
 
     def read(self, name: str) -> bytes:
         """Returns the file's lines, or none if it is gone. Raises ValueError if it is unfit."""
@@ -276,7 +276,7 @@ class Folder:
         else:
             self._append_once(f"refused/{name}", lines)
         self.sync("refused")
-        log(logging.ERROR, f"spooled jobs were moved to {target}: {reasons[0]}")
+        log(logging.ERROR, f"undeliverable spooled jobs were moved to {target}: {reasons[0]}")
 
     def _append_once(self, name: str, data: bytes) -> None:
         """A refusal that failed halfway is repeated, and must leave no fragment or second copy."""

@@ -74,7 +74,8 @@ class Line:
     def __init__(self, file_name: str, text: bytes) -> None:
         job = json.loads(text.decode())
         if not (isinstance(job, dict) and job.get("kind") and job.get("idempotency_key")):
-            raise MusterError("the line is not a JSON object with kind and idempotency_key")
+            raise MusterError("the line is not a JSON object with 'kind' "
+                              "and 'idempotency_key' fields")
         self._file_name = file_name
         self.text = text
 

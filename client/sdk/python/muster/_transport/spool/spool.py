@@ -91,7 +91,7 @@ class Spool:
             for request in split_into_requests(valid):
                 self._write(request, began)
         except OSError as error:
-            self.folder.report(f"cannot write jobs to the spool {self.folder.path}", error)
+            self.folder.report(f"cannot write jobs to the spool at {self.folder.path}", error)
 
         for entry in part:
             if entry.is_unanswered():
@@ -105,8 +105,9 @@ class Spool:
 
         for entry in followers:
             entry.outcome = MusterError(
-                "this job cannot be spooled and could overtake jobs still in the spool "
-                f"{self.folder.path}; retry after they have been delivered", "spool_behind")
+                "this job cannot be spooled, "
+                f"and if sent now it could overtake jobs still in the spool at {self.folder.path}; "
+                "retry after they have been delivered", "spool_behind")
 
     def _write(self, entries: list[Entry], began: float) -> None:
         data = b"".join(entry.spooled_line() + b"\n" for entry in entries)

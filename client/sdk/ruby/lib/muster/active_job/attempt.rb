@@ -36,9 +36,9 @@ module Muster
       rescue NoMethodError => e
         raise unless e.name == :steps && !Muster.current_run && e.receiver.nil?
 
-        raise Error, "#{job.class} uses steps but is not being run by muster. Enqueue it with " \
-                     "the :muster adapter instead of using perform_now, :test or :inline; " \
-                     "in tests, use Muster.fake"
+        raise Error, "#{job.class} uses steps but is not being run by muster. " \
+                     "Enqueue it with the :muster adapter instead of using perform_now, " \
+                     ":test or :inline; in tests, use Muster.fake"
       ensure
         current_for(job)&.run&.raise_ending
       end

@@ -43,9 +43,9 @@ module Muster
           given = data["priority"]&.to_i or return
           unless given.between?(0, 9) || @warned
             @warned = true
-            warn "muster: #{data["job_class"]} has out-of-range priority #{given}, using " \
-                 "#{given.clamp(0, 9)} instead; " \
-                 "priorities range from 0 (highest) to 9 (this warning is shown only once)"
+            warn "muster: #{data["job_class"]} has priority #{given}, " \
+                 "which is outside the range 0 (highest) to 9; " \
+                 "using #{given.clamp(0, 9)} instead (this warning is shown only once)"
           end
           given.clamp(0, 9)
         end

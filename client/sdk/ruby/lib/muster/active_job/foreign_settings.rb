@@ -5,16 +5,16 @@ module Muster
     # Warns of settings for other backends. While their gems are loaded, nothing else would show
     # that they have no effect.
     module ForeignSettings
-      LIMITS = "muster_options (group_key plus ordered, or unique_key) or a concurrency limit " \
-               "(see muster's docs/moving/solid-queue.md)"
+      LIMITS = "muster_options (`group_key` with `ordered`, or `unique_key`) " \
+               "or a concurrency limit (see docs/moving/solid-queue.md in the muster repository)"
       # For each class attribute: the method that sets it, and what replaces that.
       ATTRIBUTES = {
         concurrency_key: ["limits_concurrency", LIMITS],
         good_job_concurrency_config: ["good_job_control_concurrency_with", LIMITS],
         good_job_concurrency_rules: ["good_job_concurrency_rule", LIMITS],
         sidekiq_options_hash: ["sidekiq_options",
-                               "muster_options (use max_attempts instead of retry)"],
-        sidekiq_retry_in_block: ["sidekiq_retry_in", "muster_options with backoff"],
+                               "muster_options (use `max_attempts` instead of `retry`)"],
+        sidekiq_retry_in_block: ["sidekiq_retry_in", "muster_options (use `backoff`)"],
         sidekiq_retries_exhausted_block: %w[sidekiq_retries_exhausted on_failure]
       }.freeze
 

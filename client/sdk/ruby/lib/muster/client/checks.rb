@@ -46,7 +46,7 @@ module Muster
         return unless limit && size > limit
 
         raise Error.new("#{submission.kind}: args (#{size} bytes) exceed the broker's " \
-                        "max-payload of #{limit} bytes; " \
+                        "max-payload limit of #{limit} bytes; " \
                         "store the data elsewhere and pass a reference to it", code: "too_big")
       end
 

@@ -50,8 +50,8 @@ module Muster
       end
 
       def too_old_error(failure)
-        Error.new("muster web or the broker is too old to support steps; upgrade both " \
-                  "(#{failure.message})", code: failure.code)
+        Error.new("muster web or the broker is too old to support steps " \
+                  "(#{failure.message}); upgrade both", code: failure.code)
       end
 
       def parse_step(json)

@@ -25,13 +25,15 @@ module Muster
       def check_not_ended
         return unless @sealed && members.all?(&:ended?)
 
-        raise Error.new("batch #{@name} has ended and accepts no more members", code: "batch_ended")
+        raise Error.new("batch #{@name} has ended and no longer accepts new members",
+                        code: "batch_ended")
       end
 
       def check_min_members(least)
         return if members.size >= least
 
-        raise Error.new("batch #{@name} has fewer than #{least} members", code: "too_few_members")
+        raise Error.new("batch #{@name} has too few members (expected at least #{least})",
+                        code: "too_few_members")
       end
 
       private

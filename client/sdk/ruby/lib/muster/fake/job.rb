@@ -101,7 +101,7 @@ module Muster
       # Runs one attempt, and returns its error or nil. If the job has failed for good, the block
       # gets the Submission of its failure handler.
       def run_attempt(&submit)
-        raise Error, "#{kind} has no handler; load its job class" unless handled?
+        raise Error, "no handler found for job kind #{kind}; load its job class" unless handled?
 
         awaited&.merge!(state: "done", ended_at: Time.now) if awaited in { type: "sleep" }
         self.state = "running"

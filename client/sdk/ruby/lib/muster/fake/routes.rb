@@ -11,7 +11,9 @@ module Muster
       def schedules = @schedules.transform_values(&:last)
 
       # Always raises, since the fake cannot answer arbitrary routes.
-      def api(*, **) = raise(Error, "the fake has no HTTP API; stub Muster.api in this test")
+      def api(*, **)
+        raise Error, "the fake backend has no HTTP API; stub Muster.api in this test"
+      end
 
       def put_schedule(name, entry)
         check_owner(name, "app")
@@ -26,8 +28,8 @@ module Muster
       def sync_schedules(source, entries, allow_empty)
         deleted = @schedules.select { |_, (owner)| owner == source }.keys - entries.keys
         if entries.empty? && deleted.any? && !allow_empty
-          raise Error, "an empty set would delete all schedules from source #{source}; " \
-                       "pass allow_empty: true to confirm"
+          raise Error, "syncing an empty set would delete all schedules from source #{source}; " \
+                       "pass `allow_empty: true` to confirm"
         end
 
         entries.each_key { check_owner(_1, source) }
@@ -45,7 +47,7 @@ module Muster
 
       def each_job(filter, _page_size, &block)
         unknown = (filter.keys - FILTERS).join(", ")
-        raise Error, "the fake cannot list jobs by #{unknown}" unless unknown.empty?
+        raise Error, "the fake backend cannot filter jobs by: #{unknown}" unless unknown.empty?
 
         jobs = all.reverse.select { _1.matches?(filter) }
         jobs.uniq!(&:queue) if filter[:idempotency_key] # a freed key finds only its latest job
@@ -60,7 +62,7 @@ module Muster
         owner, = @schedules.fetch(name, [source])
         return if owner == source
 
-        raise Error.new("schedule #{name} belongs to #{owner}", code: "owned")
+        raise Error.new("schedule #{name} belongs to another source (#{owner})", code: "owned")
       end
     end
   end

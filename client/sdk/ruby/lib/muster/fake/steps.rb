@@ -64,7 +64,7 @@ module Muster
         end
         return unless untaken(job, names).empty?
 
-        raise Error, "earlier waits already consumed all of these signals"
+        raise Error, "earlier wait steps have already consumed all of these signals"
       end
 
       # Closes a wait with the first of its signals that has come.
@@ -95,7 +95,8 @@ module Muster
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
             ["too_late", "the wait timed out before the signal arrived"]
           elsif row in { type: "run" } | { signals: Array } | { state: "done" | "failed" }
-            ["key_conflict", "the step already completed with a different value, or is a run step"]
+            ["key_conflict", "the step has already completed with a different value, " \
+                             "or is a run step and cannot receive signals"]
           end
         raise Error.new("step #{name}: #{problem}", code:) if code
 

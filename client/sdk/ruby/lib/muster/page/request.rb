@@ -27,7 +27,8 @@ module Muster
         elsif route.match?(%r{/v1/jobs/[^/]+/(replay|steps)\z}) # these show what --hide hides
           [403, "denied", "step requests must be sent directly to muster web"]
         elsif holds_thread?
-          [400, "invalid", "wait and bulk submit requests must be sent directly to muster web"]
+          [400, "invalid", "requests that wait for jobs or submit them in bulk " \
+                           "must be sent directly to muster web"]
         elsif route.end_with?("/v1/session") && verb != "GET"
           [403, "denied", "sign-in and sign-out are handled by the host application"]
         elsif body.to_s.bytesize > MAX_BODY

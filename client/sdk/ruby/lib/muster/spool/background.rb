@@ -181,9 +181,9 @@ module Muster
         state = if @stuck
                   "still has undelivered jobs, although muster is reachable again"
                 else
-                  "has caught up"
+                  "has caught up on its backlog"
                 end
-        @log.write(:warn, "the spool #{@folder.path} #{state}")
+        @log.write(:warn, "the spool at #{@folder.path} #{state}")
       end
 
       def finish

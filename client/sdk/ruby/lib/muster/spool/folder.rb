@@ -106,7 +106,8 @@ module Muster
         end
 
         sync("refused")
-        @log.write(:error, "spooled jobs were moved to #{join(target)}: #{reasons.first}")
+        @log.write(:error, "undeliverable spooled jobs were moved to #{join(target)}: " \
+                           "#{reasons.first}")
       end
 
       def sync(*names)

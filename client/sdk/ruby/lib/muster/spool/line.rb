@@ -17,7 +17,9 @@ module Muster
         @state = :due
         @text = "#{text}\n".force_encoding(Encoding::UTF_8)
         @job = parse
-        raise Error, "the line is not a JSON object with kind and idempotency_key" unless @job
+        unless @job
+          raise Error, "the line is not a JSON object with 'kind' and 'idempotency_key' fields"
+        end
 
         split_at_args if durations(@job).any?
       rescue Error => e

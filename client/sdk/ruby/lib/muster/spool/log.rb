@@ -23,7 +23,7 @@ module Muster
 
       def stuck(error)
         topic = error.is_a?(Error) ? error.code : error.class
-        throttled(topic, "the spool #{@path} is stuck: #{topic}: #{error.message}")
+        throttled(topic, "delivery from the spool at #{@path} is stuck: #{topic}: #{error.message}")
       end
 
       # `rank` counts the files that this pass has held with the same code.
@@ -36,27 +36,27 @@ module Muster
       def old(name, cause)
         minutes = Folder.age(name).div(60)
         parts = ["spooled jobs have been waiting for #{minutes} minutes",
-                 "the oldest is in #{@path}/#{name}"]
+                 "the oldest job is in #{@path}/#{name}"]
         parts << cause.message if cause
         throttled(:age, parts.join(": "))
       end
 
       def waiting_at_exit
-        limit = format("will give up after %gs without progress", Muster.config.timeout)
+        limit = format("will give up if there is no progress for %gs", Muster.config.timeout)
         throttled(:exit, "waiting to deliver spooled jobs before exiting: #{limit}", level: :warn)
       end
 
       def left_at_exit(jobs)
         return if jobs.zero?
 
-        text = "this process is exiting with #{jobs} of its jobs still in the spool #{@path}; " \
-               "delivery resumes when another process uses that folder"
+        text = "this process is exiting with #{jobs} of its jobs still in the spool at #{@path}; " \
+               "delivery will resume when another process uses that directory"
         write(:error, text)
         warn "muster: #{text}" if rails_logger # whoever runs a rake task does not see that log
       end
 
       def cannot_take(error)
-        throttled(:write, "cannot write jobs to the spool #{@path}: #{error}")
+        throttled(:write, "cannot write jobs to the spool at #{@path}: #{error}")
       end
 
       # Logs whatever the block raises, so that the spool's threads and its exit hook carry on.

@@ -13,6 +13,7 @@ module Muster
       def self.time_out(run, row)
         raise Pause.new(snooze: "500ms") if cancel_children(run, row).positive?
 
+        # Every replay hands this text to the handler, so it must not change between versions.
         row.merge!(state: "failed", error: { code: "timeout", message: "the call has timed out" })
       end
 
@@ -40,7 +41,7 @@ module Muster
       end
 
       def initialize(run, list, if_failed, options)
-        raise Error, "the list must be an array, got #{list.class}" unless list in Enumerable
+        raise Error, "expected an array of child jobs, got #{list.class}" unless list in Enumerable
         raise Error, "if_failed must be one of #{MODES.join(", ")}" unless MODES.include?(if_failed)
 
         @run = run

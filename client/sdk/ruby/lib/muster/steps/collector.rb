@@ -77,7 +77,7 @@ module Muster
 
         def fail_or_snooze_unless_completed(batch)
           if batch.lost.positive? || batch.state == "failed"
-            raise Error.new("a job in batch #{batch.name} expired, or was cancelled or deleted",
+            raise Error.new("a job in batch #{batch.name} has expired or been cancelled or deleted",
                             code: "batch_failed")
           end
           raise Snooze, "1m" unless batch.state == "completed" # a parked job may be retried
@@ -88,8 +88,8 @@ module Muster
           when Hash then check_not_masked(value.values, id)
           when Array then value.each { check_not_masked(_1, id) }
           when HIDDEN
-            raise Error.new("`muster web --hide` masks a key in the result of job #{id}; rename " \
-                            "that key", code: "hidden_result")
+            raise Error.new("the result of job #{id} contains a key that is masked " \
+                            "by `muster web --hide`; rename that key", code: "hidden_result")
           end
         end
 

@@ -35,8 +35,9 @@ module Muster
       # Raises the error of a step that was given up, with its causes, which `rescue_from` matches.
       def raise_again(row)
         classes, message = row[:error][:message].split(": ", 2)
-        problem = "an earlier run abandoned this step after #{classes} (#{message}), " \
-                  "and that error cannot be fully restored; use the attempts option instead"
+        problem = "an earlier run abandoned this step after it raised #{classes} (#{message}), " \
+                  "and that error cannot be fully restored for replay; " \
+                  "use the step's attempts option instead"
         park = Steps.misuse_error(row[:name], problem)
         errors = classes.split(" from ").map { restore_error(_1, message, park) }
         errors.each_cons(2) { |error, cause| error.define_singleton_method(:cause) { cause } }

@@ -11,9 +11,9 @@ module Muster
       TICK = 0.002 # seconds; long enough for the broker's clock to show another millisecond
       PATIENCE = 500 # ticks to wait for a stored step that the handler has not reached
       HEAD_START = 5 # ticks in which a thread can use its step's value before the next step returns
-      TOO_LATE = "reached too late during replay, so steps may return in a different order than " \
-                 "in earlier runs; " \
-                 "unless the code has changed, move slow work and locks into the steps"
+      TOO_LATE = "this step was reached too late during replay, " \
+                 "so steps may return in a different order than in earlier runs; " \
+                 "if this is not due to a code change, move slow work and locking inside steps"
 
       # A step that has ended, and has not yet returned in this run. `returned` is a
       # ConditionVariable once the handler has reached the step.

@@ -16,7 +16,8 @@ module Muster
         if outer
           "steps cannot be nested; move this step out of step #{outer[:name]}"
         elsif other
-          "cannot run concurrently with step #{other[:name]}; a sleep, wait or call must run alone"
+          "cannot run concurrently with step #{other[:name]}; " \
+            "sleep, wait and call steps must run on their own"
         elsif Muster.current_bulk || Muster.after_commit&.open_connections&.any?
           "cannot run inside a transaction or Muster.bulk, because a rollback would not undo the " \
             "step; move the transaction or Muster.bulk inside the step"

@@ -8,8 +8,8 @@ module Muster
     class Tracker
       TURN = 0.05 # seconds in which another thread may begin its next step
       PATIENCE = 1 # seconds without a step, after which a thread counts as idle, as in a pool
-      JUMPED = "the block was exited by return, break, throw or an enclosing Timeout; " \
-               "use next to leave a step early"
+      JUMPED = "the step's block exited through `return`, `break`, " \
+               "`throw` or an enclosing Timeout; use `next` to leave a step early"
 
       def initialize(run)
         @run = run

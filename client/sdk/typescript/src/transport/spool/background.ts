@@ -138,8 +138,8 @@ export class Background {
       this.outageFile = undefined;
       const news = pass.hasHeldLines
         ? "still has undelivered jobs, although muster is reachable again"
-        : "has caught up";
-      log("warn", `the spool ${this.folder.path} ${news}`);
+        : "has caught up on its backlog";
+      log("warn", `the spool at ${this.folder.path} ${news}`);
     }
 
     if (performance.now() >= this.#refreshAt) void this.#refreshMaxPayload();
@@ -149,7 +149,7 @@ export class Background {
     const { message, code = "other" } = error;
     if (failure && this.folder.has(this.#newestOwn)) this.noteOutage(error);
     if (!failure?.temporary)
-      log("error", `the spool ${this.folder.path} is stuck: ${message}`, code);
+      log("error", `delivery from the spool at ${this.folder.path} is stuck: ${message}`, code);
   };
 
   #reportIfOld(cause: Error | undefined): void {
@@ -159,7 +159,7 @@ export class Background {
     const minutes = Math.floor(ageMsOf(oldest) / 60_000);
     const text = `spooled jobs have been waiting for ${minutes} minutes`;
     const reason = cause ? `: ${cause.message}` : "";
-    log("error", `${text}: the oldest is in ${this.folder.pathOf(oldest)}${reason}`, "age");
+    log("error", `${text}: the oldest job is in ${this.folder.pathOf(oldest)}${reason}`, "age");
   }
 
   async #refreshMaxPayload(): Promise<void> {

@@ -26,7 +26,7 @@ export class ExitWait {
   /** Resolves when the jobs are delivered, or have made no progress for a whole timeout. */
   async wait(wake: () => void): Promise<void> {
     const warnAt = performance.now() + SILENT_MS;
-    const limit = `will give up after ${timeoutMs() / 1000}s without progress`;
+    const limit = `will give up if there is no progress for ${timeoutMs() / 1000}s`;
 
     let files = await this.#countBacklog();
     while (files && !this.isFutile && !this.#hasTimedOut) {
@@ -64,7 +64,7 @@ export function reportJobsLeft(folder: Folder, hasCalledExit: boolean): void {
   const advice = hasCalledExit ? " (to wait for delivery, avoid calling process.exit())" : "";
   log(
     "error",
-    `this process is exiting with ${jobs} of its jobs still in the spool ${folder.path}; ` +
-      `delivery resumes when another process uses that folder${advice}`,
+    `this process is exiting with ${jobs} of its jobs still in the spool at ${folder.path}; ` +
+      `delivery will resume when another process uses that directory${advice}`,
   );
 }

@@ -335,6 +335,6 @@ export class Folder {
     else fs.renameSync(this.pathOf(name), target);
 
     await this.sync(["refused"]);
-    log("error", `spooled jobs were moved to ${target}: ${reasons[0]}`);
+    log("error", `undeliverable spooled jobs were moved to ${target}: ${reasons[0]}`);
   }
 }

@@ -94,7 +94,9 @@ export function parseLine(raw: string, fileName: string): Line {
   const job = decodeWithReaderOrFalse<Fields>((fields) => fields, text) || {};
   try {
     if (!isUtf8(bytes) || !job.kind || !job.idempotency_key)
-      throw new Error("invalid: the line is not a JSON object with kind and idempotency_key");
+      throw new Error(
+        "invalid: the line is not a JSON object with 'kind' and 'idempotency_key' fields",
+      );
 
     const hasDurations = durationsMs(job).length > 0;
     const encode = hasDurations ? agingEncoder(text, job, fileName) : undefined;

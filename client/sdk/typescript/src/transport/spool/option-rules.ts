@@ -77,16 +77,16 @@ const RULES: ByOption<Rule> = {
   meta: bytes(1024),
   at: {
     isValid: isTime,
-    expected: "a Date no earlier than 1970 or a string such as 2030-01-31T09:00:00Z",
+    expected: "a Date (1970 or later) or a string such as 2030-01-31T09:00:00Z",
   },
   backoff: {
     isValid: isBackoff,
     expected: "a policy such as fixed:30s or linear:5s:10m (shorter delay first)",
   },
   traceparent: matching(TRACEPARENT, "00-TRACEID-PARENTID-FLAGS"),
-  uniqueUntil: matching(/^ended$/, "started or ended"),
-  idempotencyUntil: matching(/^(ended|deleted)$/, "ended or deleted"),
-  runIf: matching(/^(completed|ended|failed)$/, "completed, ended or failed"),
+  uniqueUntil: matching(/^ended$/, "'started' or 'ended'"),
+  idempotencyUntil: matching(/^(ended|deleted)$/, "'ended' or 'deleted'"),
+  runIf: matching(/^(completed|ended|failed)$/, "'completed', 'ended' or 'failed'"),
   batch: { isValid: areBatches, expected: "a batch name such as order-17/pay, not a job ID" },
   after: { isValid: areBatches, expected: "a list of at most 32 batch names, with no duplicates" },
 };
@@ -112,13 +112,15 @@ const UNSET = /^((at|backoff|traceparent|\w+Until)=none|uniqueUntil=started|dela
 function checkOption(kind: string, name: Name, given: CheckedOptions): void {
   const rule = RULES[name];
   if (rule && !rule.isValid(String(given[name])))
-    throw invalidError(`${kind}: ${name} must be ${rule.expected}`);
+    throw invalidError(`${kind}: the ${name} option must be ${rule.expected}`);
 
   const needed = NEEDS[name];
-  if (needed && !given[needed]) throw invalidError(`${kind}: ${name} needs ${needed}`);
+  if (needed && !given[needed])
+    throw invalidError(`${kind}: the ${name} option requires the ${needed} option`);
 
   const excluded = EXCLUDES[name]?.find((other) => given[other]);
-  if (excluded) throw invalidError(`${kind}: ${name} cannot be combined with ${excluded}`);
+  if (excluded)
+    throw invalidError(`${kind}: the ${name} and ${excluded} options cannot be combined`);
 }
 
 function withoutUnset(options: CheckedOptions): CheckedOptions {
@@ -131,7 +133,9 @@ export function checkOptionRules(kind: string, options: CheckedOptions): void {
   const given = withoutUnset(options);
   if (given.uniqueKey && !given.groupKey) {
     if (options.ordered === false)
-      throw invalidError(`${kind}: uniqueKey needs groupKey if the job is not ordered`);
+      throw invalidError(
+        `${kind}: the uniqueKey option requires groupKey unless the job is ordered`,
+      );
     // A unique key without a group is an ordered group of its own.
     given.groupKey = given.uniqueKey;
     given.ordered = true;
@@ -140,7 +144,10 @@ export function checkOptionRules(kind: string, options: CheckedOptions): void {
   for (const name of Object.keys(given) as Name[]) checkOption(kind, name, given);
 
   if (given.after?.some((name) => name === given.batch))
-    throw invalidError(`${kind}: after cannot name the job's own batch`);
+    throw invalidError(
+      `${kind}: the after option cannot include the job's own batch, ` +
+        "because the job would wait for itself",
+    );
   if (given.debounceMax && toMs(given.debounceMax) < toMs(given.debounce))
     throw invalidError(`${kind}: debounceMax must be at least as long as debounce`);
 }

@@ -107,7 +107,7 @@ export class Spool {
   async #spool(submits: Submit[], cause?: Error): Promise<void> {
     const files = new Map<string, Entry[]>();
     const report = ({ message }: Error) =>
-      log("error", `cannot write jobs to the spool ${this.#folder.path}: ${message}`, "write");
+      log("error", `cannot write jobs to the spool at ${this.#folder.path}: ${message}`, "write");
     const settleAsSpooled = () => {
       const written = [...files.values()].flat();
       for (const entry of written) entry.settle({ idempotencyKey: entry.key });
@@ -168,7 +168,7 @@ export class Spool {
       const hasCaughtUp = await this.#background.awaitDelivery(time, givesUp);
       if (!hasCaughtUp) {
         const message =
-          `this job could overtake jobs still in the spool ${this.#folder.path}; ` +
+          `if sent now, this job could overtake jobs still in the spool at ${this.#folder.path}; ` +
           "retry after they have been delivered";
         failUnsettled(followers, new MusterError("spool_behind", message));
       }

@@ -63,7 +63,7 @@ export class ChildWorker {
     const pauseMs = wasKilled ? RESTART_AFTER_SIGNAL_MS : RESTART_AFTER_EXIT_MS;
     if (!this.#isEnding) this.#restart = setTimeout(() => this.start(), pauseMs);
     const next = this.#isEnding ? "its jobs may run again" : `restarting in ${pauseMs} ms`;
-    const error = new MusterError("io", `muster-worker exited with ${cause}; ${next}`);
+    const error = new MusterError("io", `muster-worker exited (${cause}); ${next}`);
     this.listeners.onExit(this.#isEnding && !wasKilled ? undefined : error);
   }
 

@@ -22,7 +22,7 @@ function findInPackage(name: string): string | undefined {
       if (!(fs.statSync(path).mode & 0o100)) fs.chmodSync(path, 0o755);
     } catch {
       throw invalidError(
-        `${path} is not executable; run chmod +x on the files in that directory as their owner`,
+        `${path} is not executable; have the owner run \`chmod +x\` on the files in that directory`,
       );
     }
   }
@@ -55,7 +55,7 @@ export function findProgram(name: string): string {
     throw invalidError(
       "the muster binaries require Linux. " +
         "Run them in a container and set MUSTER_CHANNEL for this process; " +
-        'see "Developing on macOS and Windows" in muster\'s docs/containers.md',
+        'see "Developing on macOS and Windows" in docs/containers.md in the muster repository',
     );
   }
   const onPath = PATH.split(delimiter).map((folder) => resolve(folder, name));

@@ -69,8 +69,8 @@ class Command(BaseCommand):
     def add_arguments(self, parser: argparse.ArgumentParser) -> None:
         mode = parser.add_mutually_exclusive_group()
         mode.add_argument("--dev", dest="mode", action="store_const", const="dev",
-                          help="Also run the broker, scheduler and web page, and reload on code "
-                          "changes.")
+                          help="Also run the broker, scheduler and web page, "
+                               "and reload on code changes.")
         mode.add_argument("--up", dest="mode", action="store_const", const="up",
                           help="Also run the broker, scheduler and web page, for production use.")
         parser.add_argument("--handlers", action="store_true", help=argparse.SUPPRESS)
