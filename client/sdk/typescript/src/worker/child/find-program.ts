@@ -49,7 +49,7 @@ export function findProgram(name: string): string {
   if (MUSTER_BIN) {
     const path = resolve(MUSTER_BIN, name);
     if (isElfProgram(path)) return path;
-    throw invalidError(`binary ${name} not found in MUSTER_BIN (${MUSTER_BIN})`);
+    throw invalidError(`compiled binary ${name} not found in MUSTER_BIN (${MUSTER_BIN})`);
   }
   if (process.platform !== "linux") {
     throw invalidError(
