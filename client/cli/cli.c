@@ -153,7 +153,7 @@ static void put_start(const char *endpoint, const char *why, char *ret, size_t r
     if (local && !strchr(endpoint, ',') && strcmp(why, "connection refused") == 0)
         (void)snprintf(ret, ret_size,
                        "; if it is on another host, use --broker; "
-                       "to start it here: systemctl start musterd, or musterd%s%s",
+                       "to start it here, run `systemctl start musterd` or `musterd%s%s`",
                        usual ? "" : " --frontend ", usual ? "" : endpoint);
 }
 
@@ -178,8 +178,8 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
         else if (!cli->broker_of_up)
             put_start(cli->broker, why, start, sizeof start);
         else if (strcmp(cli->broker_of_up, cli->broker) != 0)
-            (void)snprintf(start, sizeof start, "; the local muster up %s%s",
-                           *cli->broker_of_up ? "needs --broker "
+            (void)snprintf(start, sizeof start, "; the local `muster up` %s%s",
+                           *cli->broker_of_up ? "uses a different address; add --broker "
                                               : "is a standby; connect to the active one",
                            cli->broker_of_up);
         return cli_error(cli, error, "%s%s%s%s%s", absence, *why ? ": " : "", why,
@@ -222,7 +222,8 @@ int cli_open_one(struct cli *cli, const char *command)
     int status = cli_open(cli);
     if (status || !brokers_endpoint_at(cli->client, 1))
         return status;
-    return cli_usage(cli, command, "%s works with a single broker; choose one with --broker",
+    return cli_usage(cli, command,
+                     "`muster %s` works with one broker at a time; choose one with --broker",
                      command);
 }
 
@@ -288,7 +289,7 @@ void cli_tell_absent(const struct cli *cli)
     char why[512];
     size_t cursor = 0;
     while ((endpoint = brokers_next_absent(cli->client, &cursor, why, sizeof why)))
-        cli_remark(cli, "the broker at %s is missing from this result: %s", endpoint,
+        cli_remark(cli, "these results do not include the broker at %s: %s", endpoint,
                    *why ? why : "it is not responding");
 }
 
@@ -314,7 +315,8 @@ void cli_warn_of_list(const struct cli *cli, uint64_t wait_ms)
 void cli_tell_one(const struct cli *cli, const char *endpoint)
 {
     if (endpoint)
-        cli_remark(cli, "showing the broker at %s; choose another one with --broker", endpoint);
+        cli_remark(cli, "showing results from the broker at %s; choose another one with --broker",
+                   endpoint);
 }
 
 /* ---- output ---- */
@@ -365,7 +367,7 @@ int cli_ids(const struct cli *cli, const char *command, char **words, int count,
     for (int i = 0; i < count; i++) {
         if (muster_id_parse(words[i], &ids[i])) {
             free(ids);
-            return cli_usage(cli, command, "invalid job ID \"%s\": an ID has 13 letters and digits",
+            return cli_usage(cli, command, "invalid job ID \"%s\": expected 13 letters and digits",
                              words[i]);
         }
     }

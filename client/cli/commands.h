@@ -6,8 +6,8 @@
 
 /* Ends a message about something that only the `muster` of a library can do. */
 #define WITH_LIBRARIES                                                                             \
-    "comes with the libraries: use `npx --no muster`, `bundle exec muster`, or the `muster` of "   \
-    "your Python environment"
+    "comes with the client libraries: use `npx --no muster`, `bundle exec muster`, or the "        \
+    "`muster` command in your Python environment"
 
 struct command {
     const char *name; /* one word or two */

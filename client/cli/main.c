@@ -106,14 +106,15 @@ static int check_words(const struct cli *cli, const struct line *l)
 {
     const struct cli_command *body = l->command->body;
     if (l->count < body->min_args)
-        return cli_usage(cli, l->command->name, "%s needs %s", l->command->name, l->command->usage);
+        return cli_usage(cli, l->command->name, "`muster %s` needs %s", l->command->name,
+                         l->command->usage);
     if (body->max_args < 0 || l->count <= body->max_args)
         return 0;
     const char *meant = command_after(l->command->name, l->words, l->count);
-    return cli_usage(cli, l->command->name, "%s: unexpected \"%s\"%s%s%s%s%s", l->command->name,
-                     l->words[body->max_args], meant ? "; did you mean \"muster " : "",
-                     meant ? meant : "", meant ? "\"?" : "", body->surplus ? ": " : "",
-                     body->surplus ? body->surplus : "");
+    return cli_usage(
+        cli, l->command->name, "%s: unexpected argument \"%s\"%s%s%s%s%s", l->command->name,
+        l->words[body->max_args], meant ? "; did you mean \"muster " : "", meant ? meant : "",
+        meant ? "\"?" : "", body->surplus ? "; " : "", body->surplus ? body->surplus : "");
 }
 
 /* Whether only the version or help is wanted, which is printed then. */

@@ -127,7 +127,8 @@ static int set_value(const struct option_row *row, void *to, const char *value, 
         return set_number(to, number);
     case OPTION_SIZE:
         if (size_parse(value, &number))
-            return bad_value(row, value, "a size such as 100, 64KiB or 1GiB", why, why_size);
+            return bad_value(row, value, "a valid size; use a value such as 100, 64KiB or 1GiB",
+                             why, why_size);
         return set_number(to, number);
     case OPTION_TIME:
         if (time_read(value, &number, reason))

@@ -15,9 +15,9 @@ int program_exec(const struct cli *cli, char **words)
         (void)execv(path, words);
     (void)execvp(words[0], words);
     if (errno != ENOENT)
-        return cli_error(cli, MUSTER_EIO, "%s cannot be started: %s", words[0], strerror(errno));
-    return cli_error(
-        cli, MUSTER_ENOTFOUND,
-        "%s not found next to this program or on PATH; it is packaged separately: apt install %s",
-        words[0], words[0]);
+        return cli_error(cli, MUSTER_EIO, "cannot start %s: %s", words[0], strerror(errno));
+    return cli_error(cli, MUSTER_ENOTFOUND,
+                     "%s not found next to this program or on PATH; it is packaged separately, so "
+                     "run `apt install %s`",
+                     words[0], words[0]);
 }

@@ -37,8 +37,8 @@ static int parse_absolute_time(const char *text, uint64_t *ret_unix_ms, char why
     int error = time_read(text, ret_unix_ms, why);
     if (error && strstr(why, " is not a time such as "))
         (void)snprintf(why, TIME_WHY_SIZE,
-                       "\"%.40s\" is not a time such as 13:00, yesterday, 90m or "
-                       "2030-01-31T09:00:00Z",
+                       "\"%.40s\" is not a valid time; use a value such as 13:00, yesterday, 90m "
+                       "or 2030-01-31T09:00:00Z",
                        text);
     return error;
 }

@@ -93,7 +93,7 @@ static void remove_trailing_newline(struct rewrite *a)
         return;
     a->certain = true;
     set_reason_if_unset(a, end,
-                        last ? "the expression ends with a newline, which a YAML | block adds"
+                        last ? "the expression ends with a newline, probably from a YAML | block"
                              : "unexpected second line; each expression needs its own schedule");
     end = last ? end : 0; /* Of several lines, none is the obvious one to suggest. */
     replace_range(a, end, a->len - end, "");
@@ -210,7 +210,7 @@ static void remove_year_field(struct rewrite *a)
     if ((count != FIELDS_MAX && !amazon) || year[strspn(year, "0123456789*-,/")])
         return;
     set_reason_if_unset(a, at[count - 1], "years are not supported%s",
-                        *year == '*' ? "" : "; use start and end instead");
+                        *year == '*' ? "" : "; use \"start\" and \"end\" instead");
     a->quartz = true;
     replace_range(a, at[count - 1], a->len - at[count - 1], "");
     trim_blanks(a);
@@ -225,7 +225,8 @@ static void replace_jenkins_hashes(struct rewrite *a)
         return;
     for (size_t i = 0; i < count; i++)
         if (a->text[at[i]] == 'H')
-            set_reason_if_unset(a, at[i], "H is Jenkins syntax; use jitter to spread out runs");
+            set_reason_if_unset(a, at[i],
+                                "H is Jenkins syntax; use the jitter option to spread out runs");
     for (size_t i = count; i-- > 0;) {
         char *field = a->text + at[i], *close = memchr(field, ')', len[i]);
         if (*field != 'H')
@@ -252,8 +253,9 @@ static void remove_crontab_command(struct rewrite *a)
     bool day = len[5] >= 3 && cron_field_word(CRON_WEEKDAY, slice_of(word, 3)) >= 0;
     if (!strchr("#/.~", *word) && (!letter || len[5] < 2 || day))
         return;
-    set_reason_if_unset(a, at[5],
-                        "a cron expression cannot include a command; use kind to specify the job");
+    set_reason_if_unset(
+        a, at[5],
+        "a cron expression cannot include a command; use the kind option to specify the job");
     replace_range(a, at[5], a->len - at[5], "");
     trim_blanks(a);
 }

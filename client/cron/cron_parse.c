@@ -384,7 +384,7 @@ static int check_last(struct parser *p, struct slice text, size_t count)
     while (begin > 0 && !is_blank(p->text[begin - 1]))
         begin--;
     if (count > FIELDS_MIN && is_zone(p->text + begin, end - begin))
-        return fail(p, begin, "set the time zone separately: timezone \"%s\"",
+        return fail(p, begin, "set the time zone separately, with timezone \"%s\"",
                     quote(p, begin, end).text);
     if (count > FIELDS_MIN && is_year(p->text + begin, end - begin))
         return fail(p, begin, "years are not supported; use \"start\" and \"end\"");

@@ -40,7 +40,7 @@ int plan_of(struct zones *zones, const struct msg_schedule *schedule, struct pla
     if (ends) /* the first second after the end; 0 would mean no end */
         ret->end = schedule->end_ms ? seconds_up(schedule->end_ms) : -1;
     if (!schedule->cron.len == !schedule->every_s || schedule->every_s > UINT32_MAX) {
-        (void)snprintf(why, why_size, "use exactly one of cron and every");
+        (void)snprintf(why, why_size, "specify exactly one of \"cron\" and \"every\"");
         return MUSTER_EINVAL;
     }
     ret->every_s = (uint32_t)schedule->every_s;

@@ -251,7 +251,7 @@ static int skip_title_rows(struct rows *r, const struct sample *s, bool guessed)
         return decoder_fail(&r->in, MUSTER_EPROTO,
                             "line %" PRIu64 " could be the header of a single column, or a title; "
                             "add --delimiter none, or --skip %" PRIu64 " if line %" PRIu64
-                            " is the header (with --columns if it is a row)",
+                            " is the header (also add --columns if it is a data row)",
                             first->line, at->line - 1, at->line);
     if (may_be_title(s, at))
         return refuse_possible_title(r, at);

@@ -303,7 +303,7 @@ static int detect_and_strip_bom(struct decoder *d, const char **encoding)
         if (begin.len < mark.len || memcmp(begin.data, mark.data, mark.len) != 0)
             continue;
         if (signatures[i].workbook)
-            return decoder_fail(d, MUSTER_EIO, "it is %s; save the sheet as CSV",
+            return decoder_fail(d, MUSTER_EIO, "the input is %s; save the sheet as CSV",
                                 signatures[i].workbook);
         *encoding = signatures[i].encoding;
         drop_front(&d->raw, mark.len);
@@ -315,7 +315,7 @@ static int detect_and_strip_bom(struct decoder *d, const char **encoding)
                             "line 1 looks like UTF-16 without a byte-order mark; if it is, add "
                             "--encoding UTF-16%s",
                             *begin.data ? "LE" : "BE");
-    return other ? decoder_fail(d, MUSTER_EIO, "it is %s", other) : 0;
+    return other ? decoder_fail(d, MUSTER_EIO, "the input is %s", other) : 0;
 }
 
 int decoder_open(struct decoder *d, int fd, FILE *copy, const char *encoding)
@@ -402,6 +402,6 @@ int decoder_fail_with_encoding_hint(struct decoder *d, struct slice line)
         likely, slice_of(line.data, line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES), shown);
     return decoder_fail(
         d, MUSTER_EINVAL,
-        "not valid UTF-8; in %s it reads \"%s\". If that is right, add --encoding %s", likely,
-        shown, likely);
+        "not valid UTF-8; decoded as %s, it reads \"%s\". If that is right, add --encoding %s",
+        likely, shown, likely);
 }

@@ -60,9 +60,9 @@ __attribute__((format(printf, 3, 4))) static int set_error(struct parser *p, int
 static int copy_string(struct parser *p, const struct wire_token *t, char *to, size_t size)
 {
     if (t->kind != WIRE_STR)
-        return set_error(p, MUSTER_EINVAL, "not a string");
+        return set_error(p, MUSTER_EINVAL, "must be a string");
     if (t->bytes.len >= size)
-        return set_error(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
+        return set_error(p, MUSTER_ETOOBIG, "must not be longer than %zu bytes", size - 1);
     if (t->bytes.len && memchr(t->bytes.data, 0, t->bytes.len))
         return set_error(p, MUSTER_EINVAL, "contains a NUL character");
     if (t->bytes.len)
@@ -103,7 +103,7 @@ static int join_batch_names(struct parser *p, struct slice array, char *text, si
     for (uint32_t i = 0; !error && i < list.count; i++) {
         char why[JOB_BATCH_WHY_SIZE];
         if (wire_read(&r, &name) || name.kind != WIRE_STR)
-            return set_error(p, MUSTER_EINVAL, "not an array of strings");
+            return set_error(p, MUSTER_EINVAL, "must be an array of strings");
         if (job_batch_name_check(name.bytes, why))
             return set_error(p, MUSTER_EINVAL, "%s", why);
         if (i == AFTER_NAMES_MAX)
@@ -131,7 +131,7 @@ static int format_option_value(struct parser *p, enum job_option option, const s
     if (msgpack_to_json(value, &p->line->meta))
         return set_error(p, MUSTER_EINVAL, "cannot be encoded as JSON");
     if (p->line->meta.len >= size)
-        return set_error(p, MUSTER_ETOOBIG, "longer than %zu bytes", size - 1);
+        return set_error(p, MUSTER_ETOOBIG, "must not be longer than %zu bytes", size - 1);
     memcpy(text, p->line->meta.data, p->line->meta.len);
     text[p->line->meta.len] = '\0';
     return 0;
@@ -226,7 +226,7 @@ static int apply_job_field(struct parser *p, struct slice key, struct slice valu
         return refuse_unknown_key(p, key);
     p->key = kind ? "kind" : job_option_rows[option].key;
     if (wire_read(&r, &token))
-        return set_error(p, MUSTER_EINVAL, "cannot be read");
+        return set_error(p, MUSTER_EINVAL, "cannot read the value");
     if (token.kind == WIRE_NIL) /* Many programs write null for an absent key. */
         return 0;
     return kind ? set_kind(p, &token) : set_option(p, option, &token, value);
@@ -252,7 +252,7 @@ static int suggest_args_example(struct parser *p, int error)
         (void)snprintf(p->why, p->why_size,
                        "unknown key \"%.*s\"; %sput the job's data under args: %s",
                        first.len < 64 ? (int)first.len : 64, (const char *)first.data,
-                       p->line->alone ? "" : "use muster import, or ", example);
+                       p->line->alone ? "" : "use `muster import`, or ", example);
     return error;
 }
 
@@ -295,7 +295,7 @@ int ndjson_parse(struct ndjson_line *l, const char *text, size_t len,
         if (!l->alone)
             reword_json_error(why, why_size, l->only);
         else if (error == MUSTER_EINVAL)
-            (void)snprintf(why, why_size, "not JSON: %s", reason);
+            (void)snprintf(why, why_size, "not valid JSON: %s", reason);
         return error;
     }
     struct wire_reader r = {buf_slice(&l->packed)};

@@ -196,7 +196,8 @@ static int json_row_to_msgpack(struct rows *r, struct slice text, struct row *re
     if (json_to_msgpack((const char *)text.data, text.len, &r->value, why, sizeof why)) {
         const char *column = strstr(why, ", column "),
                    *reason = column ? strchr(column, ':') : NULL;
-        return decoder_fail(&r->in, MUSTER_EINVAL, "not JSON: %s%s", reason ? reason + 2 : why,
+        return decoder_fail(&r->in, MUSTER_EINVAL, "not valid JSON: %s%s",
+                            reason ? reason + 2 : why,
                             r->last_line ? "" : " (if the file is CSV, use --delimiter)");
     }
     if (wire_value_check(buf_slice(&r->value)))
@@ -334,11 +335,11 @@ static int refuse_if_object_wraps_rows(struct rows *r)
     }
     struct slice key = guess_key_of_row_array(text);
     if (key.data)
-        return decoder_fail(&r->in, MUSTER_EPROTO,
-                            "the input is a single JSON object; if that is the only row, add "
-                            "--skip 0. Otherwise extract the rows with jq; the first candidate, at "
-                            "any depth, is the array under \"%.*s\"",
-                            SLICE_FMT(key));
+        return decoder_fail(
+            &r->in, MUSTER_EPROTO,
+            "the input is a single JSON object; if that is the only row, add --skip 0. Otherwise, "
+            "extract the rows with jq; they may be in the array under \"%.*s\"",
+            SLICE_FMT(key));
     rows_remark(r, "the input is a single JSON object; treating it as one row");
     return 0;
 }

@@ -203,8 +203,8 @@ static int take_options(struct client *c, const struct muster_client_options *o,
         return MUSTER_EINVAL;
     }
     if (o->batch > BATCH_JOBS_MAX) {
-        (void)snprintf(why, why_bytes, "batch: %" PRIu32 " is not between 1 and %d", o->batch,
-                       BATCH_JOBS_MAX);
+        (void)snprintf(why, why_bytes, "invalid batch size: %" PRIu32 " is not between 1 and %d",
+                       o->batch, BATCH_JOBS_MAX);
         return MUSTER_EINVAL;
     }
     if (o->batch)

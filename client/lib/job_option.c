@@ -107,13 +107,14 @@ static int check_key_or_meta(const struct job_option_row *row, const char *text,
 {
     size_t len = strlen(text);
     if (row->kind == JOB_OPTION_IS_KEY && !utf8_is_text(slice_str(text))) {
-        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be UTF-8; this may be Latin-1");
+        (void)snprintf(why, JOB_OPTION_WHY_SIZE, "must be UTF-8 (is it Latin-1?)");
         return MUSTER_EINVAL;
     }
     if (len >= row->least && len <= row->most)
         return 0;
     (void)snprintf(why, JOB_OPTION_WHY_SIZE,
-                   len ? "longer than %" PRIu64 " bytes" : "must not be empty", row->most);
+                   len ? "must not be longer than %" PRIu64 " bytes" : "must not be empty",
+                   row->most);
     return len ? MUSTER_ETOOBIG : MUSTER_EINVAL;
 }
 
@@ -230,13 +231,15 @@ const char *job_options_why_unsupported(const struct job_options *options, uint6
     bool has_failure_options = options->values[JOB_OPTION_on_failure].number ||
                                options->values[JOB_OPTION_discard_failed].number;
     if (has_failure_options && !(capabilities & CAN_ON_FAILURE))
-        return "the broker is too old to support on_failure and discard_failed; upgrade it";
+        return "the broker is too old to support the on_failure and discard_failed options; "
+               "upgrade it";
     if (options->values[JOB_OPTION_handle_cancelled].number && !(capabilities & CAN_SAGAS))
-        return "the broker is too old to support handle_cancelled; upgrade it";
+        return "the broker is too old to support the handle_cancelled option; upgrade it";
     bool has_lifetime = options->values[JOB_OPTION_idempotency_until].number ||
                         options->values[JOB_OPTION_retain_for].number != RETAIN_FOR_UNSET;
     if (has_lifetime && !(capabilities & CAN_LIFETIME))
-        return "the broker is too old to support idempotency_until and retain_for; upgrade it";
+        return "the broker is too old to support the idempotency_until and retain_for options; "
+               "upgrade it";
     return NULL;
 }
 

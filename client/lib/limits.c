@@ -88,8 +88,8 @@ const char *group_key_why_invalid(const char *group_key)
     if (!*group_key)
         return "must not be empty";
     if (strlen(group_key) > KEY_MAX_BYTES)
-        return "longer than 256 bytes";
-    return utf8_is_text(slice_str(group_key)) ? NULL : "must be UTF-8; this may be Latin-1";
+        return "must not be longer than 256 bytes";
+    return utf8_is_text(slice_str(group_key)) ? NULL : "must be UTF-8 (is it Latin-1?)";
 }
 
 static int check_scope(const struct limit_texts *l, bool flags, char *why)
@@ -99,16 +99,17 @@ static int check_scope(const struct limit_texts *l, bool flags, char *why)
     const char *each = flags ? "--each-group" : "each_group";
     const char *fault = l->group_key ? group_key_why_invalid(l->group_key) : NULL;
     if ((l->group_key || l->each_group) && (l->kind || !l->queue))
-        return set_error(
-            why, "%s needs %squeue%s: a group belongs to a queue and spans all of its kinds",
-            l->group_key ? group : each, dashes,
-            l->kind ? " and cannot be combined with a kind" : "");
+        return set_error(why,
+                         "the %s option needs the %squeue option%s, because a group belongs to a "
+                         "queue and spans all of its kinds",
+                         l->group_key ? group : each, dashes,
+                         l->kind ? " and cannot be combined with a kind" : "");
     if (!name)
-        return set_error(why, "a limit needs %squeue or %skind", dashes, dashes);
+        return set_error(why, "a limit needs the %squeue or %skind option", dashes, dashes);
     if (l->queue && l->kind)
         return set_error(why,
-                         "a limit takes either %squeue or %skind, not both; a kind's limit applies "
-                         "across all queues",
+                         "a limit takes either the %squeue or the %skind option, not both; a "
+                         "kind's limit applies across all queues",
                          dashes, dashes);
     if (!name_valid(slice_str(name)))
         return set_error(why, "\"%.140s\" is not a valid name", name);
@@ -137,12 +138,12 @@ int limit_parse(const struct limit_texts *limit, bool flags, struct msg_limit_se
                          dashes, (flags ? setting_flags : limit_setting_names)[LIMIT_MAX_WAITING],
                          dashes);
     if (ret->burst && ret->unset & RATE_BITS)
-        return set_error(why, "%sburst needs a rate", dashes);
+        return set_error(why, "the %sburst option needs a rate", dashes);
     if (ret->each_group && ret->hold_ms)
-        return set_error(
-            why,
-            "%shold applies to a single group, kind or queue, and cannot be set for each group",
-            dashes);
+        return set_error(why,
+                         "the %shold option applies to a single group, kind or queue, and cannot "
+                         "be set for each group",
+                         dashes);
     if (ret->each_group)
         ret->has &= ~setting_bits[LIMIT_HOLD]; /* A limit for each group has no hold to lift. */
     return 0;

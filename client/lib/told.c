@@ -64,7 +64,7 @@ static void explain(const struct job_options *options, enum submit_outcome outco
         *ack = (struct muster_ack){.error = error, .text = text};
     } else if (ack->id) {
         muster_id_format(ack->id, id);
-        (void)snprintf(text, JOB_BATCH_WHY_SIZE, "%s, by job %s", ack->text, id);
+        (void)snprintf(text, JOB_BATCH_WHY_SIZE, "%s; see job %s", ack->text, id);
         ack->text = text;
     }
 }

@@ -118,8 +118,8 @@ static void fault_unknown_key(struct reader *r, const struct yaml_pair *pair)
         return;
     else
         (void)snprintf(text, sizeof text,
-                       "unknown key \"%.64s\"; put schedules under the key " TOP_KEY
-                       "; any other top-level key must begin with x-",
+                       "unknown key \"%.64s\"; put schedules under the key \"" TOP_KEY
+                       "\" (any other top-level key must begin with \"x-\")",
                        key);
     fault(r, pair->key, 0, text);
 }
@@ -223,7 +223,7 @@ static int take_entry(struct reader *r, const struct yaml_pair *pair)
         return 0;
     int error = entries_add(r->entries, &e);
     if (error == MUSTER_EFULL) {
-        fault(r, r->key, 0, "more than 256 MiB of schedules");
+        fault(r, r->key, 0, "the schedules add up to more than 256 MiB");
         error = MUSTER_ETOOBIG;
     }
     return error;
@@ -238,11 +238,12 @@ static int take_entries(struct reader *r, const struct yaml_node *map)
     if (map->kind != YAML_MAP) {
         yaml_faults_add(
             r->faults, map->line, map->column, TOP_KEY " must be a map of names to schedules%s",
-            map->kind == YAML_LIST ? ": " FORM : "; if you have none, write " TOP_KEY ": {}");
+            map->kind == YAML_LIST ? ", as in " FORM : "; if you have none, write " TOP_KEY ": {}");
         return 0;
     }
     if (map->count / 2 > SCHEDULES_MAX) {
-        yaml_faults_add(r->faults, map->line, map->column, "more than %d entries", SCHEDULES_MAX);
+        yaml_faults_add(r->faults, map->line, map->column, "the file has more than %d entries",
+                        SCHEDULES_MAX);
         return 0;
     }
     while (!error && yaml_next_pair(r->tree, map, &pair))
@@ -269,7 +270,7 @@ static int take_root(struct reader *r)
     int error = 0;
     if (root && root->kind != YAML_MAP) {
         yaml_faults_add(r->faults, root->line, root->column,
-                        "the file must be a map with the key " TOP_KEY ": " FORM);
+                        "the file must be a map of the form " FORM);
         return 0;
     }
     while (root && !error && yaml_next_pair(r->tree, root, &pair)) {
@@ -282,8 +283,8 @@ static int take_root(struct reader *r)
     }
     if (!error && !found && !yaml_faults_any(r->faults))
         yaml_faults_add(r->faults, 1, 1,
-                        "the key " TOP_KEY " is missing; if you have no schedules, write " TOP_KEY
-                        ": {}");
+                        "the key \"" TOP_KEY
+                        "\" is missing; if you have no schedules, write " TOP_KEY ": {}");
     return error;
 }
 

@@ -166,7 +166,7 @@ static int take_cron(const struct reading *r)
 {
     struct cron_error error = {.position = 0};
     if (r->text.len > r->row->most)
-        (void)snprintf(error.text, sizeof error.text, "longer than %" PRIu64 " bytes",
+        (void)snprintf(error.text, sizeof error.text, "must not be longer than %" PRIu64 " bytes",
                        r->row->most);
     else if (!cron_parse(r->text, &r->entry->cron, &error))
         return store_text(r);
@@ -320,7 +320,7 @@ static bool begins_with_day(const char *text)
 
 static int refuse_time(const struct reading *r)
 {
-    static const char rule[] = "a time in whole seconds such as 2030-01-31T09:00:00Z";
+    static const char rule[] = "a time in whole seconds, such as 2030-01-31T09:00:00Z";
     char midnight[sizeof "2030-01-31T00:00:00Z"];
     uint64_t ms;
     if (!begins_with_day(cstr(r)))
@@ -486,24 +486,25 @@ static void check_fields(struct checking *c)
     else if (!name_valid(e->schedule.name))
         tell(c, ENTRY_FIELDS, "the name must be " NAME_RULE);
     if (lacks(e, ENTRY_cron) && lacks(e, ENTRY_every))
-        tell(c, ENTRY_FIELDS, "%s or %s is required to specify when the schedule runs",
+        tell(c, ENTRY_FIELDS, "either `%s` or `%s` is required to specify when the schedule runs",
              name(c, ENTRY_cron), name(c, ENTRY_every));
     if (!lacks(e, ENTRY_cron) && !lacks(e, ENTRY_every))
-        tell(c, ENTRY_every, "use either %s or %s, not both", name(c, ENTRY_every),
+        tell(c, ENTRY_every, "use either `%s` or `%s`, not both", name(c, ENTRY_every),
              name(c, ENTRY_cron));
     if (lacks(e, ENTRY_kind))
-        tell(c, ENTRY_FIELDS, "%s is required to specify which job to run, such as report.daily",
+        tell(c, ENTRY_FIELDS,
+             "`%s` is required; it specifies which job to run, such as report.daily",
              name(c, ENTRY_kind));
     if (has(e, ENTRY_start) && has(e, ENTRY_end) && e->schedule.end_ms <= e->schedule.start_ms)
         tell(c, ENTRY_end, "%s must be after %s", name(c, ENTRY_end), name(c, ENTRY_start));
     bool has_rule = has(e, ENTRY_cron) || has(e, ENTRY_every);
     bool shifts = has(e, ENTRY_offset) && e->schedule.offset_s;
     if (has_rule && shifts && e->schedule.offset_s >= e->schedule.every_s)
-        tell(c, ENTRY_offset, "%s needs %s, and must be shorter than that interval",
+        tell(c, ENTRY_offset, "`%s` requires `%s`, and must be shorter than that interval",
              name(c, ENTRY_offset), name(c, ENTRY_every));
     if (e->schedule.ignore_started && e->schedule.overlap != OVERLAP_SKIP)
-        tell(c, ENTRY_ignore_started, "%s works only if %s is skip", name(c, ENTRY_ignore_started),
-             name(c, ENTRY_overlap));
+        tell(c, ENTRY_ignore_started, "`%s` works only if `%s` is set to skip",
+             name(c, ENTRY_ignore_started), name(c, ENTRY_overlap));
 }
 
 /* UTC needs no field. */
@@ -543,7 +544,7 @@ static void check_runs(struct checking *c, const struct zone *zone)
     enum entry_field when = has(e, ENTRY_cron) ? ENTRY_cron : ENTRY_every;
     bool bounded = has(e, ENTRY_start) || has(e, ENTRY_end);
     tell(c, bounded ? ENTRY_end : when,
-         "the schedule would never run: %s does not match any time%s%s%s", name(c, when),
+         "the schedule would never run: `%s` does not match any time%s%s%s", name(c, when),
          has(e, ENTRY_start) ? " after its start" : "", has(e, ENTRY_end) ? " before its end" : "",
          bounded ? "" : " up to the year 2199");
 }

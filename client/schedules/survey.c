@@ -35,8 +35,8 @@ static int check_for_duplicate(void *user, const struct schedule_status *status)
         return 0;
     if (other && json_integer_value(other) != s->shard)
         s->warning =
-            json_sprintf("schedule %s exists at shards %d and %d, so it may run twice; "
-                         "name the same broker first everywhere, and delete the other copy",
+            json_sprintf("schedule %s exists on shards %d and %d, so it may run twice; put the "
+                         "same broker first in every list of brokers, and delete the extra copy",
                          name, (int)s->shard, (int)json_integer_value(other));
     return json_object_set_new(s->shards, name, json_integer(s->shard)) ? MUSTER_ENOMEM : 0;
 }

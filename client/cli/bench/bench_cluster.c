@@ -120,8 +120,10 @@ static void end_with_broker(struct bench_cluster *c, const siginfo_t *about)
     if (!atomic_exchange(&c->sampling, false)) /* now nobody waits for this thread */
         return;
     print_log_tail(c);
-    int status = cli_error(c->cli, MUSTER_EIO, "the broker exited with %s %d",
-                           about->si_code == CLD_EXITED ? "status" : "signal", about->si_status);
+    int status =
+        cli_error(c->cli, MUSTER_EIO, "the broker %s %d",
+                  about->si_code == CLD_EXITED ? "exited with status" : "was killed by signal",
+                  about->si_status);
     bench_cluster_fini(c);
     _exit(status);
 }
@@ -452,12 +454,12 @@ int bench_cluster_init(const struct cli *cli, struct bench_cluster *c, const cha
     if (!parent)
         parent = default_parent();
     if (statfs(parent, &fs))
-        return cli_usage(cli, "bench", "--data %s: %s", parent, strerror(errno));
+        return cli_usage(cli, "bench", "cannot use --data %s: %s", parent, strerror(errno));
     if ((unsigned long)fs.f_type == TMPFS_TYPE || (unsigned long)fs.f_type == RAMFS_TYPE)
-        return cli_error_code(
-            cli, EXIT_REFUSED, "tmpfs",
-            "%s is in memory, where syncing costs nothing; use --data with a directory on disk",
-            parent);
+        return cli_error_code(cli, EXIT_REFUSED, "tmpfs",
+                              "%s is in memory, which would distort the results; use --data to "
+                              "choose a directory on disk",
+                              parent);
     guard(c);
     if ((size_t)snprintf(c->folder, sizeof c->folder, "%s/muster-bench-XXXXXX", parent) >=
             sizeof c->folder ||

@@ -26,7 +26,7 @@ static int make(const struct bench_cluster *c, const char *name, char path[BENCH
     struct curve_identity identity;
     char why[512];
     if (curve_make(name, &identity))
-        return cli_error(c->cli, MUSTER_EIO, "this ZeroMQ was built without CURVE");
+        return cli_error(c->cli, MUSTER_EIO, "the ZeroMQ library was built without CURVE support");
     (void)snprintf(path, BENCH_PATH_BYTES, "%s/%s.key", c->folder, name);
     curve_format(identity.public_key, public_key);
     int error = curve_write(path, &identity, why, sizeof why);

@@ -134,7 +134,7 @@ static int submit_all(struct cli *cli, const struct bench_load *load, struct mus
             job->priority = (int)priority;
         int error = muster_submit(cli->client, job);
         if (error)
-            return cli_error(cli, error, "submit: %s", err_text(error));
+            return cli_error(cli, error, "cannot submit a job: %s", err_text(error));
         if (++kind < load->lanes)
             continue;
         kind = 0;

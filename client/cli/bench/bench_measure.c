@@ -205,11 +205,11 @@ static int probe_once(struct cli *cli, struct muster_job *job, struct probe *p)
     p->begun = bench_now();
     int error = muster_submit(cli->client, job);
     if (error)
-        return cli_error(cli, error, "submit: %s", err_text(error));
+        return cli_error(cli, error, "cannot submit a job: %s", err_text(error));
     while (sem_timedwait(&p->over, &until) != 0)
         if (errno != EINTR)
             return cli_error(cli, MUSTER_ETIMEOUT, "timed out waiting for a job to finish");
-    return p->error ? cli_error(cli, p->error, "submit: %s", err_text(p->error)) : 0;
+    return p->error ? cli_error(cli, p->error, "cannot submit a job: %s", err_text(p->error)) : 0;
 }
 
 int bench_latency(struct cli *cli, const struct bench_load *load, uint64_t *ret_jobs,

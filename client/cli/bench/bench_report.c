@@ -89,13 +89,13 @@ static void print_shape(const struct bench_shape *shape)
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
         if (parts[i].count > 1)
             printf(", %" PRIu64 " %s", parts[i].count, parts[i].what);
-    printf("%s%s)\n", load->single ? ", one a message" : "", shape->curve ? ", encrypted" : "");
+    printf("%s%s)\n", load->single ? ", one per message" : "", shape->curve ? ", encrypted" : "");
 }
 
 static void print_backlog(const struct bench_shape *shape, const struct bench_result *r)
 {
     print_rates("without backlog", &r->empty);
-    printf(", %.3f us a job\n%-18s %8.2f of the rate without\n", r->empty_cpu_us, "beside it",
+    printf(", %.3f us per job\n%-18s %8.2f of the rate without\n", r->empty_cpu_us, "beside it",
            backlog_ratio(r));
     printf("%-18s %8.0f jobs/s (%" PRIu64 " jobs)\n", "backlog submitted", r->backlog_submit_rate,
            shape->backlog);
@@ -110,7 +110,7 @@ static void print_text(const struct bench_shape *shape, const struct bench_resul
     size_format(r->store_bytes, store, sizeof store);
     print_rates("throughput", &r->rates);
     print_shape(shape);
-    printf("%-18s %8.3f us of processor time a job\n", "broker", r->cpu_us);
+    printf("%-18s %8.3f us of CPU time per job\n", "broker", r->cpu_us);
     if (shape->backlog)
         print_backlog(shape, r);
     print_times("submit to ack", &r->ack);

@@ -224,9 +224,10 @@ static int run_bench(struct cli *cli, const void *values, char **args, int count
     struct bench b = {.cli = cli};
     take_values(&b, values);
     if (b.load.payload < 1 || b.load.payload > MAX_PAYLOAD_DEFAULT)
-        return cli_usage(cli, "bench", "--payload must be 1 to %d bytes", MAX_PAYLOAD_DEFAULT);
+        return cli_usage(cli, "bench", "--payload must be between 1 and %d bytes",
+                         MAX_PAYLOAD_DEFAULT);
     if (b.load.lanes * b.load.queues > BENCH_LANES_MAX)
-        return cli_usage(cli, "bench", "--lanes times --queues must be at most %d",
+        return cli_usage(cli, "bench", "--lanes multiplied by --queues must be at most %d",
                          BENCH_LANES_MAX);
     const struct bench_values *v = values;
     cli->key = cli->server_key = NULL; /* they are for another broker */

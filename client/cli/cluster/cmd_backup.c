@@ -36,8 +36,8 @@ static int make_absolute(struct cli *cli, const char *path, char ret[PATH_BYTES]
         len = snprintf(ret, PATH_BYTES, "%s", path);
     else if (!on_this_host(cli->broker))
         return cli_usage(cli, "backup",
-                         "\"%s\": the directory is on the broker's host, which may be another "
-                         "machine; use an absolute path",
+                         "\"%s\" must be an absolute path, because the backup is written on the "
+                         "broker's host, which may be another machine",
                          path);
     else if (!getcwd(here, sizeof here))
         return cli_error(cli, MUSTER_EIO, "cannot determine the current directory");
@@ -66,8 +66,8 @@ static void print_done(const struct cli *cli, const muster_reply_t *reply, const
            number_of(tree, "ready"), number_of(tree, "scheduled"), number_of(tree, "parked"),
            number_of(tree, "bytes"), json_number_value(json_object_get(tree, "seconds")));
     if (json_is_true(json_object_get(tree, "in_memory")))
-        fprintf(stderr, "muster: that directory is in memory (tmpfs); the backup will be lost when "
-                        "the machine stops\n");
+        fprintf(stderr, "muster: the backup directory is in memory (tmpfs); the backup will be "
+                        "lost when the machine shuts down\n");
 }
 
 /* Handles an answer: whether the backup is done, and its progress if not. */
@@ -104,7 +104,7 @@ static int follow(struct cli *cli, const char *directory, uint64_t token)
         if (passed_ms >= wait_ms) {
             progress_clear(&bar);
             return cli_error(cli, MUSTER_ETIMEOUT,
-                             "the backup has not finished yet; it continues on the broker");
+                             "the backup has not finished yet; it is still running on the broker");
         }
         if (hold_ms > wait_ms - passed_ms)
             hold_ms = wait_ms - passed_ms;

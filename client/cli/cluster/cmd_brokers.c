@@ -157,7 +157,7 @@ static int report_handover_outcome(const struct cli *cli, const json_t *before, 
         return report_no_answer_after_handover(cli, before);
     if (epoch_from_stats(after) == epoch_from_stats(before))
         return cli_error(cli, MUSTER_ETIMEOUT,
-                         "%s has not handed over yet; run muster brokers to check its status",
+                         "%s has not handed over yet; run `muster brokers` to check its status",
                          host_from_stats(before));
     if (json_is_false(json_object_get(after, "took_over")) &&
         strcmp(host_from_stats(after), host_from_stats(before)) == 0)

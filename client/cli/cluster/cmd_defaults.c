@@ -224,12 +224,12 @@ static int require_and_store_scope(const struct cli *cli, const char *command, c
                                    const char *queue, struct msg_defaults_set *ret)
 {
     if (kind && queue)
-        return cli_usage(
-            cli, command,
-            "%s takes either --kind or --queue, not both; a kind's defaults apply to all queues",
-            command);
+        return cli_usage(cli, command,
+                         "`muster %s` takes either --kind or --queue, not both; a kind's defaults "
+                         "apply to all queues",
+                         command);
     if (!kind && !queue)
-        return cli_usage(cli, command, "%s needs --kind or --queue", command);
+        return cli_usage(cli, command, "`muster %s` needs --kind or --queue", command);
     ret->kind = slice_str(kind);
     ret->queue = slice_str(queue);
     return 0;
@@ -300,7 +300,9 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
         if (error)
             failed = report_defaults_request_error(cli, endpoint, error, reply);
         else if (first && !slice_eq(reply_body(first), reply_body(reply)))
-            cli_remark(cli, "the brokers at %s and %s have different defaults; set them again",
+            cli_remark(cli,
+                       "the brokers at %s and %s have different defaults; set them again with "
+                       "`muster defaults set`",
                        first_endpoint, endpoint);
         if (error || first) {
             muster_reply_destroy(&reply);

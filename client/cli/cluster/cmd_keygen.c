@@ -69,7 +69,7 @@ static int run_keygen(struct cli *cli, const void *values, char **args, int coun
     if (status)
         return status;
     if (v.queues && strcmp(v.role, BROKER) == 0)
-        return cli_usage(cli, "keygen", "--queue: not allowed for a broker");
+        return cli_usage(cli, "keygen", "--queue cannot be combined with --role broker");
     if (!out && strchr(args[0], '/'))
         return cli_usage(
             cli, "keygen",
@@ -77,7 +77,7 @@ static int run_keygen(struct cli *cli, const void *values, char **args, int coun
     (void)snprintf(file, sizeof file, "%s.key", args[0]);
     out = out ? out : file;
     if (curve_make(args[0], &identity))
-        return cli_error(cli, MUSTER_EIO, "this ZeroMQ was built without CURVE");
+        return cli_error(cli, MUSTER_EIO, "the ZeroMQ library was built without CURVE support");
     if (curve_write(out, &identity, why, sizeof why))
         return cli_error(cli, MUSTER_EIO, "%s", why);
     print_public(cli, &identity, &v, &queues, out);

@@ -249,7 +249,7 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
         totals_merge_broker_rows(cli, rows, identity);
     if (!status) {
         print_limits(cli, rows);
-        cli_note(cli, "%sfor individual groups, see muster groups QUEUE --limited",
+        cli_note(cli, "%sfor individual groups, see `muster groups QUEUE --limited`",
                  json_array_size(rows) ? "" : "no limits; ");
     }
     json_decref(rows);

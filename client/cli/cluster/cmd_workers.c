@@ -231,7 +231,7 @@ static int report_unknown_worker(const struct cli *cli, const char *who)
             meant = json_text(worker, "session");
     }
     const char *near = meant ? meant : nearest_close(&nearest);
-    int status = cli_error(cli, MUSTER_ENOTFOUND, "%s: no connected worker has this name%s", who,
+    int status = cli_error(cli, MUSTER_ENOTFOUND, "no connected worker is named %s%s", who,
                            nearest_hint(near, hint));
     json_decref(workers);
     muster_reply_destroy(&reply);
@@ -259,10 +259,9 @@ static void print_drain_state(const json_t *worker, bool drained)
     else if (!drained)
         printf("resumed\n");
     else if (jobs)
-        printf("draining: %" PRIu64 " job%s still run%s\n", jobs, jobs == 1 ? "" : "s",
-               jobs == 1 ? "s" : "");
+        printf("draining: %" PRIu64 " job%s still running\n", jobs, jobs == 1 ? "" : "s");
     else
-        printf("drained; nothing is running there\n");
+        printf("drained; no jobs are running\n");
 }
 
 static int print_drain_reply(const struct cli *cli, const muster_reply_t *reply, bool drained)

@@ -47,7 +47,8 @@ int defaults_parse_option(struct msg_defaults_set *to, enum job_option option, c
     struct entry_fault fault;
     entry_init(&e, SLICE_EMPTY, flags);
     if (job_option_is_none(option, slice_str(text))) {
-        (void)snprintf(why, DEFAULTS_WHY_SIZE, "%s: to remove a default, use muster defaults unset",
+        (void)snprintf(why, DEFAULTS_WHY_SIZE,
+                       "%s: to remove a default, use `muster defaults unset`",
                        entry_field_name(&e, fields[option]));
         return MUSTER_EINVAL;
     }

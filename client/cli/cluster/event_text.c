@@ -204,6 +204,6 @@ void event_text_gap(const struct cli *cli, struct slice topic, uint64_t turns, c
     }
     if (turns)
         (void)snprintf(count, sizeof count, " (%" PRIu64 " turn%s)", turns, turns == 1 ? "" : "s");
-    fprintf(stderr, "muster: gap%s%.*s%s: %s\n", topic.len ? " on " : "", SLICE_FMT(topic), count,
-            reason);
+    fprintf(stderr, "muster: gap in the feed%s%.*s%s: %s\n", topic.len ? " on " : "",
+            SLICE_FMT(topic), count, reason);
 }

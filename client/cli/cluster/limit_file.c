@@ -38,7 +38,7 @@ static void parse_limit(struct scope_file *f, const struct yaml_node *map, struc
         else
             parse_limit(f, pair.value, (struct msg_limit_set){.queue = set.queue, .each_group = 1});
     if (set.burst && !set.rate_count && f->faults.count == faults)
-        SCOPE_FAULT(f, map, "burst needs a rate");
+        SCOPE_FAULT(f, map, "the burst option needs a rate");
     if (set.has || set.unset)
         scope_file_add_message(f, map, &(struct msg){.type = MSG_LIMIT_SET, .limit_set = set});
 }

@@ -25,7 +25,7 @@ int patterns_option_parse(const struct cli *cli, const char *command, const char
                              "--%s: \"%.*s\" is not a %s name or a prefix followed by *", thing,
                              SLICE_FMT(pattern), thing);
         if (ret->count == PATTERNS_MAX)
-            return cli_usage(cli, command, "--%s: more than %d patterns", thing, PATTERNS_MAX);
+            return cli_usage(cli, command, "--%s accepts at most %d patterns", thing, PATTERNS_MAX);
         ret->each[ret->count++] = pattern;
     }
     return 0;

@@ -16,7 +16,7 @@ void scope_file_add_message(struct scope_file *f, const struct yaml_node *map,
     if (f->count < MESSAGES_MAX)
         f->messages[f->count++] = *message;
     else if (!yaml_faults_any(&f->faults))
-        SCOPE_FAULT(f, map, "more than %d kinds and queues", MESSAGES_MAX);
+        SCOPE_FAULT(f, map, "the file lists more than %d kinds and queues", MESSAGES_MAX);
 }
 
 static void parse_kinds_or_queues_map(struct scope_file *f, const struct scope_form *form,

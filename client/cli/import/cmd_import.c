@@ -161,7 +161,7 @@ static void print_summary(const struct import *im)
     fprintf(out, "%" PRIu64 " row%s in %" PRIu64 " job%s", im->rows, plural_suffix(im->rows),
             im->jobs, plural_suffix(im->jobs));
     if (im->duplicates)
-        fprintf(out, ", of which %" PRIu64 " had been submitted before", im->duplicates);
+        fprintf(out, ", of which %" PRIu64 " had already been submitted", im->duplicates);
     fprintf(out, "%s%s\n", batch ? "; batch " : "", batch ? im->batch : "");
 }
 

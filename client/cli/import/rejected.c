@@ -181,12 +181,12 @@ int import_collect_rejected_rows(struct import *im, bool all_completed)
     int status = job_batch_fetch_results(im->cli, im->batch, write_member_rejected_rows, &c);
     if (!status && all_completed && c.results < im->jobs)
         cli_remark(im->cli,
-                   "%" PRIu64 " results were not kept, so their rejected rows are unknown; --each "
-                   "keeps results only with --wait, --then or --keep-result",
-                   im->jobs - c.results);
+                   "%" PRIu64 " result%s not kept, so rejected rows may be missing; --each keeps "
+                   "results only with --wait, --then or --keep-result",
+                   im->jobs - c.results, im->jobs - c.results == 1 ? " was" : "s were");
     if (c.counted)
-        cli_remark(im->cli, "the results report %" PRIu64 " rejected rows, but do not list them",
-                   c.counted);
+        cli_remark(im->cli, "the results report %" PRIu64 " rejected row%s, but give no details",
+                   c.counted, c.counted == 1 ? "" : "s");
     if (status || !c.unreadable)
         return status;
     return cli_error_code(im->cli, EXIT_JOBS, "invalid_result",

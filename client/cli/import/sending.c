@@ -141,7 +141,7 @@ static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
             im->name, batch.state);
     if (!status && batch.position > im->jobs && im->values->submit.then)
         cli_remark(im->cli,
-                   "the --then job was also already submitted; to submit another, run: muster "
+                   "the --then job has already been submitted too; to submit another, run: muster "
                    "submit %s --after %s",
                    im->values->submit.then, im->batch);
     return status;

@@ -144,8 +144,8 @@ static int write_rejected_row_or_fail(struct slicer *s, const struct row *row)
         return import_record_rejected_row(s->im, row->line, slice_str(s->reader.in.why), row->text);
     (void)snprintf(line, sizeof line, "line %" PRIu64 ": ", row->line);
     (void)snprintf(rest, sizeof rest,
-                   allowed ? ". Nothing was submitted: there are more than %" PRIu64
-                             " bad rows (--max-rejected)"
+                   allowed ? ". Nothing was submitted, because the number of bad rows exceeds "
+                             "--max-rejected %" PRIu64
                            : ". Nothing was submitted; use --max-rejected N to set bad rows aside",
                    allowed);
     return report_input_error(s, line, rest);

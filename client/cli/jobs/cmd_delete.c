@@ -36,10 +36,15 @@ static void report_not_deleted(struct deleting *d, struct slice entry, const mus
 {
     int error = MUSTER_EPROTO;
     (void)field_is_job(entry, reply, &error);
-    const char *why = error != MUSTER_ESTATE ? jobs_error_text(error)
-                                             : "it has not finished; see muster cancel, or muster "
-                                               "parked delete";
-    int status = cli_error(d->cli, error, "job %.*s: %s", SLICE_FMT(field_text(entry, "id")), why);
+    struct slice id = field_text(entry, "id");
+    int status;
+    if (error == MUSTER_ESTATE)
+        status = cli_error(d->cli, error,
+                           "job %.*s has not finished; use `muster cancel`, or `muster parked "
+                           "delete` if it is parked",
+                           SLICE_FMT(id));
+    else
+        status = cli_error(d->cli, error, "job %.*s: %s", SLICE_FMT(id), jobs_error_text(error));
     d->status = d->status ? d->status : status;
 }
 
@@ -96,11 +101,11 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
     uint64_t *named = NULL;
     struct buf ids;
     if (v->all == (count > 0))
-        return cli_usage(cli, "delete", "delete needs either IDs or --all");
+        return cli_usage(cli, "delete", "specify either job IDs or --all");
     if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
-        return cli_usage(
-            cli, "delete",
-            "--queue, --kind, --group, --batch, --text, --since and --until need --all");
+        return cli_usage(cli, "delete",
+                         "--queue, --kind, --group, --batch, --text, --since and --until can only "
+                         "be used with --all");
     buf_init(&ids, SIZE_MAX / 2);
     int status = v->all ? 0 : cli_ids(cli, "delete", args, count, &named);
     if (!status && buf_append(&ids, named, (size_t)count * sizeof *named))

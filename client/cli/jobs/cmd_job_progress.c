@@ -73,8 +73,8 @@ static int send_control_line_to_worker(struct cli *cli, const char *command, cha
     int status = EXIT_DONE;
     if (!path || !*path)
         return cli_error(cli, MUSTER_EINVAL,
-                         "%s can only be used in a handler run by muster-worker --exec; there is "
-                         "no current job (" CONTROL " is not set)",
+                         "`muster %s` can only be used in a handler run by `muster-worker --exec`; "
+                         "there is no current job (" CONTROL " is not set)",
                          command);
     buf_init(&line, LINE_MAX_BYTES);
     if (join_control_line(command + strlen("job "), words, count, &line))

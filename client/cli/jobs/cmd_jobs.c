@@ -190,7 +190,7 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
     const struct wait_values *v = values;
     struct wait_display waiting;
     if ((count > 0) == (v->batch != NULL))
-        return cli_usage(cli, "wait", "wait needs either IDs or --batch");
+        return cli_usage(cli, "wait", "specify either job IDs or --batch");
     if (v->batch) {
         int status = cli_open(cli);
         return status ? status : job_batch_wait(cli, v->batch, true);
@@ -199,7 +199,7 @@ static int run_wait(struct cli *cli, const void *values, char **args, int count)
     waiting.preview = cli_list_preview(cli);
     if (wait_display_is_shown(&waiting) && count == 1)
         interrupt_install_sigint_message(
-            "job %s was not cancelled; to keep waiting: muster wait %s", args[0], args[0]);
+            "job %s was not cancelled; to keep waiting, run: muster wait %s", args[0], args[0]);
     else if (wait_display_is_shown(&waiting))
         interrupt_install_sigint_message(
             "the jobs were not cancelled; rerun the command to keep waiting");
@@ -358,13 +358,13 @@ static int run_cancel(struct cli *cli, const void *values, char **args, int coun
     bool filtered = v->queue || v->kind || v->state || search_has_filters(&v->found);
     if (count > 0 ? filtered || v->all : !filtered && !v->all)
         return cli_usage(cli, "cancel",
-                         "cancel needs IDs, or --queue, --kind, --group, --batch or --all");
+                         "specify job IDs, or one of --queue, --kind, --group, --batch or --all");
     if (count == 0 && v->all && (v->queue || v->kind))
         return cli_usage(cli, "cancel", "--all cannot be combined with --queue or --kind");
     if (count == 0 && !v->all && !v->queue && !v->kind && !v->found.group && !v->found.batch)
-        return cli_usage(
-            cli, "cancel",
-            "--state, --text, --since and --until need --queue, --kind, --group, --batch or --all");
+        return cli_usage(cli, "cancel",
+                         "--state, --text, --since and --until can only be used with --queue, "
+                         "--kind, --group, --batch or --all");
     if (count == 0)
         return cancel_matching(cli, v);
     return each(cli, "cancel", cancel_some, cli, cli_timeout_ms(cli), args, count,

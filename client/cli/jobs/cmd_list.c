@@ -89,7 +89,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     if (v->unique_key && (!v->queue || !v->kind || v->key))
         return cli_usage(
             cli, command,
-            "--unique requires --queue and --kind, and cannot be combined with another key");
+            "--unique requires --queue and --kind, and cannot be combined with --idempotency-key");
     if (key && group_key_why_invalid(key))
         return cli_usage(cli, command, "--%s: %s", v->key ? "idempotency-key" : "unique",
                          group_key_why_invalid(key));

@@ -241,7 +241,7 @@ static int on_missing_attempt(struct log_reader *r, const struct log_part *p)
         return ASK_AGAIN;
     }
     if (r->one_attempt)
-        return cli_error(r->cli, MUSTER_ENOTFOUND, "job %s has no attempt %" PRIu32 "", r->id_text,
+        return cli_error(r->cli, MUSTER_ENOTFOUND, "job %s has no attempt %" PRIu32, r->id_text,
                          r->attempt);
     if (has_job_ended(p) && r->follow)
         return follow_exit_status(r, p);
@@ -265,10 +265,9 @@ static int on_missing_attempt(struct log_reader *r, const struct log_part *p)
 /* Explains why nothing is printed for this attempt. */
 static void explain_empty_log(const struct log_reader *r, const struct log_part *p)
 {
-    const char *why = !p->outcome.len ? "is running but has not logged anything yet"
-                      : slice_is(p->outcome, "lost")
-                          ? "was lost with its worker, so its log is unavailable"
-                          : "has logged nothing";
+    const char *why = !p->outcome.len                ? "is running but has not logged anything yet"
+                      : slice_is(p->outcome, "lost") ? "has no log, because its worker was lost"
+                                                     : "has logged nothing";
     if (!r->known && !r->cli->json)
         cli_remark(r->cli, "attempt %" PRIu32 " of job %s %s", p->attempt, r->id_text, why);
 }

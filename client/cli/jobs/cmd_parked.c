@@ -42,12 +42,14 @@ static const struct order retry = {MUSTER_PARKED_RUN_NOW, "retry", "it has not f
                                    "no failed jobs"};
 static const struct order parked_retry = {
     MUSTER_PARKED_RETRY, "parked retry",
-    "not parked (use muster retry for a job that is waiting to be retried)", "no parked jobs"};
+    "it is not parked (use `muster retry` for a job that is waiting to be retried)",
+    "no parked jobs"};
 static const struct order run_now = {MUSTER_PARKED_RUN_DELAYED, "run-now",
-                                     "it is not delayed (see muster show for details)", NULL};
-static const struct order parked_delete = {MUSTER_PARKED_DELETE, "parked delete",
-                                           "nothing to delete (muster delete is for finished jobs)",
-                                           "no parked jobs"};
+                                     "it is not delayed (see `muster show` for details)", NULL};
+static const struct order parked_delete = {
+    MUSTER_PARKED_DELETE, "parked delete",
+    "this command deletes only parked jobs (use `muster delete` for finished jobs)",
+    "no parked jobs"};
 
 /* ---- retry ---- */
 
@@ -252,13 +254,14 @@ static int run(struct cli *cli, const struct order *order, const void *values, c
     const struct parked_values *v = values;
     uint64_t *ids = NULL;
     if (v->all == (count > 0))
-        return cli_usage(cli, order->command, "%s needs either IDs or --all", order->command);
+        return cli_usage(cli, order->command, "`muster %s` needs either job IDs or --all",
+                         order->command);
     if (v->new_keys && !v->from_start)
         return cli_usage(cli, order->command, "--new-keys needs --from-start");
     if (!v->all && (v->queue || v->kind || search_has_filters(&v->found)))
-        return cli_usage(
-            cli, order->command,
-            "--queue, --kind, --group, --batch, --text, --since and --until need --all");
+        return cli_usage(cli, order->command,
+                         "--queue, --kind, --group, --batch, --text, --since and --until can only "
+                         "be used with --all");
     int status = v->all ? 0 : cli_ids(cli, order->command, args, count, &ids);
     status = status ? status : search_check_and_connect(cli, order->command, &v->found);
     status = status ? status : carry_out(cli, order, v, ids, (size_t)count);

@@ -161,12 +161,14 @@ static int report_batch_outcome(const struct cli *cli, const char *name, const j
     if (json_is_true(json_object_get(batch, "cancelled")))
         cli_remark(cli, "batch %s was cancelled", name);
     else if (lost)
-        cli_remark(
-            cli, "batch %s cannot complete: %" JSON_INTEGER_FORMAT " cancelled, expired or deleted",
-            name, lost);
+        cli_remark(cli,
+                   "batch %s cannot complete: %" JSON_INTEGER_FORMAT
+                   " of its jobs expired or %s cancelled or deleted",
+                   name, lost, lost == 1 ? "was" : "were");
     else if (parked)
-        cli_remark(cli, "%" JSON_INTEGER_FORMAT " parked; see muster parked list --batch %s",
-                   parked, name);
+        cli_remark(cli,
+                   "%" JSON_INTEGER_FORMAT " job%s parked; see `muster parked list --batch %s`",
+                   parked, parked == 1 ? " is" : "s are", name);
     else
         return EXIT_DONE;
     return EXIT_JOBS;
@@ -179,7 +181,7 @@ int job_batch_wait(struct cli *cli, const char *name, bool print)
     progress_begin(&w.line, !cli->json, 0, clock_ms());
     if (w.line.shown && print)
         interrupt_install_sigint_message(
-            "the batch was not cancelled; to keep waiting: muster wait --batch %s", name);
+            "the batch was not cancelled; to keep waiting, run: muster wait --batch %s", name);
     /* The hint differs, because only the import collects the rejected rows. */
     else if (w.line.shown)
         interrupt_install_sigint_message(

@@ -178,7 +178,7 @@ bool jobs_print_one(const struct cli *cli, struct slice entry)
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
         print_unless_false(cli, job, plain[i]);
     if (json_is_string(json_object_get(job, "unwatched")))
-        printf("%-*s its worker is older and does not watch %s\n", TABLE_FIELD_WIDTH, "",
+        printf("%-*s the worker is too old to enforce the %s option\n", TABLE_FIELD_WIDTH, "",
                json_string_value(json_object_get(job, "unwatched")));
     print_group(cli, job);
     print_progress(cli, job);
@@ -213,8 +213,8 @@ void jobs_begin(struct jobs_out *out, const struct cli *cli, bool brief, unsigne
 const char *jobs_error_text(int error)
 {
     if (error == MUSTER_EGONE) /* the broker does not know which */
-        return "it was deleted, finished too long ago to be kept, or was never submitted";
-    return error == MUSTER_ENOTFOUND ? "there is no such job" : err_text(error);
+        return "not found; it was deleted, is past its retention period, or was never submitted";
+    return error == MUSTER_ENOTFOUND ? "no such job" : err_text(error);
 }
 
 void jobs_miss(struct jobs_out *out, uint64_t id, int error)
@@ -230,7 +230,7 @@ void jobs_miss(struct jobs_out *out, uint64_t id, int error)
 static const char *why_idle(const struct jobs_out *out, enum job_state state)
 {
     bool over = state == JOB_EXPIRED || state == JOB_CANCELLED;
-    return out->retried && over ? "submit it again" : out->idle;
+    return out->retried && over ? "it cannot be retried, so submit it again" : out->idle;
 }
 
 void jobs_refuse(struct jobs_out *out, struct slice entry)

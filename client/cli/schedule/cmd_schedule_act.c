@@ -22,7 +22,7 @@ static const struct act {
     enum schedule_action action;
     const char *command, *done, *idle; /* idle: it was already in this state */
 } acts[] = {
-    {SCHEDULE_PAUSE, "schedule pause", "paused", "paused already"},
+    {SCHEDULE_PAUSE, "schedule pause", "paused", "was already paused"},
     {SCHEDULE_RESUME, "schedule resume", "resumed", "was not paused"},
     {SCHEDULE_DELETE, "schedule delete", "deleted", ""},
 };
@@ -87,7 +87,7 @@ static void tell_done(struct acting *a, const char *name, const struct before *b
     if (of_file && source_is_application(source)) {
         printf("%s", a->source ? "" : "; the application may create it again");
     } else if (of_file && !a->source) { /* if a whole source is deleted, this is reported once */
-        printf("; if it is still in the file of source ");
+        printf("; if it is still in the file for source ");
         cli_put(stdout, source, "");
         printf(", a scheduler will create it again when it reads the file");
     }
@@ -172,8 +172,8 @@ static int run_act(struct cli *cli, const struct act *act, char **names, int cou
 static int no_schedules(struct cli *cli, const char *source)
 {
     const char *slash = source_is_application(source) ? NULL : strrchr(source, '/');
-    return cli_error(cli, MUSTER_ENOTFOUND, "the source %s has no schedules%s%s", source,
-                     slash ? "; a file's source is its base name: " : "", slash ? slash + 1 : "");
+    return cli_error(cli, MUSTER_ENOTFOUND, "no schedules found for source %s%s%s", source,
+                     slash ? "; for a file, use its base name: " : "", slash ? slash + 1 : "");
 }
 
 static int delete_source(struct cli *cli, const char *source)
@@ -186,11 +186,11 @@ static int delete_source(struct cli *cli, const char *source)
     struct acting a = {.cli = cli, .act = &acts[2], .source = source, .names = names.list};
     status = names.count ? act_on_all(&a, names.count) : no_schedules(cli, source);
     if (a.told && source_is_application(source))
-        cli_remark(cli, "the application may create them again");
+        cli_remark(cli, "these schedules belong to an application, which may create them again");
     else if (a.told && strcmp(source, SOURCE_OF_PEOPLE) != 0)
         cli_remark(cli,
-                   "a scheduler that reads the file for source %s will create them again; stop it, "
-                   "or remove them from the file",
+                   "a scheduler that reads the file for source %s will create these schedules "
+                   "again; stop the scheduler, or remove them from the file",
                    source);
     schedules_names_fini(&names);
     return status;
@@ -213,7 +213,7 @@ static int run_delete(struct cli *cli, const void *values, char **args, int coun
     const struct delete_values *v = values;
     const char *command = acts[2].command;
     if (!v->source && count == 0)
-        return cli_usage(cli, command, "%s needs NAME..., or --source", command);
+        return cli_usage(cli, command, "`muster %s` needs schedule names or --source", command);
     if (v->source && count)
         return cli_usage(cli, command, "--source cannot be combined with names");
     return v->source ? delete_source(cli, v->source) : run_act(cli, &acts[2], args, count);

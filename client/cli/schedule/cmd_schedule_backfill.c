@@ -68,10 +68,10 @@ static int keep(struct filling *f, const struct schedule_status *seen)
     }
     if (slice_eq(definition, buf_slice(&f->definition)))
         return 0;
-    return cli_error(
-        f->cli, MUSTER_ESTATE,
-        "%s was changed in the meantime; rerun the command to continue with the new version",
-        f->run.name);
+    return cli_error(f->cli, MUSTER_ESTATE,
+                     "schedule %s was changed during the backfill; rerun the command to continue "
+                     "with the new version",
+                     f->run.name);
 }
 
 static int read_schedule(struct filling *f)
@@ -265,8 +265,8 @@ static int run(struct cli *cli, const void *values, char **args, int count)
     if (status)
         return status;
     if (!v->from.given)
-        return cli_usage(cli, COMMAND, "%s needs --from, the start of the period to backfill",
-                         COMMAND);
+        return cli_usage(cli, COMMAND,
+                         "`muster %s` needs --from, the start of the period to backfill", COMMAND);
     if (f.from_ms > f.to_ms)
         return cli_usage(cli, COMMAND, "--from is after --to");
     if (v->overlap && backfill_parse_overlap(v->overlap, &f.run.overlap))

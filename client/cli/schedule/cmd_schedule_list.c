@@ -225,7 +225,8 @@ static void print_table(const struct listing *l)
     table_print(l->cli, chosen, table);
     print_errors(table);
     if (json_array_size(table) == 0)
-        cli_note(l->cli, "no schedules: see muster schedule put --help, and muster scheduler");
+        cli_note(l->cli, "no schedules; create one with `muster schedule put`, or load a file with "
+                         "`muster scheduler`");
     json_decref(table);
 }
 
@@ -252,7 +253,7 @@ static void tell_run(const struct cli *cli, struct slice job)
                        : paused                                 ? "is waiting in a paused queue"
                                                                 : NULL;
     if (what)
-        cli_note(cli, "the last run of %.*s %s: muster show %.*s",
+        cli_note(cli, "the last run of %.*s %s; see `muster show %.*s`",
                  SLICE_FMT(field_text(job, "schedule")), what, SLICE_FMT(field_text(job, "id")));
 }
 

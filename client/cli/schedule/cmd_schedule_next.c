@@ -97,7 +97,8 @@ static int read_plan(const struct cli *cli, const struct next_values *v, char **
     struct cron_error error;
     *ret = (struct plan){0};
     if (v->every.given == (count == 1))
-        return cli_usage(cli, COMMAND, "%s needs either an expression or --every", COMMAND);
+        return cli_usage(cli, COMMAND, "`muster %s` needs either an expression or --every",
+                         COMMAND);
     if (v->every.given && (v->every.value == 0 || v->every.value % SECOND_MS))
         return cli_usage(cli, COMMAND, "--every must be a whole number of seconds, at least 1s");
     if (v->every.given)
@@ -117,7 +118,7 @@ static int tell(const struct cli *cli, const struct next_values *v, const char *
         char from[TIME_TEXT_BYTES];
         time_format(from_ms, from);
         return cli_error(cli, MUSTER_EINVAL,
-                         "\"%s\" never fires in %s after %s, up to the year 2199",
+                         "\"%s\" never fires in %s after %s (checked up to the year 2199)",
                          expression ? expression : "--every", zone_name(plan->zone), from);
     }
     if (!cli->json)

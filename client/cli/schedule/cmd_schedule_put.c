@@ -49,7 +49,7 @@ static int owned(const struct cli *cli, const char *name, const muster_reply_t *
 {
     return cli_error_code(
         cli, EXIT_JOBS, muster_reply_code(reply),
-        "%s; use another name, or delete the existing schedule (muster schedule delete %s)",
+        "%s; use another name, or delete the existing schedule with `muster schedule delete %s`",
         muster_reply_text(reply), name);
 }
 

@@ -35,7 +35,7 @@ static int take(struct triggering *t, const muster_reply_t *reply)
         return cli_unreadable(t->cli);
     if (step == TRIGGER_FULL)
         return cli_error(t->cli, MUSTER_EFULL,
-                         "%s: the broker has no room for the job; run muster health for details",
+                         "%s: the broker has no room for the job; run `muster health` for details",
                          t->name);
     return step == TRIGGER_READ_LEDGER ? ledger_read(t->cli, &q, look, &t->trigger) : 0;
 }

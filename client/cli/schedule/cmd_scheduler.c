@@ -38,17 +38,19 @@ static int check_source(struct cli *cli, const struct scheduler_options *o, bool
 {
     if (o->file && !given && strcmp(o->source, SOURCE_OF_PEOPLE) == 0)
         return cli_usage(cli, "scheduler",
-                         "a file named cli would replace the schedules created with muster "
-                         "schedule put; set another source with --source");
+                         "a file named \"cli\" would replace the schedules created with `muster "
+                         "schedule put`; choose a different source with --source");
     if (o->file && source_is_application(o->source))
         cli_remark(cli,
                    "warning: the source %s is also used by applications, which can delete this "
-                   "file's schedules and vice versa; set another source with --source",
+                   "file's schedules and vice versa; choose a different source with --source",
                    o->source);
     if (!o->file || name_valid(slice_str(o->source)))
         return 0;
     return cli_usage(cli, "scheduler",
-                     "invalid source \"%s\": use " NAME_RULE "; set one with --source", o->source);
+                     "invalid source \"%s\": use " NAME_RULE
+                     "; choose a different name with --source",
+                     o->source);
 }
 
 static int open_client(struct cli *cli, const char *name)

@@ -27,7 +27,7 @@ int schedules_check_names(const struct cli *cli, const char *command, char **wor
 int schedules_zones(const struct cli *cli, struct zones **ret)
 {
     int error = zones_new(ret, NULL);
-    return error ? cli_error(cli, error, "time zones: %s", err_text(error)) : 0;
+    return error ? cli_error(cli, error, "cannot load time zones: %s", err_text(error)) : 0;
 }
 
 int schedules_find(struct cli *cli, struct zones *zones, const char *name,

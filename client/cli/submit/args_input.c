@@ -21,7 +21,7 @@ static int read_file(const struct cli *cli, const struct args_input *in, struct 
     if (error == MUSTER_EIO)
         status = cli_usage(cli, in->command, "cannot read %s: %s", name, strerror(errno));
     else if (error == MUSTER_ETOOBIG)
-        status = cli_usage(cli, in->command, "%s: larger than the limit of %zu MiB for %s", name,
+        status = cli_usage(cli, in->command, "%s exceeds the limit of %zu MiB for %s", name,
                            ARGS_INPUT_MAX >> 20, in->title);
     else if (error)
         status = cli_usage(cli, in->command, "%s: %s", name, err_text(error));
@@ -49,10 +49,10 @@ static const char *find_advice(struct slice text, const char *why)
         const char *advice;
     } rows[] = {
         {'"', ""},
-        {'\'', " (JSON needs double quotes; put single quotes around them for the shell: '{\"to\": "
-               "\"Ada\"}')"},
-        {'{',
-         " (the shell removes double quotes; put single quotes around them: '{\"to\": \"Ada\"}')"},
+        {'\'', " (JSON needs double quotes; wrap the whole argument in single quotes for the "
+               "shell: '{\"to\": \"Ada\"}')"},
+        {'{', " (the shell removes double quotes; wrap the whole argument in single quotes: "
+              "'{\"to\": \"Ada\"}')"},
     };
     if (message_reports_lookalike(why))
         return "";

@@ -161,7 +161,7 @@ static int submit(struct cli *cli, const struct submit_values *v, char **args, i
     if (v->file)
         return submit_file(cli, v, count ? args[0] : NULL);
     if (count == 0)
-        return cli_usage(cli, "submit", "submit needs a KIND, or --file");
+        return cli_usage(cli, "submit", "specify a job kind or --file");
     return submit_single(cli, v, args, count);
 }
 

@@ -60,10 +60,10 @@ static void print_file_changed_hint(const struct line_errors *r, const char *key
 {
     char more[48] = "";
     if (r->moved > 1)
-        (void)snprintf(more, sizeof more, " and %" PRIu64 " after it", r->moved - 1);
+        (void)snprintf(more, sizeof more, " and %" PRIu64 " more", r->moved - 1);
     cli_remark(r->cli,
-               "line %" PRIu64 "%s: refused: the idempotency key for this line number, %s/%" PRIu64
-               ", already belongs to a different job. The file has changed since it was first "
+               "line %" PRIu64 "%s refused: the idempotency key for this line (%s/%" PRIu64
+               ") already belongs to a different job. The file has changed since it was first "
                "submitted: lines were added, removed or edited.%s Restore the original line "
                "positions, leaving an empty line for each deleted one, and rerun the command. To "
                "allow lines to move, use --key-by content from the start.",
@@ -76,7 +76,8 @@ void line_errors_print_closing_remarks(const struct line_errors *r, const char *
 {
     uint64_t silent = r->count - r->printed - (r->cli->json ? 0 : r->moved);
     if (silent)
-        cli_remark(r->cli, "%" PRIu64 " more lines were refused", silent);
+        cli_remark(r->cli, "%" PRIu64 " more line%s refused", silent,
+                   silent == 1 ? " was" : "s were");
     if (r->moved)
         print_file_changed_hint(r, key, submitted);
     else if (key && r->count && r->count == r->queue_full)

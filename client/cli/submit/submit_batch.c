@@ -14,10 +14,10 @@ void submit_explain_closed_batch(const struct cli *cli, const char *name)
     if (name && !muster_batches(cli->client, &filter, cli_timeout_ms(cli), &reply)) {
         struct slice batch = field_first_entry(reply), ended = field_text(batch, "ended_at");
         if (ended.len)
-            cli_remark(cli, "batch %s ended at %.*s; see muster batch show %s", name,
+            cli_remark(cli, "batch %s ended at %.*s; see `muster batch show %s`", name,
                        SLICE_FMT(ended), name);
         else if (field_bool(batch, "cancelled", false))
-            cli_remark(cli, "batch %s was cancelled; see muster batch show %s", name, name);
+            cli_remark(cli, "batch %s was cancelled; see `muster batch show %s`", name, name);
     }
     muster_reply_destroy(&reply);
 }
@@ -43,5 +43,7 @@ int submit_then_job(const struct cli *cli, const struct submit_values *v, uint64
             muster_job_submit_wait(cli->client, job, bulk_timeout_ms(cli), &ack, why, sizeof why);
     muster_job_destroy(&job);
     *ret_id = ack.id;
-    return error ? cli_error(cli, error, "--then: %s", *why ? why : err_text(error)) : 0;
+    if (!error)
+        return 0;
+    return cli_error(cli, error, "cannot submit the --then job: %s", *why ? why : err_text(error));
 }

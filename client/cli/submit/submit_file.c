@@ -246,10 +246,11 @@ static int check_begin(struct bulk *b, const char *kind)
     const char *what = error ? NULL : format_hint_detect(begin);
     if (!what)
         return 0;
-    return cli_error_code(b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
-                          "%s %s, but --file needs one job per line; for rows of data, add your "
-                          "options to: muster import %s --kind %s --each",
-                          name, what, shell_word_quote(file, word), kind ? kind : "KIND");
+    return cli_error_code(
+        b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
+        "%s %s, but --file needs one job per line; to import rows of data, run the following with "
+        "your other options: muster import %s --kind %s --each",
+        name, what, shell_word_quote(file, word), kind ? kind : "KIND");
 }
 
 /* Reads until the end or Ctrl-C, which looks like the end of a stream. */
@@ -268,10 +269,10 @@ static int read_all(struct bulk *b)
         }
         if (error == MUSTER_ETOOBIG) {
             char why[160];
-            (void)snprintf(
-                why, sizeof why,
-                "longer than %zu bytes: args are limited to %u bytes (the broker's max-payload)",
-                b->lines.line_max, b->broker.max_payload);
+            (void)snprintf(why, sizeof why,
+                           "the line is longer than %zu bytes; args are limited to %u bytes (the "
+                           "broker's max-payload)",
+                           b->lines.line_max, b->broker.max_payload);
             skip_job(b, b->lines.number, error, why);
         } else if (error) {
             progress_clear(&b->progress);
@@ -306,7 +307,8 @@ static int end_batch(struct bulk *b)
     if (b->batch_ended)
         submit_explain_closed_batch(b->cli, v->asked[JOB_OPTION_batch]);
     if (v->then && b->refusals.count)
-        cli_remark(b->cli, "%s (--then) was not submitted, because lines were refused", v->then);
+        cli_remark(b->cli, "the --then job (%s) was not submitted, because some lines were refused",
+                   v->then);
     return v->then && !b->refusals.count ? submit_then_job(b->cli, v, b->members, &b->then_id) : 0;
 }
 
@@ -330,7 +332,7 @@ static void tell_sum(struct bulk *b)
 }
 
 static const char repeat_with_key[] =
-    "rerun the command to submit them: --idempotency-key prevents duplicates";
+    "you can safely rerun the command, because --idempotency-key prevents duplicates";
 
 static void tell_unknown(const struct bulk *b)
 {
@@ -339,9 +341,10 @@ static void tell_unknown(const struct bulk *b)
     (void)snprintf(lines, sizeof lines, one ? " %" PRIu64 : "s %" PRIu64 " to %" PRIu64,
                    b->unknown_first, b->unknown_last);
     cli_remark(b->cli,
-               "%" PRIu64 " job%s (line%s) %s sent but not acknowledged; check whether the broker "
-               "has %s (muster list --newest) before you submit %s again. Next time, "
-               "use --idempotency-key so that you can safely rerun the command",
+               "%" PRIu64
+               " job%s (line%s) %s sent but not acknowledged; run `muster list --newest` to check "
+               "whether the broker has %s before you submit %s again. Next time, use "
+               "--idempotency-key so that you can safely rerun the command",
                b->unknown, one ? "" : "s", lines, one ? "was" : "were", one ? "it" : "them",
                one ? "it" : "them");
 }
@@ -371,7 +374,8 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else
-        (void)snprintf(out, out_size, "to resume from that line: %stail -n +%" PRIu64 "%s%s | %s",
+        (void)snprintf(out, out_size,
+                       "to resume from that line, run: %stail -n +%" PRIu64 "%s%s | %s",
                        input ? "... | " : "", b->left_from, input ? "" : " ",
                        input ? "" : shell_word_quote(b->values->file, word), again);
 }
@@ -395,8 +399,8 @@ static void tell_rest(struct bulk *b)
     if (b->unknown && !b->keys.key)
         tell_unknown(b);
     else if (b->unknown)
-        cli_remark(b->cli, "%" PRIu64 " jobs were sent but not acknowledged; %s", b->unknown,
-                   repeat_with_key);
+        cli_remark(b->cli, "%" PRIu64 " job%s sent but not acknowledged; %s", b->unknown,
+                   b->unknown == 1 ? " was" : "s were", repeat_with_key);
     if (b->left_from)
         tell_left(b);
 }
@@ -425,9 +429,9 @@ static void prepare_interrupt(const struct bulk *b)
     interrupt_install_sigint_message(
         "the submitted jobs were not cancelled; %s",
         b->keys.key      ? "rerun the command to keep waiting"
-        : b->results.ids ? "to keep waiting: muster wait ID... with the IDs above"
-                         : "to keep waiting: muster wait ID... with the IDs from muster list. "
-                           "Rerunning the command would submit them again");
+        : b->results.ids ? "to keep waiting, run `muster wait` with the IDs above"
+                         : "to keep waiting, run `muster wait` with the IDs from `muster list` "
+                           "(rerunning this command would submit the jobs again)");
 }
 
 static void begin(struct bulk *b, int fd, uint64_t size)

@@ -267,7 +267,7 @@ static int report_timeout(const struct single *s)
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
     return cli_error(s->cli, MUSTER_ETIMEOUT,
-                     "job %s did not finish in time; to keep waiting: muster wait %s", id, id);
+                     "job %s did not finish in time; to keep waiting, run: muster wait %s", id, id);
 }
 
 /* The end of a duplicate is only reported to whoever submitted it first, so ask for it. */
@@ -365,8 +365,8 @@ static void set_interrupt_message(uint64_t id)
 {
     char text[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, text);
-    interrupt_install_sigint_message("job %s was not cancelled; to keep waiting: muster wait %s",
-                                     text, text);
+    interrupt_install_sigint_message(
+        "job %s was not cancelled; to keep waiting, run: muster wait %s", text, text);
 }
 
 static int await_and_print_result(struct single *s, const struct new_job *job)

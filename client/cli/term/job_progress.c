@@ -73,7 +73,7 @@ static void format_time_left_or_silence(const json_t *job, uint64_t now_ms, char
         return;
     if (silent_ms > SILENT_MS) {
         progress_put_duration(silent_ms, duration);
-        (void)snprintf(text, size, ", nothing new for %s", duration);
+        (void)snprintf(text, size, ", no progress for %s", duration);
     } else if (left_ms) {
         progress_put_duration(left_ms, duration);
         (void)snprintf(text, size, ", about %s left", duration);

@@ -85,17 +85,17 @@ static bool is_non_executable_local_file(const char *word)
 static int check_args_and_prepare_start(struct up *up, char **words, int count)
 {
     if (count && is_non_executable_local_file(words[0]))
-        return cli_usage(up->cli, up_command_name(up),
-                         "%s is a source file, not a command. Support for running a file of "
-                         "jobs " WITH_LIBRARIES,
-                         words[0]);
+        return cli_usage(
+            up->cli, up_command_name(up),
+            "%s is a source file, not a command. Support for running source files " WITH_LIBRARIES,
+            words[0]);
     up->app = count ? quote_as_shell_exec_command(words, count) : NULL;
     if (count && !up->app)
         return cli_error(up->cli, MUSTER_ENOMEM, "out of memory");
     if (up->cli->broker != up->cli->broker_unasked)
         return cli_usage(up->cli, up_command_name(up),
-                         "%s starts its own broker; set its address as `frontend` under `broker` "
-                         "in " CONFIG_FILE_NAME,
+                         "`muster %s` starts its own broker; to change its address, set `frontend` "
+                         "under `broker` in " CONFIG_FILE_NAME,
                          up_command_name(up));
     /* `muster dev` waits for errors in the file to be corrected, unless --config names no file. */
     if (up->dev && (!up->config.required || access(up->config.path, F_OK) == 0))

@@ -95,7 +95,7 @@ static int lock_directory(struct up *up)
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
                           "%s is in use by %s: stop that process, or start a separate instance "
                           "with --data DIR --listen HOST:PORT%s",
-                          up->data, *holder ? holder : "another muster",
+                          up->data, *holder ? holder : "another muster instance",
                           up->dev ? "" : "; to wait for it, add --standby");
 }
 

@@ -230,10 +230,11 @@ int part_exec(struct up *up, enum part_id id)
     if (id != PART_WEB && id != PART_STANDBY)
         (void)unsetenv(TOKEN_VARIABLE);
     if (id == PART_BROKER && dev_would_use_production_store(up))
-        return cli_error(up->cli, MUSTER_EINVAL,
-                         "dev does not use the `store` in %s: set MUSTERD_STORE to a development "
-                         "database, or remove `store` and set MUSTERD_STORE in production",
-                         up->config.path);
+        return cli_error(
+            up->cli, MUSTER_EINVAL,
+            "`muster dev` does not use the `store` setting in %s; set MUSTERD_STORE to a "
+            "development database, or remove `store` and set MUSTERD_STORE in production",
+            up->config.path);
     if (id == PART_JOB_LINES) {
         set_cli_broker_and_keys(up);
         return up->dev ? job_lines_run(up->cli, up->url, up->code_broken)

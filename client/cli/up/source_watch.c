@@ -117,7 +117,7 @@ static void checksum_and_watch_tree(struct source_watch *w)
     checksum_and_watch_directory(w, path, &count);
     if (count == ENTRIES_MAX && !w->cut)
         w->warning =
-            "too many files to watch in this directory; run muster dev in your project directory";
+            "too many files to watch in this directory; run `muster dev` in your project directory";
     w->cut = count == ENTRIES_MAX;
 }
 

@@ -76,7 +76,7 @@ void stale_settings_warn(const struct started_settings *started, const struct co
     buf_init(&keys, sizeof changed);
     for (size_t i = 0; i < changed.count; i++)
         (void)buf_printf(&keys, "%s%s", i ? ", " : "", changed.settings[i].key);
-    log_line("warn", "%s: restart muster up to apply the changes under `%s`: %.*s", config->path,
+    log_line("warn", "%s: restart `muster up` to apply the changes under `%s`: %.*s", config->path,
              section_names[section], SLICE_FMT(buf_slice(&keys)));
     buf_fini(&keys);
 }

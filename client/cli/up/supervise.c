@@ -54,7 +54,7 @@ static void announce_ready(struct up *up)
     if (up->dev)
         dev_print_env_variables(up);
     if (strcmp(up->endpoints[SOCKET_FRONTEND], MUSTER_DEFAULT_BROKER) != 0)
-        cli_note(up->cli, "other muster commands need MUSTER_BROKER=%s",
+        cli_note(up->cli, "to use other muster commands, set MUSTER_BROKER=%s",
                  up->endpoints[SOCKET_FRONTEND]);
 }
 

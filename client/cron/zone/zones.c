@@ -210,8 +210,8 @@ static int invalid_name(struct zones *zs, struct slice name, const char *text)
     char instead[HINT_SIZE];
     zone_names_read(&zs->names, zs->directory);
     hint(zs, name, instead, sizeof instead);
-    return failed(zs, MUSTER_EINVAL, "\"%s\" is not a time zone name such as Europe/Berlin%s", text,
-                  instead);
+    return failed(zs, MUSTER_EINVAL,
+                  "\"%s\" is not a valid time zone name (such as Europe/Berlin)%s", text, instead);
 }
 
 static int not_read(struct zones *zs, int error, const char *path)
@@ -399,7 +399,7 @@ static bool reload(struct zones *zs, struct loaded *l)
     }
     error = zone_replace(l->zone, buf_slice(&zs->bytes), &changed, why);
     if (error)
-        failed(zs, error, "the time zone file %s cannot be used; keeping the old rules: %s", path,
+        failed(zs, error, "the time zone file %s cannot be used: %s; keeping the old rules", path,
                why);
     return changed;
 }

@@ -190,8 +190,8 @@ class Ports(Start):
         answer = self.muster("--timeout", "2s", "queues", status=4)
         self.assertEqual(answer.err, "muster: cannot reach the broker at ipc:///no/such/socket: "
                          "connection refused; if it is on another host, use --broker; "
-                         "to start it here: systemctl start musterd, or musterd "
-                         "--frontend ipc:///no/such/socket\n")
+                         "to start it here, run `systemctl start musterd` or `musterd "
+                         "--frontend ipc:///no/such/socket`\n")
         for endpoint in ("nonsense", "tcp://", "tcp://127.0.0.1"):
             self.muster("--broker", endpoint, "queues", status=2)
 

@@ -188,8 +188,8 @@ class FeedGaps(Case):
         wait_for(lambda: "0 queues" in monitor.out(), "the snapshot")
         with held(throttle, monitor):
             Load(self.cluster).submit(5000, jobs_a_frame=20)
-        gap = re.compile(r"^muster: gap( on \S+)? \(\d+ turns?\): events were missed; "
-                         r"reloading the state$", re.M)
+        gap = re.compile(r"^muster: gap in the feed( on \S+)? \(\d+ turns?\): "
+                         r"events were missed; reloading the state$", re.M)
         wait_for(lambda: gap.search(monitor.log()), monitor.log)
         wait_for(lambda: f"{len(QUEUES)} queues, 0 workers" in monitor.out(), "the new snapshot")
 

@@ -45,7 +45,7 @@ class Commands(Case):
         self.start_worker("first")
         waited = self.muster("wait", "--batch=import-17", status=1)
         self.assertEqual(waited.out, "import-17: 2 of 3 completed\n")
-        self.assertIn("1 parked; see muster parked list --batch import-17", waited.err)
+        self.assertIn("1 job is parked; see `muster parked list --batch import-17`", waited.err)
         self.muster("wait", clean, alarm)
         [parked] = self.json("parked", "list", "--batch=import-17")
         self.assertRegex(self.muster("batch", "show", "import-17").out,

@@ -107,7 +107,7 @@ class Bulk(Case):
             r"--newest", told).groups())
         left, begin, command = re.search(
             r"muster: (\d+) lines from line (\d+) onward were not submitted; "
-            r"to resume from that line: (tail .* submit --file - --queue q)\n", told).groups()
+            r"to resume from that line, run: (tail .* submit --file - --queue q)\n", told).groups()
         self.assertEqual((sent + unknown + int(left), last), (LARGE, int(begin) - 1), told)
         self.assertEqual(first, sent + 1)
         self.paste(command)
@@ -117,7 +117,7 @@ class Bulk(Case):
     def test_given_up_with_a_key(self):
         words = ["--file", self.large(), "--idempotency-key", "import-8"]
         told, _ = self.stopped(*words)
-        self.assertIn("rerun the command to submit them: --idempotency-key prevents", told)
+        self.assertIn("safely rerun the command, because --idempotency-key prevents", told)
         self.assertNotIn("tail", told)
         self.muster("submit", *words)
         self.assertEqual(len(self.jobs()), LARGE)
@@ -144,7 +144,7 @@ class Bulk(Case):
                 sent = int(run.out().split()[0])
                 left, command = re.search(
                     rf"muster: (\d+) lines from line {sent + 1} onward were not submitted; to "
-                    r"resume from that line: (tail .*)\n", run.log()).groups()
+                    r"resume from that line, run: (tail .*)\n", run.log()).groups()
                 self.assertEqual(sent + int(left), LARGE)
                 self.assertEqual(len(self.jobs(queue=queue)), sent)
                 if not words:
@@ -163,7 +163,7 @@ class Bulk(Case):
         self.assertEqual(run.wait(), -signal.SIGINT)
         os.close(writer)
         self.assertIn("the lines from line 2 onward were not submitted; to resume from that "
-                      "line: ... | tail -n +2 | ", run.log())
+                      "line, run: ... | tail -n +2 | ", run.log())
         self.assertEqual([job["kind"] for job in self.jobs()], ["first"])
 
     def test_killed_and_run_again(self):

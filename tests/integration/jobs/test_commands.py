@@ -364,7 +364,8 @@ class Mistyped(Case):
         self.assertIn("; did you mean --max-attempts?\n", said)
         said = self.muster("schedule", "qqqqqqq", status=2).err
         self.assertEqual(said.splitlines()[0], "muster: unknown command schedule qqqqqqq")
-        self.assertIn("comes with the libraries", self.muster("work", "jobs.ts", status=2).err)
+        self.assertIn("comes with the client libraries",
+                      self.muster("work", "jobs.ts", status=2).err)
 
 
 class Bench(Case):

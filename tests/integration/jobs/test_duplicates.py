@@ -71,13 +71,13 @@ class Duplicates(Case):
         job = self.submit("work", *KEY)
         answer = self.muster("submit", "work", '"other"', *KEY, status=5)
         self.assertEqual(answer.out, "")
-        self.assertRegex(answer.err, f"other args, by job {job} .ready")
+        self.assertRegex(answer.err, f"different args; see job {job} .ready")
         error = self.muster("--json", "submit", "work", '"other"', *KEY, status=5).error()
         self.assertEqual((error["code"], error["id"], error["state"]),
                          ("key_conflict", job, "ready"))
         lines = json.dumps({"kind": "work", "args": "other", "idempotency_key": "key"}) + "\n"
         answer = self.muster("submit", "--file=-", stdin=lines, status=1)
-        self.assertRegex(answer.err, f"^line 1: .*by job {job}\n$")
+        self.assertRegex(answer.err, f"^line 1: .*see job {job}\n$")
 
 
 if __name__ == "__main__":

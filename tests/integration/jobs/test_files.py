@@ -72,7 +72,7 @@ class Forms(Files):
             self.assertIn(f": muster import {path} --kind KIND --each\n", told.err)
         path = path.rename(path.with_name("Ann's rows.json"))
         told = self.muster("submit", "--file", path, status=1)
-        self.assertIn(str(path), shlex.split(told.err.partition("options to: ")[2]))
+        self.assertIn(str(path), shlex.split(told.err.partition("other options: ")[2]))
         told = self.muster("--json", "submit", "--file", path, status=1)
         self.assertEqual(told.json(), {"submitted": 0, "duplicates": 0, "refused": 0})
         self.assertEqual(told.error()["code"], "invalid")
@@ -90,7 +90,7 @@ class Forms(Files):
                 told = self.muster("submit", "--file", self.write_input_file(text, "my rows"),
                                    status=1)
                 self.assertEqual((told.err.count("\n"), told.out), (1, ""))
-                hint = told.err.partition("options to: muster ")[2].replace("KIND", "work")
+                hint = told.err.partition("other options: muster ")[2].replace("KIND", "work")
                 self.paste(self.format_muster_command(hint.strip() + " --again"))
                 self.assertEqual(self.submitted_args()[before:], rows)
 
@@ -117,7 +117,7 @@ class Forms(Files):
         path = self.write_input_file(to_ndjson([{"to": n} for n in range(11000)]))
         told = self.muster("submit", "work", "--file", path, status=1)
         self.assertEqual(told.out, "0 submitted, 0 duplicates, 11000 refused\n")
-        self.assertIn('line 1: unknown key "to"; use muster import, or put the job\'s data '
+        self.assertIn('line 1: unknown key "to"; use `muster import`, or put the job\'s data '
                       'under args: '
                       '{"args":{"to":0}}\n', told.err)
         self.assertTrue(told.err.endswith("muster: 10980 more lines were refused\n"), told.err)
@@ -143,7 +143,7 @@ class LineKeys(Files):
         self.assertIn("fix the refused lines in place", first.err)
         self.assertEqual(second.status, 1)
         self.assertEqual(second.out, "1 submitted, 2 duplicates, 3 refused\n")
-        self.assertRegex(second.err, r"^muster: line 4 and 2 after it: .*k/4.*"
+        self.assertRegex(second.err, r"^muster: line 4 and 2 more refused: .*k/4.*"
                                      r"--key-by content from the start.*\n$")
 
     def test_by_content(self):

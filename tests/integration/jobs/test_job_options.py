@@ -191,7 +191,7 @@ class Flow(WebCase):
                 ({**unique, "at": SAMPLES["TIME"][0]}, "{debounce} cannot be combined with {at}"),
                 ({**unique, "debounce_max": "4s"}, "at least as long as {debounce}"),
                 ({"unique_until": "done"}, '{unique_until}: must be started or ended, not "done"'),
-                ({"group_key": "é" * 150}, "{group_key}: longer than 256 bytes"),
+                ({"group_key": "é" * 150}, "{group_key}: must not be longer than 256 bytes"),
                 ({"unique_key": ""}, "{unique_key}: must not be empty"),
                 ({"run_if": "completed"}, "{run_if} needs {after}"),
                 ({"expect": "0"}, "{expect} needs {after}"),
@@ -214,10 +214,10 @@ class Flow(WebCase):
                     self.assertIn(words.format(**names), way(options))
         for options, words in (({"unique": True}, 'did you mean "unique_key"'),
                                ({"group": "g"}, 'did you mean "group_key"'),
-                               ({"unique_key": True}, "unique_key: not a string"),
+                               ({"unique_key": True}, "unique_key: must be a string"),
                                ({"ordered": "yes"}, "ordered: must be false or true"),
                                ({"unique_key": "a", "ordered": False}, "if the job is not ordered"),
-                               ({"after": ["a", 1]}, "after: not an array of strings"),
+                               ({"after": ["a", 1]}, "after: must be an array of strings"),
                                ({"after": ["a,b"]}, '"a,b" is not a valid name'),
                                ({"after": ["a" * 128] * 40}, "more than 32 batches"),
                                ({"idempotency_until": "ended"}, "needs idempotency_key"),
@@ -286,8 +286,8 @@ class Flow(WebCase):
     def test_then(self):
         words = "submit", "other", "--file=-", "--batch=b", "--then=other", "--idempotency-key=b"
         lines = '{}\n{"batch": "elsewhere"}\n{"after": "elsewhere"}\n'
-        self.assertIn("(--then) was not submitted",
-                      self.muster(*words, stdin=lines + "wrong\n", status=1).err)
+        self.assertRegex(self.muster(*words, stdin=lines + "wrong\n", status=1).err,
+                         r"the --then job \(\S+\) was not submitted")
         self.assertEqual(self.json("batch", "show", "b")["state"], "open")
         first, again = (json.loads(self.muster(*words, "--json", stdin=lines + "{}\n").out)
                         for _ in range(2))

@@ -100,14 +100,14 @@ class Commands(Case):
             "set --queue q --rate 5/0s": "has a period of 0",
             "set --queue q --concurrency -1": "is not a number from 0 to 1000000",
             "set --queue q --hold 25h": "the maximum is 1d",
-            "set --queue q --rate none --burst 5": "--burst needs a rate",
+            "set --queue q --rate none --burst 5": "--burst option needs a rate",
             "set --queue q": "nothing to set",
-            "set --rate 5/s": "needs --queue or --kind",
+            "set --rate 5/s": "needs the --queue or --kind option",
             "set --queue q --kind k --rate 5/s": "not both",
-            "set --kind k --each-group --rate 5/s": "--each-group needs --queue",
+            "set --kind k --each-group --rate 5/s": "--each-group option needs the --queue option",
             "set --queue q --group g --each-group --rate 5/s": "cannot be combined",
             "set --queue q --each-group --hold 5s": "cannot be set for each group",
-            f"unset --queue q --group {'g' * 300}": "--group: longer than 256 bytes",
+            f"unset --queue q --group {'g' * 300}": "--group: must not be longer than 256 bytes",
             "set --queue q --file f": "only with --replace",
         }.items():
             self.assertIn(told, self.muster("limit", *words.split(), status=2).err)
@@ -117,7 +117,8 @@ class Commands(Case):
         text = self.muster("limit", "set", "--file=-", status=2, stdin=(
             "queues:\n  good: {concurrency: 1}\n  a: {rate: 5}\n  b: {burst: 2}\n"
             "  c: {each_group: {concurency: 1}}\n  d: 5\n  e: {groups: {}}\nother: {}\n")).err
-        self.assertRegex(text, r":3:13: rate: .*\n.*:4:6: burst needs a rate\n.*:5:20: unknown key"
+        self.assertRegex(text, r":3:13: rate: .*\n.*:4:6: the burst option needs a rate\n"
+                               r".*:5:20: unknown key"
                                r".*\n.*:6:6: .*\n.*:7:7: unknown key.*\n.*:8:1: ")
         text = self.muster("limit", "set", "--file=-", status=2, stdin=(
             "queues:\n  a: {each_group: true}\nkinds:\n  k: {each_group: {rate: 1/s}}\n")).err
@@ -209,7 +210,7 @@ class File(UpCase):
     def test_dev_waits_for_a_correction_and_follows_the_file(self):
         self.save_file("muster.yaml", "limits: {kinds: {work: {burst: 5}}}\n")
         dev = self.start_without_waiting("dev", *ANY_PORT)
-        self.wait_printed(dev, "muster.yaml:1:24: burst needs a rate")
+        self.wait_printed(dev, "muster.yaml:1:24: the burst option needs a rate")
         self.save_file("muster.yaml", "limits: {kinds: {work: {concurrency: 5}}}\n")
         self.wait_ready(dev)
         self.assertEqual(self.current_limits(), {("work", False): (5, None, None)})

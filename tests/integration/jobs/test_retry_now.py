@@ -152,8 +152,8 @@ class Retry(Orders):
         self.wait_state(expired, "expired")
         for order in (["retry"], ["parked", "retry"]):
             self.assertEqual(self.run_muster_for_lines(*order, expired, cancelled, status=5)[1], [
-                f"muster: job {expired} is expired: submit it again",
-                f"muster: job {cancelled} is cancelled: submit it again"])
+                f"muster: job {expired} is expired: it cannot be retried, so submit it again",
+                f"muster: job {cancelled} is cancelled: it cannot be retried, so submit it again"])
 
     def test_all(self):
         waits, parked = self.make_failed_job(), self.make_parked_job()
@@ -178,9 +178,10 @@ class Idle(Orders):
     def test_parked(self):
         waits, running = self.make_failed_job(), self.submit("hold")
         self.wait_state(running, "running")
-        for order, why in (("retry", "not parked (use muster retry for a job that is waiting to "
-                                     "be retried)"),
-                           ("delete", "nothing to delete (muster delete is for finished jobs)")):
+        for order, why in (("retry", "it is not parked (use `muster retry` for a job that is "
+                                     "waiting to be retried)"),
+                           ("delete", "this command deletes only parked jobs "
+                                      "(use `muster delete` for finished jobs)")):
             self.assertEqual(self.run_muster_for_lines("parked", order, waits, running, status=5),
                              ([], [f"muster: job {waits} is scheduled: {why}",
                                    f"muster: job {running} is running: {why}"]))
@@ -211,7 +212,7 @@ class Idle(Orders):
 
     def test_schedules(self):
         self.muster("schedule", "put", "a", "--cron", "0 0 1 1 *", "--kind", "bad")
-        for order, done, idle in (("pause", "a paused", "a paused already"),
+        for order, done, idle in (("pause", "a paused", "a was already paused"),
                                   ("resume", "a resumed", "a was not paused")):
             self.assertEqual(self.run_muster_for_lines("schedule", order, "a"), ([done], []))
             self.assertEqual(self.run_muster_for_lines("schedule", order, "a"), ([idle], []))

@@ -42,7 +42,7 @@ class Shards(Case):
         """Lists again if one was too slow to be found in the first second."""
         def whole():
             answer = self.muster("--json", "--broker", self.both, *words, **more)
-            return "missing from this result" not in answer.err and [answer.json()]
+            return "results do not include" not in answer.err and [answer.json()]
         return wait_for(whole, "both brokers")[0]
 
     def ids(self, *words):
@@ -111,8 +111,8 @@ class Shards(Case):
         self.second.kill()
         for words in ("list",), ("parked", "list"), ("queues",), ("workers",):
             answer = self.muster("--broker", self.both, *words, status=0)
-            self.assertEqual(answer.err.strip(), f"muster: the broker at {away} is missing "
-                             "from this result: connection refused")
+            self.assertEqual(answer.err.strip(), "muster: these results do not include "
+                             f"the broker at {away}: connection refused")
             answer = self.muster("--json", "--broker", self.both, *words, status=0)
             self.assertIn(away, json.loads(answer.err)["note"])
             json.loads(answer.out)
@@ -158,18 +158,18 @@ class Shards(Case):
         self.json("submit", "k")
         queues = self.muster("--broker", self.both, "queues", status=0)
         self.assertIn("default", queues.out)
-        self.assertIn(f"the broker at {refuses} is missing from this result: the broker rejected "
+        self.assertIn(f"results do not include the broker at {refuses}: the broker rejected "
                       "this key", queues.err)
         answer = self.muster("--broker", self.both, "--timeout=3s", "cancel", "--all", status=5)
         self.assertIn(f"muster: {refuses}: the broker rejected this key", answer.err)
 
     def test_commands_about_one_broker(self):
         """They name the one whose answer it is, the first to be connected, or ask for one."""
-        one = f"showing the broker at ({self.both.replace(',', '|')}); choose another one"
+        one = f"results from the broker at ({self.both.replace(',', '|')}); choose another one"
         for command in (["stats"], ["monitor", "--count=1", "broker.beat"]):
             self.assertRegex(self.muster("--broker", self.both, *command, status=0).err, one)
         backup = self.muster("--broker", self.both, "backup", self.cluster.folder / "b", status=2)
-        self.assertIn("backup works with a single broker", backup.err)
+        self.assertIn("`muster backup` works with one broker at a time", backup.err)
 
     def test_equal_shards_are_told(self):
         self.second.kill()
@@ -289,7 +289,7 @@ class Shards(Case):
         answer = self.muster("--broker", self.both, "--timeout=2s", "workers", "drain", "of-both",
                              status=4)
         self.assertRegex(answer.out,
-                         r"^of-both \(session \S+\) drained; nothing is running there\n$")
+                         r"^of-both \(session \S+\) drained; no jobs are running\n$")
         self.assertIn("cannot reach the broker at", answer.err)
 
 

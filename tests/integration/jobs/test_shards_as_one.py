@@ -164,19 +164,19 @@ class Lists(ShardsCase):
             self.assertEqual(program.log().count("lowest shard"), 1)
 
     def test_a_schedule_at_two_shards(self):
-        told = "schedule nightly exists at shards 0 and 2"
+        told = "schedule nightly exists on shards 0 and 2"
         first = self.start_scheduler("first", 0, 1, 2)
         self.muster(*self.broker_flag(1), "schedule", "put", "other", "--every=1h", "--kind=k")
         self.assertEqual(self.muster(*self.broker_flag(), "health").err, "")
-        self.assertNotIn("exists at", first.log())
-        self.assertIn("schedule nightly exists at", self.start_scheduler("second", 2, 1, 0).log())
+        self.assertNotIn("exists on", first.log())
+        self.assertIn("schedule nightly exists on", self.start_scheduler("second", 2, 1, 0).log())
         wait_for(lambda: told in self.muster(*self.broker_flag(), "schedule", "list").err,
                  "the list's note")
         warning, = self.json(*self.broker_flag(), "health")["warnings"]
         self.assertEqual(warning["code"], "schedule_duplicate")
         self.assertIn(told, warning["text"])
         self.muster(*self.broker_flag(2), "schedule", "delete", "--source=schedules.yaml")
-        self.assertNotIn("exists at", self.muster(*self.broker_flag(), "schedule", "list").err)
+        self.assertNotIn("exists on", self.muster(*self.broker_flag(), "schedule", "list").err)
 
 
 if __name__ == "__main__":

@@ -115,7 +115,7 @@ class OneJob(Case):
         terminal.process.send_signal(signal.SIGINT)
         self.assertEqual(terminal.wait_exit()[0], -signal.SIGINT)
         [job] = self.json("list")
-        self.assertIn(f"job {job['id']} was not cancelled; to keep waiting: "
+        self.assertIn(f"job {job['id']} was not cancelled; to keep waiting, run: "
                       f"muster wait {job['id']}", terminal.text)
         self.assertEqual(job["state"], "ready")
 
@@ -127,14 +127,14 @@ class OneJob(Case):
         file = ["submit", "--file=jobs", "--wait"]
         for words, waits, told in (
                 (["wait", jobs[0]], "no worker",
-                 f"job {jobs[0]} was not cancelled; to keep waiting: muster wait {jobs[0]}"),
+                 f"job {jobs[0]} was not cancelled; to keep waiting, run: muster wait {jobs[0]}"),
                 (["wait", *jobs], "0 of 2 ended",
                  "the jobs were not cancelled; rerun the command to keep waiting"),
                 ([*file, "--idempotency-key=k"], "0 jobs ended",
                  "; rerun the command to keep waiting"),
                 ([*file, "--ids"], "0 jobs ended",
-                 "; to keep waiting: muster wait ID... with the IDs above"),
-                (file, "0 jobs ended", "with the IDs from muster list.*submit them again")):
+                 "; to keep waiting, run `muster wait` with the IDs above"),
+                (file, "0 jobs ended", "with the IDs from `muster list`.*submit the jobs again")):
             with self.subTest(words):
                 terminal = Terminal(self.cluster, *words)
                 terminal.wait_for(waits)

@@ -65,7 +65,7 @@ class ShardsCase(WebCase):
         answer in the first second."""
         def answer_if_complete():
             answer = self.muster(*self.broker_flag(), *words, **more)
-            return "missing from this result" not in answer.err and answer
+            return "results do not include" not in answer.err and answer
         return wait_for(answer_if_complete, "all brokers")
 
     def job_args_in(self, shard):

@@ -110,7 +110,7 @@ class Unusual(Case):
         self.broker.planned = [[STALE] * 512]
         self.broker.then = wire.nested("SCHEDULE", name="tick", queue="default", kind="work",
                                        every_s=2)
-        self.assertIn("was changed in the meantime", self.fill(status=5).err)
+        self.assertIn("was changed during the backfill", self.fill(status=5).err)
         self.assertEqual(len(self.broker.fires), 1)
 
     def test_trigger(self):

@@ -82,7 +82,8 @@ class Put(Schedules):
         refused = self.put("poll", status=1)
         self.assertEqual((refused.out, refused.err),
                          ("", "muster: schedule poll belongs to team.yaml; use another name, "
-                              "or delete the existing schedule (muster schedule delete poll)\n"))
+                              "or delete the existing schedule with "
+                              "`muster schedule delete poll`\n"))
         self.assertEqual(self.put("poll", "--json", status=1).error()["code"], "owned")
         self.assertEqual(self.schedule("poll")["source"], "team.yaml")
 
@@ -222,7 +223,8 @@ class Told(Schedules):
         self.assertRegex(self.muster("schedule", "list").out,
                          rf"(?m)^tick +every 1s +{UTC} +{UTC} +skipped +work +default +cli$")
         self.muster("pause", "default")
-        self.assertIn(f"last run of tick is waiting in a paused queue: muster show {last['job']}",
+        self.assertIn("last run of tick is waiting in a paused queue; "
+                      f"see `muster show {last['job']}`",
                       run_in_terminal(self.cluster, 100, "schedule", "list",
                                       stderr=subprocess.STDOUT)[0])
         self.muster("resume", "default")
@@ -267,7 +269,7 @@ class Acts(Schedules):
         scheduler = self.cluster.start_muster("scheduler", "scheduler", path)
         scheduler.wait_ready(r"^muster scheduler: ready entries=1$")
         said = self.muster("schedule", "delete", "poll").out
-        self.assertRegex(said, r"^poll deleted; .* file of source team\.yaml, .* again ")
+        self.assertRegex(said, r"^poll deleted; .* file for source team\.yaml, .* again ")
         self.assertEqual(self.listed(), [])
         scheduler.signal(signal.SIGHUP)
         wait_for(self.listed, "it is there again")
@@ -283,11 +285,11 @@ class Acts(Schedules):
         self.put("mine")
         done = self.muster("schedule", "delete", "--source", "team.yaml")
         self.assertEqual(done.out.splitlines(), [f"{name} deleted" for name in names])
-        self.assertIn("the file for source team.yaml will create them again", done.err)
+        self.assertIn("the file for source team.yaml will create these schedules again", done.err)
         self.assertEqual([one["name"] for one in self.listed()], ["mine"])
         done = self.muster("schedule", "delete", "--source", "team.yaml", status=3)
         self.assertEqual((done.out, done.err),
-                         ("", "muster: the source team.yaml has no schedules\n"))
+                         ("", "muster: no schedules found for source team.yaml\n"))
         self.assertIn("its base name: team.yaml",
                       self.muster("schedule", "delete", "--source", "etc/team.yaml", status=3).err)
         for words in ([], ["mine", "--source", "cli"]):

@@ -66,7 +66,7 @@ class Schedulers(BullmqCase):
     def test_fields_that_would_have_no_effect_are_refused(self):
         for fields, text in (({"every": "5m", "offset": "5m"}, "must be shorter"),
                              ({"every": "5m", "offset": "1500ms"}, "whole number of seconds"),
-                             ({"cron": "@daily", "offset": "1s"}, "offset needs every"),
+                             ({"cron": "@daily", "offset": "1s"}, "`offset` requires `every`"),
                              ({"every": "5m", "overlap": "allow", "ignore_started": True}, "skip")):
             answer = self.ask("PUT", "/v1/schedules/s", {"kind": "x", **fields})
             self.assertEqual(answer.status, 400, answer)

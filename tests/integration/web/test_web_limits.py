@@ -15,7 +15,7 @@ WRONG = (
     ("", "must be an object"),
     ("[1]", "must be an object"),
     ("{", "line 1"),
-    ({"concurrency": 1}, "needs queue or kind"),
+    ({"concurrency": 1}, "needs the queue or kind option"),
     ({"queue": "q"}, "nothing to set"),
     ({"queue": "q", "kind": "k", "concurrency": 1}, "not both"),
     ({"queue": "q q", "concurrency": 1}, "not a valid name"),

@@ -68,7 +68,8 @@ class Schedules(Changes, WebCase):
         self.put(SHOP, {"old": DAILY})
         for change, said in (
                 ({"cron": "0 25 * * *"}, "cron: "), ({"timezone": "Mars/Olympus"}, "timezone: "),
-                ({"every": "1h"}, "use either every or cron"), ({"kind": None}, "kind is required"),
+                ({"every": "1h"}, "use either `every` or `cron`"),
+                ({"kind": None}, "`kind` is required"),
                 ({"tz": "UTC"}, 'unknown field "tz"; did you mean "timezone"?'),
                 ({"unique_key": "k"}, "unique_key is not allowed"),
                 ({"queue": True}, "queue must be a string"),
@@ -117,7 +118,7 @@ class Schedules(Changes, WebCase):
             self.assertEqual("is also used by applications" in scheduler.log(), bool(flags))
             scheduler.stop()
         self.assertIn("the application may create it", self.muster("schedule", "delete", "a").out)
-        self.assertIn("the application may create them",
+        self.assertIn("an application, which may create them",
                       self.muster("schedule", "delete", "--source", "app/shop").err)
 
 

@@ -146,7 +146,7 @@ class Dev(UpCase):
         dev = self.start_without_waiting("dev", *ANY_PORT)
         self.wait_printed(dev, r"muster.yaml:\d:\d: (.|\n)*waiting for muster.yaml")
         self.save_file("muster.yaml", f"broker: {{store: 'postgresql:///jobs?host={self.folder}'}}")
-        self.wait_printed(dev, "dev does not use the `store`")
+        self.wait_printed(dev, "`muster dev` does not use the `store`")
         (self.folder / "muster.yaml").unlink()
         self.wait_ready(dev)
         for name in "aba":

@@ -38,7 +38,7 @@ class Drain(Case):
         self.wait_handled("start", job)
         self.cluster.start_worker(kinds=GATE, name="second")
         self.assertRegex(self.muster("workers", "drain", "first").out,
-                         r"^first \(session [0-9a-f]{16}\) draining: 1 job still runs\n$")
+                         r"^first \(session [0-9a-f]{16}\) draining: 1 job still running\n$")
         self.assertEqual(self.submit_and_list_workers_used(), {"second"})
         shown = self.find_worker()
         self.assertEqual((shown["state"], shown["drained"], shown["running"], shown["jobs"]),
@@ -110,7 +110,7 @@ class Drain(Case):
                           if one["name"] == "twin" and one["session"] != session})
         for who, near in (("twim", "twin"), (session[:6], session), ("nobody-at-all", None)):
             answer = self.muster("workers", "drain", who, status=3)
-            self.assertIn(f"{who}: no connected worker has this name", answer.err)
+            self.assertIn(f"no connected worker is named {who}", answer.err)
             self.assertEqual(f'did you mean "{near}"?' in answer.err, near is not None)
         self.muster("workers", "drain", "two words", status=2)
         self.muster("workers", "drain", status=2)

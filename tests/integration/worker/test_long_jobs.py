@@ -127,7 +127,7 @@ class OlderWorker(Case):
             job = self.submit(kind, "--stall=5m")
             self.assertEqual(worker.expect("JOBS").stalls_ms, [300_000])
             self.assertEqual(self.show(job)["unwatched"], unwatched)
-            said = "its worker is older and does not watch stall"
+            said = "the worker is too old to enforce the stall option"
             self.assertEqual(said in self.muster("show", job).out, bool(unwatched))
 
 

@@ -177,7 +177,7 @@ class Up(UpCase):
         self.save_file("jobs.ts", "")
         dev = self.start_without_waiting("dev", "jobs.ts")
         self.assertEqual(dev.wait(), 2)
-        self.assertIn("running a file of jobs comes with the libraries", dev.log())
+        self.assertIn("running source files comes with the client libraries", dev.log())
         self.save_file("muster.yaml", "worker: {command: ./work}")
         self.wait_printed(self.start("up", *ANY_PORT),
                           "no worker started: `worker` in muster.yaml has no")

@@ -190,7 +190,7 @@ class Commands(UpCase):
         old = self.start(*words, before=self.enter, cwd="/")
         new = self.start_without_waiting(*words, before=self.enter)
         self.wait_printed(new, "muster web: standby")
-        self.assertRegex(self.error_of("health"), "refused; the local muster up is a standby")
+        self.assertRegex(self.error_of("health"), "refused; the local `muster up` is a standby")
         old.stop()
         self.wait_ready(new)
         self.wait_printed(self.start_without_waiting(*words, before=self.enter), "web: standby")

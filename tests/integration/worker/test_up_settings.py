@@ -38,7 +38,7 @@ class Settings(UpCase):
         before = len(up.log())
         up.signal(signal.SIGHUP)
         wait_for(lambda: "SIGHUP: nothing to replace" in up.log()[before:], up.log)
-        warnings = re.findall(r"restart muster up .* `(\w+)`: (.*)", up.log()[before:])
+        warnings = re.findall(r"restart `muster up` .* `(\w+)`: (.*)", up.log()[before:])
         return {section: set(keys.split(", ")) for section, keys in warnings}
 
     def test_every_setting_is_named_without_its_value(self) -> None:

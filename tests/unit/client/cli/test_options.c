@@ -96,7 +96,8 @@ static void test_past_times(void **state)
     assert_int_equal(time_parse("2026-12-22T22:30:00Z", &now), 0);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         if (relative_time_parse(cases[i].text, now, &at, why)) {
-            if (cases[i].time || !strstr(why, "is not a time such as 13:00, yesterday, 90m or"))
+            if (cases[i].time ||
+                !strstr(why, "is not a valid time; use a value such as 13:00, yesterday, 90m or"))
                 fail_msg("%s: %s", cases[i].text, why);
             continue;
         }

@@ -123,7 +123,7 @@ static void test_bad_lines(void **state)
         {"{\"kind\":\"k\"}\r{\"kind\":\"k\"}",
          "column 14: unexpected second object; put each job on its own line"},
         {"{\"kind\":\"a b\"}", "kind: \"a b\" is not a valid name"},
-        {"{\"kind\":5}", "kind: not a string"},
+        {"{\"kind\":5}", "kind: must be a string"},
         {"{\u201ckind\u201d:5}",
          "column 2: U+201C (left double quotation mark) is not allowed here"},
         {"{\"kind\":\"k\",\"prioritiy\":3}", "did you mean \"priority\"?"},
@@ -147,7 +147,7 @@ static void test_bad_lines(void **state)
          "for an initial and a maximum delay"},
         {"{\"kind\":\"k\",\"delay\":[5]}", "delay: \"[5]\" is not a duration"},
         {"{\"kind\":\"k\",\"priority\":1.5}", "priority: \"1.5\" is not a number from 0 to 9"},
-        {"{\"kind\":\"k\",\"queue\":true}", "queue: not a string"},
+        {"{\"kind\":\"k\",\"queue\":true}", "queue: must be a string"},
         {"{\"kind\":\"k\",\"backoff\":\"fixed:9s:5s\"}", "the maximum delay (5s) is shorter than"},
         {"{\"kind\":\"k\",\"run_timeout\":\"0s\"}", "run_timeout: must be greater than 0"},
         {"{\"kind\":\"k\",\"kind\":\"k\"}", "duplicate"},
@@ -177,14 +177,14 @@ static void test_plain_rows(void **state)
         const char *text, *why;
     } rows[] = {
         {"{\"id\":1,\"to\":\"ann\"}",
-         "unknown key \"id\"; use muster import, or put the job's data under args: "
+         "unknown key \"id\"; use `muster import`, or put the job's data under args: "
          "{\"args\":{\"id\":1,\"to\":\"ann\"}}"},
         {"{\"kind\":\"k\",\"queue\":\"q\",\"priority\":\"high\",\"to\":19.99}",
-         "unknown key \"to\"; use muster import, or put the job's data under args: "
+         "unknown key \"to\"; use `muster import`, or put the job's data under args: "
          "{\"kind\":\"k\",\"queue\":\"q\",\"args\":{\"priority\":\"high\",\"to\":19.99}}"},
         {"{\"args\":{},\"id\":1}", "unknown key \"id\""},
         {"{\"name\":\"Ann\"}",
-         "unknown key \"name\"; use muster import, or put the job's data under args: "
+         "unknown key \"name\"; use `muster import`, or put the job's data under args: "
          "{\"args\":{\"name\":\"Ann\"}}"},
         {"{\"dealy\":\"1s\"}", "unknown key \"dealy\"; did you mean \"delay\"?"},
         {"{\"priority\":10}", "priority: \"10\" is not a number from 0 to 9"},

@@ -258,7 +258,7 @@ static void test_wrong_options_are_refused(void **state)
         const char *why;
     } rows[] = {
         {{.name = "a b"}, "invalid client name \"a b\""},
-        {{.batch = 600}, "batch: 600 is not between 1 and 512"},
+        {{.batch = 600}, "invalid batch size: 600 is not between 1 and 512"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         muster_client_t *none;

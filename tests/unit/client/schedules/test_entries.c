@@ -214,23 +214,23 @@ static void a_file_may_have_no_entries_but_must_say_so(void **state)
     assert_int_equal(read_text(slice_str("x-base: &b {every: 5m, kind: x}\nschedules: {a: *b}\n")),
                      0);
     assert_int_equal(entries.count, 1);
+    static const char no_key[] =
+        "1:1: the key \"schedules\" is missing; if you have no schedules, write schedules: {}\n";
     static const struct {
         const char *text, *told;
     } cases[] = {
-        {"", "1:1: the key schedules is missing; if you have no schedules, write schedules: {}\n"},
-        {"# all gone\n",
-         "1:1: the key schedules is missing; if you have no schedules, write schedules: {}\n"},
+        {"", no_key},
+        {"# all gone\n", no_key},
         {"schedules:\n", "1:11: schedules must be a map of names to schedules; if you have none, "
                          "write schedules: {}\n"},
-        {"schedules: [a]\n", "1:12: schedules must be a map of names to schedules: schedules: "
-                             "{NAME: {cron: \"0 9 * * *\", kind: ...}}\n"},
-        {"- schedules\n", "1:1: the file must be a map with the key schedules: schedules: {NAME: "
+        {"schedules: [a]\n", "1:12: schedules must be a map of names to schedules, as in "
+                             "schedules: {NAME: {cron: \"0 9 * * *\", kind: ...}}\n"},
+        {"- schedules\n", "1:1: the file must be a map of the form schedules: {NAME: "
                           "{cron: \"0 9 * * *\", kind: ...}}\n"},
         {"a: {cron: 0 9 * * *, class: A}\nb: {every: 5m, class: B}\n",
-         "1:1: unknown key \"a\"; put schedules under the key schedules; any other top-level key "
-         "must begin with x-\n"},
-        {"{}\n",
-         "1:1: the key schedules is missing; if you have no schedules, write schedules: {}\n"},
+         "1:1: unknown key \"a\"; put schedules under the key \"schedules\" (any other top-level "
+         "key must begin with \"x-\")\n"},
+        {"{}\n", no_key},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_int_equal(read_text(slice_str(cases[i].text)), MUSTER_EINVAL);
@@ -240,22 +240,24 @@ static void a_file_may_have_no_entries_but_must_say_so(void **state)
 
 #define NO_DURATION "2:14: e: every must be a duration such as 30s, 5m, 1h30m or 2d, not "
 #define NO_PRIORITY "2:37: e: priority must be a number from 0 to 9, not "
-#define NO_TIME     "2:34: e: start must be a time in whole seconds such as 2030-01-31T09:00:00Z,"
+#define NO_TIME     "2:34: e: start must be a time in whole seconds, such as 2030-01-31T09:00:00Z,"
 
 /* The fields of the one entry `e`, which begin in column 6 of line 2, and what is wrong. */
 static const struct {
     const char *fields, *told;
 } bad_entries[] = {
-    {"{}", "2:3: e: cron or every is required to specify when the schedule runs\n2:3: e: kind is "
-           "required to specify which job to run, such as report.daily"},
-    {"{kind: x}", "2:3: e: cron or every is required to specify when the schedule runs"},
-    {"{every: 5m}", "2:3: e: kind is required to specify which job to run, such as report.daily"},
+    {"{}", "2:3: e: either `cron` or `every` is required to specify when the schedule runs\n2:3: "
+           "e: `kind` is required; it specifies which job to run, such as report.daily"},
+    {"{kind: x}", "2:3: e: either `cron` or `every` is required to specify when the schedule runs"},
+    {"{every: 5m}",
+     "2:3: e: `kind` is required; it specifies which job to run, such as report.daily"},
     {"[a]", "2:6: e: a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
     {"5", "2:6: e: a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
     {"", "2:5: e: a schedule must be a map of fields: {cron: \"0 9 * * *\", kind: ...}"},
-    {"{every: 5m, cron: 0 9 * * *, kind: x}", "2:14: e: use either every or cron, not both"},
-    {"{evry: 5m, kind: x}", "2:3: e: cron or every is required to specify when the schedule "
-                            "runs\n2:7: e: unknown field \"evry\"; did you mean \"every\"?"},
+    {"{every: 5m, cron: 0 9 * * *, kind: x}", "2:14: e: use either `every` or `cron`, not both"},
+    {"{evry: 5m, kind: x}",
+     "2:3: e: either `cron` or `every` is required to specify when the schedule "
+     "runs\n2:7: e: unknown field \"evry\"; did you mean \"every\"?"},
     {"{every: 5m, kind: x, time_zone: UTC}",
      "2:27: e: unknown field \"time_zone\"; did you mean \"timezone\"?"},
     {"{every: 5m, kind: x, maxattempts: 3}",
@@ -305,9 +307,9 @@ static const struct {
     {"{cron: \"0 9 * * 1-5 Asia/Tokyo\", kind: x}",
      "2:26: e: cron: position 13: set the time zone separately; write cron: \"0 9 * * 1-5\" and "
      "timezone: Asia/Tokyo"},
-    {"{cron: \"0 0 9 * * ? 2027\", kind: x}",
-     "2:26: e: cron: position 13: years are not supported; use start and end instead; write "
-     "cron: \"0 0 9 * * ?\""},
+    {"{cron: \"0 0 9 * * ? 2027\", kind: x}", "2:26: e: cron: position 13: years are not "
+                                              "supported; use \"start\" and \"end\" instead; write "
+                                              "cron: \"0 0 9 * * ?\""},
     {"{cron: '', kind: x}", "2:13: e: cron: the expression has 0 fields; it needs 5 (minute, hour, "
                             "day of month, month, day of week), or 6 with seconds first"},
     {"{cron: \"0 9 * * * \xc3\xa9"
@@ -317,7 +319,7 @@ static const struct {
      "2:34: e: timezone: time zone \"Asia/Tokio\" not found in /usr/share/zoneinfo; did you mean "
      "\"Asia/Tokyo\"?"},
     {"{cron: 0 9 * * *, timezone: ../x, kind: x}",
-     "2:34: e: timezone: \"../x\" is not a time zone name such as Europe/Berlin"},
+     "2:34: e: timezone: \"../x\" is not a valid time zone name (such as Europe/Berlin)"},
     {"{cron: 0 9 * * *, timezone: ~, kind: x}", "2:34: e: timezone has no value"},
     {"{cron: 0 9 * * *, timezone: '', kind: x}",
      "2:34: e: timezone must be UTF-8 text of 1 to 64 bytes, not \"\""},
@@ -384,12 +386,12 @@ static const struct {
     {"{every: 5m, kind: x, start: '2026-01-02T00:00:00Z', end: '2026-01-02T00:00:00Z'}",
      "2:63: e: end must be after start"},
     {"{every: 1h, kind: x, start: '2026-01-02T00:00:01Z', end: '2026-01-02T00:59:59Z'}",
-     "2:63: e: the schedule would never run: every does not match any time after its start before "
-     "its end"},
+     "2:63: e: the schedule would never run: `every` does not match any time after its start "
+     "before its end"},
     {"{cron: 0 9 29 2 *, kind: x, end: '2026-01-02T00:00:00Z'}",
-     "2:39: e: the schedule would never run: cron does not match any time before its end"},
+     "2:39: e: the schedule would never run: `cron` does not match any time before its end"},
     {"{cron: 0 9 29 2 *, kind: x, start: '2198-01-02T00:00:00Z'}",
-     "2:3: e: the schedule would never run: cron does not match any time after its start"},
+     "2:3: e: the schedule would never run: `cron` does not match any time after its start"},
     {"{every: 5m, kind: x, paused: yes}", "2:35: e: paused must be true or false, not \"yes\""},
     {"{every: 5m, kind: x, args: [1, .nan]}",
      "2:37: e: args: .nan is not a valid JSON number; put it in quotes to keep it as text"},

@@ -127,8 +127,8 @@ static void faults_name_the_option(void **state)
 {
     (void)state;
     assert_int_equal(READ("a", "--every", "5m"), MUSTER_EINVAL);
-    assert_string_equal(why,
-                        "--kind is required to specify which job to run, such as report.daily");
+    assert_string_equal(
+        why, "`--kind` is required; it specifies which job to run, such as report.daily");
     assert_int_equal(READ("a", "--every", "5m", "--kind", "x", "--run-timeout", "0s"),
                      MUSTER_EINVAL);
     assert_string_equal(why, "--run-timeout must be at least 1ms, not \"0s\"");

@@ -35,7 +35,7 @@ static void progress_bars_are_formatted(void **state)
         "2026-01-01T00:00:42.000Z", "[########............] 42 %  420/1000, about 58s left  rows");
     expect_progress(JOB("running", "{\"done\":null,\"total\":null,\"percent\":0.5,\"text\":null,"
                                    "\"at\":\"2026-01-01T00:00:00.000Z\"}"),
-                    "2026-01-01T00:00:20.000Z", "[....................] 0 %, nothing new for 20s");
+                    "2026-01-01T00:00:20.000Z", "[....................] 0 %, no progress for 20s");
     expect_progress(
         JOB("running", "{\"done\":999,\"total\":1000,\"percent\":99.9,\"text\":null,"
                        "\"at\":\"2026-01-01T00:01:40.000Z\"" FIRST("0.0", "00:00:00.000") "}"),

@@ -192,10 +192,10 @@ static void names_that_are_none(void **state)
                                         "890123456"};
     struct zones *zones = zones_in(NULL);
     for (size_t i = 0; i < COUNT(names); i++)
-        assert_error(zones, names[i], MUSTER_EINVAL, "is not a time zone name");
+        assert_error(zones, names[i], MUSTER_EINVAL, "is not a valid time zone name");
     const struct zone *z;
     assert_int_equal(zones_find(zones, slice_of("UTC\0x", 5), &z), MUSTER_EINVAL);
-    assert_error(zones, "\x1b[2J\n", MUSTER_EINVAL, "\"?[2J?\" is not a time zone name");
+    assert_error(zones, "\x1b[2J\n", MUSTER_EINVAL, "\"?[2J?\" is not a valid time zone name");
     assert_error(zones, "America/New York", MUSTER_EINVAL, "did you mean \"America/New_York\"?");
     assert_error(zones, "localtime", MUSTER_EINVAL, "differs between machines");
     zones_free(zones);
@@ -343,7 +343,8 @@ static void a_file_that_broke_or_went_changes_nothing(void **state)
     write_file("A", "Hello", 5);
     assert_false(zones_reload(zones));
     assert_non_null(
-        strstr(zones_error(zones), "keeping the old rules: it is not a time zone file"));
+        strstr(zones_error(zones),
+               "it is not a time zone file (TZif), or it is incomplete; keeping the old rules"));
     assert_int_equal(hours_of(a), 1);
     assert_false(zones_reload(zones));
     assert_string_equal(zones_error(zones), "");
