@@ -29,7 +29,8 @@ const struct option_row cli_global_rows[] = {
      offsetof(struct cli, server_key), 0, 0},
     {"json", OPTION_FLAG, NULL, "print JSON, including errors", offsetof(struct cli, json), 0, 0},
     {"timeout", OPTION_DURATION, "DURATION",
-     "how long to wait for a response (5s; 60s for files of jobs; no limit when waiting for jobs)",
+     "how long to wait for a response (5s; 60s when submitting a file; no limit when waiting for "
+     "jobs)",
      offsetof(struct cli, timeout), 0, DELAY_MAX_MS},
     {"no-color", OPTION_FLAG, NULL, "disable colors (or set $NO_COLOR)",
      offsetof(struct cli, no_color), 0, 0},
@@ -191,11 +192,11 @@ int cli_reply_error(const struct cli *cli, int error, const muster_reply_t *repl
         return cli_error(cli, error, "%s: %s", absent ? absent : cli->broker,
                          *why ? why : err_text(error));
     if (error == MUSTER_EDENIED && !*text)
-        text = cli->secured
-                   ? handshake_text(HANDSHAKE_REFUSED, true)
-                   : "this is the backend, where workers connect; clients connect to the frontend";
+        text = cli->secured ? handshake_text(HANDSHAKE_REFUSED, true)
+                            : "this is the backend address, which is for workers; clients must "
+                              "connect to the frontend";
     if (error == MUSTER_EUNKNOWN_TYPE && !*text)
-        text = "this broker is too old for this command; upgrade it";
+        text = "the broker is too old for this command; upgrade it";
     if (status == EXIT_USAGE)
         status = EXIT_REFUSED; /* this comes from the broker, not the command line */
     return cli_error_code(cli, status, *code ? code : err_code(error), "%s%s%s", about,

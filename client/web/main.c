@@ -32,7 +32,7 @@ static void raise_open_file_limit(struct options *o)
     if (o->max_connections + OWN_FILES > limit.rlim_cur) {
         o->max_connections =
             limit.rlim_cur > 2 * OWN_FILES ? limit.rlim_cur - OWN_FILES : OWN_FILES;
-        log_line("warn", "the open file limit allows only %llu clients at once",
+        log_line("warn", "the open file limit allows only %llu concurrent clients",
                  (unsigned long long)o->max_connections);
     }
 }

@@ -334,7 +334,7 @@ static int start_submitter(struct bench_cluster *c, const struct bench_load *loa
     if (read_line(c->submitter_output[at], "ready", START_MS, line, sizeof line))
         return 0;
     print_log_tail(c);
-    return cli_error(c->cli, MUSTER_ETIMEOUT, "a submitter did not become ready");
+    return cli_error(c->cli, MUSTER_ETIMEOUT, "a submitter process failed to start");
 }
 
 static void end_submitters(struct bench_cluster *c)
@@ -371,7 +371,7 @@ static int await_submitters(struct bench_cluster *c, struct bench_pushed *ret_pu
         if (!read_line(c->submitter_output[i], "done ", -1, line, sizeof line) ||
             sscanf(line, "done %" SCNu64 " %llu", &one.begun_us, &one.refused) != 2) {
             print_log_tail(c);
-            return cli_error(c->cli, MUSTER_EIO, "a submitter exited before it finished");
+            return cli_error(c->cli, MUSTER_EIO, "a submitter process exited unexpectedly");
         }
         if (one.begun_us < ret_pushed->begun_us)
             ret_pushed->begun_us = one.begun_us;
@@ -457,8 +457,8 @@ int bench_cluster_init(const struct cli *cli, struct bench_cluster *c, const cha
         return cli_usage(cli, "bench", "cannot use --data %s: %s", parent, strerror(errno));
     if ((unsigned long)fs.f_type == TMPFS_TYPE || (unsigned long)fs.f_type == RAMFS_TYPE)
         return cli_error_code(cli, EXIT_REFUSED, "tmpfs",
-                              "%s is in memory, which would distort the results; use --data to "
-                              "choose a directory on disk",
+                              "%s is on an in-memory file system, which would distort the results; "
+                              "use --data to choose a directory on disk",
                               parent);
     guard(c);
     if ((size_t)snprintf(c->folder, sizeof c->folder, "%s/muster-bench-XXXXXX", parent) >=

@@ -103,8 +103,9 @@ static int follow(struct cli *cli, const char *directory, uint64_t token)
         uint64_t passed_ms = clock_ms() - begun_ms, hold_ms = bar.shown ? HOLD_SHOW_MS : HOLD_MS;
         if (passed_ms >= wait_ms) {
             progress_clear(&bar);
-            return cli_error(cli, MUSTER_ETIMEOUT,
-                             "the backup has not finished yet; it is still running on the broker");
+            return cli_error(
+                cli, MUSTER_ETIMEOUT,
+                "timed out waiting for the backup, which is still running on the broker");
         }
         if (hold_ms > wait_ms - passed_ms)
             hold_ms = wait_ms - passed_ms;

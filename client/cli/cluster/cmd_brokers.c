@@ -131,7 +131,7 @@ static int report_old_broker_resumed(const struct cli *cli, const json_t *after)
 {
     bool connected = json_is_number(json_object_get(after, "standby_lag_s"));
     return cli_error(cli, MUSTER_ENOTFOUND,
-                     "%s is active again because the standby %s; see its log",
+                     "%s is active again because the standby %s; check both brokers' logs",
                      host_from_stats(after), connected ? "is lagging behind" : "has disconnected");
 }
 
@@ -156,9 +156,10 @@ static int report_handover_outcome(const struct cli *cli, const json_t *before, 
     if (!after)
         return report_no_answer_after_handover(cli, before);
     if (epoch_from_stats(after) == epoch_from_stats(before))
-        return cli_error(cli, MUSTER_ETIMEOUT,
-                         "%s has not handed over yet; run `muster brokers` to check its status",
-                         host_from_stats(before));
+        return cli_error(
+            cli, MUSTER_ETIMEOUT,
+            "%s has not handed over to the standby yet; run `muster brokers` to check its status",
+            host_from_stats(before));
     if (json_is_false(json_object_get(after, "took_over")) &&
         strcmp(host_from_stats(after), host_from_stats(before)) == 0)
         return report_old_broker_resumed(cli, after);

@@ -21,7 +21,7 @@ static const struct option_row rows[] = {
     {"queue", OPTION_TEXT, "PATTERNS",
      "comma-separated queues that the key may use, such as mail,report.* (all)",
      offsetof(struct keygen_values, queues), 0, 0},
-    {"out", OPTION_TEXT, "FILE", "file for the secret key (NAME.key)",
+    {"out", OPTION_TEXT, "FILE", "file to write the secret key to (NAME.key)",
      offsetof(struct keygen_values, out), 0, 0},
     {0},
 };

@@ -66,7 +66,7 @@ static int ask_and_append_rows(const struct cli *cli, struct ask a, json_t *rows
     if (json_is_array(body) ? json_array_extend(rows, body) : json_array_append(rows, body))
         status = error ? cli_reply_error(cli, error, reply, "") : cli_unreadable(cli);
     if (error && a.whom == ASK_EVERYBODY && brokers_endpoint_at(cli->client, 1))
-        cli_remark(cli, "the limit may have changed on only some brokers; rerun the command");
+        cli_remark(cli, "the limit may not have been updated on all brokers; rerun the command");
     json_decref(body);
     muster_reply_destroy(&reply);
     return status;
@@ -269,7 +269,7 @@ static const struct option_row groups_rows[] = {
      0},
     {"limited", OPTION_FLAG, NULL, "only groups that have their own limits or a hold",
      offsetof(struct groups_values, limited), 0, 0},
-    {"limit", OPTION_COUNT, "N", "maximum number of groups (100)",
+    {"limit", OPTION_COUNT, "N", "maximum number of groups to list (100)",
      offsetof(struct groups_values, limit), 1, 100000},
     {"after", OPTION_TEXT, "GROUP", "only names after this one",
      offsetof(struct groups_values, after), 0, 0},
@@ -315,8 +315,8 @@ static int run_list_groups(struct cli *cli, const void *values, char **args, int
         list_pages_print_more_hint(cli, &list, "group");
     else if (!status && !json_array_size(rows) && cli->terminal &&
              !queue_report_if_missing(cli, args[0]))
-        cli_note(cli, "no groups; a group is listed while it has waiting or running jobs, limits "
-                      "of its own, or a hold");
+        cli_note(cli, "no groups found; a group is listed only while it has waiting or running "
+                      "jobs, its own limits, or a hold");
     json_decref(rows);
     return status;
 }

@@ -80,7 +80,7 @@ struct list_values {
 static const struct option_row list_rows[] = {
     {"state", OPTION_TEXT, "STATE", "open, running, parked, failed or completed",
      offsetof(struct list_values, state), 0, 0},
-    {"limit", OPTION_COUNT, "N", "maximum number of batches (100)",
+    {"limit", OPTION_COUNT, "N", "maximum number of batches to list (100)",
      offsetof(struct list_values, limit), 1, 100000},
     {"after", OPTION_NAME, "BATCH", "only names after this one",
      offsetof(struct list_values, after), 0, 0},

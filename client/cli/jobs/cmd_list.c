@@ -32,7 +32,7 @@ static const struct option_row list_rows[] = {
     {"ended", OPTION_FLAG, NULL,
      "only jobs that have ended; --since and --until apply to the end time",
      offsetof(struct list_values, ended), 0, 0},
-    {"limit", OPTION_COUNT, "N", "maximum number of jobs (100)",
+    {"limit", OPTION_COUNT, "N", "maximum number of jobs to list (100)",
      offsetof(struct list_values, limit), 1, 1000000000},
     {"after", OPTION_TEXT, "ID", "only IDs above this one", offsetof(struct list_values, after), 0,
      0},

@@ -266,7 +266,7 @@ static int on_missing_attempt(struct log_reader *r, const struct log_part *p)
 static void explain_empty_log(const struct log_reader *r, const struct log_part *p)
 {
     const char *why = !p->outcome.len                ? "is running but has not logged anything yet"
-                      : slice_is(p->outcome, "lost") ? "has no log, because its worker was lost"
+                      : slice_is(p->outcome, "lost") ? "has no log because its worker was lost"
                                                      : "has logged nothing";
     if (!r->known && !r->cli->json)
         cli_remark(r->cli, "attempt %" PRIu32 " of job %s %s", p->attempt, r->id_text, why);

@@ -320,7 +320,7 @@ int jobs_add(struct jobs_out *out, const muster_reply_t *reply, const uint64_t *
     struct field_list jobs = field_list_of(reply);
     if (!jobs.left.data || (ids && jobs.count != count))
         return cli_error(out->cli, MUSTER_EPROTO,
-                         "the broker's response does not include these jobs");
+                         "the broker's response does not include the requested jobs");
     for (uint32_t i = 0; jobs.count; i++) {
         struct slice entry;
         int error;

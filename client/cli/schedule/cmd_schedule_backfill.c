@@ -229,9 +229,8 @@ static void tell_bounds(const struct filling *f, uint64_t to_ms)
         cli_note(f->cli, "backfilling only up to the broker's current time, %s", text);
     time_format(f->run.remembered_ms, text);
     if (f->from_ms < f->run.remembered_ms && !f->cli->json)
-        (void)fprintf(
-            stderr, "muster: the history begins at %.19sZ; runs from before that may be repeated\n",
-            text);
+        (void)fprintf(stderr,
+                      "muster: the history begins at %.19sZ; earlier runs may be repeated\n", text);
 }
 
 static int run_with(struct filling *f, const struct backfill_values *v)

@@ -16,7 +16,7 @@ struct history_values {
 static const struct option_row rows[] = {
     {"from", OPTION_TIME, "TIME", "omit runs before this time",
      offsetof(struct history_values, from), 0, 0},
-    {"limit", OPTION_COUNT, "N", "maximum number of lines (100)",
+    {"limit", OPTION_COUNT, "N", "maximum number of lines to show (100)",
      offsetof(struct history_values, limit), 1, LIMIT_MAX},
     {0},
 };

@@ -65,7 +65,7 @@ void schedule_tell_overdue(const struct cli *cli, uint64_t count, uint64_t longe
     table_duration(text, sizeof text, (double)longest_ms);
     (void)fflush(stdout);
     (void)fprintf(stderr,
-                  "muster: %" PRIu64 " schedule%s overdue, by up to %s: is a muster scheduler "
-                  "running?\n",
+                  "muster: %" PRIu64
+                  " schedule%s overdue by up to %s; is a muster scheduler running?\n",
                   count, count == 1 ? " is" : "s are", text);
 }

@@ -32,7 +32,7 @@ static struct key_holder fetch_key_holder(const struct cli *cli, uint64_t id)
 static const char *describe_key_holder_state(const struct key_holder *h)
 {
     if (h->error == MUSTER_EGONE || h->error == MUSTER_ENOTFOUND)
-        return "finished, and no longer kept";
+        return "finished and no longer retained";
     return h->error ? "state unknown" : h->stopping ? "stopping" : h->state;
 }
 

@@ -38,7 +38,7 @@ void rerun_hint_with_replaced_word(const struct cli *cli, const char *old, const
             append_quoted_word(&line, word);
     }
     if (line.error)
-        (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s, with your other options",
+        (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s (plus your other options)",
                        strcmp(instead, "-") == 0 ? "--file -" : instead);
     else
         (void)snprintf(out, RERUN_HINT_BYTES, "%.*s", (int)line.len, (const char *)line.data);

@@ -307,7 +307,7 @@ static int end_batch(struct bulk *b)
     if (b->batch_ended)
         submit_explain_closed_batch(b->cli, v->asked[JOB_OPTION_batch]);
     if (v->then && b->refusals.count)
-        cli_remark(b->cli, "the --then job (%s) was not submitted, because some lines were refused",
+        cli_remark(b->cli, "the --then job (%s) was not submitted because some lines were refused",
                    v->then);
     return v->then && !b->refusals.count ? submit_then_job(b->cli, v, b->members, &b->then_id) : 0;
 }

@@ -91,8 +91,8 @@ int addresses_check_ports_free(const struct up *up)
     if (!port)
         return 0;
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
-                          "port %u is in use, perhaps by another muster instance; stop it, or "
-                          "choose another port with --listen 127.0.0.1:%u",
+                          "port %u is in use, perhaps by another muster instance; stop that "
+                          "process, or choose another port with --listen 127.0.0.1:%u",
                           port, WEB_PORT + 10);
 }
 

@@ -104,8 +104,8 @@ static int check_args_and_prepare_start(struct up *up, char **words, int count)
         return EXIT_USAGE;
     if (clients_lack_key(up))
         return cli_error(up->cli, MUSTER_EINVAL,
-                         "the broker has a key, so the other components need keys too: set `key` "
-                         "and `server-key` under `web` and `worker` in %s",
+                         "the broker has a key configured, so the other components need keys too; "
+                         "set `key` and `server-key` under `web` and `worker` in %s",
                          up->config.path);
     return data_dir_open(up);
 }

@@ -93,10 +93,10 @@ static int lock_directory(struct up *up)
         return 0;
     (void)!read(up->lock_fd, holder, sizeof holder - 1);
     return cli_error_code(up->cli, EXIT_FAILURE, err_code(MUSTER_EINUSE),
-                          "%s is in use by %s: stop that process, or start a separate instance "
+                          "%s is in use by %s; stop that process, or start a separate instance "
                           "with --data DIR --listen HOST:PORT%s",
                           up->data, *holder ? holder : "another muster instance",
-                          up->dev ? "" : "; to wait for it, add --standby");
+                          up->dev ? "" : ". To wait until the directory is free, add --standby");
 }
 
 static int create_and_lock_directory(struct up *up, const char *path)
@@ -192,7 +192,7 @@ static int load_or_create_token(struct up *up)
         return 0;
     int status = create_and_save_admin_token(up);
     if (!status && !up->dev)
-        dev_log(up, "info", "created a token for the web page and the HTTP API; it is in %s",
+        dev_log(up, "info", "created a token for the web page and the HTTP API and saved it in %s",
                 data_dir_file_path(up, plain_token_file_name(up), path));
     return status;
 }

@@ -17,7 +17,7 @@ static bool read_config(struct up *up)
     bool quiet = up->parts[PART_SCHEDULER].state == PART_READY;
     up->config_broken = !config_file_read(&up->config, up->cli, quiet);
     if (up->config_broken && !quiet)
-        dev_log(up, "warn", "waiting for %s to be corrected", up->config.path);
+        dev_log(up, "warn", "waiting for %s to be fixed", up->config.path);
     return !up->config_broken;
 }
 

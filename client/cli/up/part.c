@@ -131,8 +131,8 @@ static int check_settings(struct up *up)
             continue;
         if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM)
             return cli_error_code(up->cli, EXIT_FAILURE, "not_started",
-                                  "%s did not finish checking its settings in %d s; make sure that "
-                                  "its files can be read",
+                                  "%s did not finish checking its settings within %d s; make sure "
+                                  "that the configured files are readable",
                                   rows[id].name, CHECK_SECONDS);
         if (means_wrong_settings(id, WEXITSTATUS(status)))
             return cli_error(up->cli, MUSTER_EINVAL, "%s has invalid settings", rows[id].name);
@@ -154,9 +154,10 @@ void part_recheck_standby(struct up *up)
 void part_begin_standby(struct up *up)
 {
     if (up->parts[PART_WORKER].pid)
-        dev_log(up, "warn",
-                "the broker is now a standby, and this worker cannot report to another one, so its "
-                "running jobs may run twice; for failover, run musterd and the workers separately");
+        dev_log(
+            up, "warn",
+            "the broker is now a standby. This worker cannot switch to the active broker, so jobs "
+            "in progress may run twice. For failover, run musterd and the workers separately");
     if (!up->stood_by && has_unchecked_parts(up)) {
         int status = check_settings(up);
         part_quit_on_error(up, status ? status : address_listen_for_standby(up));
@@ -351,7 +352,7 @@ static void give_up_on_part(struct up *up, enum part_id id, int status)
     }
     status = cli_error_code(up->cli, wrong ? EXIT_USAGE : EXIT_FAILURE, "not_started",
                             "%s did not start%s%s%s%s", rows[id].name,
-                            in_file ? "; its settings are under `" : "",
+                            in_file ? "; check the settings under `" : "",
                             in_file ? section_names[rows[id].section] : "", in_file ? "` in " : "",
                             in_file ? up->config.path : "");
     part_quit_on_error(up, status);

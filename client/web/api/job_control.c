@@ -79,7 +79,7 @@ void web_run_now(struct request *r)
 static void on_retry_reply(struct request *r, int error, muster_reply_t *reply)
 {
     answer_job_or_conflict(r, error, reply, retry_success_states(reply),
-                           "a job cannot be retried if it has not failed or if it has expired");
+                           "only failed jobs that have not expired can be retried");
 }
 
 /* Chooses the action of a retry. With state=parked, jobs that wait for their next attempt stay as
@@ -97,8 +97,7 @@ static bool parse_retry_params(struct request *r, enum muster_parked_action *ret
     if (new_keys && !from_start)
         answer_problem(r, MUSTER_EINVAL, "new_keys requires from_start=true");
     else if (state && strcmp(state, "parked") != 0)
-        answer_problem(r, MUSTER_EINVAL, "if given, state must be \"parked\", not \"%.100s\"",
-                       state);
+        answer_problem(r, MUSTER_EINVAL, "state must be \"parked\", not \"%.100s\"", state);
     else
         return true;
     return false;

@@ -380,8 +380,8 @@ static void on_export_reply(struct request *r, int error, muster_reply_t *reply)
     }
     if (lacking.len)
         answer_problem(r, MUSTER_ESTATE,
-                       "cannot export job %.*s: it has finished, and its args were null or were "
-                       "not kept (see the retain-args setting)",
+                       "cannot export job %.*s: its args were null or were not kept after it "
+                       "finished (see the retain-args setting)",
                        SLICE_FMT(lacking));
     else if (lines.error)
         answer_problem(r, lines.error, "%s", "");

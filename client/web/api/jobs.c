@@ -171,7 +171,7 @@ static bool parse_search_params(struct request *r, struct client_search *ret)
 {
     ret->text = http_param(r, "text");
     if (ret->text && !client_search_fits(ret->text)) {
-        answer_problem(r, MUSTER_EINVAL, "the search text must be at most %d words and %d bytes",
+        answer_problem(r, MUSTER_EINVAL, "the search text must not exceed %d words or %d bytes",
                        TEXT_SEARCH_WORDS, TEXT_SEARCH_BYTES - 1);
         return false;
     }

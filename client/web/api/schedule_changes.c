@@ -145,7 +145,7 @@ static int check_conflict_or_mark_obsolete(void *request, const struct schedule_
         return 0;
     if (!reached) {
         (void)snprintf(c->why, sizeof c->why,
-                       "this token has no access to the queue used by schedule %s", name);
+                       "this token does not have access to the queue used by schedule %s", name);
         admission_log_refusal(r, c->why);
         return MUSTER_EDENIED;
     }
@@ -174,8 +174,10 @@ static void on_stored_reply(struct request *r, int error, muster_reply_t *reply)
     bool is_new = error == MUSTER_ENOTFOUND;
     error = error ? error : schedules_page_read(reply, r->web->zones, &reader, &c->cursor);
     if (error == MUSTER_EOWNED)
-        answer_problem(r, error, "%s, not %s; change it there, or use another name", c->why,
-                       c->source);
+        answer_problem(
+            r, error,
+            "%s, not %s; update the schedule in the source that owns it, or use another name",
+            c->why, c->source);
     else if (*c->why)
         answer_problem(r, error, "%s", c->why);
     else if (error && !is_new)

@@ -283,7 +283,7 @@ static void continue_trigger(struct request *r, enum trigger_step step)
         break;
     case TRIGGER_FULL:
         answer_problem(r, MUSTER_EFULL,
-                       "the broker has no room for the job; see `muster health` for the reason");
+                       "the broker has no room for the job; run `muster health` for details");
         break;
     case TRIGGER_UNREADABLE:
         answer_broker_error(r, MUSTER_EPROTO, NULL, "");

@@ -250,10 +250,10 @@ static bool check_queue_and_schedule_scope(const struct access_request *r, struc
             first, token->schedules.count > 1 ? " ..." : "");
     }
     if (r->schedule.len && !access_covers(&token->schedules, r->schedule))
-        return set_denial_verdict(v, 403, "the token %s has no access to the schedule %.*s",
+        return set_denial_verdict(v, 403, "the token %s does not have access to the schedule %.*s",
                                   token->name, SLICE_FMT(r->schedule));
     if (r->queue.len && !access_covers(&token->queues, r->queue))
-        return set_denial_verdict(v, 403, "the token %s has no access to the queue %.*s",
+        return set_denial_verdict(v, 403, "the token %s does not have access to the queue %.*s",
                                   token->name, SLICE_FMT(r->queue));
     return true;
 }
@@ -331,11 +331,11 @@ int access_check_server_exposure(const struct access_rules *rules, const struct 
             "public-url: invalid URL \"%s\"; expected a URL such as https://jobs.example.org",
             rules->public_url);
     else if (rules->open && !is_local_address(address))
-        (void)snprintf(why, why_size, "accepting remote connections requires tokens: %s, and %s",
+        (void)snprintf(why, why_size, "accepting remote connections requires tokens; %s, and %s",
                        make, use);
     else if (rules->open && rules->public_url && !url_is_loopback(rules->public_url))
         (void)snprintf(why, why_size,
-                       "public-url: %s is not a local address, so tokens are required: %s, and %s",
+                       "public-url: %s is not a local address, so tokens are required; %s, and %s",
                        rules->public_url, make, use);
     else
         return 0;

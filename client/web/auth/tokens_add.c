@@ -136,10 +136,10 @@ int tokens_append_to_file(const char *path, const struct token *token, char *why
     if (!error)
         error = tokens_read_allow_empty(a.path, &existing, why, why_size);
     if (!error && strmap_get(&existing->by_name, slice_str(token->name))) {
-        (void)snprintf(
-            why, why_size,
-            "%s already has a token named %s; use another name, or delete its line first", path,
-            token->name);
+        (void)snprintf(why, why_size,
+                       "%s already has a token named %s; use another name, or remove the existing "
+                       "token from the file first",
+                       path, token->name);
         error = MUSTER_EINUSE;
     }
     if (!error)

@@ -476,7 +476,7 @@ bool follow_parse_params(struct request *r, uint64_t *ret_id, bool *ret_logs, bo
         !param_flag(r, "brief", ret_brief))
         return false;
     if (*ret_logs && r->grant.job) {
-        answer_problem(r, MUSTER_EDENIED, "a watch token has no access to the job's log");
+        answer_problem(r, MUSTER_EDENIED, "a watch token does not have access to the job's log");
         return false;
     }
     return true;

@@ -251,7 +251,8 @@ static void warn_if_overdue(struct calendar_sampler *s, const struct schedule_st
         return;
     s->warned = s->reading;
     log_line("warn",
-             "schedule %.*s is overdue: no scheduler is running it; start `muster scheduler`",
+             "schedule %.*s is overdue: no scheduler is handling this schedule; "
+             "start `muster scheduler`",
              SLICE_FMT(status->stored.name));
 }
 

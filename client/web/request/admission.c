@@ -43,11 +43,11 @@ void admission_reload_tokens(struct web *w)
     struct tokens *newer;
     char why[700] = "out of memory";
     if (!w->options.tokens) {
-        log_line("info", "SIGHUP: nothing to reload, because no tokens file is set");
+        log_line("info", "SIGHUP: nothing to reload because no tokens file is set");
         return;
     }
     if (tokens_load(w->options.tokens, &newer, why, sizeof why)) {
-        log_line("error", "cannot reload the tokens, keeping the current ones: %s", why);
+        log_line("error", "cannot reload the tokens (keeping the current ones): %s", why);
         return;
     }
     tokens_replace(w->rules.tokens, &newer);

@@ -55,7 +55,7 @@ int job_batch_scope_check(struct job_batch_scope *s, const struct request *r, st
     }
     if (s->error == MUSTER_EDENIED) {
         (void)snprintf(why, why_size,
-                       "the job refers to a batch in a queue that the token %s has no access to",
+                       "the job refers to a batch in a queue that the token %s cannot access",
                        grant_token_name(&r->grant));
         admission_log_refusal(r, why);
     }

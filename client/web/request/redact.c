@@ -488,11 +488,11 @@ int redact_check_input(struct slice value, char *why, size_t why_size)
     if (!key.len)
         return 0;
     (void)snprintf(why, why_size,
-                   "the key %.*s contains " REDACT_TEXT ", a placeholder from `muster web --hide`; "
-                   "send the real value instead. To see it, run `muster show ID` or "
-                   "`muster schedule show NAME`. If the job was removed while waiting, "
-                   "`muster list --state cancelled` lists it for as long as the broker keeps "
-                   "finished jobs",
+                   "the key %.*s contains " REDACT_TEXT
+                   ", a placeholder from `muster web --hide`; send the real value instead. To look "
+                   "up the value, run `muster show ID` or `muster schedule show NAME`. If the job "
+                   "was removed while waiting, you can find it with `muster list --state "
+                   "cancelled` as long as the broker retains finished jobs",
                    SLICE_FMT(key));
     return MUSTER_EINVAL;
 }

@@ -16,7 +16,7 @@ bool token_scope_allows_queue(const struct request *r, struct slice queue, char 
 {
     if (grant_reaches_queue(&r->grant, queue))
         return true;
-    (void)snprintf(why, why_size, "the token %s has no access to the queue %.*s",
+    (void)snprintf(why, why_size, "the token %s does not have access to the queue %.*s",
                    grant_token_name(&r->grant), SLICE_FMT(queue));
     admission_log_refusal(r, why);
     return false;
@@ -47,7 +47,7 @@ bool token_scope_require_batch(struct request *r, int error, const muster_reply_
     if (!error &&
         access_covers(&r->grant.token->queues, field_text(field_first_entry(reply), "queue")))
         return true;
-    (void)snprintf(why, sizeof why, "this token has no access to the batch's queue");
+    (void)snprintf(why, sizeof why, "this token does not have access to the batch's queue");
     admission_log_refusal(r, why);
     answer_problem(r, MUSTER_EDENIED, "%s", why);
     return false;

@@ -63,7 +63,7 @@ class Duplicates(Case):
             if self.cluster.muster("show", job).status == 3:
                 break
             self.json("submit", "work", "--wait")
-        self.resubmit_and_assert_duplicate(job, "finished, and no longer kept", state=None,
+        self.resubmit_and_assert_duplicate(job, "finished and no longer retained", state=None,
                                            stopping=False)
 
     def test_conflict(self):

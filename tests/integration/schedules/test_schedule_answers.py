@@ -72,7 +72,7 @@ class Unusual(Case):
                 self.broker.pages[-1][0]["schedules"][i]["through"] -= seconds * 1000
         told = self.muster("schedule", "list")
         self.assertRegex(told.out, r"(?m)^late .* owed (?s:.*)^later .* owed (?s:.*)^soon .*Z ")
-        self.assertRegex(told.err, r"^muster: 2 schedules are overdue, by up to \dm\d\ds: is a "
+        self.assertRegex(told.err, r"^muster: 2 schedules are overdue by up to \dm\d\ds; is a "
                                    r"muster scheduler running\?\n$")
         told = self.muster("--json", "schedule", "list")
         self.assertEqual(told.err, "")

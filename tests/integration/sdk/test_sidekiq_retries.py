@@ -30,7 +30,7 @@ class Retries(SidekiqCase):
         self.assertEqual([job["args"]["args"] for job in self.json("list")]
                          .count(["middleware", 0]), 1)
         self.assertEqual(self.json("queues")[0]["failed"], len(expected))
-        self.assertIn("the job was parked without the changes to its args", worker.out())
+        self.assertIn("the job was parked; changes to its args were not saved", worker.out())
 
     def test_the_installed_sidekiq(self):
         self.compare(newer=False)

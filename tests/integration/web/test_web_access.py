@@ -230,8 +230,8 @@ class Reach(TokenCase):
         shop = self.auth_header("shop")
         self.post("/v1/jobs", {"kind": "none", "queue": "shop.b"}, 201, **shop)
         self.post("/v1/jobs", {"kind": "none"}, 403, **shop)
-        self.assertIn('audit: refused order="POST /v1/jobs" text="the token shop has no access '
-                      'to the queue default"', self.web.log())
+        self.assertIn('audit: refused order="POST /v1/jobs" text="the token shop does not have '
+                      'access to the queue default"', self.web.log())
         lines = self.ask("POST", "/v1/jobs/bulk", '{"kind":"none","queue":"shop.b"}\n'
                          '{"kind":"none","queue":"other"}\n', **shop).json_lines()
         self.assertNotIn("error", lines[0])

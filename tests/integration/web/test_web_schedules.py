@@ -184,7 +184,8 @@ class NoScheduler(Changes, WebCase):
         self.clock.set(time.time() + 180)
         wait_for(lambda: self.get("/v1/schedules/a")["owed_since"], "the broker's clock")
         self.get("/v1/calendar")
-        self.assertIn("schedule a is overdue: no scheduler is running it", self.web.log())
+        self.assertIn("schedule a is overdue: no scheduler is handling this schedule",
+                      self.web.log())
         self.assertNotIn("schedule b is overdue", self.web.log())
 
 

@@ -191,7 +191,7 @@ class Others(Logs):
         worker.kill()
         wait_for(lambda: self.show(job)["state"] != "running", "it is lost")
         self.assertNoLog(job,
-                         "attempt 1 of job {} has no log, because its worker was lost")
+                         "attempt 1 of job {} has no log because its worker was lost")
 
     def assertNoLog(self, job, why):
         answer = self.muster("logs", job)

@@ -126,7 +126,7 @@ class Up(UpCase):
         second = self.start_without_waiting("up", *ANY_PORT)
         self.assertEqual(second.wait(), 1)
         self.assertRegex(second.log(), rf"/\.local/state/muster is in use by muster up, process "
-                                       rf"{up.pid}: stop that process, or .* --data DIR")
+                                       rf"{up.pid}; stop that process, or .* --data DIR")
         taken = self.start_without_waiting("up", "--data", "other", "--listen",
                                            self.url.split("/")[2])
         self.assertEqual(taken.wait(), 1)

@@ -105,7 +105,7 @@ class OpenJobs:
     def fail(self, job: OpenJob, error: Exception) -> None:
         """Parks a task. A cancel is retried, since the result backend may only be down for now."""
         if job.is_cancel_handler:
-            logger.exception("job %s could not mark its task as revoked", job.line["id"])
+            logger.exception("job %s: cannot mark the task as revoked", job.line["id"])
             self.answer(job, {"error": describe(error)})
         else:
             logger.exception("parking job %s after an unexpected error", job.line["id"])

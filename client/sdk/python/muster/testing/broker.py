@@ -76,7 +76,7 @@ class FakeBroker:
     def _add_or_merge(self, job: FakeJob) -> FakeJob:
         """Returns the job, or the one that it was merged into."""
         if job.batch in self._sealed and not self.get_batch(job.batch).pending:
-            raise MusterError(f"batch {job.batch} has ended and no longer accepts new members",
+            raise MusterError(f"cannot add jobs to batch {job.batch}: it has already ended",
                               "batch_ended")
         for name in job.after or ():
             if len(self._members[name]) < job.options.get("expect", 1):

@@ -109,7 +109,7 @@ export class EventReader {
   ) {
     const { lastEventId = "$" } = listeners.opts as { lastEventId?: string };
     if (lastEventId !== "$")
-      refuse("the lastEventId option", "use getJobs() to find the jobs that you missed");
+      refuse("the lastEventId option", "use getJobs() to find any missed jobs");
 
     const topics = TOPICS.map((topic) => `${topic}.${queue.name}`);
     this.stream = new EventStream(topics, (error) => listeners.emit("error", error));

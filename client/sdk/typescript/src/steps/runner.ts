@@ -350,7 +350,7 @@ export class StepRunner implements Steps {
     } catch (error) {
       const { code, message } = error as MusterError;
       if (code !== "not_found" && !TOO_OLD_CODES.includes(code)) return this.#stopIfOutdated(error);
-      const advice = "if muster web or the broker is too old to support steps, upgrade it";
+      const advice = "upgrade muster web and the broker if they are too old to support steps";
       throw new MusterError(code, `cannot read the job's steps: ${message}; ${advice}`);
     }
   }

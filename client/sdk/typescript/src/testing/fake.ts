@@ -146,7 +146,7 @@ export class Fake implements FakeBackend {
     if (own?.hasEnded)
       return new MusterError(
         "batch_ended",
-        `batch ${batch} has ended and no longer accepts new members`,
+        `cannot add jobs to batch ${batch}: it has already ended`,
       );
     const least = Number(options.expect ?? 1);
     const short = after?.find((name) => (this.#batches.get(name)?.members.length ?? 0) < least);

@@ -259,7 +259,7 @@ export class JobRun implements Run, StepHost {
   interrupt(code: string, onFailure: Hooks["failure"]): void {
     if (this.stopped)
       this.log(
-        "the job did not stop when asked to; pass its `signal` to the operations that it awaits",
+        "the job did not stop when requested; pass its `signal` to any operations that it awaits",
       );
     this.#interrupted = true;
     const error = this.stop(code);

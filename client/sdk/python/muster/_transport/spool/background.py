@@ -232,7 +232,8 @@ class Background:
 
         is_temporary = isinstance(error, Failure) and error.temporary
         if not is_temporary:
-            self._folder.report(f"delivery from the spool at {self._folder.path} is stuck", error)
+            self._folder.report(f"cannot deliver spooled jobs in {self._folder.path}", error,
+                                topic="stuck")
 
     def _report_if_old(self, oldest: str, cause: Exception | None) -> None:
         if not oldest:

@@ -146,7 +146,7 @@ class Folder:
             is_ours = os.name == "nt" or found.st_uid == os.geteuid()
             if is_ours and stat.S_ISREG(found.st_mode):
                 return True
-            self.report(f"a file in {self.path} was skipped",
+            self.report(f"skipping a file in {self.path}",
                         f"{name} belongs to another user or is not a regular file", logging.WARNING)
         return False
 

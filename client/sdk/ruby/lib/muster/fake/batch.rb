@@ -25,7 +25,7 @@ module Muster
       def check_not_ended
         return unless @sealed && members.all?(&:ended?)
 
-        raise Error.new("batch #{@name} has ended and no longer accepts new members",
+        raise Error.new("cannot add jobs to batch #{@name}: it has already ended",
                         code: "batch_ended")
       end
 

@@ -53,7 +53,7 @@ module Muster
           return if Sidekiq.enabled? == UNDER_MUSTER
 
           command = UNDER_MUSTER ? "`sidekiq` directly or unset MUSTER_SIDEKIQ" : COMMAND
-          warn "muster: this process will not receive new jobs; to process them, run #{command}"
+          warn "muster: this process will not receive new jobs; to handle new jobs, run #{command}"
         end
       end
     end

@@ -41,7 +41,7 @@ module Muster
       end
 
       def park(error)
-        report("the job was parked without the changes to its #{changes}") if @changed.any?
+        report("the job was parked; changes to its #{changes} were not saved") if @changed.any?
         @run.fail_with(error, :park)
       end
 

@@ -23,7 +23,7 @@ module Muster
 
       def stuck(error)
         topic = error.is_a?(Error) ? error.code : error.class
-        throttled(topic, "delivery from the spool at #{@path} is stuck: #{topic}: #{error.message}")
+        throttled(topic, "cannot deliver spooled jobs in #{@path}: #{topic}: #{error.message}")
       end
 
       # `rank` counts the files that this pass has held with the same code.

@@ -149,7 +149,7 @@ export class Background {
     const { message, code = "other" } = error;
     if (failure && this.folder.has(this.#newestOwn)) this.noteOutage(error);
     if (!failure?.temporary)
-      log("error", `delivery from the spool at ${this.folder.path} is stuck: ${message}`, code);
+      log("error", `cannot deliver spooled jobs in ${this.folder.path}: ${message}`, code);
   };
 
   #reportIfOld(cause: Error | undefined): void {

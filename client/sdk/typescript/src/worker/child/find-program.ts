@@ -22,7 +22,7 @@ function findInPackage(name: string): string | undefined {
       if (!(fs.statSync(path).mode & 0o100)) fs.chmodSync(path, 0o755);
     } catch {
       throw invalidError(
-        `${path} is not executable; have the owner run \`chmod +x\` on the files in that directory`,
+        `${path} is not executable; ask its owner to run \`chmod +x\` on the muster binaries`,
       );
     }
   }
