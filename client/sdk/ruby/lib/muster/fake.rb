@@ -6,6 +6,8 @@ require_relative "fake/batch"
 require_relative "fake/routes"
 require_relative "fake/steps"
 
+Muster.const_get(:Steps) # loads them now, since the threads of jobs would race to autoload them
+
 module Muster
   # Stands in for muster in tests: jobs stay in memory, and run when the test says so.
   class Fake

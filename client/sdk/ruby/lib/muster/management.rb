@@ -45,7 +45,7 @@ module Muster
     def send_signal(id, name, value = (bare = true), after_commit: nil, **hash)
       raise ArgumentError, "unknown keywords: #{hash.keys.join(", ")}" unless bare || hash.empty?
 
-      name = Steps.to_name(name)
+      name = StepName.check(name)
       value = Values.check(hash.empty? ? value : hash, "step #{name}: the value")
       return if Muster.after_commit&.defer_signal(id, name, value, after_commit)
 

@@ -18,8 +18,6 @@ module Muster
     include GivingUp
     include Tries
 
-    NAME = /\A[^\p{Cc}\u202a-\u202e\u2066-\u2069]+\z/ # as in proto/model/step.h
-    MAX_NAME = 128 # bytes
     KEYS_ROW = "muster.keys" # left by `muster retry --new-keys`; no handler reaches it
     # The errors that a retry would meet again.
     REFUSALS = %w[invalid too_big key_conflict].freeze
@@ -30,14 +28,6 @@ module Muster
 
     class << self
       def given_up?(row) = row[:state] == "open" && row.dig(:error, :code) == GIVEN_UP
-
-      def to_name(name)
-        text = Options.to_text(name, "the step name").encode(Encoding::UTF_8)
-        return text if text.bytesize <= MAX_NAME && text.match?(NAME)
-
-        raise Error, "the name must be a string of 1 to #{MAX_NAME} bytes " \
-                     "with no control characters"
-      end
 
       # The Park for a wrong use of steps. muster's own messages already name the step.
       def misuse_error(name, problem)
@@ -98,7 +88,7 @@ module Muster
       # A signal is stored as a step, so it cannot share its name with the wait.
       name = "#{name} (wait)" if Array(signals).map(&:to_s).include?(name.to_s)
       value = perform_step(name, "wait") do |row|
-        names = Steps.park_if_refused(name) { Array(signals).map { Steps.to_name(_1) } }
+        names = Steps.park_if_refused(name) { Array(signals).map { StepName.check(_1) } }
         unless names.size in 1..16
           raise Steps.misuse_error(name, "the signals option must be a list of 1 to 16 names")
         end

@@ -1,7 +1,8 @@
 # frozen_string_literal: true
 
 require_relative "channel"
-require_relative "steps"
+
+Muster.const_get(:Steps) # loads them now, since the threads of jobs would race to autoload them
 
 module Muster
   # Runs jobs in threads. muster-worker takes care of leases, time limits and reconnects.

@@ -23,7 +23,7 @@ module Muster
         @threads = {} # those that have been in a step, except for the handler's
       end
 
-      def row(name) = @rows[Steps.to_name(name)]
+      def row(name) = @rows[StepName.check(name)]
       def key(name) = "#{[@run.id, *@rows.dig(KEYS_ROW, :result)].join(".")}/#{name}"
       # The rows of the steps whose errors have reached the handler, by those errors.
       def received = @lock.synchronize { @received.dup }
@@ -148,7 +148,7 @@ module Muster
         end
         return if @closed || @ending
 
-        name = Steps.park_if_refused(name) { Steps.to_name(name) }
+        name = Steps.park_if_refused(name) { StepName.check(name) }
         @rows ||= load_rows
         @order.begin_step
         row = @rows[name] ||= { name:, type:, state: "open", tries: 0 }
