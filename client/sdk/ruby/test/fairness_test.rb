@@ -4,9 +4,9 @@ require "io/wait"
 require "minitest/autorun"
 require "muster"
 require "muster/channel"
+require "timeout"
 
 Muster.const_get(:Steps) # as the worker does, so that no job thread has to autoload it
-require "timeout"
 
 # A job that reports in a loop does not keep the others from the locks that they share.
 class FairnessTest < Minitest::Test
