@@ -116,7 +116,8 @@ static int judge(struct cli *cli, const struct counters *c, uint64_t completed)
     if (c->completed <= completed && len == 0)
         return 0;
     return cli_error(cli, MUSTER_EDAMAGED,
-                     "the broker reports %" PRIu64 " completed%s; expected %" PRIu64 " completed",
+                     "the broker reports %" PRIu64 " jobs completed%s; expected %" PRIu64
+                     " completed",
                      c->completed, text, completed);
 }
 

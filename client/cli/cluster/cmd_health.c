@@ -94,7 +94,7 @@ static void warn_of_schedules(struct cli *cli, json_t *health, uint64_t until_ms
     table_duration(text, sizeof text, (double)found.ms);
     if (found.ms)
         add_entry(health, "warnings", "schedule_overdue",
-                  json_sprintf("schedule %s is overdue by %s: is a muster scheduler running?",
+                  json_sprintf("schedule %s is overdue by %s; is a muster scheduler running?",
                                found.name, text),
                   NULL);
     add_entry(health, "warnings", "schedule_duplicate",

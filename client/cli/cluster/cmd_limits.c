@@ -316,7 +316,7 @@ static int run_list_groups(struct cli *cli, const void *values, char **args, int
     else if (!status && !json_array_size(rows) && cli->terminal &&
              !queue_report_if_missing(cli, args[0]))
         cli_note(cli, "no groups found; a group is listed only while it has waiting or running "
-                      "jobs, its own limits, or a hold");
+                      "jobs, has its own limits, or is on hold");
     json_decref(rows);
     return status;
 }

@@ -132,7 +132,7 @@ static int choose_batch_and_position(struct import *im, uint64_t *ret_had)
     if (!status && batch.closed && batch.position < im->jobs)
         return cli_error(im->cli, MUSTER_EBATCH_ENDED,
                          "batch %s was cancelled or sealed after %" PRIu64 " of %" PRIu64
-                         " jobs; to import all of %s as a new batch, add --again",
+                         " jobs were submitted; to import all of %s as a new batch, add --again",
                          im->batch, batch.position, im->jobs, im->name);
     if (!status && batch.exists && batch.position >= im->jobs)
         cli_remark(
