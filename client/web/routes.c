@@ -312,8 +312,8 @@ void routes_answer_error(struct request *r, int error)
                             "cannot check the body size against the broker's max-payload");
     else if (error == MUSTER_EINVAL)
         answer_problem(r, error,
-                       "invalid URL: too many parameters (the maximum is %d), or a %% that is not "
-                       "followed by two hexadecimal digits",
+                       "invalid URL: at most %d parameters are allowed, and %% must be followed by "
+                       "two hexadecimal digits",
                        HTTP_PARAMS_MAX);
     else
         answer_problem(r, error, "%s", "");

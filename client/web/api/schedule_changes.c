@@ -121,7 +121,7 @@ static void check_and_send_changes(struct request *r)
     c->next_obsolete = json_object_iter(c->obsolete);
     if (!*r->name && !c->entries.count && c->next_obsolete && !c->allow_empty)
         answer_problem(r, MUSTER_EINVAL,
-                       "an empty set would delete all schedules from source %s (%zu in total); if "
+                       "an empty set would clear source %s, deleting %zu schedule(s); if "
                        "this is intended, set allow_empty",
                        c->source, json_object_size(c->obsolete));
     else

@@ -164,7 +164,7 @@ static bool parse_error_field(struct body *b, struct slice *ret_code, struct sli
     enum wire_kind message = field_wire_token(error, "message").kind;
     if (!field_text(error, "code").len || (message != WIRE_STR && message != WIRE_NIL))
         return refuse_body(b,
-                           "the error must have a code, and its code and message must be strings");
+                           "the error must have a code, and both code and message must be strings");
     *ret_code = mend_and_truncate_utf8(field_text(error, "code"), CODE_MAX_BYTES, &b->code);
     *ret_message =
         mend_and_truncate_utf8(field_text(error, "message"), MESSAGE_MAX_BYTES, &b->message);

@@ -213,7 +213,7 @@ static bool apply_idempotency_key(struct request *r, struct ndjson_line *line)
         return true;
     if (own->text) {
         answer_problem(r, MUSTER_EINVAL,
-                       "the Idempotency-Key header and the body's idempotency_key differ");
+                       "the Idempotency-Key header differs from idempotency_key in the body");
         return false;
     }
     char *key = memcpy(line->texts[JOB_OPTION_idempotency_key], given, strlen(given) + 1);

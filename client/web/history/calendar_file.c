@@ -106,7 +106,8 @@ void calendar_load(struct calendar *c, const char *path)
             while (all.len && load_schedule_record(c, &all, first_format))
                 ;
         } else {
-            log_line("warn", "%s is corrupt or from another version; starting a new file", path);
+            log_line("warn", "%s is corrupt or was written by another version; starting a new file",
+                     path);
         }
     } else if (errno != ENOENT) {
         log_line("warn", "cannot read %s: %s", path, strerror(errno));

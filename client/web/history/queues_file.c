@@ -177,7 +177,7 @@ static void read_columns_and_rows(const struct queue_history_file *f, struct que
             if (!read_row_section(f, &h->rows[i], s, row_offset(s, i)))
                 damaged++;
     if (damaged)
-        log_line("warn", "%s: skipped corrupt sections (%zu in total)", f->path, damaged);
+        log_line("warn", "%s: skipped %zu corrupt section(s)", f->path, damaged);
 }
 
 /* ---- opening ---- */
