@@ -100,7 +100,7 @@ class Throttled(SidekiqCase):
 
     def test_untried_versions_are_refused(self):
         for version, command in ("1.3.0", SIDEKIQ), ("3.0.0", ["ruby", "-e", "1"]):
-            self.assertIn(f"sidekiq-throttled {version} does not work on muster",
+            self.assertIn(f"does not support sidekiq-throttled {version}",
                           self.run_to_end(*command, *FLAGS, status=1, MUSTER_CHANNEL="3",
                                           THROTTLED_VERSION=version))
 

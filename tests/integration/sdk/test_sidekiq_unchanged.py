@@ -259,7 +259,8 @@ development: {concurrency: 1}
                  ":concurrency: 5": "no schedules found", "a: [": "7.yml",
                  "Echo: {every: 1m, args: '[1]'}": "args as a JSON string",
                  "{a b: &a {every: 1m, class: Echo}, a-b: *a}": "duplicate schedule name a-b",
-                 "Edited: {every: 1m, retry: false}": "`retry` key for Edited does not work",
+                 "Edited: {every: 1m, retry: false}":
+                     "does not support the `retry` key for Edited",
                  "Echo: {every: <%= ENV.fetch('NOPE') %>}": ".yml: key not found",
                  "a > b: {every: 1m, class: Echo}": '"a->-b"'}
         self.assert_messages({
@@ -275,7 +276,7 @@ class Refusals(Unchanged):
                   "found 9.0.0",
                   "Sidekiq::JobRetry.remove_method(:send_to_morgue)": "JobRetry#send_to_morgue",
                   'module SidekiqUniqueJobs; VERSION = "7.1.33"; end':
-                      "sidekiq-unique-jobs 7.1.33 does not work on muster; use",
+                      "does not support sidekiq-unique-jobs 7.1.33; use",
                   "Sidekiq.configure_server { _1[:fetch_class] = Class }": "fetch_class",
                   "Sidekiq::BasicFetch.prepend(Module.new { def retrieve_work = 1 })": "BasicFetch",
                   'Sidekiq.default_configuration.capsule("two") { _1.queues = %w[a b] }':
@@ -295,13 +296,13 @@ class Refusals(Unchanged):
             "Fails.sidekiq_options(pool: ConnectionPool.new { 1 }); Fails.perform_async": "pool:",
             "Echo.set(muster: { max_attempts: 2 }).perform_async": "use `sidekiq_options retry",
             "Echo.set(muster: { uniq: 2 }).perform_async": "unknown option :uniq",
-            "Sidekiq::RetrySet.new.kill_all": "RetrySet#kill_all does not work on muster; use",
+            "Sidekiq::RetrySet.new.kill_all": "does not support Sidekiq::RetrySet#kill_all; use",
             "Sidekiq::ScheduledSet.new.first.reschedule(1)":
-                "SortedEntry#reschedule does not work on muster; use `perform_at`",
+                "does not support Sidekiq::SortedEntry#reschedule; use `perform_at`",
             "Sidekiq::Stats::History.new(1)": "Stats::History",
             'require "sidekiq/web"; Sidekiq::Web.call("REQUEST_METHOD" => "GET")': "Muster::Page",
             "module Sidekiq::Status; def self.delete_and_unschedule(_) = false; end; "
-            'Sidekiq::Status.delete_and_unschedule("a")': "Sidekiq::Status.cancel does not",
+            'Sidekiq::Status.delete_and_unschedule("a")': "does not support Sidekiq::Status.cancel",
             'Sidekiq::ProcessSet.new.cleanup': "ProcessSet#cleanup",
             'Sidekiq::ProcessSet["host:1"]': "ProcessSet[]",
             'Sidekiq::Queue.new("").then { _1.clear; [_1.size, _1.to_a] }': "[0, []]",
@@ -311,13 +312,14 @@ class Refusals(Unchanged):
         self.assert_messages({**calls,
                               "Sidekiq::Metrics::Query.new": "Metrics::Query requires Redis",
                               "Sidekiq.configure_embed {}; Echo.perform_async":
-                              "configure_embed does not"})
-        self.assertIn("Sidekiq::Status.cancel does not work on muster; use", self.run_to_end(
+                              "does not support Sidekiq.configure_embed"})
+        self.assertIn("does not support Sidekiq::Status.cancel; use", self.run_to_end(
             "ruby", "-rlogger", "-rsidekiq", "-e", """module Sidekiq::Status
                 def self.cancel(jid) = delete_and_unschedule(jid)
             end; require "muster/sidekiq"; Sidekiq::Status.cancel("a")""", status=1))
         self.use_sidekiq(newer=False)
-        self.assert_messages({**calls, "Sidekiq::Stats::Queues.new": "Stats::Queues does not",
+        self.assert_messages({**calls, "Sidekiq::Stats::Queues.new":
+                              "does not support Sidekiq::Stats::Queues",
                               'ENV["MUSTER_SIDEKIQ"] = "of"; Echo.perform_async':
                               'MUSTER_SIDEKIQ must be true or false, got "of"'})
 

@@ -143,7 +143,7 @@ export class Encoder {
     if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
     if (this.#options.jsonb && Math.abs(value) <= INTEGER_MAX)
       this.#throwInvalid(
-        "exceeds 2^53 in magnitude, and jsonb would convert it to an integer; use a BigInt",
+        "exceeds 2^53 in magnitude and would be converted to an integer by jsonb; use a BigInt",
       );
     return value.toExponential(); // its plain digits would be read as an exact integer
   }

@@ -70,7 +70,9 @@ async function buildEntry(name: string, schedule: Schedule): Promise<ScheduleEnt
   }
   for (const key of KEYS)
     if (entry[key] != null)
-      throw invalidError(`${what} cannot use the ${key} option; set \`${key}: null\``);
+      throw invalidError(
+        `${what} cannot use the ${key} option; set \`${key}: null\` in the schedule`,
+      );
   if (!entry.cron === !entry.every)
     throw invalidError(`${what} must specify exactly one of 'cron' or 'every'`);
   const given = Object.entries(entry).filter(([key, value]) => value != null && key !== "spool");

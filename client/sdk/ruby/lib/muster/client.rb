@@ -26,7 +26,7 @@ module Muster
     ID_FORMAT = ": expected 13 alphanumeric characters"
     WHY_NO_ID = "; no ID is returned inside a transaction or Muster.bulk, " \
                 "or when the job is spooled or submitted through SQL " \
-                "(pass `spool: false` or `sql: false` to prevent that)"
+                "(for the last two cases, pass `spool: false` or `sql: false`)"
 
     attr_reader :pid
 

@@ -98,7 +98,7 @@ export function schedulerMethods(queue: RemoteQueue, hasOwnStrategy: boolean) {
       return putWith({ ...phase, ignore_started: true }).catch((error) => {
         if (!isTooOld(error)) throw error;
         if (repeat.offset)
-          refuse("the offset option on this server version", "upgrade the broker and muster web");
+          refuse("the offset option in this version", "upgrade the broker and muster web");
         warnOnce("scheduler version", UPGRADE_ADVICE);
         return putWith({ overlap: "queue_one" });
       });

@@ -256,7 +256,7 @@ class Folder:
             size = os.fstat(file.fileno()).st_size
             data = file.readall() if size <= _FILE_BYTES_MAX else b""
             if not data or data.count(b"\n") > _FILE_LINES_MAX:
-                raise ValueError("the file is empty, or exceeds 64 MiB or 10,000 lines")
+                raise ValueError("the file is empty or too large (limits: 64 MiB, 10,000 lines)")
             return data.removeprefix(_BYTE_ORDER_MARK) + b"\n"
         return b""
 

@@ -47,7 +47,7 @@ module Muster
 
       def each_job(filter, _page_size, &block)
         unknown = (filter.keys - FILTERS).join(", ")
-        raise Error, "the fake backend cannot filter jobs by: #{unknown}" unless unknown.empty?
+        raise Error, "the fake backend cannot filter jobs by #{unknown}" unless unknown.empty?
 
         jobs = all.reverse.select { _1.matches?(filter) }
         jobs.uniq!(&:queue) if filter[:idempotency_key] # a freed key finds only its latest job

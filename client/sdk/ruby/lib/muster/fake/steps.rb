@@ -95,8 +95,8 @@ module Muster
           elsif row in { state: "timeout" } | { type: "sleep", state: "done" }
             ["too_late", "the wait timed out before the signal arrived"]
           elsif row in { type: "run" } | { signals: Array } | { state: "done" | "failed" }
-            ["key_conflict", "the step has already completed with a different value, " \
-                             "or is a run step and cannot receive signals"]
+            ["key_conflict", "either the step has already completed with a different value, " \
+                             "or it is a run step, which cannot receive signals"]
           end
         raise Error.new("step #{name}: #{problem}", code:) if code
 

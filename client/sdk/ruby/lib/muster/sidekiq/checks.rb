@@ -11,7 +11,7 @@ module Muster
 
       class << self
         def refuse(what, instead)
-          raise Error, "#{what} does not work on muster; use #{instead} instead"
+          raise Error, "muster does not support #{what}; use #{instead} instead"
         end
 
         def check_version
@@ -53,7 +53,7 @@ module Muster
           return if Sidekiq.enabled? == UNDER_MUSTER
 
           command = UNDER_MUSTER ? "`sidekiq` directly or unset MUSTER_SIDEKIQ" : COMMAND
-          warn "muster: this process will not receive new jobs; to handle new jobs, run #{command}"
+          warn "muster: this process will not receive new jobs; to handle them, run #{command}"
         end
       end
     end

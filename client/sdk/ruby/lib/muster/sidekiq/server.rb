@@ -184,9 +184,9 @@ module Muster
       def claim_queue(capsule)
         queue, *more = capsule.queues.map(&:to_s).uniq
         if more.any? || @weights.key?(queue)
-          raise Error, "capsule `#{capsule.name}` must have exactly one queue that no other " \
-                       "capsule uses; define one capsule per queue, or run a separate " \
-                       "`sidekiq` process"
+          raise Error, "capsule `#{capsule.name}` must have exactly one queue and cannot share " \
+                       "it with another capsule; define one capsule per queue, " \
+                       "or run a separate `sidekiq` process"
         end
         @weights[queue] = 1
         queue

@@ -15,7 +15,8 @@ module Muster
           handles_cancel = payload.dig("muster", "handle_cancelled")
           return unless has_progress || job.group_key || handles_cancel || job.batch
 
-          raise Error, "the job uses a batch, a group, steps, a checkpoint or handle_cancelled"
+          raise Error, "the job belongs to a batch or group, has saved steps or a checkpoint, " \
+                       "or uses the handle_cancelled option"
         end
 
         # Submits at most one successor for a job, and names it in that job's log.

@@ -76,8 +76,8 @@ module Muster
         lines = read_within_limits(name)
         return lines if lines.any?
 
-        raise Error, "the file is empty, " \
-                     "or exceeds #{MAX_FILE_BYTES} bytes or #{MAX_FILE_LINES} lines"
+        raise Error, "the file is empty or too large " \
+                     "(limits: #{MAX_FILE_BYTES} bytes, #{MAX_FILE_LINES} lines)"
       rescue Errno::ENOENT, Errno::EACCES => e
         raise Error, e.message if include?(name)
       end

@@ -62,7 +62,7 @@ export function findProgram(name: string): string {
   const path = findInPackage(name) ?? onPath.find(isElfProgram);
   if (path) return path;
   throw invalidError(
-    `the muster binaries are not installed. Install the file ${PACKAGE}-VERSION.tgz, which ` +
+    `the muster binaries are not installed. Install ${PACKAGE}-VERSION.tgz, which ` +
       "`./run release` builds in the muster source tree, " +
       "or set MUSTER_BIN to the directory that contains the binaries. " +
       "npm skips that package when run with --omit=optional. " +

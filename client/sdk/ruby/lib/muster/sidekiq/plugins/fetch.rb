@@ -33,8 +33,8 @@ module Muster
             plugin_class = value.is_a?(Module) ? value : value.class
             name = plugin_class.to_s
             unless RELIABLE.match?(name)
-              raise Error, "setting Sidekiq's `#{key}` option to #{name} does not work on " \
-                           "muster; #{ADVICE}"
+              raise Error, "muster does not support setting Sidekiq's `#{key}` option " \
+                           "to #{name}; #{ADVICE}"
             end
 
             Sidekiq.settings[key] = nil # or Sidekiq would call the fetcher at shutdown
@@ -44,8 +44,8 @@ module Muster
           def check_patches(method)
             file, = method.source_location
             unless KNOWN_FILES.match?(file)
-              raise Error, "the patch to Sidekiq::BasicFetch in #{file} does not work on " \
-                           "muster; #{ADVICE}"
+              raise Error, "muster does not support the patch to Sidekiq::BasicFetch " \
+                           "in #{file}; #{ADVICE}"
             end
 
             check_patches(method.super_method) if method.super_method

@@ -47,7 +47,7 @@ module Muster
 
             def refuse(payload, what, instead)
               option = "the sidekiq-unique-jobs conflict strategy #{what}"
-              Checks.refuse("#{payload["class"]}: #{option}", instead)
+              Checks.refuse("#{option} (used by #{payload["class"]})", instead)
             end
           end
         end
