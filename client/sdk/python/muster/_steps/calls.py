@@ -160,7 +160,7 @@ def _read_child_results(batch: str, ids: list[str], if_failed: str) -> list[Any]
     """Returns the children's results in the order of `ids`. Snoozes while one is parked."""
     info = get_batch(batch)
     if if_failed == "wait" and (info.lost or info.state == "failed"):
-        raise MusterError(f"a job in batch {batch} has expired or been cancelled or deleted",
+        raise MusterError(f"a job in batch {batch} expired, was cancelled, or was deleted",
                           "batch_failed")
     if info.pending or if_failed == "wait" and info.state != "completed":
         raise Snooze("1m")  # somebody may retry the parked job

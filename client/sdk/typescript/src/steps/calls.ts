@@ -179,7 +179,7 @@ async function readOutcomeOrSnooze(
   if (!if_failed && (lost || state === "failed"))
     throw new MusterError(
       "batch_failed",
-      `a job in batch ${batch} has expired or been cancelled or deleted`,
+      `a job in batch ${batch} expired, was cancelled, or was deleted`,
     );
   // Somebody may retry a parked child, or has just done so.
   if (if_failed ? pending : state !== "completed") throw new Snooze("1m");

@@ -77,7 +77,7 @@ module Muster
 
         def fail_or_snooze_unless_completed(batch)
           if batch.lost.positive? || batch.state == "failed"
-            raise Error.new("a job in batch #{batch.name} has expired or been cancelled or deleted",
+            raise Error.new("a job in batch #{batch.name} expired, was cancelled, or was deleted",
                             code: "batch_failed")
           end
           raise Snooze, "1m" unless batch.state == "completed" # a parked job may be retried
