@@ -21,7 +21,7 @@ await runInBrowser(new URL(`job?id=${pickled}`, address).href, async page => {
     assert.doesNotMatch(await page.locator("main").innerText(), /Backoff|1,000,000|If it fails/);
     await page.getByRole("button", { name: "Run again…" }).click();
     await runWith("[1]");
-    await alert("invalid args for a Celery task");
+    await alert("must look like");
     await runWith('{"args": ["bob"]}');
     await args.filter({ hasText: "bob" }).waitFor();
 });

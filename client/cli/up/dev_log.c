@@ -39,8 +39,7 @@ static const struct {
  * printed its error. */
 static const char *reword_if_start_failure(const char *text)
 {
-    if (fnmatch("--app * cannot be started: it ended (exit status 1) before it * hello*",
-                text, 0))
+    if (fnmatch("--app * cannot be started: it ended (exit status 1) before it * hello*", text, 0))
         return text;
     return strstr(text, "; the old code keeps running")
                ? "your new code failed to start; the previous version will keep running until you "

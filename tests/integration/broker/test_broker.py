@@ -221,7 +221,7 @@ class Hostile(Case):
         for answer, reason, words in (
                 (submit("work", [b"\xc5\x7f\xf0" + b"x" * 0x7ff0]), "too_big", str(MAX_PAYLOAD)),
                 (submit("work", queue="q" * 129), "too_big", "128"),
-                (submit("no spaces"), "invalid", "1 to 128 bytes"),
+                (submit("no spaces"), "invalid", "1 to 128 characters"),
                 (submit("work", [b"\x81"]), "invalid", "one msgpack value"),
                 (submit("work", meta=b"x" * 1025), "too_big", "1024"),
                 (submit("work", keys=["k" * 257]), "too_big", "256"),

@@ -130,7 +130,8 @@ class AddedUp(ShardsCase):
             self.brokers[1].signal(signal.SIGCONT)
             wait_for(lambda: self.json(*self.broker_flag(1), "stats")["clients"] >= 2,
                      "it has connected")
-            self.assertIn(f"{self.endpoint_list(1)} is missing", command.communicate()[1].decode())
+            self.assertIn(f"do not include the broker at {self.endpoint_list(1)}",
+                          command.communicate()[1].decode())
 
 
 class Lists(ShardsCase):

@@ -117,7 +117,7 @@ class Sql(FromSql):
         self.cluster.start_broker()
         self.wait_inbox_empty()
         self.assertEqual(
-            self.sql("SELECT refused FROM muster.inbox WHERE refused !~ 'members expected'"), "")
+            self.sql("SELECT refused FROM muster.inbox WHERE refused !~ 'has fewer than'"), "")
 
 
 if __name__ == "__main__":

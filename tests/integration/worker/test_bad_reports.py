@@ -147,7 +147,7 @@ class Command(Reports):
     def test_outside_a_job(self):
         for words in (("progress", "42%"), ("checkpoint", "1"), ("again", "0s")):
             answer = self.muster("job", *words, status=2)
-            self.assertIn(f"job {words[0]} can only be used in a handler", answer.err)
+            self.assertIn(f"`muster job {words[0]}` can only be used in a handler", answer.err)
             self.assertNotIn("broker", answer.err)
 
     def test_in_a_job(self):

@@ -347,7 +347,8 @@ class Start(Case):
                 worker = self.cluster.start(f"few-{count}",
                                             ["prlimit", f"--nofile={count}", *command])
                 self.assertEqual(worker.wait(), 1)
-                self.assertRegex(worker.log(), "(too few|No) file descriptors|Too many open files")
+                self.assertRegex(worker.log(),
+                                 "(not enough|No) file descriptors|Too many open files")
 
 
 if __name__ == "__main__":

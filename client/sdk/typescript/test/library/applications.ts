@@ -130,7 +130,7 @@ test("a schedule is sent with its definition's options, or not at all", async (t
 test("a refused empty set names the library's option", async (t) => {
   await startFakeWeb(t, (_, response) => {
     response.statusCode = 400;
-    return { code: "invalid", detail: "if you mean that, set allow_empty" };
+    return { code: "invalid", detail: "if this is intended, set allow_empty" };
   });
   await assert.rejects(syncSchedules("s", {}), { code: "invalid", message: /set allowEmpty$/ });
 });
