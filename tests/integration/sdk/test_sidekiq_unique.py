@@ -136,7 +136,8 @@ class Locks(SidekiqCase):
             "Replaces.set(lock_limit: 2).perform_async(1)": ":replace with a lock_limit",
             "Muster.bulk { Replaces.perform_async(1) }": ":replace within Muster.bulk",
             "Locked.set(muster: { after_commit: true }).perform_async(1)": "after_commit",
-            'SidekiqUniqueJobs::VERSION = "9.0.0"; accepted(1)': "sidekiq-unique-jobs 9.0.0 does"}
+            'SidekiqUniqueJobs::VERSION = "9.0.0"; accepted(1)':
+                "does not support sidekiq-unique-jobs 9.0.0"}
         code = ", ".join(f"value_or_message {{ {call} }}" for call in calls)
         *messages, locks = self.value_of(f"[{code}, count_locks]")
         for words, message in zip(calls.values(), messages):

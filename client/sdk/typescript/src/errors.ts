@@ -93,7 +93,8 @@ export class StepError extends MusterError {
   declare readonly child?: { id: string; code: string; message: string };
 
   constructor(step: string, error: JobInfo["error"]) {
-    super(error?.code ?? "Error", `step ${step} failed: ${error?.message ?? error?.code}`);
+    // Every replay hands this text to the handler, so it must not change between versions.
+    super(error?.code ?? "Error", `step ${step} has failed: ${error?.message ?? error?.code}`);
     this.step = step;
     const [, id, code = "", message = ""] = CHILD_FAILURE.exec(error?.message ?? "") ?? [];
     if (id && this.code === "child_failed") this.child = { id, code, message };

@@ -18,7 +18,7 @@ let hasLogged = false;
 
 const factory: BackendFactory = (name, opts) => {
   // The line waits for the first queue, since the application may load .env after this module.
-  if (!hasLogged) console.error(`muster: BullMQ is using muster at ${baseUrls()} instead of Redis`);
+  if (!hasLogged) console.error(`muster: BullMQ is using muster at ${baseUrls()}`);
   hasLogged = true;
   return createBackend(name, opts as QueueOptions, owner);
 };
