@@ -145,7 +145,7 @@ class Locks(SidekiqCase):
         self.assertEqual(locks, 0)
         self.write_file("app.rb", f"""require "{FLAGS[1]}"
             TwoLocks.sidekiq_options on_conflict: :reject""")
-        self.assertIn("TwoLocks: the sidekiq-unique-jobs",
+        self.assertIn(":reject on the client (used by TwoLocks)",
                       self.run_to_end(*SIDEKIQ, "-r", "./app.rb", status=1, MUSTER_CHANNEL="3"))
 
 
