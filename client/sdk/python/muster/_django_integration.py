@@ -43,7 +43,7 @@ class DjangoIntegration(Integration):
         return getattr(settings, "MUSTER_SQL_DATABASE", None)
 
     def test_backend(self) -> Backend | None:
-        """Reads Django's private state: its public sign, mail.outbox, can exist in production."""
+        """Detects tests by Django's private state, since mail.outbox can exist in production."""
         if not hasattr(_loaded("django.test.utils", "_TestState"), "saved_data"):
             return None
         if getattr(_loaded("django.conf", "settings"), "MUSTER_SEND_IN_TESTS", False):

@@ -19,7 +19,7 @@ _awaiting_loop = ContextVar[asyncio.AbstractEventLoop]("muster.awaiting_loop")
 
 
 class Integration:
-    """What the core asks of the application's framework. This class answers for no framework."""
+    """What the core asks of the application's framework. The defaults assume there is none."""
 
     def __init__(self) -> None:
         # The framework's modules replace these as the application loads them.

@@ -16,7 +16,8 @@ _NOT_STORED_NOTE = re.compile(r"\[not stored: (.*)\]", re.DOTALL)
 def get_job(id: str) -> JobInfo:
     """Returns the job.
 
-    Raises MusterError with the code `not_found`, or `gone` if the job is no longer kept.
+    Raises MusterError with the code `not_found` for an unknown ID, and with `gone` for a job that
+    has left the history.
     """
     return current_backend().get_job(id)
 

@@ -19,7 +19,8 @@ _OFF = "false", "0", "no", "off"
 
 class Outage:
     def __init__(self) -> None:
-        self._timeout = 0.0  # the timeout that a submit has exceeded, or 0 if there is no outage
+        # During an outage, this is the timeout of the submit that failed. Otherwise, it is 0.
+        self._timeout = 0.0
         self._answered_at = -math.inf
         self._failed_at = -math.inf
         self._asking = threading.Lock()

@@ -24,8 +24,8 @@ POLL_PAUSE = 0.01  # seconds between two looks at a job that has to stop
 
 class RunState:
     journal: Journal | None = None  # until the handler uses steps
-    outer_transactions: Sequence[object] = ()  # a test's, which were open before the run
-    context: Context | None = None  # as within the hooks, for the record of a failure
+    outer_transactions: Sequence[object] = ()  # those that a test had opened before the run
+    context: Context | None = None  # captured inside the hooks, and used to log a failure
 
     # Where the handler runs:
     thread: Any = None

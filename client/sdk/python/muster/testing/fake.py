@@ -21,7 +21,7 @@ class _DjangoTask(Protocol):
 class Fake:
     """Takes all submits of the process while it is entered. `jobs` win over registered ones.
 
-    A task of Django may stand for a job, in `jobs` and in args_of().
+    A Django task can be used instead of a job in `jobs` and in args_of().
     With `inline`, a submit gives its job an attempt at once, and raises what the job raises.
     """
 
@@ -61,9 +61,9 @@ class Fake:
         return [each.args for each in self.all if each.kind == kind]
 
     def run(self) -> list[FakeJob]:
-        """Gives each waiting job one attempt, also those that these submit. Returns them.
+        """Runs each waiting job once, including any that those jobs submit, and returns them.
 
-        A job with steps goes on until it waits for a signal.
+        A job with steps keeps running until it finishes or has to wait for a signal.
         """
         ran = {job.id: self._worker.run_attempt(job) for job in self._worker.runnable_jobs()}
         return list(ran.values())
