@@ -44,6 +44,24 @@ class HTTPTest < Minitest::Test
     end
   end
 
+  def test_an_interrupted_wait_asks_only_for_the_time_that_is_left
+    ENV.replace("MUSTER_URL" => "http://127.0.0.1:#{@server.addr[1]}")
+    { 0 => "30000ms", 20 => "10000ms", 35 => "" }.each do |interrupted_at, expected|
+      now = 0
+      Muster::HTTP::Deadline.stub(:now, -> { now }) do
+        waiter = Thread.new { Muster.wait("0" * 13) }
+        socket = @server.accept
+        socket.gets("\r\n\r\n")
+        now = interrupted_at
+        socket.close
+
+        request = answer_request_with_job(state: "completed", attempts: [])
+        assert_equal "completed", waiter.value.state
+        assert_equal expected, request[/wait=(\w+)/, 1].to_s
+      end
+    end
+  end
+
   def test_threads_share_a_request_and_do_not_wait_for_one_that_submits_in_a_loop
     busy, socket = start_submits_in_a_loop
     others = Array.new(3) { start_waiting_submit }
@@ -83,10 +101,12 @@ class HTTPTest < Minitest::Test
     jobs.map { JSON.parse(_1)["kind"] }
   end
 
+  # Returns the head of the request.
   def answer_request_with_job(job)
     socket = @server.accept
-    socket.gets("\r\n\r\n")
+    head = socket.gets("\r\n\r\n")
     socket.write("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n#{JSON.generate(job)}")
     socket.close
+    head
   end
 end

@@ -143,13 +143,15 @@ module Muster
     def request_with_retries(method, path, wait: 0, limit: @config.timeout, once: false, **options,
                              &reader)
       deadline = HTTP::Deadline.new(limit)
-      query = "?wait=#{(wait * 1000).ceil}ms" if wait.positive?
+      poll = HTTP::Deadline.new(wait)
       options[:body] ||= "" if %w[POST PUT].include?(method)
 
       begin
+        # A retry waits only for the rest, or the call would time out although muster is back.
+        wait = poll.seconds_left
+        query = wait.positive? ? "?wait=#{(wait * 1000).ceil}ms" : ""
         @http.request(method, "#{path}#{query}", deadline, wait:, **options, &reader)
       rescue HTTP::Failure => e
-        wait = 0 # a retry does not wait again, or the call would time out although muster is back
         retry if may_retry?(e, method, once) && deadline.pause_and_retry?(@http.urls.size)
         raise e.to_error, cause: e.cause
       end
