@@ -1,5 +1,6 @@
 """Builds earlier releases from the git history, to test them together with the current programs.
-All clones and build folders share the builds in ~/.cache/muster/releases."""
+All clones and build folders share the builds in ~/.cache/muster/releases.
+With NEWEST_RELEASE_ONLY=1, whatever needs an older release is skipped."""
 import atexit
 import fcntl
 import functools
@@ -23,10 +24,13 @@ SECOND = "baa2499"  # the first with PostgreSQL and muster web
 THIRD = "a71977c"  # the first with data.wal, muster alerts and the three libraries
 FOURTH = "3d2612d"  # 0.2.0, the first with steps and signals
 FIFTH = "322c9a1"  # 0.3.0, the first with the spool, and with Sidekiq, Celery and BullMQ jobs
+SIXTH = "a65423a"  # 0.4.0, the first with jobs of 4 MiB by default, and with max-silence
+NEWEST = SIXTH
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 # What a release's tests of the libraries need of its source, apart from the libraries.
-TEST_SOURCE = ("proto/model", "proto/wire", "tests/integration/lib", "tests/integration/sdk")
+TEST_SOURCE = ("proto/model", "proto/vectors", "proto/wire", "tests/integration/lib",
+               "tests/integration/sdk")
 # Runs in a release's source. Without optimization, it takes a third of the time, and precompiled
 # system headers save a quarter of the rest.
 RECIPE = """
@@ -56,6 +60,15 @@ def run_checked(*command, **more):
     if done.returncode:
         raise AssertionError(f"{command}: {done.returncode}\n{done.stdout.decode()[-3000:]}")
     return done.stdout
+
+
+def is_selected(commit):
+    return commit == NEWEST or os.environ.get("NEWEST_RELEASE_ONLY") != "1"
+
+
+def skip_unless_selected(commit):
+    if not is_selected(commit):
+        raise unittest.SkipTest("only the full run tests older releases")
 
 
 def unpack_commit_or_skip(commit, folder):
@@ -96,6 +109,7 @@ def choose_folder(name):
 def build_release(commit=FIRST):
     """Builds a release if needed, and returns the folder of its source, which tests may only read.
     Its programs are in `build/bin` there."""
+    skip_unless_selected(commit)
     folder = choose_folder(f"{commit}-{build_key()}")
     if folder.exists():
         return folder
@@ -135,9 +149,13 @@ def prepare_subject(tree, language):
 
 
 class Mixed(Cluster):
-    """A cluster of mixed versions: the programs named in `old` come from the release `commit`."""
+    """A cluster of mixed versions: the programs named in `old` come from the release `commit`.
+    A release that is not selected skips the test at once. If only some cases of a class need a
+    release, leave it out here, and set `commit` in those cases."""
 
-    def __init__(self, commit=FIRST, old=()):
+    def __init__(self, commit=None, old=()):
+        if commit:
+            skip_unless_selected(commit)
         super().__init__()
         self.commit, self.old = commit, frozenset(old)
 

@@ -3,14 +3,15 @@ job and starts none twice."""
 from stalls import SILENCE_S, StallCase, main_side_by_side, stalled
 
 from lib.cluster import READY
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 
 
 class ReleasedStandby(StallCase):
+    commit = FIFTH
     released = "second"
 
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old=[self.released])
+        return Mixed(self.commit, old=[self.released])
 
     def test_stalls(self) -> None:
         self.start_pair()
@@ -41,6 +42,14 @@ class ReleasedStandby(StallCase):
 
 class ReleasedActiveBroker(ReleasedStandby):
     released = "first"
+
+
+class StandbyOfSixth(ReleasedStandby):
+    commit = SIXTH
+
+
+class ActiveBrokerOfSixth(ReleasedActiveBroker):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

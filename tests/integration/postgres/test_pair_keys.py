@@ -9,7 +9,7 @@ from lib.cluster import READY
 from lib.keys import Keys
 from lib.main import main
 from lib.programs import let_time_pass, wait_for
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 
 DIFFER = "standby_keys_differ"
 
@@ -97,6 +97,10 @@ class PairKeys(Shared):
         self.start_ready_standby()
         let_time_pass(5, "a difference would have been reported by now")
         self.assertEqual(self.warnings(), [])
+
+    def test_the_keys_of_a_standby_of_the_sixth_release_are_compared(self):
+        self.cluster.commit, self.cluster.old = SIXTH, frozenset(["standby"])
+        self.test_a_key_is_revoked_on_one_broker_and_then_on_both()
 
 
 if __name__ == "__main__":

@@ -1,18 +1,23 @@
 """The current broker opens a database that a release has filled, with schema 5, 6 or 8."""
 import subprocess
 
-from release.test_released_data import NEW, OLD, Stored
+from release.test_released_data import COMMANDS_OF_SIXTH, NEW, OLD, Stored
 from test_sql_jobs import FromSql
 
 from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, THIRD
+from lib.released import FIFTH, FOURTH, SIXTH, THIRD, skip_unless_selected
 
 
 class Upgrade(Stored, FromSql):
     commit, data_format, schema = FOURTH, 9, "6"
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        skip_unless_selected(cls.commit)  # before PostgreSQL starts
+        super().setUpClass()
 
     def setUp(self) -> None:
         super().setUp()
@@ -28,6 +33,13 @@ class Upgrade(Stored, FromSql):
         self.cluster.broker.kill()
         self.drop_schemas()
         self.cluster.data = self.cluster.folder / "another host"
+
+    def check_migration_while_serving(self) -> None:
+        self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
+        self.run_musterd_of_version(NEW, "--migrate")
+        keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
+        self.wait_inbox_empty()
+        self.assertEqual([self.job_by_key(key)["kind"] for key in keys], ["viewed", "plain"])
 
     def test_after_a_kill(self) -> None:
         """The current broker starts with the local copy that the killed release has left."""
@@ -73,11 +85,7 @@ class UpgradeFromThird(Upgrade):
     commit, data_format, schema = THIRD, 5, "5"
 
     def test_the_schema_changes_while_a_broker_serves(self) -> None:
-        self.sql("CREATE VIEW public.uses_it AS SELECT muster.submit('viewed')")
-        self.run_musterd_of_version(NEW, "--migrate")
-        keys = self.sql("TABLE public.uses_it"), self.sql("SELECT muster.submit('plain')")
-        self.wait_inbox_empty()
-        self.assertEqual([self.job_by_key(key)["kind"] for key in keys], ["viewed", "plain"])
+        self.check_migration_while_serving()
         self.sql("SELECT muster.submit('k', on_failure => 'broken')")
         refused = wait_for(lambda: self.sql("SELECT refused FROM muster.inbox"), "a refusal")
         self.assertIn("on_failure", refused)
@@ -96,6 +104,13 @@ class UpgradeFromFifth(Upgrade):
         self.wait_inbox_empty()
         job = self.job_by_key("row")
         self.assertEqual((job["handle_cancelled"], job["retain_for"]), (True, "9h"))
+
+
+class UpgradeFromSixth(UpgradeFromFifth):
+    commit, more_commands = SIXTH, COMMANDS_OF_SIXTH
+
+    def test_a_migration_while_a_broker_serves(self) -> None:
+        self.check_migration_while_serving()
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ from lib.released import THIRD, Mixed
 
 class Kept(WithSteps, Shared):
     def make_cluster(self) -> Mixed:
-        return Mixed(THIRD)
+        return Mixed()
 
     def test_after_a_takeover_and_on_a_new_host(self) -> None:
         self.cluster.start_broker()
@@ -41,7 +41,7 @@ class Kept(WithSteps, Shared):
         earlier releases."""
         cluster = self.cluster
         self.postgres.sql("DROP SCHEMA muster, muster_views CASCADE", self.database)
-        cluster.old = frozenset(["musterd", "standby"])
+        cluster.commit, cluster.old = THIRD, frozenset(["musterd", "standby"])
         self.run_musterd("--migrate")
         cluster.start_broker().stop()
         cluster.old = frozenset(["standby"])

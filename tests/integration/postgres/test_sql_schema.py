@@ -11,9 +11,10 @@ from lib.cluster import READY
 from lib.main import main
 from lib.postgres import BINARIES
 from lib.programs import bin_folder, wait_for
-from lib.released import FIFTH, FOURTH, SECOND, THIRD, build_release
+from lib.released import FIFTH, FOURTH, SECOND, SIXTH, THIRD, build_release
 from lib.wire import SOURCE
 
+RELEASES = SECOND, THIRD, FOURTH, FIFTH, SIXTH
 SUBMIT = "SELECT muster.submit('k')"
 TRUNCATE = ("DO $$ BEGIN EXECUTE (SELECT 'TRUNCATE ' || string_agg('muster.' || tablename, ', ')"
             " || ' RESTART IDENTITY' FROM pg_tables WHERE schemaname = 'muster'); END $$")
@@ -145,24 +146,37 @@ class Migrate(Empty):
                         self.cluster.settings["store"]], input=dump, check=True,
                        stdout=subprocess.DEVNULL)
 
+    def check_tables_without_rows(self, programs):
+        for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
+            self.drop_muster_schemas()
+            versions = int(self.migrate(programs).split("version ")[1].split(",")[0])
+            lose_rows()
+            self.assertRegex(self.migrate(), rf"before {versions}|ready \(version {versions}")
+            self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
+            self.sql(SUBMIT)
+
     def test_tables_without_rows(self):
-        for programs in (build_release(SECOND) / "build/bin", build_release(THIRD) / "build/bin",
-                         build_release(FOURTH) / "build/bin", build_release(FIFTH) / "build/bin",
-                         bin_folder()):
-            for lose_rows in (self.restore_schema_only_dump, lambda: self.sql(TRUNCATE)):
-                self.drop_muster_schemas()
-                versions = int(self.migrate(programs).split("version ")[1].split(",")[0])
-                lose_rows()
-                self.assertRegex(self.migrate(), rf"before {versions}|ready \(version {versions}")
-                self.assertGreater(int(self.sql("SELECT max(version) FROM muster.version")), 3)
-                self.sql(SUBMIT)
+        for release in RELEASES:
+            with self.subTest(release=release):
+                self.check_tables_without_rows(build_release(release) / "build/bin")
+        self.check_tables_without_rows(bin_folder())
         self.restore_schema_only_dump()
         self.assert_sql_submit_works()  # The restored structure works even without --migrate.
 
     def test_jobs_rows_and_grants_of_the_second_release(self):
+        self.check_jobs_rows_and_grants(SECOND, "before 3")
+        self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
+                         "submit_4")
+        self.assertFalse(self.role_may_execute(
+            "analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL, '{}')"))
+
+    def test_jobs_rows_and_grants_of_the_sixth_release(self):
+        self.check_jobs_rows_and_grants(SIXTH, "is ready")
+
+    def check_jobs_rows_and_grants(self, commit, report):
         """The migration keeps jobs, rows and grants when an administrator owns the schema and has
         narrowed the rights."""
-        programs = build_release(SECOND) / "build/bin"
+        programs = build_release(commit) / "build/bin"
         self.migrate(programs, store=self.address)
         self.sql("CREATE ROLE app; CREATE ROLE analyst;"
                  "GRANT USAGE ON SCHEMA muster TO app, analyst, broker;"
@@ -179,17 +193,13 @@ class Migrate(Empty):
         self.wait_inbox_empty()
         self.assertEqual(old.stop(), 0)
         pending = self.sql("SELECT muster.submit('k', delay => '1 h', backoff => 'fixed:1s')")
-        self.assertIn("before 3", self.migrate(store=self.address))
+        self.assertIn(report, self.migrate(store=self.address))
         self.assertTrue(self.role_may_execute("app",
                                               "SELECT muster.submit('k', backoff => 'fixed:1s')"))
         self.assertTrue(self.role_may_execute("app", "SELECT muster.submit('k', group_key => 'g')"))
         self.assertFalse(self.role_may_execute("app", "SELECT muster.submit_many('k', '[1]')"))
-        self.assertEqual(self.sql("SELECT proname FROM pg_proc WHERE proname ~ '^submit.*4'"),
-                         "submit_4")
         viewed = self.sql("TABLE public.uses_it")
         self.assertTrue(self.role_may_execute("analyst", "SELECT group_key FROM muster.jobs"))
-        self.assertFalse(self.role_may_execute(
-            "analyst", "SELECT muster.enqueue(true, 'k', '[1]', false, NULL, '{}')"))
         self.assert_sql_submit_works()
         self.assertEqual([self.job_by_key(key)["state"] for key in (stored, pending, viewed)],
                          ["ready", "scheduled", "ready"])
@@ -264,7 +274,7 @@ class SchemaFile(Empty):
         self.sql(f"SET ROLE broker; {text}")
         documented = self.dump_statements()
         self.assertIn("CREATE FUNCTION muster . submit (", "".join(documented))
-        for release in (None, SECOND, THIRD, FOURTH, FIFTH):
+        for release in (None, *RELEASES):
             with self.subTest(upgraded_from=release):
                 self.drop_muster_schemas()
                 if release:

@@ -12,7 +12,7 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SOURCE, THIRD, Mixed, build_release
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, SOURCE, THIRD, Mixed, build_release
 from lib.web_access import TokenCase
 from jobs.test_job_options import sample_flag_args
 
@@ -34,7 +34,7 @@ schedules:
 
 
 def setUpModule():
-    build_release(FIRST)  # In a clone without history, this skips the file.
+    build_release(SIXTH)  # In a clone without history, this skips the file.
 
 
 class MixedParts(Case):
@@ -146,6 +146,10 @@ class PartsOfFifth(PartsOfFourth):
     commit = FIFTH
 
 
+class PartsOfSixth(PartsOfFourth):
+    commit = SIXTH
+
+
 class Web(TokenCase):
     """Tests muster web with a released broker. The first release has no muster web of its own."""
 
@@ -188,13 +192,17 @@ class WebOfFifth(Web):
     commit = FIFTH
 
 
+class WebOfSixth(Web):
+    commit = SIXTH
+
+
 class Newer(Case):
     """Tests features that the first release does not know."""
 
     broker_first = False
 
     def make_cluster(self):
-        return Mixed()
+        return Mixed(FIRST)
 
     def test_orders(self):
         """Newer orders are not sent to the released broker."""
@@ -206,16 +214,6 @@ class Newer(Case):
             answer = self.cluster.muster("--json", *order)
             self.assertEqual((answer.status, answer.error()["code"]), (5, "unknown_type"))
             self.assertIn("too old", answer.error()["error"])
-
-    def test_data_after_a_deleted_queue(self):
-        self.cluster.start_broker()
-        job = self.submit("k")
-        self.muster("cancel", job)
-        self.muster("queues", "delete", "default")
-        self.assertEqual(self.cluster.broker.stop(), 0)
-        self.cluster.old = frozenset(["musterd"])
-        self.cluster.start_broker()
-        self.assertEqual((self.json("queues"), self.show(job)["queue"]), ([], "default"))
 
     def test_failure_options(self):
         """The options for failures are refused, because the released broker would ignore them."""
@@ -291,55 +289,14 @@ class Newer(Case):
             self.muster("retry", job)
         self.assertEqual(self.wait_state(job, "completed")["result"], 7)
 
-    def test_events(self):
-        """The released monitor shows topics that were added later, and keeps running."""
-        self.cluster.old = frozenset(["monitor"])
-        self.cluster.start_broker()
-        monitor = self.cluster.start_muster("monitor", "--json", "monitor", "worker", "job")
-        wait_for(monitor.out, "the monitor's snapshot")
-        self.cluster.start_worker(kinds=KINDS)
-        self.json("workers", "drain", "worker")
-        self.json("workers", "resume", "worker")
-        job = self.submit("work")
-        wait_for(lambda: f'"job.completed.default","id":"{job}"' in monitor.out(), monitor.out)
-        self.assertIn('"topic":"worker.drained"', monitor.out())
-        self.assertNotIn('"gap"', monitor.out())
-
 
 class Data(Case):
-    """Tests the data directory through an upgrade and a downgrade."""
+    """Tests the data directory with the first releases, which lack some of its contents."""
 
     broker_first = False
 
     def make_cluster(self):
-        return Mixed()
-
-    def test_data(self):
-        cluster = self.cluster
-        cluster.old = frozenset(["musterd"])
-        cluster.start_broker()
-        self.json("submit", "fail", "--max-attempts=1", "--queue=failed")
-        worker = cluster.start_worker(kinds=KINDS, queues=["failed"])
-        wait_for(lambda: self.json("parked", "list"), "a parked job")
-        worker.stop()
-        self.submit("later", "--delay=1h", "--meta", "m")
-        self.submit("never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
-        self.submit("never", "--queue=held")
-        self.json("pause", "held")
-        self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
-        before = self.read_state()
-        self.assertEqual([job["state"] for job in before["jobs"]],
-                         ["parked", "scheduled", "ready", "ready"])
-        for old in (), ("musterd",), ():
-            cluster.broker.stop()
-            cluster.old = frozenset(old)
-            cluster.start_broker()
-            self.assertEqual(self.read_state(), before)
-            told = self.json("submit", "never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
-            self.assertTrue(told["duplicate"])
-            # Each version must read what the other has written.
-            self.submit("work", "--queue=held")
-            before = self.read_state()
+        return Mixed(FIRST)
 
     def test_after_a_crash(self):
         """The first two releases cannot read the write-ahead log, and refuse the data until the
@@ -411,6 +368,53 @@ class Data(Case):
         self.assertNotEqual(older.wait(), 0)
         self.assertIn("newer version", older.log())
 
+
+class AnyRelease(Case):
+    """These cases hold whether or not the release knows the features that they use."""
+
+    commit = FIRST
+    broker_first = False
+
+    def make_cluster(self):
+        return Mixed(self.commit)
+
+    def test_data(self):
+        cluster = self.cluster
+        cluster.old = frozenset(["musterd"])
+        cluster.start_broker()
+        self.json("submit", "fail", "--max-attempts=1", "--queue=failed")
+        worker = cluster.start_worker(kinds=KINDS, queues=["failed"])
+        wait_for(lambda: self.json("parked", "list"), "a parked job")
+        worker.stop()
+        self.submit("later", "--delay=1h", "--meta", "m")
+        self.submit("never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
+        self.submit("never", "--queue=held")
+        self.json("pause", "held")
+        self.json("schedule", "put", "yearly", "--cron=0 0 1 1 *", "--kind=tick")
+        before = self.read_state()
+        self.assertEqual([job["state"] for job in before["jobs"]],
+                         ["parked", "scheduled", "ready", "ready"])
+        for old in (), ("musterd",), ():
+            cluster.broker.stop()
+            cluster.old = frozenset(old)
+            cluster.start_broker()
+            self.assertEqual(self.read_state(), before)
+            told = self.json("submit", "never", '{"n": 1}', "--idempotency-key=k", "--priority=2")
+            self.assertTrue(told["duplicate"])
+            # Each version must read what the other has written.
+            self.submit("work", "--queue=held")
+            before = self.read_state()
+
+    def test_data_after_a_deleted_queue(self):
+        self.cluster.start_broker()
+        job = self.submit("k")
+        self.muster("cancel", job)
+        self.muster("queues", "delete", "default")
+        self.assertEqual(self.cluster.broker.stop(), 0)
+        self.cluster.old = frozenset(["musterd"])
+        self.cluster.start_broker()
+        self.assertEqual((self.json("queues"), self.show(job)["queue"]), ([], "default"))
+
     def test_options(self):
         """For a job with any one option, the released broker either shows the option or refuses the
         data as too new."""
@@ -433,6 +437,20 @@ class Data(Case):
                     self.assertEqual(self.show(job)["state"], "ready")
                     cluster.broker.stop()
 
+    def test_events(self):
+        """The released monitor shows topics that were added later, and keeps running."""
+        self.cluster.old = frozenset(["monitor"])
+        self.cluster.start_broker()
+        monitor = self.cluster.start_muster("monitor", "--json", "monitor", "worker", "job")
+        wait_for(monitor.out, "the monitor's snapshot")
+        self.cluster.start_worker(kinds=KINDS)
+        self.json("workers", "drain", "worker")
+        self.json("workers", "resume", "worker")
+        job = self.submit("work")
+        wait_for(lambda: f'"job.completed.default","id":"{job}"' in monitor.out(), monitor.out)
+        self.assertIn('"topic":"worker.drained"', monitor.out())
+        self.assertNotIn('"gap"', monitor.out())
+
     def read_state(self):
         schedules = [(one["name"], one["next"]) for one in self.json("schedule", "list")]
         paused = {one["queue"]: one["paused"] for one in self.json("queues")}
@@ -441,6 +459,10 @@ class Data(Case):
             job["attempts"] = [{key: one[key] for key in TOLD_OF_ATTEMPTS}
                                for one in job["attempts"]]
         return {"jobs": jobs, "schedules": schedules, "paused": paused}
+
+
+class SixthRelease(AnyRelease):
+    commit = SIXTH
 
 
 class Library(Case):
@@ -482,6 +504,10 @@ class LibraryOfFourth(Library):
 
 class LibraryOfFifth(Library):
     commit = FIFTH
+
+
+class LibraryOfSixth(Library):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

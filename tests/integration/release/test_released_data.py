@@ -1,4 +1,4 @@
-"""The current programs open everything that the third to the fifth release have stored, and the
+"""The current programs open everything that the third to the sixth release have stored, and the
 other way round: data in the formats 5 to 10, backups, and the state of muster alerts."""
 from typing import Any
 
@@ -7,7 +7,7 @@ from lib.alerts import Alerts, park_new_jobs
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, THIRD, Mixed
+from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed
 
 OLD, NEW = frozenset(["musterd", "muster", "worker", "alerts"]), frozenset[str]()
 KINDS = {"work": "cat", "fail": "echo a line >&2; exit 3",
@@ -25,6 +25,8 @@ COMMANDS_OF_FORMAT = {
     10: ["submit saga --delay=1h --on-failure=undo --handle-cancelled --retain-for=9h"
          " --idempotency-key=saga --idempotency-until=ended",
          "defaults set --kind=brief --retain-for=0s"]}
+# what the sixth release can store without a format of its own
+COMMANDS_OF_SIXTH = ("schedule put shifted --every=7d --offset=1h --ignore-started --kind=tick",)
 
 
 def keep_known_keys(found: Any, model: Any) -> Any:
@@ -42,6 +44,7 @@ class Stored(Case):
     data."""
 
     commit, data_format = THIRD, 5
+    more_commands: tuple[str, ...] = ()
     broker_first = False
     maxDiff = None
 
@@ -71,6 +74,8 @@ class Stored(Case):
         for number in range(min(COMMANDS_OF_FORMAT), self.data_format + 1):
             for words in COMMANDS_OF_FORMAT[number]:
                 self.muster(*words.format(job=self.behind).split())
+        for words in self.more_commands:
+            self.muster(*words.split())
         self.submit("work", f'"{LAST}"', "--delay=1h")
         self.before = self.read_state()
 
@@ -215,6 +220,14 @@ class UpgradeFromFifth(Upgrade):
 
 class DowngradeToFifth(Downgrade):
     commit, data_format = FIFTH, 10
+
+
+class UpgradeFromSixth(Upgrade):
+    commit, data_format, more_commands = SIXTH, 10, COMMANDS_OF_SIXTH
+
+
+class DowngradeToSixth(Downgrade):
+    commit, data_format, more_commands = SIXTH, 10, COMMANDS_OF_SIXTH
 
 
 class Format7(Stored):

@@ -1,11 +1,11 @@
-"""An import that a release has begun is resumed after an upgrade, which raises max-payload."""
+"""An import that a release has begun is resumed after an upgrade."""
 import csv
 
 from lib.cluster import ANYWHERE, READY
 from lib.imports import ImportCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 
 ROWS = 2500
 IMPORT = ("import", "--kind=work", "--then=report", "--max-rejected=2")
@@ -17,11 +17,12 @@ csv.field_size_limit(1 << 20)
 
 
 class Resumed(ImportCase):
+    commit, with_bad_rows = SIXTH, f"{CSV}short\n"
     broker_first = False
     cluster: Mixed
 
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old={"musterd", "import"})
+        return Mixed(self.commit, old={"musterd", "import"})
 
     def begin_and_upgrade(self, *words: str, max_payload: str | None = None) -> None:
         self.cluster.start_broker(max_payload=max_payload)
@@ -40,7 +41,7 @@ class Resumed(ImportCase):
         self.assertEqual(self.stored_rows(), list(range(ROWS)))
         self.assertEqual(len(self.jobs_of_kind("report")), 1)
 
-    def test_under_the_former_default(self) -> None:
+    def test_under_the_default_of_the_release(self) -> None:
         self.begin_and_upgrade(self.write_input_file(CSV))
         self.check_resumes("a.csv")
         self.assertIn("was already submitted", self.muster(*IMPORT, "a.csv").err)
@@ -50,28 +51,18 @@ class Resumed(ImportCase):
         self.begin_and_upgrade(self.write_input_file(CSV), "--again")
         self.check_resumes("a.csv", "--again")
 
-    def test_a_row_that_was_too_large_stays_rejected(self) -> None:
-        self.begin_and_upgrade(self.write_input_file(WITH_BAD_ROWS))
-        self.check_resumes("a.csv")
-        self.assertEqual([int(row[0]) for row in self.read_rejected_rows("a.csv.rejected.csv")],
-                         [ROWS + 2, ROWS + 3])
-
     def test_one_job_for_each_row(self) -> None:
-        self.begin_and_upgrade(self.write_input_file(WITH_BAD_ROWS), "--each")
+        self.begin_and_upgrade(self.write_input_file(self.with_bad_rows), "--each")
         self.check_resumes("a.csv", "--each")
 
     def test_from_a_pipe(self) -> None:
-        self.begin_and_upgrade(self.write_input_file(WITH_BAD_ROWS), "--batch=b")
+        self.begin_and_upgrade(self.write_input_file(self.with_bad_rows), "--batch=b")
         self.assertIn("different rows",
                       self.muster(*IMPORT, "-", "--batch=b", stdin=CSV + "1,new\n", status=5).err)
-        self.check_resumes("-", "--batch=b", stdin=WITH_BAD_ROWS)
+        self.check_resumes("-", "--batch=b", stdin=self.with_bad_rows)
 
     def test_under_an_explicit_limit(self) -> None:
         self.begin_and_upgrade(self.write_input_file(CSV), max_payload="1MiB")
-        self.check_resumes("a.csv")
-
-    def test_under_an_explicit_limit_that_is_now_the_default(self) -> None:
-        self.begin_and_upgrade(self.write_input_file(CSV), max_payload="4MiB")
         self.check_resumes("a.csv")
 
     def test_while_another_shard_is_not_upgraded(self) -> None:
@@ -82,6 +73,22 @@ class Resumed(ImportCase):
         self.muster(*IMPORT, self.write_input_file(CSV), "--broker",
                     f"{cluster.endpoints['frontend']},{other}")
         self.assertEqual(self.stored_rows(), list(range(ROWS)))
+
+
+class ResumedFromFifth(Resumed):
+    """This upgrade raises the default max-payload."""
+
+    commit, with_bad_rows = FIFTH, WITH_BAD_ROWS
+
+    def test_a_row_that_was_too_large_stays_rejected(self) -> None:
+        self.begin_and_upgrade(self.write_input_file(WITH_BAD_ROWS))
+        self.check_resumes("a.csv")
+        self.assertEqual([int(row[0]) for row in self.read_rejected_rows("a.csv.rejected.csv")],
+                         [ROWS + 2, ROWS + 3])
+
+    def test_under_an_explicit_limit_that_is_now_the_default(self) -> None:
+        self.begin_and_upgrade(self.write_input_file(CSV), max_payload="4MiB")
+        self.check_resumes("a.csv")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 """The current programs still have each command, flag, HTTP route, JSON key and metric that the
-latest release shows. The other tests of releases use only some of them."""
+latest releases show. The other tests of releases use only some of them."""
 import re
 import subprocess
 from collections.abc import Iterator
@@ -8,7 +8,7 @@ from typing import Any
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, Mixed, build_release
+from lib.released import FIFTH, SIXTH, Mixed, build_release
 from lib.web import WebCase
 
 QUESTIONS = "list", "queues", "workers", "brokers", "health", "batch list", "schedule list"
@@ -36,11 +36,13 @@ def list_keys(value: Any, path: str) -> Iterator[str]:
 
 
 class Names(WebCase):
+    commit = FIFTH
+
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old=["musterd", "muster", "web", "worker"])
+        return Mixed(self.commit, old=["musterd", "muster", "web", "worker"])
 
     def test_commands_and_flags(self) -> None:
-        released = set(list_flags(build_release(FIFTH) / "build/bin"))
+        released = set(list_flags(build_release(self.commit) / "build/bin"))
         self.assertLess({"musterd --verify", "muster schedule put --cron"}, released)
         self.assertEqual(released - set(list_flags(bin_folder())), set())
 
@@ -67,6 +69,10 @@ class Names(WebCase):
         self.cluster.start_worker(kinds=self.kinds)
         self.start_web()
         self.assertEqual(released - set(self.list_served_names()), set())
+
+
+class NamesOfSixth(Names):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

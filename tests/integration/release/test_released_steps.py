@@ -1,16 +1,16 @@
 """The first three releases know no steps. They open a store until it has its first step, and refuse
-it afterwards. The fourth shares its steps with the current broker."""
+it afterwards. Later ones share their steps with the current broker."""
 from broker.test_stored_steps import WithSteps
 
 from lib.main import main
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, THIRD, Mixed
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, Mixed
 
 OLD = frozenset(["musterd"])
 
 
 class Refused(WithSteps):
     def make_cluster(self) -> Mixed:
-        return Mixed()
+        return Mixed(FIRST)
 
     def test_from_the_first_step_on(self) -> None:
         cluster = self.cluster
@@ -70,6 +70,11 @@ class Kept(WithSteps):
 class KeptWithFifth(Kept):
     def make_cluster(self) -> Mixed:
         return Mixed(FIFTH)
+
+
+class KeptWithSixth(Kept):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SIXTH)
 
 
 if __name__ == "__main__":

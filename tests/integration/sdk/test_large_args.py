@@ -11,7 +11,7 @@ from lib.celery import CeleryCase
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, SIXTH, copy_library_tests, prepare_subject
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
@@ -42,11 +42,17 @@ class Libraries(OutageCase):
     def test_args_and_result(self, app: App) -> None:
         self.check_largest_job(app)
 
-    def test_released_libraries(self) -> None:
+    def test_libraries_of_the_fifth_release(self) -> None:
+        self.check_released_libraries(FIFTH)
+
+    def test_libraries_of_the_sixth_release(self) -> None:
+        self.check_released_libraries(SIXTH)
+
+    def check_released_libraries(self, commit: str) -> None:
         for language in SUBJECTS:
             with self.subTest(language):
                 app = App(self, language)
-                app.subject = prepare_subject(copy_library_tests(FIFTH, False), language)
+                app.subject = prepare_subject(copy_library_tests(commit, False), language)
                 self.check_largest_job(app)
 
     @in_each_language

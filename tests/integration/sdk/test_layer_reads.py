@@ -7,7 +7,7 @@ from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.celery import CeleryCase
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 from lib.sidekiq import APPLICATIONS, SidekiqCase
 from lib.web import WebCase
 
@@ -26,9 +26,10 @@ class Reads(WebCase):
     expected: dict[str, tuple[Any, float]] = {}
 
     def make_cluster(self) -> Mixed:
-        old = {"test_released_web": ["web"], "test_released_broker": ["musterd"],
-               "test_released_broker_with_hide": ["musterd"]}
-        return Mixed(FIFTH, old.get(self._testMethodName, ()))
+        old = {"test_released_web": (FIFTH, ["web"]), "test_released_broker": (FIFTH, ["musterd"]),
+               "test_released_broker_with_hide": (FIFTH, ["musterd"]),
+               "test_programs_of_the_sixth_release": (SIXTH, ["musterd", "web"])}
+        return Mixed(*old.get(self._testMethodName, ()))
 
     def read(self) -> list[list[Any]]:
         """Returns the name, the answer and the cost of each read."""
@@ -57,6 +58,9 @@ class Reads(WebCase):
         self.check_answers()
 
     def test_released_broker(self) -> None:
+        self.check_answers()
+
+    def test_programs_of_the_sixth_release(self) -> None:
         self.check_answers()
 
 

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib.main import main
 from lib.programs import bin_folder
-from lib.released import FIFTH, FOURTH, THIRD, build_release, copy_library_tests
+from lib.released import FIFTH, FOURTH, SIXTH, THIRD, build_release, copy_library_tests, is_selected
 
 JOBS = ("test_conformance.Real.test_each_language_submits_to_each",
         "test_conformance.Real.test_drain")
@@ -21,6 +21,15 @@ SAGAS = "test_conformance_sagas.Real.test_cases"
 FAKE_SAGAS = "test_conformance_sagas.Fake"
 SPOOL = ("test_conformance_spool.Submits.test_an_outage_from_beginning_to_end",
          "test_conformance_spool.Submits.test_always_and_never")
+FAKE_ORDER = "test_conformance_step_order.Fake"
+ANSWERS = "test_conformance_answers.Answers.test_delivery"
+# These depend on both the libraries and the programs, so they run in both directions.
+REAL_OF_SIXTH = (
+    *JOBS, SUPERVISION, STEPS, SAGAS, *SPOOL,
+    "test_conformance_step_order.Real.test_order_and_changed_code",
+    "test_conformance_step_outage.Calls.test_the_children",
+    "test_conformance_spool_expiry.Expiry.test_with_other_options_and_an_idle_worker",
+    "test_conformance_spool_stuck.Exit.test_it_waits_for_a_broker")
 # The fourth release parked a job after a step had returned a time or an object, and a retry
 # repeated the work. The current libraries store that step, so its case expects another outcome.
 STORED_STEP = """
@@ -42,9 +51,11 @@ class Conformance(unittest.TestCase):
                      **environment},
                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         with ThreadPoolExecutor() as pool:
-            for commit, done in zip(tests, pool.map(run, tests)):
-                print(f"release {commit}:\n{done.stdout}", flush=True)
+            runs = {commit: pool.submit(run, commit) for commit in tests}
+            for commit, running in runs.items():
                 with self.subTest(release=commit):
+                    done = running.result()
+                    print(f"release {commit}:\n{done.stdout}", flush=True)
                     self.assertEqual(done.returncode, 0)
 
 
@@ -62,20 +73,29 @@ class OldLibraries(Conformance):
                                  todays_libraries=False, MUSTER_DRAIN_TIMEOUT="100ms")
 
 
+class LibrariesOfSixth(Conformance):
+    def test_with_new_programs_and_their_default_settings(self) -> None:
+        self.run_released_suites({SIXTH: REAL_OF_SIXTH}, todays_libraries=False)
+
+
 class NewLibraries(Conformance):
     @classmethod
     def setUpClass(cls) -> None:
+        if not is_selected(FOURTH):
+            return
         scripts = copy_library_tests(FOURTH, True) / "tests/integration/sdk/conformance/scripts.py"
         scripts.write_text(scripts.read_text(encoding="utf-8") + STORED_STEP, encoding="utf-8")
 
     def test_new_libraries_with_old_programs(self) -> None:
         self.run_released_suites({THIRD: [*JOBS, SUPERVISION], FOURTH: [*JOBS, SUPERVISION, STEPS],
-                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL]},
+                                  FIFTH: [*JOBS, STEPS, SAGAS, *SPOOL], SIXTH: REAL_OF_SIXTH},
                                  todays_libraries=True)
 
     def test_new_libraries_with_old_scripted_peers(self) -> None:
         self.run_released_suites({THIRD: [SCRIPTED], FOURTH: [SCRIPTED, FAKE_STEPS],
-                                  FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS]}, todays_libraries=True)
+                                  FIFTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS],
+                                  SIXTH: [SCRIPTED, FAKE_STEPS, FAKE_SAGAS, FAKE_ORDER, ANSWERS]},
+                                 todays_libraries=True)
 
 
 if __name__ == "__main__":

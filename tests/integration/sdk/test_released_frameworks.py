@@ -11,7 +11,7 @@ from lib.bullmq import ON_MUSTER, BullmqCase
 from lib.celery import CeleryCase
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, Mixed, build_release, copy_library_tests
+from lib.released import FIFTH, SIXTH, Mixed, build_release, copy_library_tests
 from lib.sdk import run_for_stdout
 from lib.sidekiq import SIDEKIQ, SidekiqCase
 
@@ -22,11 +22,12 @@ class Waiting:
     """A subclass has `use_library`, `leave_jobs` and `finish_jobs`. Its jobs are ready, delayed, or
     between two tries, and some are in the spool if the framework supports that."""
 
+    commit = FIFTH
     broker_first = False
     maxDiff = None
 
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH)
+        return Mixed(self.commit)
 
     def start_web(self, *flags: str) -> None:
         if self.cluster.broker:  # In setUp(), the version is not chosen yet.
@@ -38,8 +39,8 @@ class Waiting:
         self.cluster.old = version
         self.cluster.start_broker()
         self.start_web()
-        programs = build_release(FIFTH) / "build/bin" if version == OLD else bin_folder()
-        self.use_library(copy_library_tests(FIFTH, version == NEW), {
+        programs = build_release(self.commit) / "build/bin" if version == OLD else bin_folder()
+        self.use_library(copy_library_tests(self.commit, version == NEW), {
             "MUSTER_URL": self.url, "MUSTER_BIN": str(programs),
             "MUSTER_BACKEND": self.cluster.endpoints["backend"]})
 
@@ -231,6 +232,18 @@ class Bullmq(Waiting, BullmqCase):
         self.assertCountEqual(self.await_notes("ran", 5), [
             ["flaky", "updated", 1, 0], ["ready", {"ü": [1, None]}, 0, 0], ["delayed", 2, 0, 5],
             ["single", 3, 0, 0], ["tick", {"n": 4}, 0, 0]])
+
+
+class SidekiqOfSixth(Sidekiq):
+    commit = SIXTH
+
+
+class CeleryOfSixth(Celery):
+    commit = SIXTH
+
+
+class BullmqOfSixth(Bullmq):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

@@ -15,7 +15,8 @@ from lib import rails
 from lib.cluster import WORKER_READY
 from lib.main import main
 from lib.programs import Program, bin_folder, wait_for
-from lib.released import FIFTH, FOURTH, SOURCE, THIRD, copy_library_tests, prepare_subject
+from lib.released import FIFTH, FOURTH, SIXTH, SOURCE, THIRD
+from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
 from lib.web import WebCase
 
 OLD, NEW = "old", "new"
@@ -28,6 +29,10 @@ class Upgrade(WebCase):
     commit = THIRD
     first, second = OLD, NEW
     kinds = {"unused": "false"}  # WebCase's own worker must not take any job.
+
+    def setUp(self) -> None:
+        skip_unless_selected(self.commit)
+        super().setUp()
 
     def tree(self, version: str) -> pathlib.Path:
         return copy_library_tests(self.commit, version == NEW)
@@ -211,9 +216,18 @@ class DowngradeToFifth(Downgrade):
     commit = FIFTH
 
 
+class UpgradeFromSixth(Upgrade):
+    commit = SIXTH
+
+
+class DowngradeToSixth(Downgrade):
+    commit = SIXTH
+
+
 class Pickles(unittest.TestCase):
     """Applications keep the library's values in caches and sessions, which outlast a deploy."""
 
+    commit = FIFTH
     DUMP = """
 import pickle, muster, muster.testing
 values = [muster.SpoolStatus(1), muster.prepare("kind", 1), muster.Park("no"),
@@ -231,7 +245,7 @@ with muster.testing.Fake() as fake:
 print([(pickle.dumps(value), repr(value)) for value in values])"""
 
     def run_python(self, version: str, script: str) -> str:
-        library = copy_library_tests(FIFTH, version == NEW) / "client/sdk/python"
+        library = copy_library_tests(self.commit, version == NEW) / "client/sdk/python"
         return subprocess.check_output([sys.executable, "-B", "-c", script], cwd=library, text=True)
 
     def test_each_version_reads_the_pickles_of_the_other(self) -> None:
@@ -239,6 +253,10 @@ print([(pickle.dumps(value), repr(value)) for value in values])"""
             pickles, texts = zip(*ast.literal_eval(self.run_python(writer, self.DUMP)))
             load = f"import pickle\nfor data in {pickles}: print(repr(pickle.loads(data)))"
             self.assertEqual(self.run_python(reader, load).splitlines(), list(texts))
+
+
+class PicklesOfSixth(Pickles):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 """The current libraries try to use steps with one program of the third release, which has no
-steps. They also work with the programs of the fourth, and finish jobs that it or the fifth has
-begun."""
+steps. They also work with the programs of later releases, and finish jobs that those have begun."""
 import subprocess
 import unittest
 
@@ -13,7 +12,8 @@ from conformance.scripts import (DECLINED, NOT_JSON, RETURNED, THROW, await_file
                                  completed, in_turn, joined, nap, note, pause, run, together, wait)
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, THIRD, Mixed, copy_library_tests, prepare_subject
+from lib.released import FIFTH, FOURTH, SIXTH, THIRD, Mixed
+from lib.released import copy_library_tests, prepare_subject, skip_unless_selected
 from test_conformance_steps import SUBJECTS, RealCase, setUpModule
 
 __all__ = ["setUpModule"]
@@ -46,6 +46,16 @@ class OldWorker(WithOld):
             self.assertEqual(self.begun_steps(job), ["charge"])
 
 
+class WorkerAndWebOfSixth(OldWorker):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SIXTH, old=["worker", "web"])
+
+
+class BrokerOfSixth(OldWorker):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SIXTH, old=["musterd"])
+
+
 class OldWeb(WithOld):
     old = "web"
 
@@ -63,6 +73,7 @@ class OldBroker(WithOld):
 class OldLibraries(RealCase):
     def test_a_placeholder_fails_the_job(self) -> None:
         """A released library must not take a value that was not stored for null."""
+        released = copy_library_tests(FOURTH, False)
         for language, subject in SUBJECTS.items():
             self.start_worker(subject)
             client = self.start_client(subject)
@@ -70,21 +81,27 @@ class OldLibraries(RealCase):
                                      max_attempts=1)
             self.wait_asleep(job)
             self.assertEqual(self.worker.stop(), 0)
-            self.start_worker(prepare_subject(copy_library_tests(FOURTH, False), language))
+            self.start_worker(prepare_subject(released, language))
             client.ask("signal", id=job, name="go")
             self.assertFits(self.wait_ended(client, job),
                             {"state": "parked", "error": {"message": Has("charge")}})
             self.assertEqual(self.read_notes(job), ["begin charge", "end charge"])
             self.assertEqual(self.worker.stop(), 0)
 
-    def test_parallel_steps_replay_as_the_release_saw_them(self) -> None:
+    def test_parallel_steps_replay_as_the_fifth_release_saw_them(self) -> None:
+        self.check_replay_of_parallel_steps(FIFTH)
+
+    def test_parallel_steps_replay_as_the_sixth_release_saw_them(self) -> None:
+        self.check_replay_of_parallel_steps(SIXTH)
+
+    def check_replay_of_parallel_steps(self, commit: str) -> None:
         bookings = together(run("flight", await_file(self.gate), attempts=3),
                             in_turn(run("hotel"), run("car")))
         failures = joined(run("b", THROW, attempts=1),
                           run("a", in_turn(pause(50), THROW), attempts=1))
         for language, subject in SUBJECTS.items():
             self.gate.unlink(missing_ok=True)
-            self.start_worker(prepare_subject(copy_library_tests(FIFTH, False), language))
+            self.start_worker(prepare_subject(copy_library_tests(commit, False), language))
             client = self.start_client(subject)
             job = self.submit_script(client, bookings, note("error", catch(failures)), wait("go"),
                                      run("pay"), RETURNED, max_attempts=1)
@@ -207,8 +224,17 @@ class AsleepSinceFifth(AsleepInFiles):
     approved = {"signal": "approved", "value": "by Ada"}
 
 
+class AsleepSinceSixth(AsleepSinceFifth):
+    commit = SIXTH
+
+
 @unittest.skipIf(subprocess.call(["pkg-config", "--exists", "libpq"]), "needs libpq")
 class AsleepInPostgres(Asleep, Shared):
+    @classmethod
+    def setUpClass(cls) -> None:
+        skip_unless_selected(cls.commit)  # before PostgreSQL starts
+        super().setUpClass()
+
     def start_web(self, *flags: str) -> None:
         if not self.cluster.broker:  # The release begins with a schema of its own.
             self.postgres.sql("DROP SCHEMA muster, muster_views CASCADE", self.database)
@@ -220,6 +246,10 @@ class AsleepInPostgres(Asleep, Shared):
         self.cluster.data = self.cluster.folder / "new host"
         self.run_musterd("--migrate")
         self.finish_jobs()
+
+
+class AsleepInPostgresSinceSixth(AsleepInPostgres):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

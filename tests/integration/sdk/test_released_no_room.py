@@ -5,18 +5,23 @@ from collections.abc import Callable
 
 from conformance.outage import App, OutageCase
 from lib.main import main
-from lib.released import FIFTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, SIXTH, copy_library_tests, prepare_subject, skip_unless_selected
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
 class NoRoom(OutageCase):
+    commit = FIFTH
     settings = {"parked-bytes": 1, "max-payload": "1MiB"}
+
+    def setUp(self) -> None:
+        skip_unless_selected(self.commit)
+        super().setUp()
 
     def check_spools(self, code: str, make_room: Callable[[], object], first: str = "a") -> None:
         apps = [App(self, language) for language in SUBJECTS]
         for app in apps:
             self.assert_problem(self.ask("POST", "/v1/jobs", app.line(first)), 503, code)
-            app.subject = prepare_subject(copy_library_tests(FIFTH, False), app.name)
+            app.subject = prepare_subject(copy_library_tests(self.commit, False), app.name)
             process = app.start()
             for args in first, "b":
                 process.spool(args, group_key="g", ordered=True)
@@ -46,6 +51,10 @@ class NoRoom(OutageCase):
         for job in jobs:
             self.wait_state(job, "parked")
         self.check_spools("parked_full", lambda: self.muster("parked", "delete", "--all"))
+
+
+class NoRoomForSixth(NoRoom):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

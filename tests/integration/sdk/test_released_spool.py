@@ -8,15 +8,17 @@ from datetime import datetime
 from conformance import cases
 from conformance.outage import App, OutageCase, in_each_language
 from lib.main import main
-from lib.released import FIFTH, copy_library_tests, prepare_subject
+from lib.released import FIFTH, SIXTH, copy_library_tests, prepare_subject
 from test_conformance import SUBJECTS, setUpModule  # noqa: F401
 
 
 class Spool(OutageCase):
+    commit = FIFTH
+
     def setUp(self) -> None:
+        tree = copy_library_tests(self.commit, False)
+        self.released = {language: prepare_subject(tree, language) for language in SUBJECTS}
         super().setUp()
-        self.released = {language: prepare_subject(copy_library_tests(FIFTH, False), language)
-                         for language in SUBJECTS}
 
     def check_delivery(self, app: App, writer: object, reader: object) -> None:
         app.subject = writer
@@ -56,6 +58,10 @@ class Spool(OutageCase):
     @in_each_language
     def test_downgrade(self, app: App) -> None:
         self.check_delivery(app, SUBJECTS[app.name], self.released[app.name])
+
+
+class SpoolOfSixth(Spool):
+    commit = SIXTH
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ class Deletes(SidekiqCase):
     maxDiff = None
 
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, ["web"] if "released_web" in self._testMethodName else [])
+        return Mixed(FIFTH, ["web"]) if "released_web" in self._testMethodName else Mixed()
 
     def setUp(self) -> None:
         super().setUp()

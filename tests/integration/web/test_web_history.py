@@ -5,7 +5,7 @@ from unittest import mock
 
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, FOURTH, SECOND, THIRD, build_release
+from lib.released import FIFTH, FOURTH, SECOND, SIXTH, THIRD, build_release, skip_unless_selected
 from lib.web import WebCase
 from lib.web_access import TokenCase
 from lib.page import PageCase
@@ -53,8 +53,7 @@ class History(WebCase):
         self.assertEqual(queue["completed_per_s"][-1], 0)
 
     def test_blocked(self):
-        """A queue with only blocked jobs has a history too, and the fourth release reads it. The
-        third can read the rest of that file."""
+        """A queue with only blocked jobs has a history too, and the releases read it."""
         self.restart_web()
         self.muster("limit", "set", "--queue", "mail", "--each-group", "--concurrency", "0")
         for _ in range(2):
@@ -65,6 +64,15 @@ class History(WebCase):
         self.restart_web(kill=False)
         self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
         before = self.read_queue_figure_history("mail")
+        with self.subTest(release=SIXTH):
+            self.restart_web_of_release(SIXTH)
+            self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
+            self.assertEqual(self.read_queue_figure_history("mail"), before)
+        with self.subTest("older releases"):
+            self.check_older_releases_read_blocked(before)
+
+    def check_older_releases_read_blocked(self, before):
+        """The third release does not know that figure, but it can read the rest of the file."""
         self.restart_web_of_release(FOURTH)
         self.assertIn(2, self.read_queue_figure_history("mail", "blocked").values())
         self.restart_web_of_release(THIRD)
@@ -87,7 +95,11 @@ class History(WebCase):
     def test_files_of_the_fifth_release(self):
         self.check_upgrade_keeps_files(FIFTH)
 
+    def test_files_of_the_sixth_release(self):
+        self.check_upgrade_keeps_files(SIXTH)
+
     def check_upgrade_keeps_files(self, commit):
+        skip_unless_selected(commit)
         self.submit("nobody", "--queue", "mail")
         self.muster("schedule", "put", "tick", "--kind", "good", "--every", "10m")
         start, end = (datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=hours)

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib.cluster import LARGEST_TEXT, MAX_PAYLOAD
 from lib.main import main
 from lib.programs import wait_for
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 from lib.serve import SERVE
 from lib.web import WebCase
 
@@ -58,8 +58,14 @@ class Largest(LargeCase):
 
 
 class ReleasedPeers(Largest):
+    commit = FIFTH
+
     def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old={"muster", "worker", "server", "scheduler"})
+        return Mixed(self.commit, old={"muster", "worker", "server", "scheduler"})
+
+
+class PeersOfSixth(ReleasedPeers):
+    commit = SIXTH
 
 
 class SmallSettings(Largest):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lib.main import main
 from lib.programs import wait_for
 from lib.relay import Link
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 from lib.shards import ShardsCase, shard_of
 from lib.web import Answer, WebCase
 
@@ -125,6 +125,11 @@ class Refusals(NoRoom):
 class ReleasedBroker(Refusals):
     def make_cluster(self) -> Mixed:
         return Mixed(FIFTH, old=["musterd"])
+
+
+class BrokerOfSixth(Refusals):
+    def make_cluster(self) -> Mixed:
+        return Mixed(SIXTH, old=["musterd"])
 
 
 class Order(NoRoom):

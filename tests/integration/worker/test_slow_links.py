@@ -5,7 +5,7 @@ from lib.keys import KeyCase
 from lib.main import main
 from lib.programs import PATIENCE, Program, bin_folder, let_time_pass
 from lib.relay import Link
-from lib.released import FIFTH, Mixed
+from lib.released import FIFTH, SIXTH, Mixed
 
 LEASE_SECONDS = 3
 TRANSFER_SECONDS = LEASE_SECONDS + 1
@@ -27,9 +27,6 @@ def mbit_to_outlast_lease(size: int) -> float:
 
 class LinkCase(Case):
     settings = {"heartbeat": "500ms", "lease": f"{LEASE_SECONDS}s"}
-
-    def make_cluster(self) -> Mixed:
-        return Mixed(FIFTH, old=["released"])
 
     def setUp(self) -> None:
         super().setUp()
@@ -125,6 +122,11 @@ class Probes(KeyCase):
 
 
 class ReleasedWorker(LinkCase):
+    commit = FIFTH
+
+    def make_cluster(self) -> Mixed:
+        return Mixed(self.commit, old=["released"])
+
     def setUp(self) -> None:
         super().setUp()
         self.start_linked_worker(*WORK, name="released")
@@ -134,6 +136,13 @@ class ReleasedWorker(LinkCase):
 
     def test_result_that_outlasts_the_lease(self) -> None:
         self.check_slow_result()
+
+
+class WorkerOfSixth(ReleasedWorker):
+    commit = SIXTH
+
+    def test_job_that_outlasts_the_lease(self) -> None:
+        self.check_slow_job()
 
 
 class MaxSilence(LinkCase):
