@@ -14,8 +14,10 @@ endfunction()
 muster_power_cuts(cuts --cuts 100 first-start steady growth full-log backup restore compaction
                   recovery kill crash-compaction)
 # Skipped if the repository's history lacks the releases.
-muster_power_cuts(upgrades --cuts 56 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6 upgrade-9
-                  upgrade-10)
-set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED
+muster_power_cuts(upgrades --cuts 16 upgrade-10-sixth)
+set_tests_properties(power.upgrades PROPERTIES FIXTURES_REQUIRED release_SIXTH)
+muster_power_cuts(older_upgrades --cuts 56 upgrade-2 upgrade-3 upgrade-4 upgrade-5 upgrade-6
+                  upgrade-9 upgrade-10)
+set_tests_properties(power.older_upgrades PROPERTIES FIXTURES_REQUIRED
                      "release_FIRST;release_SECOND;release_THIRD;release_FOURTH;release_FIFTH")
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)

@@ -22,8 +22,9 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration")
 
 import disk  # noqa: E402
 from judge import Cut, Judge  # noqa: E402
+from lib.released import is_selected  # noqa: E402
 from promises import Broken  # noqa: E402
-from scenarios import RELEASE_OF_FORMAT, SCENARIOS, build_released_broker  # noqa: E402
+from scenarios import SCENARIOS, UPGRADES, build_released_broker  # noqa: E402
 from session import Past, Session  # noqa: E402
 
 CUTS_PER_RECORDING = 100
@@ -93,9 +94,9 @@ def scenario_seed_pairs(options: argparse.Namespace) -> Iterator[tuple[str, int]
 
 
 def run_cuts(options: argparse.Namespace) -> None:
-    for level in RELEASE_OF_FORMAT:
-        if f"upgrade-{level}" in options.scenarios:
-            build_released_broker(level)  # builds it
+    for name, (commit, _) in UPGRADES.items():
+        if name in options.scenarios:
+            build_released_broker(commit)  # builds it
     began, todo = time.monotonic(), scenario_seed_pairs(options)
     share = min(CUTS_PER_RECORDING, -(-options.cuts // len(options.scenarios)))
     images: set[int] = set()
@@ -177,7 +178,8 @@ def parse_options() -> argparse.Namespace:
             parser.error(f"expected a build folder, but {options.build} has no {path}")
     if options.replay and not options.replay.is_file():
         parser.error(f"expected the folder that a failure has named: there is no {options.replay}")
-    options.scenarios = options.scenarios or list(SCENARIOS)
+    left_out = {name for name, (commit, _) in UPGRADES.items() if not is_selected(commit)}
+    options.scenarios = options.scenarios or [name for name in SCENARIOS if name not in left_out]
     return options
 
 

@@ -8,13 +8,16 @@ from collections.abc import Callable
 
 import disk
 from broker import DATA, Killed
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, THIRD, build_release
+from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, build_release
 from promises import Broken, Promise
 from session import Session
 from workload import TOP_LEVEL, Workload
 
 BACKUP = "backups/first"
-RELEASE_OF_FORMAT = {2: FIRST, 3: SECOND, 4: SECOND, 5: THIRD, 6: THIRD, 9: FOURTH, 10: FIFTH}
+# For each scenario, a release and the format that it leaves.
+UPGRADES = {"upgrade-2": (FIRST, 2), "upgrade-3": (SECOND, 3), "upgrade-4": (SECOND, 4),
+            "upgrade-5": (THIRD, 5), "upgrade-6": (THIRD, 6), "upgrade-9": (FOURTH, 9),
+            "upgrade-10": (FIFTH, 10), "upgrade-10-sixth": (SIXTH, 10)}
 
 
 def run_broker_with_workload(session: Session, steps: int) -> None:
@@ -76,14 +79,14 @@ def drive_log_wraparound(session: Session) -> None:
     raise Broken("there was no checkpoint: the scenario needs more jobs")
 
 
-def build_released_broker(level: int) -> pathlib.Path:
-    return build_release(RELEASE_OF_FORMAT[level]) / "build/bin/musterd"
+def build_released_broker(commit: str) -> pathlib.Path:
+    return build_release(commit) / "build/bin/musterd"
 
 
-def drive_upgrade(level: int, session: Session) -> None:
+def drive_upgrade(commit: str, level: int, session: Session) -> None:
     """Today's broker takes over the files of a release, and then needs its own format. A
     release leaves format 6 if it is killed. Later ones are killed too, with a signal stored."""
-    with contextlib.suppress(Killed), session.serving(program=build_released_broker(level)):
+    with contextlib.suppress(Killed), session.serving(program=build_released_broker(commit)):
         workload = Workload(session, min(level, TOP_LEVEL))
         workload.do_random_actions(14)
         workload.force_format_upgrade()
@@ -168,4 +171,4 @@ SCENARIOS: dict[str, Callable[[Session], None]] = {
     "full-log": drive_log_wraparound, "backup": drive_backup, "restore": drive_restore,
     "compaction": drive_compaction, "recovery": drive_recovery_from_cut,
     "kill": drive_kill_in_sync, "crash-compaction": drive_compaction_after_kill,
-    **{f"upgrade-{level}": functools.partial(drive_upgrade, level) for level in RELEASE_OF_FORMAT}}
+    **{name: functools.partial(drive_upgrade, *origin) for name, origin in UPGRADES.items()}}
