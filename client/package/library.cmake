@@ -42,9 +42,9 @@ configure_package_config_file(
   ${PROJECT_SOURCE_DIR}/client/package/musterConfig.cmake.in ${PROJECT_BINARY_DIR}/musterConfig.cmake
   INSTALL_DESTINATION ${package}
   PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
-# Later versions keep every function, so a project that asks for 0.1 accepts 0.2.
+# Later versions keep every function, so a project that asks for 0.1 accepts 1.0.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/musterConfigVersion.cmake
-                                 COMPATIBILITY SameMajorVersion)
+                                 COMPATIBILITY AnyNewerVersion)
 # For programs that link libzmq.a too. Some of libzmq's .pc files name an archive that the linker does
 # not find.
 list(TRANSFORM ZMQ_STATIC_LDFLAGS REPLACE "^lib(.+)\\.a$" "-l\\1" OUTPUT_VARIABLE zmq_private)

@@ -1,11 +1,15 @@
 """Tests the flags of musterd, muster-worker, muster-web and muster-alerts. No call starts a server:
 each ends with an error, the help or the version."""
+import pathlib
+import re
 import subprocess
 import unittest
 
 from lib.main import main
 from lib.programs import bin_folder
 
+PROJECT = pathlib.Path(__file__).resolve().parents[3] / "CMakeLists.txt"
+VERSION = re.findall(r"project\(muster VERSION (\S+)", PROJECT.read_text())[0]
 # The released flags, whose abbreviations no new flag may make ambiguous. What follows | may be left
 # out, a letter before the comma is the short form, and = means that the flag needs a value.
 RELEASED = {
@@ -32,9 +36,10 @@ RELEASED = {
 OF_ALL = (
     ("--help", 0, "print this help"), ("--hel", 0, "print this help"), ("-h", 0, "print this help"),
     ("-?", 0, "print this help"), ("--usage", 0, "[--key=FILE]"), ("--u", 0, "[--key=FILE]"),
-    ("-Vh", 0, "{} 0."), ("--vers", 0, "{} 0."), ("--version -x", 0, "{} 0."),
-    ("a b c --help", 0, "print this help"), ("- --key=k --version", 0, "{} 0."),
-    ("--key - --version", 0, "{} 0."), ("--key -h -V", 0, "{} 0."),
+    ("-Vh", 0, "{} " + VERSION), ("--vers", 0, "{} " + VERSION),
+    ("--version -x", 0, "{} " + VERSION),
+    ("a b c --help", 0, "print this help"), ("- --key=k --version", 0, "{} " + VERSION),
+    ("--key - --version", 0, "{} " + VERSION), ("--key -h -V", 0, "{} " + VERSION),
     ("a --key", 2, "{}: --key needs a value"), ("--help=1", 2, "{}: --help takes no value"),
     ("--zzzz=secret --help", 2, "{0}: unknown option --zzzz; see {0} --help\n"),
     ("--kye", 2, "{}: unknown option --kye; did you mean --key?\n"),
@@ -51,11 +56,11 @@ OF_ONE = (
     ("musterd", "--insecure=perhaps", 2, "--insecure: insecure must be true or false"),
     ("musterd", "--insecure false", 2, 'unexpected argument "false"'),
     ("musterd", "--data --lease=1s", 2, "--data needs a value"),
-    ("musterd", "--data=--d --version", 0, "musterd 0."),
+    ("musterd", "--data=--d --version", 0, f"musterd {VERSION}"),
     ("musterd", "--datadir d", 2, "did you mean --data?"),
     ("muster-worker", "--serv a=b", 2, "--serv is ambiguous"),
-    ("muster-worker", "--st --qu a --que b --queu c -V", 0, "muster-worker 0."),
-    ("muster-worker", "--ma 1GiB --max 1GiB --max- 1GiB -V", 0, "muster-worker 0."),
+    ("muster-worker", "--st --qu a --que b --queu c -V", 0, f"muster-worker {VERSION}"),
+    ("muster-worker", "--ma 1GiB --max 1GiB --max- 1GiB -V", 0, f"muster-worker {VERSION}"),
     ("muster-worker", "-s0", 2, "--slots: slots must be at least 1"),
     ("muster-worker", "-s 0 --help", 2, "--slots: slots must be at least 1"),
     ("muster-worker", "--strict word", 2, 'unexpected argument "word"'),

@@ -184,6 +184,13 @@ class Installed(Case):
         self.check_runs(build / "consumer_muster")
         self.check_runs(build / "consumer_muster_static")
 
+    def test_a_later_major_version_satisfies_find_package(self):
+        later = shutil.copytree(self.prefix, self.folder / "later", symlinks=True)
+        [file] = later.rglob("musterConfigVersion.cmake")
+        file.write_text(file.read_text().replace(cache("CMAKE_PROJECT_VERSION"), "99.0.0"))
+        call("cmake", "-S", CONSUMER, "-B", later / "build", f"-Dmuster_DIR={file.parent}",
+             f"-DCMAKE_C_COMPILER={compiler()}")
+
     # ---- the examples ----
 
     def make(self, example):

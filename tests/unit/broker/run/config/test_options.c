@@ -170,7 +170,7 @@ static void help_names_every_setting(void **state)
     for (const char *line = said; *line; line += strcspn(line, "\n") + 1)
         assert_true(strcspn(line, "\n") < 80);
     assert_int_equal(read_args("--version", NULL), OPTIONS_DONE);
-    assert_non_null(strstr(said, "musterd 0."));
+    assert_non_null(strstr(said, "musterd " MUSTER_VERSION));
 }
 
 int main(void)
