@@ -1,4 +1,7 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
+# cmocka 2 deprecates assert_in_range(), but cmocka 1 lacks its replacements. 2.0.1 misspells the switch.
+target_compile_definitions(PkgConfig::CMOCKA INTERFACE CMOCKA_DISABLE_DEPRECATION_WARNINGS
+                                                       CMOCKA_DISABLE_DEPRECTATION_WARNINGS)
 # Prefer the distribution's Python: python3-zmq and python3-msgpack are installed for it.
 find_program(MUSTER_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(MUSTER_PYTHON python3 REQUIRED)

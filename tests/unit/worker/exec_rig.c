@@ -121,7 +121,7 @@ struct job *exec_rig_run(struct exec_rig *r, size_t index)
 void exec_rig_stop(struct exec_rig *r, struct job *job, enum job_stop why)
 {
     assert_true(job_ask_stop(job, why));
-    r->pool->ops->stop(r->pool, job);
+    (r->pool->ops->stop)(r->pool, job); /* cmocka 2 has a macro stop() */
 }
 
 void exec_rig_end_idle(const struct exec_rig *r)

@@ -109,7 +109,7 @@ static int start_delaying(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
     (void)state;
     crowd_stop(&crowd);
@@ -329,7 +329,7 @@ static void test_a_watcher_of_the_feed_shortens_the_delay(void **state)
     assert_int_equal(acked, 1);
 }
 
-#define DELAYING(test) cmocka_unit_test_setup_teardown(test, start_delaying, stop)
+#define DELAYING(test) cmocka_unit_test_setup_teardown(test, start_delaying, tear_down)
 
 int main(void)
 {

@@ -197,7 +197,7 @@ static void a_long_job_does_not_hide_finished_ones(void **state)
     while (!p->ops->running(p))
         continue;
     assert_true(job_ask_stop(&long_one->jobs[0], STOP_CANCEL));
-    p->ops->stop(p, &long_one->jobs[0]);
+    (p->ops->stop)(p, &long_one->jobs[0]); /* cmocka 2 has a macro stop() */
     assert_int_equal(take(p, 21), 21);
     p->ops->free(p);
     job_bundle_free(warm);
@@ -294,7 +294,7 @@ static void a_stop_is_for_one_job(void **state)
             continue;
         assert_int_equal(atomic_load(&ran), (unsigned)i);
         assert_true(job_ask_stop(&b->jobs[i], STOP_CANCEL));
-        p->ops->stop(p, &b->jobs[i]);
+        (p->ops->stop)(p, &b->jobs[i]);
         assert_int_equal(take(p, 1), 1);
     }
     p->ops->free(p);
