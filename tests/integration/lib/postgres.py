@@ -1,5 +1,6 @@
 """A PostgreSQL server for one test, in a temporary folder and with only a unix socket. Run as a
-program, this file prints the server's address and keeps it running until stdin is closed."""
+program, this file prints the server's address and keeps it running until stdin is closed. With
+--installed, it only says by its exit status whether there is a server to start."""
 import contextlib
 import ctypes
 import fcntl
@@ -13,10 +14,12 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 
+# Debian's client package has the same folder, so only initdb shows that the server is installed.
+INITDB = max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb") or "")
 # PGBIN selects the programs of another version of PostgreSQL.
-BINARIES = (os.environ.get("PGBIN") or max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
-            or os.path.dirname(shutil.which("postgres") or ""))
+BINARIES = os.environ.get("PGBIN") or os.path.dirname(INITDB)
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
 KEPT = str(BUILD / f"postgresql-{pathlib.Path(BINARIES).parent.name}")
 # Turning fsync off is safe, because these tests crash processes and never the machine.
@@ -82,6 +85,8 @@ class Postgres:
     which its data directory is created. `environment` has additional variables for it."""
 
     def __init__(self, parent=None, primary=None, environment=None, **settings):
+        if not BINARIES:
+            raise unittest.SkipTest("PostgreSQL is not installed")
         self.environment = environment or {}
         self.folder = make_socket_folder("muster-pg-")
         self.home = (tempfile.mkdtemp(dir=accessible_folder_or_tmp(parent)) if parent
@@ -221,6 +226,8 @@ class Pooler:
 
 
 def main():
+    if sys.argv[1:] == ["--installed"]:
+        sys.exit(0 if BINARIES else 1)
     server = Postgres()
     try:
         print(server.address, flush=True)

@@ -20,10 +20,15 @@
 #define REHEARSALS     100
 #define REHEARSED_JOBS 500
 
-/* MUSTER_SKIP='*(postgresql)' leaves out the tests with such names. */
+/* MUSTER_SKIP='*(postgresql)' leaves out the tests with such names. Without a server, the tests of
+ * AND_PG and NEEDS_PG are also left out by name, since cmocka 1 cannot skip from a setup. */
 __attribute__((constructor)) static void skip_tests(void)
 {
     cmocka_set_skip_filter(getenv("MUSTER_SKIP"));
+    if (MUSTER_STORE_PG && !pg_server_is_installed()) {
+        fputs("skipped: PostgreSQL is not installed\n", stderr);
+        cmocka_set_skip_filter("*postgresql)");
+    }
 }
 
 static void open_store(struct fixture *fx)

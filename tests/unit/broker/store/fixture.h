@@ -40,6 +40,9 @@ struct fixture {
 #else
 #define AND_PG(test)
 #endif
+/* A test that is about PostgreSQL alone. */
+#define NEEDS_PG(test, up, down)                                                                   \
+    ((struct CMUnitTest){#test " (needs postgresql)", test, up, down, NULL})
 int fixture_memory(void **state);
 int fixture_lmdb(void **state);
 /* With a server that the tests start. */

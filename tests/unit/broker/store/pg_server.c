@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -16,6 +17,17 @@
 #include "broker/store/pg/pg.h"
 
 #define SCRIPT SOURCE_DIR "/tests/integration/lib/postgres.py"
+
+bool pg_server_is_installed(void)
+{
+    pid_t child = fork();
+    if (child == 0) {
+        execlp("python3", "python3", "-B", SCRIPT, "--installed", (char *)NULL);
+        _exit(1);
+    }
+    int status;
+    return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
 
 static int start_server(char *address, int size)
 {
@@ -46,7 +58,7 @@ const char *pg_server_start_once(void)
     if (*address)
         return address;
     if (start_server(address, sizeof address) != 0)
-        fail_msg("PostgreSQL does not start (Debian: postgresql)");
+        fail_msg("PostgreSQL does not start");
     buf_init(&output, 4096);
     if (pg_migrate(address, &output) != 0)
         fail_msg("%.*s", SLICE_FMT(buf_slice(&output)));

@@ -387,10 +387,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_partial_backup_is_not_opened_whichever_call_fails, set_up,
                                         tear_down),
 #if MUSTER_STORE_PG
-        cmocka_unit_test_setup_teardown(a_failed_move_to_or_from_pg_can_be_repeated, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_copy_that_is_ahead_is_never_lost, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_migration_is_whole_or_undone, set_up, tear_down),
+        NEEDS_PG(a_failed_move_to_or_from_pg_can_be_repeated, set_up, tear_down),
+        NEEDS_PG(a_copy_that_is_ahead_is_never_lost, set_up, tear_down),
+        NEEDS_PG(a_migration_is_whole_or_undone, set_up, tear_down),
 #endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

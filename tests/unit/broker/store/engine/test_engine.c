@@ -158,7 +158,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(engines_are_alike, lmdb_up, twins_down),
 #if MUSTER_STORE_PG
-        cmocka_unit_test_setup_teardown(engines_are_alike, pg_up, twins_down),
+        NEEDS_PG(engines_are_alike, pg_up, twins_down),
 #endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

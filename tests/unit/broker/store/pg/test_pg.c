@@ -380,7 +380,7 @@ static void passwords_in_addresses_are_detected(void **state)
     assert_false(pg_has_password("host=a user=password"));
 }
 
-#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define TEST(test) NEEDS_PG(test, set_up, tear_down)
 
 int main(void)
 {
