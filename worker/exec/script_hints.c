@@ -110,6 +110,14 @@ static bool needs_dot_slash(const struct script *s, const char *after_name)
                                      strncmp(after_name, ": command not found", 19) == 0);
 }
 
+/* Whether the shell's message says that a line makes no sense to it. After a syntax error, Bash's
+ * last message only quotes the line. */
+static bool is_not_understood(const char *message)
+{
+    return strcasestr(message, ": syntax error") || strstr(message, ": `") ||
+           strstr(message, ": not found") || strstr(message, ": command not found");
+}
+
 /* Whether the shell has read a script of another language. */
 static bool is_non_shell_without_shebang(const struct script *s, const char *after_name)
 {
@@ -119,8 +127,7 @@ static bool is_non_shell_without_shebang(const struct script *s, const char *aft
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         foreign = foreign || ends_with(s->path, ends[i]);
     return foreign && strncmp((const char *)s->line.data, "#!", 2) != 0 &&
-           starts_with_line_number(after_name) &&
-           (strcasestr(after_name, ": syntax error") || strstr(after_name, ": not found"));
+           starts_with_line_number(after_name) && is_not_understood(after_name);
 }
 
 /* Writes what is wrong with the script, and returns false if nothing explains the failure.

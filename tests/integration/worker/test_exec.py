@@ -343,7 +343,8 @@ class Files(Case):
 
     def failure(self, kind):
         job = self.json("submit", kind, "--max-attempts", "1", "--wait", status=1)
-        return job["error"]["message"]
+        # If sh is Bash, its exec makes paths absolute.
+        return job["error"]["message"].replace(str(self.cluster.folder), ".")
 
     def test_what_can_be_mended(self):
         """By the command that the message ends with."""
@@ -376,10 +377,11 @@ class Files(Case):
         self.cluster.start_worker(kinds={
             "wide": "./wide.sh", "foreign": "exec ./foreign", "no-path": "invoice.py",
             "no-path-exec": "exec invoice.py", "no-line": "./invoice.py",
-            "no-line-exec": "exec ./invoice.py"})
+            "no-line-exec": "exec ./invoice.py", "no-line-bash": "bash -c ./invoice.py"})
         for kind in ("no-path", "no-path-exec"):
-            self.assertRegex(self.failure(kind), r"invoice.py: not found; write \./invoice\.py$")
-        for kind in ("no-line", "no-line-exec"):
+            self.assertRegex(self.failure(kind),
+                             r"invoice.py: (command )?not found; write \./invoice\.py$")
+        for kind in ("no-line", "no-line-exec", "no-line-bash"):
             self.assertIn("; ./invoice.py has no #! line", self.failure(kind))
         self.assertIn("./wide.sh is UTF-16; save it as UTF-8", self.failure("wide"))
         self.assertIn("./foreign needs /opt/lang/bin/lang, which is not installed",

@@ -170,7 +170,8 @@ static void the_log_says_once_what_cannot_start(void **state)
     for (int i = 0; i < 3; i++)
         exec_rig_run(&rig, LATER);
     assert_int_equal(logged("\"email.send=exec $RIG_DIR/later\" cannot be started here"), 1);
-    assert_int_equal(logged("not found"), 1);
+    /* The first is dash's wording, and the second Bash's. */
+    assert_int_equal(logged("not found") + logged("No such file"), 1);
     assert_int_equal(symlink("/bin/true", later), 0);
     for (int i = 0; i < 3; i++)
         assert_int_equal(exec_rig_run(&rig, LATER)->outcome, OUTCOME_COMPLETED);
