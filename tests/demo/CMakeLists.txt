@@ -3,4 +3,4 @@ add_test(NAME demo.verify COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR
 set_tests_properties(demo.verify PROPERTIES LABELS demo SKIP_RETURN_CODE 77)
 add_test(NAME demo.whole COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_demo.py
                                  ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(demo.whole PROPERTIES LABELS demo SKIP_RETURN_CODE 77 COST 50)
+set_tests_properties(demo.whole PROPERTIES LABELS demo COST 50)

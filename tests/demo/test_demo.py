@@ -54,6 +54,8 @@ class Demo(unittest.TestCase):
 
     def fewer_packages(self, count=120):
         """A dpkg database that knows the smallest packages only, so that a run is short."""
+        if not shutil.which("dpkg-query"):
+            self.skipTest("no dpkg here")
         known = subprocess.run(["dpkg-query", "-W", "-f", "${Installed-Size} ${Package}\n"],
                                capture_output=True, text=True, check=True).stdout.splitlines()
         sizes = sorted((int(words[0]), words[1]) for words in map(str.split, known)
@@ -67,6 +69,15 @@ class Demo(unittest.TestCase):
             f"{stanza}\n\n" for stanza in stanzas
             if re.match(r"Package: (\S+)", stanza) and stanza.split()[1] in smallest))
         return {"DPKG_ADMINDIR": str(folder)}
+
+    def without_dpkg(self):
+        """A PATH with all programs but dpkg's."""
+        folder = self.folder / "path"
+        folder.mkdir()
+        for program in pathlib.Path("/usr/bin").iterdir():
+            if not program.name.startswith("dpkg"):
+                (folder / program.name).symlink_to(program)
+        return {"PATH": str(folder)}
 
     def start(self, *options, programs=None, user=None, environment=(), **more):
         programs, script = pathlib.Path(programs or BIN).resolve(), TOP / EXAMPLE / "demo.sh"
@@ -112,7 +123,7 @@ class Demo(unittest.TestCase):
         self.assertEqual(left, [], "processes left behind")
         self.assertEqual(list(self.scratch.iterdir()), [], "files left behind")
 
-    def check_closing(self, text):
+    def check_closing(self, text, audited="installed packages"):
         closing = CLOSING.search(text)
         self.assertTrue(closing, text[-3000:])
         parked = closing["list"].splitlines()
@@ -120,7 +131,7 @@ class Demo(unittest.TestCase):
         planted = [line for line in parked if line.endswith("(planted)")]
         self.assertEqual(len(planted), 1, parked)
         self.assertRegex(planted[0], r"^  \S+: /\S.*: differs from the original in \S+")
-        packages = int(re.search(r"^(\d+) installed packages with checksums", text, re.M)[1])
+        packages = int(re.search(rf"^(\d+) {audited} with checksums", text, re.M)[1])
         self.assertEqual(int(closing["verified"]) + len(parked), packages + 1)
         self.assertGreater(int(closing["files"]), packages)
         self.assertIn(f"\n{packages + 1} rows in {packages + 1} jobs; batch audit\n", text)
@@ -160,6 +171,15 @@ class Demo(unittest.TestCase):
         closing = self.check_closing(text)
         if os.getuid() == 0:
             self.assertEqual(closing["unreadable"], "0")
+        self.nothing_left()
+
+    def test_to_its_end_without_dpkg(self):
+        process = self.start(programs=os.environ.get("PLAIN_PROGRAMS"), stdout=subprocess.PIPE,
+                             stderr=subprocess.STDOUT, text=True, environment=self.without_dpkg())
+        text, _ = process.communicate()
+        self.assertEqual(process.returncode, 0, text)
+        self.assertEqual(self.check_closing(text, "source folders")["parked"], "1")
+        self.assertNotIn("not found", text)
         self.nothing_left()
 
     def test_on_a_terminal_as_nobody(self):
@@ -238,8 +258,5 @@ class Demo(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("dpkg-query"):
-        print("skipped: no dpkg here: nothing to audit")
-        sys.exit(77)
     BIN = sys.argv.pop(1)
     unittest.main(verbosity=2)

@@ -2,6 +2,7 @@
 # The demo: this machine's packages are imported from a CSV file, and three workers verify them, at
 # first under a rate limit. One worker gets killed, and nothing is lost. A last job makes a report.
 # Meanwhile, a schedule checks one package every second. `./run demo` builds muster and calls this.
+# Without dpkg, the folders of this repository stand in for the packages.
 #
 # It only uses the commands that every user has: musterd, muster-worker and muster. Everything it
 # starts and writes is removed at the end, also after Ctrl-C or a failure.
@@ -113,25 +114,54 @@ json_number() {
 
 # ---- the packages to verify ----
 
-database=${DPKG_ADMINDIR:-/var/lib/dpkg}
-dpkg-query -W -f '${db:Status-Status} ${Installed-Size} ${binary:Package}\n' |
-    sed -n 's/^installed //p' | sort -k1,1n -k2 >"$work/installed"
-packages=0 kib=0 left_out=0 left_kib=0
-while read -r size package; do
-    [ -e "$database/info/$package.md5sums" ] || [ -e "$database/info/${package%:*}.md5sums" ] ||
-        continue
-    if [ -z "$all" ] && [ $((kib + size)) -gt "$LIMIT_KIB" ]; then
-        left_out=$((left_out + 1)) left_kib=$((left_kib + size))
-        continue
-    fi
-    kib=$((kib + size))
-    packages=$((packages + 1))
-    echo "$package"
-done <"$work/installed" >"$work/packages"
-[ "$packages" -gt 0 ] || fail "dpkg has checksums for no package"
-echo "$packages installed packages with checksums, $((kib / 1024)) MiB, smallest first"
-[ "$left_out" -eq 0 ] ||
-    echo "without the $left_out largest, $((left_kib / 1024)) MiB (./run demo --all includes them)"
+# select_installed_packages: fails if dpkg is missing, or has checksums for no package
+select_installed_packages() {
+    root=/ database=${DPKG_ADMINDIR:-/var/lib/dpkg}
+    dpkg-query -W -f '${db:Status-Status} ${Installed-Size} ${binary:Package}\n' 2>/dev/null |
+        sed -n 's/^installed //p' | sort -k1,1n -k2 >"$work/installed"
+    packages=0 kib=0 left_out=0 left_kib=0
+    while read -r size package; do
+        [ -e "$database/info/$package.md5sums" ] || [ -e "$database/info/${package%:*}.md5sums" ] ||
+            continue
+        if [ -z "$all" ] && [ $((kib + size)) -gt "$LIMIT_KIB" ]; then
+            left_out=$((left_out + 1)) left_kib=$((left_kib + size))
+            continue
+        fi
+        kib=$((kib + size))
+        packages=$((packages + 1))
+        echo "$package"
+    done <"$work/installed" >"$work/packages"
+    [ "$packages" -gt 0 ] || return 1
+    echo "$packages installed packages with checksums, $((kib / 1024)) MiB, smallest first"
+    [ "$left_out" -eq 0 ] || echo "without the $left_out largest, $((left_kib / 1024)) MiB" \
+        "(./run demo --all includes them)"
+}
+
+# select_source_folders: records the checksums of each folder as dpkg does those of a package, so
+# that broker/core becomes the package broker-core
+select_source_folders() {
+    root=$work/source/ database=$work/source/var/lib/dpkg
+    mkdir -p "$database/info"
+    for folder in broker client compose docs proto tests worker; do
+        ln -s "$top/$folder" "$root"
+        (cd "$top" && find "$folder" \( -name '.*' -o -name node_modules -o -name __pycache__ \) \
+            -prune -o -type f -exec md5sum {} +)
+    done | LC_ALL=C awk -v info="$database/info" '/^[0-9a-f]/ {
+        name = tolower(substr($0, 35))
+        sub("/[^/]*$", "", name)
+        gsub(/[^a-z0-9]+/, "-", name)
+        sums = info "/" name ".md5sums"
+        print >>sums
+        close(sums)
+        print name
+    }' | sort -u >"$work/packages"
+    packages=$(wc -l <"$work/packages")
+    [ "$packages" -gt 0 ] || fail "there is no source to audit in $top"
+    echo "this system does not use dpkg, so muster's source stands in for its packages"
+    echo "$packages source folders with checksums"
+}
+
+select_installed_packages || select_source_folders
 
 # plant_damaged_copy PACKAGE: copies its files into a folder of its own, and changes one byte
 plant_damaged_copy() {
@@ -141,10 +171,10 @@ plant_damaged_copy() {
     mkdir -p "$info"
     changed=
     while read -r sum path; do
-        if [ ! -f "/$path" ] || [ ! -r "/$path" ]; then continue; fi
-        mkdir -p "$planted/${path%/*}" && cp "/$path" "$planted/$path" || return 1
+        if [ ! -f "$root$path" ] || [ ! -r "$root$path" ]; then continue; fi
+        mkdir -p "$planted/${path%/*}" && cp "$root$path" "$planted/$path" || return 1
         printf '%s  %s\n' "$sum" "$path" >>"$info/$1.md5sums"
-        [ -n "$changed" ] || [ ! -s "/$path" ] || changed=$path
+        [ -n "$changed" ] || [ ! -s "$root$path" ] || changed=$path
     done <"$database/info/$1.md5sums"
     [ -n "$changed" ] || return 1
     chmod u+w "$planted/$changed"
@@ -161,7 +191,7 @@ echo "planted: a copy of $package with one byte changed in ${changed##*/}"
 {
     echo package,root
     echo "$package,\"$planted\""
-    sed 's|$|,/|' "$work/packages"
+    while read -r name; do echo "$name,\"$root\""; done <"$work/packages"
 } >"$work/packages.csv"
 total=$((packages + 1))
 
@@ -233,7 +263,7 @@ schedules:
     every: 1s
     kind: package.verify
     queue: $SCHEDULE
-    args: {package: "$package", root: /}
+    args: {package: "$package", root: "$root"}
     max_attempts: 1
 END
 "$bin/muster" --broker "$frontend" scheduler "$work/schedules.yaml" >"$work/scheduler.out" \
@@ -359,20 +389,21 @@ kill_worker_2_if_busy() {
 
 # ---- wait until everything is done ----
 
-quiet=0
+progressed=$(date +%s)
 while [ "$finished" -lt "$total" ]; do
     state=$(muster queues --json) || fail "the broker does not answer"
     state=$(echo "$state" | split_objects queue | grep "\"queue\": *\"$QUEUE\"")
     completed=$(echo "$state" | json_number completed) parked=$(echo "$state" | json_number parked)
     now=$((${completed:-0} + ${parked:-0}))
-    if [ "$now" -gt "$finished" ]; then quiet=0; else quiet=$((quiet + 1)); fi
-    [ "$quiet" -lt 300 ] || fail "no job has finished for a minute: $state"
+    [ "$now" -eq "$finished" ] || progressed=$(date +%s)
+    [ $(($(date +%s) - progressed)) -lt 60 ] || fail "no job has finished for a minute: $state"
     finished=$now
     show_progress
     [ -n "$lifted" ] || [ "$finished" -lt $((total / 8)) ] || lift_limit
     [ -n "$held" ] || [ "$finished" -lt $((total / 2)) ] || [ "$finished" -ge "$total" ] ||
         kill_worker_2_if_busy
-    sleep 0.2
+    # Without the limit, a fast machine could finish before worker-2 is caught with a job.
+    if [ -n "$lifted" ] && [ -z "$held" ]; then sleep 0.02; else sleep 0.2; fi
 done
 ended=$(date +%s%3N)
 muster wait "$report" --timeout 1m >"$work/report.log" 2>&1 || fail "the report was not made"
@@ -436,6 +467,7 @@ program=$bin/muster
 program=${program#"$top/"}
 if [ -n "$keep" ]; then
     good=$(grep -Fxv -f "$work/not-verified" "$work/packages" | head -n 1)
+    args="{\"package\": \"$good\", \"root\": \"$root\"}"
     # muster-web is only built if its two libraries are installed.
     if [ -x "$bin/muster-web" ]; then
         "$bin/muster-web" --broker "$frontend" --listen '127.0.0.1:*' >"$work/web.out" \
@@ -447,12 +479,11 @@ if [ -n "$keep" ]; then
     fi
     echo "the cluster runs until Ctrl-C; in another terminal, try:"
     echo "  $program --broker $frontend parked list"
-    echo "  $program --broker $frontend submit package.verify '{\"package\": \"$good\"}'" \
-        "--queue $QUEUE --wait"
+    echo "  $program --broker $frontend submit package.verify '$args' --queue $QUEUE --wait"
     echo "  $program --broker $frontend schedule show $SCHEDULE"
     [ -z "$web" ] ||
         echo "  curl -d '{\"kind\": \"package.verify\", \"queue\": \"$QUEUE\", \"args\":" \
-            "{\"package\": \"$good\"}}' $url/v1/jobs"
+            "$args}' $url/v1/jobs"
     echo "  $program --broker $frontend monitor"
     trap 'exit 0' INT TERM
     wait "$broker"

@@ -40,7 +40,7 @@ esac
 
 database=$root/var/lib/dpkg
 sums=$database/info/$package.md5sums
-[ -e "$sums" ] || sums=$database/info/$package:$(dpkg --print-architecture).md5sums
+[ -e "$sums" ] || sums=$database/info/$package:$(dpkg --print-architecture 2>/dev/null).md5sums
 [ -e "$sums" ] || sums=$database/info/${package%:*}.md5sums
 [ -e "$sums" ] || exit_parked "dpkg has no checksums for $package: $sums"
 
@@ -74,7 +74,10 @@ is_excluded() {
     [ "$verdict" = exclude ]
 }
 
-diversions=$(dpkg-divert --admindir "$database" --list) || exit 1
+diversions=
+if [ -e "$database/diversions" ]; then
+    diversions=$(dpkg-divert --admindir "$database" --list) || exit 1
+fi
 
 # diverted_path PATH: prints where this package's file is now, if another package or the
 # administrator (LOCAL) moved it
