@@ -3,7 +3,7 @@ import os
 
 from lib.cluster import Case, Cluster
 from lib.main import main
-from lib.programs import bin_folder, preloaded, wait_for
+from lib.programs import preload, wait_for
 
 HOUR = 3600
 # Seconds, enough for a busy machine. A timer that ignores the suspension fires half an hour late.
@@ -16,10 +16,9 @@ class Machine(Cluster):
 
     def __init__(self):
         super().__init__()
-        library = bin_folder().parent / "tests" / "libsleep_clock.so"
         self.slept = self.folder / "slept"
         self.slept.touch()
-        self.environment.update(preloaded(str(library), SLEEP_CLOCK=str(self.slept)))
+        self.environment.update(preload("sleep_clock", SLEEP_CLOCK=str(self.slept)))
 
     def add_fake_suspend_time(self, seconds):
         os.truncate(self.slept, self.slept.stat().st_size + seconds)

@@ -19,7 +19,8 @@ from lib import wire
 from lib.cluster import ADDRESS, ANYWHERE, READY, Case
 from lib.main import SKIPPED, main
 from lib.postgres import Postgres, Session, make_socket_folder
-from lib.programs import Program, bin_folder, free_ports, let_time_pass, preloaded, wait_for
+from lib.programs import (Program, bin_folder, free_ports, let_time_pass, preload_library,
+                          preloaded, wait_for)
 from lib.relay import Link, start_thread
 
 LEASE_S = 2  # for which a beat lets a broker serve
@@ -56,7 +57,7 @@ class Disk:
         folder = pathlib.Path(make_socket_folder("muster-disk-"))
         case.addCleanup(shutil.rmtree, folder)
         folder.chmod(0o755)
-        library = shutil.copy(bin_folder().parent / "tests/libhold_sync.so", folder)
+        library = shutil.copy(preload_library("hold_sync"), folder)
         os.chmod(library, 0o755)
         self.syncs = DiskCalls(folder / "syncs")
         self.writes = DiskCalls(folder / "writes")

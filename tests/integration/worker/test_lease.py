@@ -5,7 +5,7 @@ import signal
 
 from lib.cluster import WORKER_READY, Case
 from lib.main import main
-from lib.programs import Program, bin_folder, preloaded, wait_for
+from lib.programs import Program, bin_folder, preload, wait_for
 from lib.relay import Link
 
 # Each handler runs the kind that is its key here, and logs the ID of every job that it starts.
@@ -65,11 +65,10 @@ class MachineSleeps(Workers):
     def test_jobs_are_returned_until_the_broker_answers(self) -> None:
         slept = self.cluster.folder / "slept"
         slept.touch()
-        library = bin_folder().parent / "tests" / "libsleep_clock.so"
         link = Link()
         self.addCleanup(link.close)
         self.cluster.endpoints["backend"] = link.to(self.cluster.endpoints["backend"])
-        workers = self.start_workers(preloaded(str(library), SLEEP_CLOCK=str(slept)))
+        workers = self.start_workers(preload("sleep_clock", SLEEP_CLOCK=str(slept)))
         os.truncate(slept, 3600)
         link.up.stall()
         ids = [self.submit(worker.name) for worker in workers]

@@ -9,7 +9,7 @@ from typing import Any
 from lib.cluster import WORKER_READY, Case
 from lib.keys import KeyCase
 from lib.main import main
-from lib.programs import bin_folder, let_time_pass, preloaded, wait_for
+from lib.programs import let_time_pass, preload, wait_for
 
 APP = '--app=exec env -u LD_PRELOAD /usr/bin/python3 -IS "$HANDLERS/app.py"'
 HELLO = json.dumps({"hello": 1, "kinds": ["a"]})
@@ -22,8 +22,7 @@ class UnresponsiveApp(Case):
     def start_worker(self, command: list[Any], **more: Any) -> None:
         self.skipped = self.cluster.folder / "skipped"
         self.skipped.touch()
-        library = bin_folder().parent / "tests" / "libsleep_clock.so"
-        environment = preloaded(str(library), SKIP_CLOCK=str(self.skipped))
+        environment = preload("sleep_clock", SKIP_CLOCK=str(self.skipped))
         self.worker = self.cluster.start("worker", command, environment, **more)
         self.worker.wait_ready(WORKER_READY)
 
