@@ -24,6 +24,11 @@ function(muster_test_threads name)
   endif()
 endfunction()
 
+# muster_nightly(TEST...): `./run test ci` leaves these out. Call it after their labels are set.
+function(muster_nightly)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS nightly)
+endfunction()
+
 foreach(folder lib unit fuzz core sim mutants integration power e2e demo lint schedule)
   add_subdirectory(${folder})
 endforeach()

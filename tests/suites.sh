@@ -3,6 +3,9 @@
 # shellcheck disable=SC2154  # variables of ./run
 # shellcheck disable=SC2046,SC2086  # lists of packages and of reports
 
+# shellcheck source=tests/lib/phases.sh
+. tests/lib/phases.sh
+
 # The files that say how the tests of this run have ended.
 reports=
 # Why ThreadSanitizer cannot run here.
@@ -26,7 +29,8 @@ run_ctest() {
 }
 
 summarize() {
-    python3 -B tests/lib/summary.py $reports ${no_tsan:+--skipped ThreadSanitizer "$no_tsan"}
+    python3 -B tests/lib/summary.py $reports ${STRICT_SKIPS:+--strict} \
+        ${no_tsan:+--skipped ThreadSanitizer "$no_tsan"}
 }
 
 # ---- without sanitizers and servers ----
@@ -50,8 +54,9 @@ run_quick_suite() {
 # run_short_suite [CTEST-OPTION...]
 run_short_suite() {
     need $BUILD_PACKAGES $UNIT_PACKAGES $PROCESS_PACKAGES
-    need_npm $SDK
+    need_npm $SDK timeout --foreground --kill-after=2 60 & # only one test needs these tools
     build_quick
+    wait
     run_ctest build/quick -L '^(unit|core|short)$' "$@"
     cat <<'END'
 
@@ -105,6 +110,7 @@ run_thread_tests() {
     fi
     build_thread_tests
     run_ctest build/tsan -L threads
+    end_phase "ThreadSanitizer"
 }
 
 # build_for_full_suite: it compiles while the servers and tools are installed
@@ -126,26 +132,44 @@ build_for_full_suite() {
         plain=build/package
         build_for_packages
     else
-        build_plain programs
+        build_plain
     fi
+    end_phase "servers, tools and the build with sanitizers"
+}
+
+# when_idle COMMAND...: runs it in the background, on the cores that waiting tests leave idle
+when_idle() {
+    {
+        # shellcheck disable=SC2016  # the inner shell's parent is this subshell
+        sh -c 'renice -n 19 -p $PPID' >/dev/null || true
+        "$@"
+    } &
+}
+
+# run_ctest_and_lint [CTEST-OPTION...]
+run_ctest_and_lint() {
+    when_idle check_lint >build/lint.log 2>&1
+    run_ctest build/sanitize "$@"
+    end_phase "tests, with lint in the background"
+    wait
+    cat build/lint.log
+    reports="$reports build/lint.log"
+    end_phase "remaining lint"
+}
+
+# run_ci_suite [CTEST-OPTION...]
+run_ci_suite() {
+    build_for_full_suite
+    export PREFER_PLAIN_PROGRAMS=1 NEWEST_RELEASE_ONLY=1
+    run_ctest_and_lint -LE '^nightly$' "$@"
+    summarize
 }
 
 # run_full_suite [CTEST-OPTION...]
 run_full_suite() {
     build_for_full_suite
-    # While the tests wait, the idle cores lint, and build what comes next.
-    {
-        # shellcheck disable=SC2016  # the inner shell's parent is this subshell
-        sh -c 'renice -n 19 -p $PPID' >/dev/null || true
-        # Side by side, since many checks use one core. A failed build shows again below.
-        [ $# -gt 0 ] || build_thread_tests >/dev/null 2>&1 &
-        check_lint >build/lint.log 2>&1 || true
-        wait
-    } &
-    run_ctest build/sanitize "$@"
-    wait
-    cat build/lint.log
-    reports="$reports build/lint.log"
+    [ $# -gt 0 ] || when_idle build_thread_tests >/dev/null 2>&1 # a failure shows again below
+    run_ctest_and_lint "$@"
     [ $# -gt 0 ] || run_thread_tests
     summarize
 }
@@ -157,11 +181,12 @@ run_tests() {
     case ${1:--} in
     -*) run_short_suite "$@" ;;
     quick) shift && run_quick_suite "$@" ;;
+    ci) shift && run_ci_suite "$@" ;;
     all) shift && run_full_suite "$@" ;;
     *)
         case " $SUBJECTS " in
         *" $1 "*) run_subject "$@" ;;
-        *) die "no such subject: $1; there are: quick all $SUBJECTS" ;;
+        *) die "no such subject: $1; there are: quick ci all $SUBJECTS" ;;
         esac
         ;;
     esac

@@ -1,36 +1,34 @@
-# docs/testing.md says what these jobs skip.
+# Runs `.ci/run` for each change, and `.ci/run all` every night or on request.
 name: test
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    container:
-      # Debian 12, with Node.js 20 and with git, without which the checkout has no history.
-      image: node:20-bookworm
-      # The tests need a first process that reaps orphans, and the right to make namespaces.
-      options: --init --privileged --shm-size=1g
-      env:
-        LANG: C.UTF-8
+    timeout-minutes: 120
+    env:
+      SUITE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # the tests build the released commits
-      # The clone belongs to the runner's user, and git refuses it to root.
-      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: sh tests/integration/sdk/frameworks.sh
-      - run: ./run test
-      - run: ./run package
-      - run: ./run test all
-  # These tests share ports and folders with the Docker engine, so they run beside it.
-  containers:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v4
-      - run: ./run test all -L containers
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
+          init-shell: none
+      # The image is Debian 12 with Node.js 20. The tests need a first process that reaps orphans, and the right to make
+      # namespaces. They share ports and folders with a Docker engine, so the full run starts its own, which rules out
+      # a job container: that would get the runner's engine.
+      - run: |
+          docker run --init --privileged --cgroupns=host --shm-size=1g --env LANG=C.UTF-8 \
+            --volume /var/lib/docker --volume "$PWD:/muster" --workdir /muster \
+            --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
+            --volume "$(command -v kubectl):/usr/local/bin/kubectl:ro" \
+            node:20-bookworm sh -c "git config --system --add safe.directory /muster && .ci/run $SUITE"

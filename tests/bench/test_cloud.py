@@ -66,8 +66,10 @@ class Runs(unittest.TestCase):
         return done.stderr if status else done.stdout
 
     def test_muster_and_redis_get_the_same_disk_and_network(self) -> None:
-        if report.machine(BUILD)["filesystem"] in IN_MEMORY or not shutil.which("redis-server"):
-            self.skipTest("needs Redis, and a build folder on a disk")
+        if report.machine(BUILD)["filesystem"] in IN_MEMORY:
+            self.skipTest("the data would be in memory, and benchmarks need a disk")
+        if not shutil.which("redis-server"):
+            self.skipTest("redis-server is not installed")
         whole = json.loads(self.run_bench("--language=ruby", "--only=lone", "--jobs=12000",
                                           "--rounds=1", "--json"))
         muster, default, always = whole["results"]

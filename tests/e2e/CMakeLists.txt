@@ -20,4 +20,6 @@ set_tests_properties(e2e.compose PROPERTIES COST 1000 TIMEOUT 1200) # the first 
 set_tests_properties(e2e.mac PROPERTIES TIMEOUT 1200) # and this one the libraries
 # Or each would build the image.
 set_tests_properties(e2e.image e2e.kubernetes e2e.mac PROPERTIES DEPENDS e2e.compose)
-set_property(TEST e2e.compose e2e.compose_file e2e.image e2e.kubernetes e2e.mac APPEND PROPERTY LABELS containers)
+set(containers e2e.compose e2e.compose_file e2e.image e2e.kubernetes e2e.mac)
+set_property(TEST ${containers} APPEND PROPERTY LABELS containers)
+muster_nightly(${containers})

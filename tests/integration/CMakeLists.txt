@@ -11,17 +11,18 @@ set(long conformance conformance_steps crash_loop data_sync django nextjs packag
          postgres_away rails released released_conformance released_data released_libraries ruby
          salvage salvage_seeded schedule_kills scheduler sdk_command sdk_shards sql_views waiting
          sidekiq sidekiq_kills sidekiq_unchanged celery celery_compared celery_kills celery_move
-         rerun_alone sidekiq_disturbed celery_disturbed
+         released_frameworks rerun_alone sidekiq_disturbed celery_disturbed
          web_events web_history web_lost web_views slow_links hung_broker random_stalls slow_storage)
 
 # These test the manual, the libraries and the page's scripts, so they save time with the programs
-# without sanitizers. Conformance on the system's runtimes keeps the sanitizers.
+# without sanitizers. `./run test ci` does so for all subjects. The short suite and conformance on
+# the system's runtimes always keep the sanitizers.
 set(unsanitized_subjects docs sdk)
 set(page_tests web_browser web_lost web_page_large web_page_steps web_pictures web_reports
                web_search web_views)
 
 # Each release is built by a test of its own, so that those that need it do not wait on their clock.
-foreach(release FIRST SECOND THIRD FOURTH FIFTH)
+foreach(release FIRST SECOND THIRD FOURTH FIFTH SIXTH)
   add_test(NAME build_release.${release}
            COMMAND ${MUSTER_PYTHON} -B -m lib.released ${release}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
@@ -42,8 +43,9 @@ function(muster_integration_test test name)
                    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
   set(environment PYTHONPATH=set:${CMAKE_CURRENT_FUNCTION_LIST_DIR}
                   TEST_BUILD=set:${CMAKE_BINARY_DIR} ${ARGN})
-  if((subject IN_LIST unsanitized_subjects OR file IN_LIST page_tests)
-     AND NOT test MATCHES "^integration.conformance")
+  if(file IN_LIST short_suite OR test MATCHES "^integration.conformance")
+    list(APPEND environment PREFER_PLAIN_PROGRAMS=unset:)
+  elseif(subject IN_LIST unsanitized_subjects OR file IN_LIST page_tests)
     list(APPEND environment PREFER_PLAIN_PROGRAMS=set:1)
   endif()
   set_tests_properties(${test} PROPERTIES LABELS "integration;${subject}" SKIP_RETURN_CODE 77
@@ -55,7 +57,7 @@ function(muster_integration_test test name)
     set_tests_properties(${test} PROPERTIES COST 50)
   endif()
   file(STRINGS test_${file}.py imported REGEX "^from lib.released import ")
-  string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH" releases "${imported}")
+  string(REGEX MATCHALL "FIRST|SECOND|THIRD|FOURTH|FIFTH|SIXTH" releases "${imported}")
   list(TRANSFORM releases PREPEND release_)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED "${releases}")
   muster_test_threads(${test})
@@ -65,6 +67,7 @@ endfunction()
 function(muster_current)
   foreach(name IN LISTS ARGN)
     muster_integration_test(current.${name} ${name} CURRENT_RUNTIMES=set:1)
+    muster_nightly(current.${name})
   endforeach()
 endfunction()
 

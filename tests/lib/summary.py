@@ -1,7 +1,8 @@
 """Prints the end of `./run test`: the failures again, each skip with its reason, and the counts.
 
 A report is ctest's JUnit file (*.xml), or the output of lint. The exit status is 1 if a test has
-failed, or if a report is missing or incomplete.
+failed, or if a report is missing or incomplete. With --strict, a skip counts as a failure unless
+its reason is in ALLOWED_SKIPS.
 """
 import argparse
 import collections
@@ -17,6 +18,20 @@ FAILURE_LINES = 40
 # A test that skips itself or a part prints the first form. unittest prints the second.
 SKIP = re.compile(r"""(?:^|\.\.\. )skipped(?:: (.+)| ['"](.+)['"])$""", re.M)
 LINT_CHECK = re.compile(r"(?ms)(.*?)^(lint\.[\w-]+): (ok|\d+ faults|skipped: )([^\n]*)\n")
+# Parts of the reasons for a skip that no failed install can cause.
+ALLOWED_SKIPS = (
+    # By design.
+    "only the full run tests older releases", "Celery's own signal handler fails",
+    "PostgreSQL 13 has no",
+    # A shallow clone.
+    "the repository's history has no",
+    # The user's rights, the kernel and the disk.
+    "only root", "namespace", "be mounted here", "no hosts on this machine", "no privileged ports",
+    "this kernel does not", "a kernel that has it", "vm.mmap_rnd_bits", "systemd does not run",
+    "benchmarks need a disk",
+    # CI does not install it.
+    "needs kubectl",
+)
 
 
 @dataclasses.dataclass
@@ -24,6 +39,13 @@ class Result:
     name: str
     outcome: str  # passed, failed or skipped
     output: str
+
+    def skip_reasons(self) -> set[str]:
+        """Why the test, or parts of it, did not run."""
+        reasons = {ours or unittests for ours, unittests in SKIP.findall(self.output)}
+        if self.outcome == "skipped" and not reasons:
+            return {"no reason given"}
+        return reasons
 
 
 def read_ctest(text: str) -> Iterator[Result]:
@@ -51,6 +73,16 @@ def read_report(path: pathlib.Path) -> list[Result]:
         return [Result(str(path), "failed", f"this report cannot be read: {error}")]
 
 
+def fail_if_tool_is_missing(result: Result) -> Result:
+    reasons = sorted(reason for reason in result.skip_reasons()
+                     if not any(allowed in reason for allowed in ALLOWED_SKIPS))
+    if not reasons or result.outcome == "failed":
+        return result
+    return Result(result.name, "failed",
+                  f"CI does not allow this skip: {'; '.join(reasons)}\n"
+                  "Install what is missing, or see ALLOWED_SKIPS in tests/lib/summary.py.")
+
+
 def print_failures(results: list[Result]) -> None:
     for result in results:
         if result.outcome == "failed":
@@ -61,13 +93,9 @@ def print_failures(results: list[Result]) -> None:
 def print_skips(results: list[Result]) -> None:
     names_by_reason = collections.defaultdict(list)
     for result in results:
-        reasons = {ours or unittests for ours, unittests in SKIP.findall(result.output)}
-        if result.outcome == "skipped":
-            for reason in reasons or {"no reason given"}:
-                names_by_reason[reason].append(result.name)
-        else:
-            for reason in reasons:
-                names_by_reason[reason].append(f"part of {result.name}")
+        name = result.name if result.outcome == "skipped" else f"part of {result.name}"
+        for reason in result.skip_reasons():
+            names_by_reason[reason].append(name)
     for reason, names in sorted(names_by_reason.items()):
         print(f"\nSkipped: {reason}")
         print(textwrap.indent(textwrap.fill(", ".join(sorted(names)), 78), "  "))
@@ -78,9 +106,12 @@ def main() -> int:
     parser.add_argument("reports", nargs="+", type=pathlib.Path, metavar="REPORT")
     parser.add_argument("--skipped", nargs=2, action="append", default=[],
                         metavar=("NAME", "REASON"), help="tests that were not even built")
+    parser.add_argument("--strict", action="store_true", help="a skip for a missing tool fails")
     options = parser.parse_args()
     results = [result for path in options.reports for result in read_report(path)]
     results += [Result(name, "skipped", f"skipped: {reason}") for name, reason in options.skipped]
+    if options.strict:
+        results = [fail_if_tool_is_missing(result) for result in results]
     print_skips(results)
     print_failures(results)
     counts = collections.Counter(result.outcome for result in results)

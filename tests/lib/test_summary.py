@@ -20,8 +20,8 @@ class Summary(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def summarize(self, report):
-        done = subprocess.run([sys.executable, SUMMARY, self.folder / report], text=True,
+    def summarize(self, report, *options):
+        done = subprocess.run([sys.executable, SUMMARY, self.folder / report, *options], text=True,
                               stdout=subprocess.PIPE, check=False)
         return done.returncode, done.stdout
 
@@ -57,6 +57,19 @@ sys.exit("main() has returned")""")
             **{name: script.replace("CLASS", name) for name in ("Case", "Whole", "Missing")})
         self.assertIn("Skipped: no Ruby\n  Whole\n", out)
         self.assertEqual(out.splitlines()[-1], "1 passed, 1 failed, 1 skipped")
+
+    def test_a_missing_tool_fails_a_strict_run(self):
+        self.summarize_ctest(a="print('skipped: npm ci has not been done'); exit(77)",
+                             b=PARTLY_SKIPPED, c="exit(77)", d="pass")
+        self.summarize_lint("lint.e: skipped: no clang\nlint: 0 passed, 0 failed, 1 skipped\n")
+        status, out = self.summarize("report.xml", self.folder / "lint.log", "--strict")
+        self.assertEqual((status, out.splitlines()[-1]), (1, "1 passed, 4 failed, 0 skipped"))
+        self.assertRegex(out, "Failed: b\n.*: no Ruby; this machine's Python lacks pip\n")
+
+    def test_a_limit_of_the_machine_passes_a_strict_run(self):
+        self.summarize_ctest(a="print('skipped: nothing may be mounted here'); exit(77)")
+        status, out = self.summarize("report.xml", "--strict")
+        self.assertEqual((status, out.splitlines()[-1]), (0, "0 passed, 0 failed, 1 skipped"))
 
     def test_a_failure_is_repeated_whatever_it_printed(self):
         status, out = self.summarize_ctest(

@@ -6,11 +6,12 @@
 set -euo pipefail
 unset CDPATH
 cd "$(dirname "$0")"
-# shellcheck source=tests/lib/debian.sh
-. ../../lib/debian.sh
+# shellcheck source=tests/lib/downloads.sh
+. ../../lib/downloads.sh
 
 ENGINE_LOG=/var/log/dockerd.log
 PLUGINS=/usr/local/lib/docker/cli-plugins
+PULL_S=240 # after that, a stand-in is quicker
 START_S=120
 
 say() { echo "docker/setup.sh: $*" >&2; }
@@ -81,7 +82,7 @@ provide_images() {
     docker version >/dev/null
     for image in debian:bookworm-slim postgres:15; do
         if ! succeeds docker image inspect $image &&
-            ! timeout $DOWNLOAD_S docker pull --quiet $image; then
+            ! timeout $PULL_S docker pull --quiet $image; then
             say "cannot pull $image: building a stand-in"
             "build_${image%:*}" $image >/dev/null
         fi

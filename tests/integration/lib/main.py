@@ -44,11 +44,9 @@ def enter_own_network():
 
 
 def use_current_runtimes() -> None:
-    """Without them, the file is skipped, or fails if REQUIRE_RUNTIMES is set."""
+    """Without them, the file is skipped."""
     if runtimes.BIN.exists():
         runtimes.activate()
-    elif os.environ.get("REQUIRE_RUNTIMES"):
-        sys.exit(runtimes.MISSING)
     else:
         print(f"skipped: {runtimes.MISSING}")
         sys.exit(SKIPPED)

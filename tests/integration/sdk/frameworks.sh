@@ -1,6 +1,6 @@
 #!/bin/sh
 # Gets the frameworks and runtimes that Debian 12 is too old for. Without them, tests are skipped.
-# It installs nothing and needs no rights. A download that fails is reported, and is no error.
+# It installs nothing and needs no rights. If a download fails, it tries the rest and exits with 1.
 #   build/frameworks/python/   Django 6, Sentry and more, with their Python, from conda-forge
 #   build/frameworks/django5/  Django 5.2, likewise
 #   build/frameworks/drivers/  Django 5.2, SQLAlchemy and PostgreSQL's drivers, likewise
@@ -8,27 +8,17 @@
 #   build/frameworks/runtimes/ current versions of Ruby, Node.js and Python, likewise
 #   build/frameworks/rails/    Active Job 7.2 and Sidekiq 7.3: Debian 13's packages, unpacked
 #   build/frameworks/cron/     sidekiq-cron for Sidekiq 6: Debian 12's packages, unpacked
-# usage: frameworks.sh
+# usage: frameworks.sh [--without-runtimes]
 set -u
 unset CDPATH
 top=$(cd "$(dirname "$0")/../../.." && pwd)
-# shellcheck source=tests/lib/debian.sh
-. "$top/tests/lib/debian.sh"
+# shellcheck source=tests/lib/downloads.sh
+. "$top/tests/lib/downloads.sh"
 frameworks=$top/build/frameworks
 RAILS='ruby-activejob ruby-activesupport ruby-activemodel ruby-activerecord ruby-globalid
     ruby-concurrent ruby-i18n ruby-sidekiq ruby-redis-client ruby-connection-pool ruby-railties
     ruby-actionpack ruby-actionview ruby-actionmailer ruby-useragent ruby-rails-html-sanitizer'
 PYTHON='django=6.0 pydantic=2 psycopg gevent sentry-sdk opentelemetry-sdk pytest-django gunicorn'
-
-# from_conda_forge FOLDER PACKAGE...
-from_conda_forge() {
-    if ! command -v micromamba >/dev/null; then
-        echo "micromamba is not installed; install it, and run this script again"
-        return 1
-    fi
-    timeout $DOWNLOAD_S micromamba create --quiet --yes --override-channels --channel conda-forge \
-        --prefix "$@"
-}
 
 get_python() {
     # shellcheck disable=SC2086  # a list of words
@@ -63,8 +53,7 @@ get_rails() {
 # Debian 13 lacks it. If it were installed, Sentry would also load it beside Sidekiq 7.
 get_cron() (
     mkdir "$1" && cd "$1" || return
-    timeout $DOWNLOAD_S apt-get download ruby-sidekiq-cron ruby-fugit ruby-et-orbi ruby-raabro ||
-        return
+    apt-get download ruby-sidekiq-cron ruby-fugit ruby-et-orbi ruby-raabro || return
     for archive in *.deb; do dpkg -x "$archive" . || return; done
 )
 
@@ -79,9 +68,11 @@ provide() {
         printf 'frameworks: getting %s failed with status %s, so its tests are skipped\n%s\n' \
             "$2" $? "$said" >&2
         rm -rf "$folder"
+        failures=$((failures + 1))
     fi
 }
 
+failures=0
 mkdir -p "$frameworks"
 provide rails "Active Job 7.2"
 provide cron "sidekiq-cron"
@@ -89,4 +80,5 @@ provide python "Django 6"
 provide django5 "Django 5.2"
 provide drivers "SQLAlchemy"
 provide celery "the newest Celery"
-provide runtimes "current Ruby, Node.js and Python"
+[ "$*" = --without-runtimes ] || provide runtimes "current Ruby, Node.js and Python"
+[ $failures -eq 0 ]

@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# Functions for the scripts that prepare a test machine from Debian's archive.
-
-DOWNLOAD_S=240
+# Functions for the scripts that prepare a test machine from Debian's archive and conda-forge.
+# They set no deadline, which a slow download would miss: apt and micromamba detect a stall.
 
 # apt_install PACKAGE...: needs root
 apt_install() {
@@ -22,7 +21,7 @@ debian_mirror() {
 
 # apt_13 ARGUMENT...: runs apt-get for Debian 13, with its package lists in the current folder
 apt_13() {
-    timeout $DOWNLOAD_S apt-get -qq -o Acquire::Retries=3 -o Acquire::Languages=none \
+    apt-get -qq -o Acquire::Retries=3 -o Acquire::Languages=none \
         -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts=- \
         -o Dir::State::Lists="$PWD/lists" -o Dir::State::Status=/dev/null -o Dir::Cache="$PWD" \
         -o APT::Sandbox::User="$(id -un)" "$@"
@@ -38,3 +37,12 @@ unpack_from_debian_13() (
     for archive in *.deb; do dpkg -x "$archive" .. || return; done
     cd .. && rm -r apt
 )
+
+# from_conda_forge FOLDER PACKAGE...
+from_conda_forge() {
+    if ! command -v micromamba >/dev/null; then
+        echo "micromamba is not installed; install it, and run this script again"
+        return 1
+    fi
+    micromamba create --quiet --yes --override-channels --channel conda-forge --prefix "$@"
+}
