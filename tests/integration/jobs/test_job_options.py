@@ -7,7 +7,7 @@ import subprocess
 from lib import wire
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import built_for_tests
+from lib.programs import build_folder
 from lib.web import WebCase
 
 # A sample value for each type of option: as text, and as the fields of a message.
@@ -57,7 +57,7 @@ class JobOptions(Case):
 
     def submit_by_library(self, option, text):
         """Submits through muster_job_set() of the C library."""
-        program = built_for_tests("by_name")
+        program = build_folder() / "tests/by_name"
         command = [program, self.cluster.endpoints["frontend"], "k", option["key"], text]
         done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -167,7 +167,7 @@ class Flow(WebCase):
     def submit_by_library(self, options):
         words = [word for key, value in options.items()
                  for word in (key, "true" if value is True else value)]
-        command = [built_for_tests("by_name"), self.cluster.endpoints["frontend"], "k"]
+        command = [build_folder() / "tests/by_name", self.cluster.endpoints["frontend"], "k"]
         done = subprocess.run(command + words, capture_output=True, text=True, timeout=60,
                               check=False)
         return done.stdout.strip() or done.stderr

@@ -16,17 +16,13 @@ import zlib
 from lib.cluster import LARGEST_TEXT, Case
 from lib.main import main
 from lib.pages import FENCED, Reader, matches_page
-from lib.programs import bin_folder
+from lib.programs import build_folder
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 HEADERS = SOURCE / "client/include/muster"
 CONSUMER = SOURCE / "tests/consumer"
 EXAMPLES = SOURCE / "docs/examples"
 SANITIZERS = "-fsanitize=address,undefined"
-
-
-def build_folder():
-    return bin_folder().parent
 
 
 def cache(name):

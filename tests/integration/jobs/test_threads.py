@@ -3,7 +3,7 @@ processes are killed. With ThreadSanitizer (./run test all) every race it sees f
 other builds this is one more drive with real processes."""
 from lib.cluster import Case
 from lib.main import main
-from lib.programs import PATIENCE, built_for_tests, wait_for
+from lib.programs import PATIENCE, build_folder, wait_for
 
 JOBS = 400
 STRESS_JOBS = 800
@@ -15,7 +15,7 @@ class Threads(Case):
     settings = {"heartbeat": "500ms", "lease": "10s", "restart-grace": "3s"}
 
     def test_library(self):
-        stress = built_for_tests("thread_stress")
+        stress = build_folder() / "tests/thread_stress"
         program = self.cluster.start("stress", [stress, self.cluster.endpoints["frontend"],
                                                 self.cluster.endpoints["backend"], STRESS_JOBS])
         self.assertEqual(program.wait(100), 0, program.tail())

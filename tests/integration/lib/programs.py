@@ -86,15 +86,15 @@ def preloaded(library, **more):
     return {"LD_PRELOAD": name, "LD_LIBRARY_PATH": folder, "ASAN_OPTIONS": options, **more}
 
 
-def built_for_tests(name: str) -> pathlib.Path:
-    """A program or library that only tests use. ctest names its build, since muster's programs may
-    come from one without tests."""
-    return pathlib.Path(os.environ.get("TEST_BUILD") or bin_folder().parent, "tests", name)
+def build_folder() -> pathlib.Path:
+    """The build that the tests belong to. ctest names it, since the programs may come from another
+    one, which has no tests and installs into other folders."""
+    return pathlib.Path(os.environ.get("TEST_BUILD") or bin_folder().parent)
 
 
 def preload_library(name: str) -> pathlib.Path:
     """The library that is built from tests/lib/NAME.c."""
-    return built_for_tests(f"lib{name}.so")
+    return build_folder() / f"tests/lib{name}.so"
 
 
 def preload(name: str, **variables: str) -> dict[str, str]:
