@@ -18,19 +18,21 @@ FAILURE_LINES = 40
 # A test that skips itself or a part prints the first form. unittest prints the second.
 SKIP = re.compile(r"""(?:^|\.\.\. )skipped(?:: (.+)| ['"](.+)['"])$""", re.M)
 LINT_CHECK = re.compile(r"(?ms)(.*?)^(lint\.[\w-]+): (ok|\d+ faults|skipped: )([^\n]*)\n")
-# Parts of the reasons for a skip that no failed install can cause.
+# Parts of the reasons for a skip that no failed install can cause. Some of these reasons also name
+# a package, but ./run stops if apt fails.
 ALLOWED_SKIPS = (
     # By design.
     "only the full run tests older releases", "Celery's own signal handler fails",
     "PostgreSQL 13 has no",
-    # A shallow clone.
-    "the repository's history has no",
+    # The Python library's unit tests run in several environments, and these cases in only some.
+    "it needs Python 3.14", "it evaluates annotations at once", "Pydantic 1 has one kind of alias",
+    "could not import 'opentelemetry",
     # The user's rights, the kernel and the disk.
     "only root", "namespace", "be mounted here", "no hosts on this machine", "no privileged ports",
     "this kernel does not", "a kernel that has it", "vm.mmap_rnd_bits", "systemd does not run",
     "benchmarks need a disk",
-    # CI does not install it.
-    "needs kubectl",
+    # What .ci/run does not fetch.
+    "this clone is shallow", "needs kubectl",
 )
 
 

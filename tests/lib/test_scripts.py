@@ -101,7 +101,7 @@ class Ci(Scripts):
     def setUp(self):
         super().setUp()
         self.fake("run", 'echo "$*: strict=$STRICT_SKIPS"')
-        self.fake("bin/npm")
+        self.fake("bin/node")
         self.fake("bin/ccache")
         self.fake("tests/e2e/docker/setup.sh")
 

@@ -120,7 +120,8 @@ class Lint(unittest.TestCase):
         shutil.copy(TOP / ".clang-format", self.top)
         shutil.copy(TOP / ".clang-tidy", self.top)
         shutil.copy(TOP / "run", self.top)
-        shutil.copy(TOP / "tests/suites.sh", self.top / "tests")
+        for path in "tests/suites.sh", "tests/lib/phases.sh":
+            self.put(path, (TOP / path).read_text())
         for path, text in CLEAN.items():
             self.put(path, text)
         for name, text in HELP.items():

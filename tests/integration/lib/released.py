@@ -75,7 +75,9 @@ def unpack_commit_or_skip(commit, folder):
     archive = subprocess.run(["git", "-C", SOURCE, "archive", commit], capture_output=True,
                              check=False)
     if archive.returncode:
-        raise unittest.SkipTest(f"the repository's history has no {commit}")
+        shallow = (SOURCE / ".git/shallow").exists()
+        why = "this clone is shallow" if shallow else archive.stderr.decode().partition("\n")[0]
+        raise unittest.SkipTest(f"cannot get the release {commit} from Git: {why}")
     run_checked("tar", "-xC", folder, input=archive.stdout)
 
 
@@ -106,7 +108,7 @@ def choose_folder(name):
 
 
 @functools.lru_cache
-def build_release(commit=FIRST):
+def build_release(commit):
     """Builds a release if needed, and returns the folder of its source, which tests may only read.
     Its programs are in `build/bin` there."""
     skip_unless_selected(commit)

@@ -12,7 +12,8 @@ from lib import wire
 from lib.cluster import Case
 from lib.main import main
 from lib.programs import NotReady, bin_folder, preloaded, wait_for
-from lib.released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, SOURCE, THIRD, Mixed, build_release
+from lib.released import FIFTH, FIRST, FOURTH, NEWEST, SECOND, SIXTH, THIRD
+from lib.released import SOURCE, Mixed, build_release
 from lib.web_access import TokenCase
 from jobs.test_job_options import sample_flag_args
 
@@ -34,7 +35,7 @@ schedules:
 
 
 def setUpModule():
-    build_release(SIXTH)  # In a clone without history, this skips the file.
+    build_release(NEWEST)  # In a clone without history, this skips the file.
 
 
 class MixedParts(Case):

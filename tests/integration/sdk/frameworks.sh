@@ -65,7 +65,7 @@ provide() {
     if said=$("get_$1" "$folder" 2>&1 </dev/null); then
         cp "$0" "$folder/made-by"
     else
-        printf 'frameworks: getting %s failed with status %s, so its tests are skipped\n%s\n' \
+        printf 'frameworks: getting %s failed with status %s, so its tests cannot run\n%s\n' \
             "$2" $? "$said" >&2
         rm -rf "$folder"
         failures=$((failures + 1))
