@@ -77,4 +77,5 @@ if(MUSTER_TESTS)
   add_test(NAME bench.cloud COMMAND ${MUSTER_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cloud.py
                                     ${CMAKE_BINARY_DIR})
   set_tests_properties(bench.smoke bench.cloud PROPERTIES LABELS bench SKIP_RETURN_CODE 77)
+  muster_nightly(bench.smoke) # slow, and the benchmarks rarely change
 endif()

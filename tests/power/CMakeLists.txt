@@ -21,3 +21,4 @@ muster_power_cuts(older_upgrades --cuts 56 upgrade-2 upgrade-3 upgrade-4 upgrade
 set_tests_properties(power.older_upgrades PROPERTIES FIXTURES_REQUIRED
                      "release_FIRST;release_SECOND;release_THIRD;release_FOURTH;release_FIFTH")
 muster_power_cuts(dropped_syncs --drop-syncs first-start backup restore compaction)
+muster_nightly(power.dropped_syncs) # slow, and it tests the tests

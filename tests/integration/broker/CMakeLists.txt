@@ -7,3 +7,4 @@ set_tests_properties(integration.salvage_headless PROPERTIES
 set_tests_properties(integration.allocations PROPERTIES
                      ENVIRONMENT COUNT_MALLOC=$<TARGET_FILE:count_malloc>)
 set_tests_properties(integration.health PROPERTIES ENVIRONMENT HOLD_SYNC=$<TARGET_FILE:hold_sync>)
+muster_nightly(integration.salvage_seeded) # a slow test of a rare case

@@ -12,3 +12,4 @@ endif()
 muster_integration(postgres_memory standby_start wrong_store)
 muster_integration(fence fence_released hung_broker random_stalls slow_storage)
 set_tests_properties(integration.random_stalls PROPERTIES TIMEOUT 3600) # for MUSTER_STALLS=50
+muster_nightly(integration.postgres_memory integration.random_stalls) # slow tests of rare cases

@@ -29,6 +29,14 @@ muster_integration(conformance_answers conformance_spool_stuck sdk_refusals)
 muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 # These compute instead of waiting, so each counts as two tests.
 set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)
+# Unless it starts first, it finds two free slots only at the end, and then runs alone.
+set_tests_properties(integration.nextjs PROPERTIES COST 1000)
+# These repeat the newest Celery's tests with an older one.
+muster_nightly(integration.celery.OlderTasks integration.celery.OlderWorkers
+               integration.celery_move.Installed integration.celery_pools.Installed)
+# Slow tests of rare cases.
+muster_nightly(integration.bullmq_disturbed integration.celery_disturbed
+               integration.sidekiq_disturbed)
 if(PQ_FOUND)
   muster_integration(postgres_step_kills sql_database)
 endif()
