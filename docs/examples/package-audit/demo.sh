@@ -157,7 +157,7 @@ select_source_folders() {
     }' | sort -u >"$work/packages"
     packages=$(wc -l <"$work/packages")
     [ "$packages" -gt 0 ] || fail "there is no source to audit in $top"
-    echo "this system does not use dpkg, so muster's source stands in for its packages"
+    echo "there are no checksums from dpkg, so muster's source stands in for the packages"
     echo "$packages source folders with checksums"
 }
 

@@ -92,7 +92,9 @@ class Publish(unittest.TestCase):
             self.assertEqual((done.returncode, self.recorded_uploads()), (0, EVERYTHING),
                              done.stderr)
         notes = (self.top / "uploads.notes").read_text()
-        self.assertIn("Action needed", notes)
+        section = (sdk.TOP / "CHANGELOG.md").read_text().split(f"\n## {VERSION}\n")[1]
+        self.assertEqual(notes.replace(f"https://git.test/muster/blob/v{VERSION}/", "").strip(),
+                         section.split("\n## ")[0].strip())
         self.assertIn(f"](https://git.test/muster/blob/v{VERSION}/docs/", notes)
         self.assertNotRegex(notes, r"(?m)^## |\]\(docs")
 
