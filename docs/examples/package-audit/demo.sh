@@ -379,11 +379,10 @@ kill_worker_2_if_busy() {
         kill -CONT "$worker_2"
         return
     fi
-    kill -KILL "$worker_2"
+    { kill -KILL "$worker_2" && wait "$worker_2"; } 2>/dev/null # hides the shell's own notice
     erase_progress
     echo "killed worker-2 with SIGKILL at $finished of $total jobs, while it held:"
     for id in $held; do echo "  $id ($(package_of "$id"))"; done
-    wait "$worker_2" 2>/dev/null
     worker_2=
 }
 
