@@ -1,4 +1,5 @@
 """Sets up a small Rails application, on Debian's Rails or the newer one from frameworks.sh."""
+import os
 import pathlib
 import shutil
 import subprocess
@@ -17,7 +18,8 @@ def ruby_environment_or_skip(*gems: str, newer: bool = False) -> dict[str, str]:
     if not shutil.which("ruby") or subprocess.run(
             ["ruby", "-e", "exit ARGV.all? { Gem::Specification.find_all_by_name(_1).any? }",
              *gems], check=False).returncode:
-        raise unittest.SkipTest(f"needs Ruby with {', '.join(gems)}")
+        ruby = "the system's Ruby" if os.environ.get("CURRENT_RUNTIMES") else "Ruby"
+        raise unittest.SkipTest(f"needs {ruby} with {', '.join(gems)}")
     if newer and not NEWER.exists():
         raise unittest.SkipTest("needs Active Job 7.2 and Sidekiq 7.3: run "
                                 "tests/integration/sdk/frameworks.sh")

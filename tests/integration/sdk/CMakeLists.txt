@@ -31,7 +31,7 @@ muster_integration(first_job.Python first_job.Ruby first_job.TypeScript)
 set_tests_properties(integration.nextjs integration.released_libraries PROPERTIES PROCESSORS 2)
 # Unless it starts first, it finds two free slots only at the end, and then runs alone.
 set_tests_properties(integration.nextjs PROPERTIES COST 1000)
-# These repeat the newest Celery's tests with an older one.
+# These mostly repeat the newest Celery's tests with an older one.
 muster_nightly(integration.celery.OlderTasks integration.celery.OlderWorkers
                integration.celery_move.Installed integration.celery_pools.Installed)
 # Slow tests of rare cases.

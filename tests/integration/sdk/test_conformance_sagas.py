@@ -13,6 +13,7 @@ from conformance.scripts import (DECLINED, HANG, PARK, THROW, await_file, call, 
                                  note, pause, run, together, value, wait)
 from lib.main import main
 from lib.programs import wait_for
+from lib.rails import ruby_environment_or_skip
 from test_conformance_steps import SUBJECTS, FakeCase, RealCase, StepChecks, setUpModule
 
 __all__ = ["setUpModule"]
@@ -284,8 +285,9 @@ class OwnQueues(RealCase):
 class GivenUp(RealCase):
     def test_no_language_runs_the_step_after_a_retry(self) -> None:
         """A library that cannot raise the class of another language parks the job."""
-        if "ruby" not in SUBJECTS or not sagas.can_give_up("ruby"):
-            self.skipTest("it needs Ruby with Active Job")
+        if "ruby" not in SUBJECTS:
+            self.skipTest("it needs Ruby")
+        ruby_environment_or_skip("activejob")
         self.start_worker(SUBJECTS["ruby"])
         client = self.start_client(SUBJECTS["ruby"])
         gives_up = give_up("ship", FAILS_ONCE, in_turn(run("refund"), PARK))
