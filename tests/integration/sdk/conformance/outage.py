@@ -260,6 +260,8 @@ class SideBySide(unittest.TestSuite):
             result.addSkip(self, str(reason))
         finally:
             unittest.case.doModuleCleanups()
+        for _, why in result.skipped:  # Without showAll, unittest does not print these.
+            print(f"skipped: {why}", flush=True)
         return result
 
 
