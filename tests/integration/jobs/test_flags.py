@@ -1,15 +1,13 @@
 """Tests the flags of musterd, muster-worker, muster-web and muster-alerts. No call starts a server:
 each ends with an error, the help or the version."""
-import pathlib
-import re
 import subprocess
 import unittest
 
+from lib import sdk
 from lib.main import main
 from lib.programs import bin_folder
 
-PROJECT = pathlib.Path(__file__).resolve().parents[3] / "CMakeLists.txt"
-VERSION = re.findall(r"project\(muster VERSION (\S+)", PROJECT.read_text())[0]
+VERSION = sdk.run_for_stdout("sh", sdk.PACKAGE / "version.sh").strip()
 # The released flags, whose abbreviations no new flag may make ambiguous. What follows | may be left
 # out, a letter before the comma is the short form, and = means that the flag needs a value.
 RELEASED = {
