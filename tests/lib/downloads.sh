@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Functions for the scripts that prepare a test machine from Debian's archive and conda-forge.
-# They set no deadline, which a slow download would miss: apt and micromamba detect a stall.
+# There are no deadlines, so slow downloads can finish. apt and micromamba detect stalls themselves.
 
 # apt_install PACKAGE...: needs root
 apt_install() {

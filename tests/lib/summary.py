@@ -18,8 +18,8 @@ FAILURE_LINES = 40
 # A test that skips itself or a part prints the first form. unittest prints the second.
 SKIP = re.compile(r"""(?:^|\.\.\. )skipped(?:: (.+)| ['"](.+)['"])$""", re.M)
 LINT_CHECK = re.compile(r"(?ms)(.*?)^(lint\.[\w-]+): (ok|\d+ faults|skipped: )([^\n]*)\n")
-# Parts of the reasons for a skip that no failed install can cause. Some of these reasons also name
-# a package, but ./run stops if apt fails.
+# A skip is allowed if its reason contains one of these phrases. A few of them could also mean that
+# a Debian package is missing, but ./run stops before the tests if apt fails.
 ALLOWED_SKIPS = (
     # By design.
     "only the full run tests older releases", "Celery's own signal handler fails",

@@ -1,4 +1,4 @@
-"""Tests ./run and .ci/run on systems that this one is not. In a copy of the scripts, the package
+"""Tests ./run and .ci/run on simulated systems. In a copy of the scripts, the package
 managers and build tools are stand-ins that record their calls."""
 import os
 import pathlib

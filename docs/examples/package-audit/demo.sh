@@ -137,8 +137,8 @@ select_installed_packages() {
         "(./run demo --all includes them)"
 }
 
-# select_source_folders: records the checksums of each folder as dpkg does those of a package, so
-# that broker/core becomes the package broker-core
+# select_source_folders: writes checksums in dpkg's format, treating each folder as a package. For
+# example, broker/core becomes the package broker-core.
 select_source_folders() {
     root=$work/source/ database=$work/source/var/lib/dpkg
     mkdir -p "$database/info"
