@@ -17,7 +17,6 @@
 #define TRACEPARENT_BYTES      55
 #define CODE_MAX_BYTES         128        /* error code of an attempt */
 #define MESSAGE_MAX_BYTES      1024       /* error message of an attempt */
-#define RESULT_MAX_BYTES       65536      /* result of a command */
 #define LOG_LAST_BYTES         65536      /* log kept of the last attempt */
 #define LOG_EARLIER_BYTES      1024       /* log kept of earlier attempts */
 #define LOG_PART_BYTES         32768      /* maximum size of one LOG_PART */

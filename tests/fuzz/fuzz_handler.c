@@ -107,7 +107,7 @@ static struct buf parse_reports_into_summary(struct slice text, bool in_pieces)
     struct report_lines lines;
     struct capture log;
     report.job = &job;
-    CHECK(capture_init(&log, CAPTURE_BYTES, true) == 0);
+    capture_init(&log, CAPTURE_BYTES, true);
     run_enter(&job);
     report_lines_init(&lines, run_of(&job), &log);
     while (in_pieces && text.len)
@@ -141,7 +141,7 @@ static struct buf parse_reports_into_summary(struct slice text, bool in_pieces)
 static struct capture capture_text(struct slice text, bool in_pieces, bool keep_end)
 {
     struct capture c;
-    CHECK(capture_init(&c, CAPTURE_BYTES, keep_end) == 0);
+    capture_init(&c, CAPTURE_BYTES, keep_end);
     while (in_pieces && text.len) {
         struct slice piece = next_piece(&text);
         capture_add(&c, piece.data, piece.len);

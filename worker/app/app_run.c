@@ -84,7 +84,7 @@ void run_free(struct app_run *r)
 {
     atomic_store(&r->job->place, NULL);
     list_remove(&r->link);
-    if (r->log.bytes)
+    if (r->has_log)
         report_lines_fini(&r->reports);
     capture_fini(&r->log);
     live_log_fini(&r->place.log);
@@ -118,7 +118,7 @@ static void finish_run(struct app *a, struct app_run *r)
     struct app_process *p = r->process;
     struct job *job = r->job;
 
-    if (r->log.bytes)
+    if (r->has_log)
         store_log_in_job(r);
     run_leave();
     if (r->others && job->outcome == OUTCOME_TIMEOUT && job->note)
@@ -415,9 +415,9 @@ void runs_enforce_deadlines(struct app *a)
 
 static void apply_log_progress_checkpoint(struct app_run *r, const struct serve_answer *answer)
 {
-    if (!r->log.bytes) {
-        if (capture_init(&r->log, LOG_LAST_BYTES, true))
-            return;
+    if (!r->has_log) {
+        r->has_log = true;
+        capture_init(&r->log, LOG_LAST_BYTES, true);
         report_lines_init(&r->reports, run_of(r->job), &r->log);
         run_show_log(&r->log);
     }

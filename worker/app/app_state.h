@@ -110,7 +110,8 @@ struct app_run {
     bool stuck;
     /* After a timeout, a text that names the other jobs of the process; otherwise NULL. */
     char *others;
-    struct capture log; /* `log` and `reports` are set up when the job first logs or reports */
+    bool has_log; /* `log` and `reports` are set up when the job first logs or reports */
+    struct capture log;
     struct report_lines reports;
 };
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/compare.h"
 #include "proto/base/err.h"
 #include "proto/base/text/clean.h"
 #include "proto/base/text/encoding_detect.h"
@@ -17,24 +18,20 @@
 #define MARK_BYTES  64u /* for the note that the output was cut */
 #define FAULT_BYTES 160
 
-int capture_init(struct capture *c, size_t limit, bool keep_end)
+void capture_init(struct capture *c, size_t limit, bool keep_end)
 {
-    memset(c, 0, sizeof *c);
-    c->limit = limit;
-    c->keep_end = keep_end;
-    c->bytes = malloc(keep_end ? limit * 2 : limit);
-    return c->bytes ? 0 : MUSTER_ENOMEM;
+    *c = (struct capture){.limit = limit, .keep_end = keep_end};
+    buf_init(&c->bytes, keep_end ? limit * 2 : limit);
 }
 
 void capture_fini(struct capture *c)
 {
-    free(c->bytes);
-    c->bytes = NULL;
+    buf_fini(&c->bytes);
 }
 
 void capture_reset(struct capture *c)
 {
-    c->len = 0;
+    buf_reset(&c->bytes);
     c->total = 0;
     memset(c->remarks, 0, sizeof c->remarks);
 }
@@ -45,21 +42,12 @@ static void add_to_end(struct capture *c, const uint8_t *data, size_t len)
         data += len - c->limit;
         len = c->limit;
     }
-    if (c->len + len > c->limit * 2) {
-        memmove(c->bytes, c->bytes + (c->len - c->limit), c->limit);
-        c->len = c->limit;
+    if (c->bytes.len + len > c->bytes.max) {
+        memmove(c->bytes.data, c->bytes.data + (c->bytes.len - c->limit), c->limit);
+        c->bytes.len = c->limit;
     }
-    memcpy(c->bytes + c->len, data, len);
-    c->len += len;
-}
-
-static void add_to_beginning(struct capture *c, const uint8_t *data, size_t len)
-{
-    if (len > c->limit - c->len)
-        len = c->limit - c->len;
-    if (len)
-        memcpy(c->bytes + c->len, data, len);
-    c->len += len;
+    if (buf_append(&c->bytes, data, len))
+        buf_reset(&c->bytes); /* the older bytes are no longer the end */
 }
 
 void capture_add(struct capture *c, const void *data, size_t len)
@@ -70,9 +58,14 @@ void capture_add(struct capture *c, const void *data, size_t len)
     if (c->keep_end)
         add_to_end(c, data, len);
     else
-        add_to_beginning(c, data, len);
+        (void)buf_append(&c->bytes, data, (size_t)min_u64(len, c->limit - c->bytes.len));
     if (c->live)
         live_log_unlock_and_notify(c->live);
+}
+
+bool capture_is_cut(const struct capture *c)
+{
+    return c->total > capture_kept_output(c).len;
 }
 
 /* Converts a position in the kept bytes to one in everything that was added. */
@@ -205,7 +198,7 @@ int capture_result(const struct capture *c, size_t max, struct buf *out, char *w
 {
     struct slice all = capture_kept_output(c), value;
     const char *other = encoding_check_and_skip_bom(&all);
-    bool cut = c->total > c->limit;
+    bool cut = capture_is_cut(c);
 
     *why = 0;
     value = trim(all);
@@ -220,6 +213,9 @@ int capture_result(const struct capture *c, size_t max, struct buf *out, char *w
             why, why_size,
             "as text, with U+FFFD for each byte that is not UTF-8; text in a Windows code page "
             "is converted by iconv -f WINDOWS-1252 -t UTF-8");
+    /* A value can be too large even though its text fits. That text also gets the note of a cut,
+     * without which `hide` would take it for an ordinary string. */
+    cut = cut || out->len > max;
     buf_reset(out);
     return text_result(all, c->total, cut, max, out);
 }

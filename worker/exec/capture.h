@@ -6,12 +6,14 @@
 #include "proto/base/buf.h"
 #include "worker/lib/handler/capture_buffer.h"
 
-/* 0 or MUSTER_ENOMEM. */
-int capture_init(struct capture *c, size_t limit, bool keep_end);
+/* Allocates nothing. If memory runs out later, fewer bytes are kept. */
+void capture_init(struct capture *c, size_t limit, bool keep_end);
 void capture_fini(struct capture *c);
 /* Forgets everything that was added. */
 void capture_reset(struct capture *c);
 void capture_add(struct capture *c, const void *data, size_t len);
+/* Whether more was added than is kept. */
+bool capture_is_cut(const struct capture *c);
 /* Adds a line from the worker itself, with its newline, which never counts as the command's last
  * line. It is remark number `at`, and is not repeated while it is still kept. Only allowed if the
  * end is kept. */

@@ -33,7 +33,7 @@ struct exec {
     int cancel, in, out, err;
     struct buf input, checkpoint; /* as JSON */
     size_t written;
-    struct capture output, log;
+    struct exec_output output;
     struct report_lines reports;
     enum job_stop stop; /* why it was last asked to stop */
     uint64_t kill_ms;   /* when to send SIGKILL; UINT64_MAX: never, or already sent */
@@ -58,26 +58,27 @@ static void exec_fini(struct exec *x)
 {
     close_all(x);
     pool_close_cancel_fd(run_current());
-    run_hide_log(&x->log);
+    run_hide_log(&x->output.log);
     buf_fini(&x->input);
     buf_fini(&x->checkpoint);
     report_lines_fini(&x->reports);
-    capture_fini(&x->output);
-    capture_fini(&x->log);
+    capture_fini(&x->output.head);
+    capture_fini(&x->output.tail);
+    capture_fini(&x->output.log);
 }
 
 /* ---- start ---- */
 
 static int prepare(struct exec *x)
 {
-    size_t len, max = muster_run_result_max(x->run);
+    size_t len;
     const void *args = muster_run_args(x->run, &len), *last;
     int err;
 
-    if (capture_init(&x->output, max < RESULT_MAX_BYTES ? max : RESULT_MAX_BYTES, false) ||
-        capture_init(&x->log, LOG_LAST_BYTES, true))
-        return MUSTER_ENOMEM;
-    run_show_log(&x->log);
+    capture_init(&x->output.head, muster_run_result_max(x->run), false);
+    capture_init(&x->output.tail, LOG_LAST_BYTES, true);
+    capture_init(&x->output.log, LOG_LAST_BYTES, true);
+    run_show_log(&x->output.log);
     err = msgpack_to_json(slice_of(args, len), &x->input);
     last = muster_run_last_checkpoint(x->run, &len);
     if (!err && len)
@@ -227,14 +228,20 @@ static void look_at_stop(struct exec *x, uint64_t now)
     }
 }
 
-/* Reads one chunk; returns false if there is nothing for now. */
-static bool read_output(int *fd, struct capture *c)
+/* Reads one chunk from x->out or x->err; returns false if there is nothing for now. */
+static bool read_output(struct exec *x, int *fd)
 {
     uint8_t chunk[PIPE_CHUNK];
     ssize_t n = read(*fd, chunk, sizeof chunk);
 
     if (n > 0) {
-        capture_add(c, chunk, (size_t)n);
+        if (fd == &x->out) {
+            capture_add(&x->output.head, chunk, (size_t)n);
+            capture_add(&x->output.tail, chunk, (size_t)n);
+        } else {
+            capture_add(&x->output.log, chunk, (size_t)n);
+        }
+        report_mark_alive(run_current());
         return true;
     }
     if (n == 0 || (errno != EAGAIN && errno != EINTR))
@@ -301,9 +308,9 @@ static void handle_events(struct exec *x)
         if (x->in >= 0 && p[ON_IN].revents)
             write_input(x);
         if (x->out >= 0 && p[ON_OUT].revents)
-            read_output(&x->out, &x->output);
-        if (x->err >= 0 && p[ON_ERR].revents && read_output(&x->err, &x->log))
-            report_mark_alive(run_current());
+            read_output(x, &x->out);
+        if (x->err >= 0 && p[ON_ERR].revents)
+            read_output(x, &x->err);
         if (p[ON_SAID].revents)
             read_said_chunk(x);
         if (p[ON_CONTROL].revents)
@@ -314,9 +321,9 @@ static void handle_events(struct exec *x)
 /* Reads what the command left in the pipes. */
 static void read_rest(struct exec *x)
 {
-    for (unsigned i = 0; i < DRAIN_MOST && x->out >= 0 && read_output(&x->out, &x->output); i++)
+    for (unsigned i = 0; i < DRAIN_MOST && x->out >= 0 && read_output(x, &x->out); i++)
         continue;
-    for (unsigned i = 0; i < DRAIN_MOST && x->err >= 0 && read_output(&x->err, &x->log); i++)
+    for (unsigned i = 0; i < DRAIN_MOST && x->err >= 0 && read_output(x, &x->err); i++)
         continue;
     for (unsigned i = 0; i < DRAIN_MOST && x->reaper.reports >= 0 && read_said_chunk(x); i++)
         continue;
@@ -353,15 +360,13 @@ static void could_not_start(struct exec *x, int err, int system_error)
 static void conclude(struct exec *x)
 {
     report_lines_repeat_warnings(&x->reports);
-    if (!x->ended || x->end_unknown) {
-        struct slice said = capture_kept_output(&x->log);
-        muster_run_set_log(x->run, said.data, said.len);
-        muster_run_fail(x->run, "supervision_lost",
-                        "the process that watched the command was killed", 0);
-    } else if (x->end.error)
+    if (!x->ended || x->end_unknown)
+        exec_outcome_failed(x->run, &x->output, "supervision_lost",
+                            "the process that watched the command was killed");
+    else if (x->end.error)
         could_not_start(x, MUSTER_EIO, x->end.error);
     else
-        exec_outcome(x->run, x->command, x->end.status, x->reports.snooze, &x->output, &x->log);
+        exec_outcome(x->run, x->command, x->end.status, x->reports.snooze, &x->output);
 }
 
 /* Starts the command; nothing is left of an earlier try. */
@@ -407,7 +412,7 @@ void exec_run(muster_run_t *run, void *user)
 
     buf_init(&x.input, INPUT_MAX);
     buf_init(&x.checkpoint, CHECKPOINT_MAX_BYTES * JSON_GROWTH);
-    report_lines_init(&x.reports, run, &x.log);
+    report_lines_init(&x.reports, run, &x.output.log);
     err = prepare(&x);
     if (err) {
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",

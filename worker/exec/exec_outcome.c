@@ -75,7 +75,7 @@ static void complete(muster_run_t *run, const struct command *command, const str
     size_t max = muster_run_result_max(run);
     char why[256];
 
-    buf_init(&result, max + RESULT_MAX_BYTES * 9); /* a value may be longer than its JSON */
+    buf_init(&result, SIZE_MAX / 2); /* a value may be longer than its JSON */
     if (capture_result(output, max, &result, why, sizeof why) ||
         muster_run_complete(run, result.data, result.len))
         muster_run_complete(run, NULL, 0); /* the work is done, whatever happens to its output */
@@ -170,19 +170,44 @@ void exec_outcome_unstarted(muster_run_t *run, struct command *command, int syst
     muster_run_fail(run, "cannot_start", text, 0);
 }
 
+void exec_outcome_failed(muster_run_t *run, const struct exec_output *output, const char *code,
+                         const char *message)
+{
+    struct capture text;
+
+    capture_init(&text, LOG_LAST_BYTES, true);
+    exec_output_collect_text(output, &text);
+    exec_output_store_log(run, &text, &output->log);
+    capture_fini(&text);
+    muster_run_fail(run, code, message, 0);
+}
+
+static bool is_failure(enum outcome outcome, enum job_stop stop)
+{
+    if (stop != STOP_NONE)
+        return stop == STOP_TIMEOUT;
+    return outcome == OUTCOME_FAILED || outcome == OUTCOME_PARKED;
+}
+
 void exec_outcome(muster_run_t *run, struct command *command, int status, struct snooze snooze,
-                  const struct capture *output, const struct capture *log)
+                  const struct exec_output *output)
 {
     enum job_stop stop = run_stop(run);
-    struct slice said = capture_kept_output(log);
     enum outcome outcome = row_for(status)->outcome;
     bool counts = (outcome == OUTCOME_COMPLETED && stop != STOP_TIMEOUT) ||
                   (outcome == OUTCOME_SNOOZED && stop <= STOP_DRAIN);
     char message[MESSAGE_MAX_BYTES + 1];
+    struct capture text;
 
-    if (said.len)
-        muster_run_set_log(run, said.data, said.len);
+    capture_init(&text, LOG_LAST_BYTES, true);
+    if (is_failure(outcome, stop))
+        exec_output_collect_text(output, &text);
+    exec_output_store_log(run, &text, &output->log);
     exit_status_store_in_run(run, status);
+
+    /* Standard output explains a failure only if standard error has nothing to say. */
+    capture_last_line(&output->log, message, sizeof message);
+    const struct capture *log = *message ? &output->log : &text;
     describe(status, log, message, sizeof message);
     if (WIFEXITED(status) && outcome == OUTCOME_FAILED)
         script_hint_append(command->text, exec_not_executable(status), message, sizeof message);
@@ -194,5 +219,6 @@ void exec_outcome(muster_run_t *run, struct command *command, int status, struct
     if (stop == STOP_TIMEOUT)
         capture_last_line(log, message, sizeof message);
     if (counts || !exec_outcome_if_stopped(run, stop, "last line: ", message))
-        conclude(run, command, status, snooze, message, output);
+        conclude(run, command, status, snooze, message, &output->head);
+    capture_fini(&text);
 }

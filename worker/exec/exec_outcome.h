@@ -5,8 +5,8 @@
 
 #include <muster/worker.h>
 
-#include "worker/exec/capture.h"
 #include "worker/exec/command.h"
+#include "worker/exec/exec_output.h"
 #include "worker/lib/handler/run.h"
 
 /* Whether this is the wait status of a shell that could not execute its command. */
@@ -16,11 +16,13 @@ bool exec_is_shortage(int system_error);
 
 /* Logs why the result is not exactly what was written; does nothing if `why` is empty. */
 void exec_tell_near(const muster_run_t *run, const struct command *command, const char *why);
-/* Sets the outcome for a wait status, with the result from standard output, and the log and message
- * from standard error. The reason for which it was asked to stop matters, too. `snooze` counts
- * if the status is 75. */
+/* Sets the outcome for a wait status, with the result, log and message from the command's output.
+ * The reason for which it was asked to stop matters, too. `snooze` counts if the status is 75. */
 void exec_outcome(muster_run_t *run, struct command *command, int status, struct snooze snooze,
-                  const struct capture *output, const struct capture *log);
+                  const struct exec_output *output);
+/* Fails the attempt for a reason other than the command's exit status, and logs its output. */
+void exec_outcome_failed(muster_run_t *run, const struct exec_output *output, const char *code,
+                         const char *message);
 /* Gives the job back to the broker if processes or descriptors have run out while other jobs are
  * running: those will free some, so it is not a failure. Returns true if the job was given back. */
 bool exec_outcome_if_put_off(muster_run_t *run, struct command *command, int system_error);

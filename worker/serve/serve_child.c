@@ -38,8 +38,8 @@ static void close_all(struct serve_child *c)
         close_fd(&c->fds[i]);
 }
 
-int serve_child_init(struct serve_child *c, struct command *command, uint32_t number,
-                     const atomic_uint *reloads)
+void serve_child_init(struct serve_child *c, struct command *command, uint32_t number,
+                      const atomic_uint *reloads)
 {
     memset(c, 0, sizeof *c);
     c->command = command;
@@ -51,9 +51,8 @@ int serve_child_init(struct serve_child *c, struct command *command, uint32_t nu
     buf_init(&c->output, PIPE_CHUNK);
     buf_init(&c->scratch, SCRATCH_MAX);
     list_init(&c->link);
-    if (capture_init(&c->opening, OPENING_BYTES, true))
-        return MUSTER_ENOMEM;
-    return capture_init(&c->log, LOG_LAST_BYTES, true);
+    capture_init(&c->opening, OPENING_BYTES, true);
+    capture_init(&c->log, LOG_LAST_BYTES, true);
 }
 
 void serve_child_fini(struct serve_child *c)

@@ -44,9 +44,9 @@ struct serve_child {
     bool idle;
 };
 
-/* Initializes it as down, to be started at once. Returns 0 or MUSTER_ENOMEM. */
-int serve_child_init(struct serve_child *c, struct command *command, uint32_t number,
-                     const atomic_uint *reloads);
+/* Initializes it as down, to be started at once. */
+void serve_child_init(struct serve_child *c, struct command *command, uint32_t number,
+                      const atomic_uint *reloads);
 void serve_child_fini(struct serve_child *c);
 
 /* Starts it if that is due; returns true if it is running. Errors are logged, and it is tried again

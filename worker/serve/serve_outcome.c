@@ -20,7 +20,7 @@ static void complete(muster_run_t *run, const struct command *command, const str
     char why[100] = "";
     struct buf text;
 
-    buf_init(&text, max + RESULT_MAX_BYTES);
+    buf_init(&text, max);
     if (result.len > max) {
         snprintf(why, sizeof why, "it has %zu bytes, this broker takes %zu", result.len, max);
         /* A framework that handles its jobs would take a text without the note for the value. */

@@ -246,7 +246,6 @@ static uint64_t room_for_each(size_t commands)
 static int make_program(struct serve_pool *p, struct command *command, uint64_t room)
 {
     struct serve_program *program = &p->programs[p->program_count];
-    int err = 0;
 
     program->pool = p;
     list_init(&program->up);
@@ -257,14 +256,13 @@ static int make_program(struct serve_pool *p, struct command *command, uint64_t 
     p->program_count++;
     for (uint32_t i = 0; i < p->slots; i++) {
         struct serve_child *c = &program->children[i];
-        int failed = serve_child_init(c, command, i + 1, &p->reloads);
-        err = err ? err : failed; /* continue, so that all can be freed */
+        serve_child_init(c, command, i + 1, &p->reloads);
         c->program = program;
         if (i >= room)
             c->start_ms = WHEN_WANTED;
         give(c);
     }
-    return err;
+    return 0;
 }
 
 int serve_pool_new(struct command *const *commands, size_t count, uint32_t slots,

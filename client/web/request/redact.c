@@ -7,9 +7,9 @@
 
 #include "client/lib/reply_fields.h"
 #include "client/web/request/command_scope.h"
-#include "client/web/request/json_scan.h"
 #include "proto/base/text/text.h"
 #include "proto/base/text/words.h"
+#include "proto/json/json_scan.h"
 #include "proto/wire/map_writer.h"
 
 #define SIDEKIQ_ID_PATH "sidekiq.jid"

@@ -3,16 +3,15 @@
 #ifndef WORKER_LIB_HANDLER_CAPTURE_BUFFER_H
 #define WORKER_LIB_HANDLER_CAPTURE_BUFFER_H
 
-#include "proto/base/slice.h"
+#include "proto/base/buf.h"
 
 #define CAPTURE_REMARKS 8u
 
 struct capture {
     size_t limit;
-    bool keep_end;  /* keep the last bytes instead of the first */
-    uint64_t total; /* the number of bytes that were ever added */
-    size_t len;
-    uint8_t *bytes;        /* limit bytes, or 2 * limit if the end is kept */
+    bool keep_end;         /* keep the last bytes instead of the first */
+    uint64_t total;        /* the number of bytes that were ever added */
+    struct buf bytes;      /* grows up to `limit`, or twice that if the end is kept */
     struct live_log *live; /* NULL: no other thread reads the output */
     /* A remark is a line that the worker itself adds. This has the position of each, plus 1; 0:
      * none. */
@@ -22,9 +21,9 @@ struct capture {
 /* Returns the bytes that are kept, which are borrowed until more are added. */
 static inline struct slice capture_kept_output(const struct capture *c)
 {
-    size_t len = c->len < c->limit ? c->len : c->limit;
+    size_t len = c->bytes.len < c->limit ? c->bytes.len : c->limit;
 
-    return slice_of(c->bytes + (c->len - len), len);
+    return len ? slice_of(c->bytes.data + (c->bytes.len - len), len) : slice_str("");
 }
 
 #endif

@@ -38,7 +38,7 @@ static void the_last_line_is_what_a_terminal_shows(void **state)
     char line[100];
 
     (void)state;
-    assert_int_equal(capture_init(&c, 1000, true), 0);
+    capture_init(&c, 1000, true);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         capture_reset(&c);
         capture_add(&c, rows[i][0], strlen(rows[i][0]));
@@ -133,7 +133,7 @@ static void the_reason_is_found_above_a_stack_trace(void **state)
     char line[200];
 
     (void)state;
-    assert_int_equal(capture_init(&c, 1000, true), 0);
+    capture_init(&c, 1000, true);
     for (size_t i = 0; i < sizeof reports / sizeof *reports; i++) {
         capture_reset(&c);
         capture_add(&c, reports[i][0], strlen(reports[i][0]));
@@ -154,7 +154,7 @@ static void remarks_are_not_the_commands_last_line(void **state)
     char line[100];
 
     (void)state;
-    assert_int_equal(capture_init(&c, 40, true), 0);
+    capture_init(&c, 40, true);
     capture_add(&c, "its own", 7);
     for (int i = 0; i < 2; i++) {
         capture_remark(&c, 0, slice_str(first));
@@ -181,7 +181,7 @@ static void long_lines_are_bounded(void **state)
     char line[20];
 
     (void)state;
-    assert_int_equal(capture_init(&c, 1000, true), 0);
+    capture_init(&c, 1000, true);
     for (int i = 0; i < 5000; i++)
         capture_add(&c, "\r working", 9);
     capture_reason(&c, line, sizeof line);
@@ -266,7 +266,7 @@ static void output_in_common_dialects_becomes_a_result(void **state)
     struct capture c;
 
     (void)state;
-    assert_int_equal(capture_init(&c, 100, false), 0);
+    capture_init(&c, 100, false);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         expect_result(&c, slice_str(rows[i][0]), rows[i][1], rows[i][2]);
     expect_result(&c, slice_of("\xFF\xFEh\0i\0", 6),
@@ -279,11 +279,44 @@ static void json_that_is_too_long_is_reported(void **state)
     struct capture c;
 
     (void)state;
-    assert_int_equal(capture_init(&c, 8, false), 0);
+    capture_init(&c, 8, false);
     expect_result(&c, slice_str("[1,2,3,4,5]"), "\"[1,2,3,4\\n[cut: the output had 11 bytes]\"",
                   "11 bytes are more than a result may have");
     expect_result(&c, slice_str("plain words"), "\"plain wo\\n[cut: the output had 11 bytes]\"",
                   "");
+    capture_fini(&c);
+}
+
+/* A decimal number takes nine bytes in msgpack. Without the mark, `hide` would skip the text. */
+static void json_that_fits_only_as_text_gets_the_mark(void **state)
+{
+    static const char end[] = "0.5]\n[cut: the output had 805 bytes]";
+    struct capture c;
+    struct buf result;
+    char why[256];
+
+    (void)state;
+    capture_init(&c, 1000, false);
+    capture_add(&c, "[", 1);
+    for (int i = 0; i < 200; i++)
+        capture_add(&c, "0.1,", 4);
+    capture_add(&c, "0.5]", 4);
+    buf_init(&result, 4096);
+    assert_int_equal(capture_result(&c, 1000, &result, why, sizeof why), 0);
+    assert_memory_equal(result.data + result.len - strlen(end), end, strlen(end));
+    buf_fini(&result);
+    capture_fini(&c);
+}
+
+static void memory_grows_with_the_output(void **state)
+{
+    struct capture c;
+
+    (void)state;
+    capture_init(&c, 64u << 20, false);
+    assert_int_equal(c.bytes.cap, 0);
+    capture_add(&c, "ok", 2);
+    assert_in_range(c.bytes.cap, 2, 1024);
     capture_fini(&c);
 }
 
@@ -299,7 +332,7 @@ static void a_text_that_grows_is_cut_with_a_mark(void **state)
 
     (void)state;
     memset(bytes, 0xFF, sizeof bytes);
-    assert_int_equal(capture_init(&c, 1000, false), 0);
+    capture_init(&c, 1000, false);
     capture_add(&c, bytes, sizeof bytes);
     buf_init(&result, 4096);
     assert_int_equal(capture_result(&c, 1000, &result, why, sizeof why), 0);
@@ -316,6 +349,8 @@ int main(void)
         cmocka_unit_test(the_reason_is_found_above_a_stack_trace),
         cmocka_unit_test(remarks_are_not_the_commands_last_line),
         cmocka_unit_test(long_lines_are_bounded),
+        cmocka_unit_test(json_that_fits_only_as_text_gets_the_mark),
+        cmocka_unit_test(memory_grows_with_the_output),
         cmocka_unit_test(messages_lose_line_ends_and_escape_codes),
         cmocka_unit_test(output_in_common_dialects_becomes_a_result),
         cmocka_unit_test(json_that_is_too_long_is_reported),

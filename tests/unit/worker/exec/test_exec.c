@@ -35,8 +35,8 @@
     X(NEAR, "printf '{\"a\": 1, \"a\": \"\\\\udcff\", \"n\": 18446744073709551616}'")              \
     X(TEXT, "printf 'two\\nlines\\n\\n'")                                                          \
     X(BAD_UTF8, "printf 'a\\377b'")                                                                \
-    X(LONG, "head -c 70000 /dev/zero | tr '\\0' x")                                                \
-    X(EXACT, "head -c 65536 /dev/zero | tr '\\0' x")                                               \
+    X(LONG, "head -c 5000000 /dev/zero | tr '\\0' x")                                              \
+    X(EXACT, "head -c 4194299 /dev/zero | tr '\\0' x")                                             \
     X(ENDLESS, "yes")                                                                              \
     X(LONG_LOG, "head -c 100000 /dev/zero | tr '\\0' x >&2; echo >&2; echo END >&2; exit 1")       \
     X(CAT, "cat")                                                                                  \
@@ -132,7 +132,7 @@ static void exit_status_decides(void **state)
     const struct job *job = exec_rig_run(&rig, EXIT_3);
     expect(job, OUTCOME_FAILED, "exit_3", "a reason");
     assert_int_equal(job->note->exit_status, 3);
-    assert_memory_equal(job->note->log, "a reason\n\n", 10);
+    assert_memory_equal(job->note->log, " first\na reason\n\n", 17);
     expect(exec_rig_run(&rig, EXIT_65), OUTCOME_PARKED, "exit_65", "bad");
     expect(exec_rig_run(&rig, EXIT_78), OUTCOME_PARKED, "exit_78", "exit status 78");
     job = exec_rig_run(&rig, EXIT_75);
@@ -302,15 +302,15 @@ static void a_result_is_kept_as_near_as_can_be(void **state)
 
 static void long_output_is_cut_and_marked(void **state)
 {
-    static const char mark[] = "x\n[cut: the output had 70000 bytes]";
+    static const char mark[] = "x\n[cut: the output had 5000000 bytes]";
     const struct job *job = exec_rig_run(&rig, LONG);
 
     (void)state;
     assert_int_equal(job->outcome, OUTCOME_COMPLETED);
-    assert_in_range(job->result_len, 65000, 65700);
+    assert_in_range(job->result_len, MAX_PAYLOAD_DEFAULT - 100, MAX_PAYLOAD_DEFAULT);
     assert_memory_equal(job->result + job->result_len - (sizeof mark - 1), mark, sizeof mark - 1);
     job = exec_rig_run(&rig, EXACT);
-    assert_int_equal(job->result_len, 65536 + 5); /* with its header */
+    assert_int_equal(job->result_len, MAX_PAYLOAD_DEFAULT); /* with its header */
     assert_int_equal(job->result[job->result_len - 1], 'x');
 }
 
@@ -353,7 +353,7 @@ static void long_args_do_not_block(void **state)
     job = exec_rig_start(&rig, CAT, slice_of(args, 200005), 60000);
     exec_rig_wait(&rig, job);
     assert_int_equal(job->outcome, OUTCOME_COMPLETED);
-    assert_in_range(job->result_len, 65000, 65700);
+    assert_int_equal(job->result_len, 200005);
     job = exec_rig_start(&rig, NO_STDIN, slice_of(args, 200005), 60000);
     exec_rig_wait(&rig, job);
     expect_result(job, "\"done\"");

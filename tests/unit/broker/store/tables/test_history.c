@@ -109,7 +109,7 @@ static void large_results_are_kept(void **state)
     struct fixture *fx = *state;
     fx_lane(fx, 1, "default", "mail");
     uint64_t first = fx_submit(fx, 1, 3, "a")->submit.first_id;
-    static uint8_t result[RESULT_MAX_BYTES];
+    static uint8_t result[65536];
     memset(result, 'r', sizeof(result));
     for (uint64_t i = 0; i < 3; i++)
         fx_end(fx, first + i * 256, 1, JOB_COMPLETED)->result =

@@ -44,7 +44,7 @@ static void parts_are_read_by_their_offsets(void **state)
     (void)state;
     atomic_store(&news, 0);
     live_log_init(&l, count_notification, NULL);
-    assert_int_equal(capture_init(&log, 6, true), 0);
+    capture_init(&log, 6, true);
     expect_read(&l, 0, 0, ""); /* it has not begun */
     live_log_attach(&l, &job, &log);
     capture_add(&log, "abcd", 4);
@@ -72,7 +72,7 @@ static void a_waiting_reader_is_woken_even_after_another_has_read(void **state)
     (void)state;
     atomic_store(&news, 0);
     live_log_init(&l, count_notification, NULL);
-    assert_int_equal(capture_init(&log, 6, true), 0);
+    capture_init(&log, 6, true);
     live_log_attach(&l, &job, &log);
     capture_add(&log, "abc", 3);
     expect_read(&l, 3, 3, "");
@@ -108,7 +108,7 @@ static void a_concurrent_reader_gets_the_bytes_of_its_offset(void **state)
 
     (void)state;
     live_log_init(&l, count_notification, NULL);
-    assert_int_equal(capture_init(&log, 4096, true), 0);
+    capture_init(&log, 4096, true);
     live_log_attach(&l, &job, &log);
     buf_init(&out, 4096);
     assert_int_equal(pthread_create(&writer, NULL, write_lines, &log), 0);

@@ -1,5 +1,5 @@
 /* json_scan.c: finds keys and values in JSON text, in linear time and without recursion. */
-#include "client/web/request/json_scan.h"
+#include "proto/json/json_scan.h"
 
 #include <ctype.h>
 
@@ -62,4 +62,32 @@ struct slice json_scan_value(struct slice *text)
     struct slice value = slice_of(text->data, value_length(*text));
     slice_skip(text, value.len);
     return value;
+}
+
+static bool is_one_of(struct slice text, size_t at, const char *set)
+{
+    return at < text.len && text.data[at] && strchr(set, text.data[at]);
+}
+
+static size_t skip_all_of(struct slice text, size_t from, const char *set)
+{
+    while (is_one_of(text, from, set))
+        from++;
+    return from;
+}
+
+bool json_scan_starts_container(struct slice text)
+{
+    static const char number_or_literal[] = "0123456789+-.E"
+                                            "true"
+                                            "false"
+                                            "null";
+    size_t start = skip_all_of(text, 0, " \t");
+    if (!is_one_of(text, start, "{["))
+        return false;
+    size_t first = skip_spaces(text, start + 1);
+    if (text.data[start] == '{')
+        return is_one_of(text, first, "\"");
+    return is_one_of(text, first, "{[\"") ||
+           is_one_of(text, skip_all_of(text, first, number_or_literal), ",");
 }
