@@ -16,7 +16,9 @@
 #include "proto/json/json.h"
 #include "worker/exec/capture.h"
 #include "worker/exec/exec_outcome.h"
+#include "worker/exec/exit_status.h"
 #include "worker/exec/report_lines.h"
+#include "worker/exec/shell_syntax.h"
 #include "worker/lib/handler/pool.h"
 #include "worker/lib/handler/run.h"
 #include "worker/process/pipes.h"
@@ -357,14 +359,38 @@ static void could_not_start(struct exec *x, int err, int system_error)
     }
 }
 
+#define KILLED_LEFTOVERS "the command exited with 0 but left processes running, which were killed"
+
+static void log_killed_leftovers(struct exec *x)
+{
+    char id[MUSTER_RUN_ID_BYTES];
+
+    capture_remark(&x->output.log, CAPTURE_REMARK_KILLED,
+                   slice_str("muster: " KILLED_LEFTOVERS
+                             "; run them in the foreground, or end the command with `wait`\n"));
+    command_log(x->command, true, ", job %s: " KILLED_LEFTOVERS, muster_run_id(x->run, id));
+}
+
+static void fail_misread_redirection(struct exec *x)
+{
+    exit_status_store_in_run(x->run, x->end.status);
+    exec_outcome_failed(x->run, &x->output, "needs_bash",
+                        "/bin/sh reads &> as \"run in the background\", so the program was killed "
+                        "before it finished; wrap the command in bash -c '...'");
+}
+
 static void conclude(struct exec *x)
 {
     report_lines_repeat_warnings(&x->reports);
+    if (x->end.killed_leftovers)
+        log_killed_leftovers(x);
     if (!x->ended || x->end_unknown)
         exec_outcome_failed(x->run, &x->output, "supervision_lost",
                             "the process that watched the command was killed");
     else if (x->end.error)
         could_not_start(x, MUSTER_EIO, x->end.error);
+    else if (x->end.killed_leftovers && shell_misreads_redirection(x->command->text))
+        fail_misread_redirection(x);
     else
         exec_outcome(x->run, x->command, x->end.status, x->reports.snooze, &x->output);
 }

@@ -49,9 +49,9 @@ static void warn_once_in_job_log(struct report_lines *lines, const char *rule, s
     char excerpt[EXCERPT_BYTES + 1];
     size_t i = 0, from = lines->warnings.len;
 
-    while (i < CAPTURE_REMARKS && lines->broken_rules[i] && lines->broken_rules[i] != rule)
+    while (i < CAPTURE_WARNINGS && lines->broken_rules[i] && lines->broken_rules[i] != rule)
         i++;
-    if (i == CAPTURE_REMARKS || lines->broken_rules[i])
+    if (i == CAPTURE_WARNINGS || lines->broken_rules[i])
         return;
     lines->broken_rules[i] = rule;
     clean_line(slice_of(what.data, what.len < 2 * EXCERPT_BYTES ? what.len : 2 * EXCERPT_BYTES),

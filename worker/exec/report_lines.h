@@ -17,10 +17,10 @@ struct report_lines {
     struct buf line;     /* a line whose newline has not arrived yet */
     bool skipping;       /* that line is too long, so its rest is skipped */
     struct buf scratch;
-    struct progress last;                      /* the previous progress; all 0: none */
-    struct snooze snooze;                      /* applies if the command exits with 75 */
-    const char *broken_rules[CAPTURE_REMARKS]; /* the rules that the log has warned about */
-    struct buf warnings;                       /* one line for each of those rules */
+    struct progress last;                       /* the previous progress; all 0: none */
+    struct snooze snooze;                       /* applies if the command exits with 75 */
+    const char *broken_rules[CAPTURE_WARNINGS]; /* the rules that the log has warned about */
+    struct buf warnings;                        /* one line for each of those rules */
 };
 
 /* Allocates nothing, so commands that report nothing cost nothing. */

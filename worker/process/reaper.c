@@ -13,49 +13,69 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/base/os/clock.h"
 #include "proto/base/os/signals.h"
+#include "worker/process/pipes.h"
 #include "worker/process/tree.h"
 
 struct reaper {
     struct launcher *launcher;
     int control, signals;
-    pid_t command; /* also its process group */
-    bool finishes; /* the request was REAPER_FINISH */
-    bool ended;    /* the command has ended, and its group has been killed */
+    pid_t command;         /* also its process group */
+    bool finishes;         /* the request was REAPER_FINISH */
+    bool ended;            /* the command has ended, and its group has been killed */
+    bool long_lived;       /* the command runs many jobs, as with --serve and --app */
+    bool killed_leftovers; /* as in struct reaper_answer */
     int status;
 };
 
 static void answer(const struct reaper *r, int error, bool again)
 {
-    struct reaper_answer a = {.error = error, .status = r->status, .again = again};
+    struct reaper_answer a = {.error = error,
+                              .status = r->status,
+                              .again = again,
+                              .killed_leftovers = r->killed_leftovers};
 
     (void)!send(r->control, &a, sizeof a, MSG_NOSIGNAL);
 }
 
-/* If this fails, the supervisor kills whatever is still running. */
-static void await_any(struct pollfd *fds, nfds_t count)
+/* Waits for an event, at most until `until_ms` (UINT64_MAX: no limit). If this fails, the
+ * supervisor kills whatever is still running. */
+static void await_any(struct pollfd *fds, nfds_t count, uint64_t until_ms)
 {
-    while (poll(fds, count, -1) < 0)
+    while (poll(fds, count, poll_timeout_ms(until_ms, clock_ms())) < 0)
         if (errno != EINTR)
             _exit(1);
 }
 
-/* The command's own process was probably a shell, and the programs that it started may need time to
- * finish a step. Waits until the group is gone, or there is another request. */
-static void wait_for_group(const struct reaper *r)
+/* Waits for the children that `which` selects, as in waitpid(). Returns true when they are gone, or
+ * false at `until_ms` or when there is another request. */
+static bool await_children(const struct reaper *r, pid_t which, uint64_t until_ms)
 {
     struct pollfd fds[] = {{r->control, POLLIN, 0}, {r->signals, POLLIN, 0}};
     struct signalfd_siginfo info;
 
-    while (!fds[0].revents) {
+    for (;;) {
         while (waitpid(-1, NULL, WNOHANG) > 0)
             continue;
-        if (waitpid(-r->command, NULL, WNOHANG) < 0)
-            return;
-        await_any(fds, 2);
+        if (waitpid(which, NULL, WNOHANG) < 0)
+            return true;
+        if (fds[0].revents || clock_ms() >= until_ms)
+            return false;
+        await_any(fds, 2, until_ms);
         if (fds[1].revents)
             (void)!read(r->signals, &info, sizeof info);
     }
+}
+
+/* Gives the remaining processes of a successful command time to end, such as the `tee` that writes
+ * its log. Those outside its group are left to tree_end(). */
+static void end_leftovers(struct reaper *r)
+{
+    r->killed_leftovers = !await_children(r, -1, clock_ms() + REAPER_LEFTOVER_GRACE_MS);
+    /* The group's ID cannot have been reused while one of our children is in the group. */
+    if (r->killed_leftovers && waitpid(-r->command, NULL, WNOHANG) == 0)
+        kill(-r->command, SIGKILL);
 }
 
 /* Notices the end of the command while its process ID cannot be reused yet, and kills its group. */
@@ -67,12 +87,16 @@ static void look_for_end(struct reaper *r)
         return;
     r->ended = true;
     if (r->finishes && info.si_code == CLD_KILLED && info.si_status == SIGTERM) {
+        /* That was probably a shell, whose programs may need time to finish a step. */
         waitpid(r->command, &r->status, 0);
-        wait_for_group(r);
-        return;
+        (void)await_children(r, -r->command, UINT64_MAX);
+    } else if (!r->long_lived && info.si_code == CLD_EXITED && info.si_status == 0) {
+        waitpid(r->command, &r->status, 0);
+        end_leftovers(r);
+    } else {
+        kill(-r->command, SIGKILL);
+        waitpid(r->command, &r->status, 0);
     }
-    kill(-r->command, SIGKILL);
-    waitpid(r->command, &r->status, 0);
 }
 
 /* The command may now belong to another user, as with sudo; then do not wait for it. */
@@ -136,7 +160,7 @@ static void watch(struct reaper *r, bool reports_tstp)
     struct pollfd fds[] = {{r->control, POLLIN, 0}, {r->signals, POLLIN, 0}};
 
     while (!r->ended) {
-        await_any(fds, 2);
+        await_any(fds, 2, UINT64_MAX);
         if (fds[1].revents && read_signal_is_tstp(r) && reports_tstp)
             answer(r, REAPER_TSTP, false);
         look_for_end(r);
@@ -162,10 +186,11 @@ static void name_paths(const struct reaper *r, struct job_env *job, const int *s
 static void run(struct reaper *r, struct spawn_request *request, const int *streams)
 {
     size_t count = spawn_request_stream_count(&request->job);
-    bool serves = job_env_is_long_lived(&request->job), gone;
+    bool gone;
 
     name_paths(r, &request->job, streams);
 
+    r->long_lived = job_env_is_long_lived(&request->job);
     r->ended = r->finishes = false;
     r->status = 0;
     r->command = launch_command(r->launcher, request->command, &request->job, streams);
@@ -178,14 +203,14 @@ static void run(struct reaper *r, struct spawn_request *request, const int *stre
     /* The worker sees the end of an output when the last copy of the pipe is closed. For processes
      * that stay this matters, because closing the output and continuing is an error. For a single
      * job, our copies stay open until the answer is sent, so that the worker wakes up only once. */
-    if (serves)
+    if (r->long_lived)
         spawn_request_close_fds(streams + 1, count - 1);
     watch(r, *request->job.channel != '\0');
     gone = tree_end();
     answer(r, 0, gone);
     if (!gone)
         _exit(0); /* we may not kill what is left, and the next command must not inherit it */
-    if (!serves)
+    if (!r->long_lived)
         spawn_request_close_fds(streams + 1, count - 1);
 }
 
@@ -198,12 +223,13 @@ static void take_next(struct reaper *r)
     int streams[SPAWN_REQUEST_FDS], got;
     size_t count;
 
-    await_any(&p, 1);
+    await_any(&p, 1, UINT64_MAX);
     got = spawn_request_receive(r->control, &request, streams, &count);
     if (got == 0)
         _exit(0);
     if (got < 0)
         return; /* a request that arrived too late for the last command */
+    r->killed_leftovers = false;
     if (count == spawn_request_stream_count(&request.job)) {
         run(r, &request, streams);
         return;

@@ -14,6 +14,9 @@
 /* Only for --app, at any time: SIGTSTP has reached the reaper or suspended the command. */
 #define REAPER_TSTP (-3)
 
+/* How long the processes that an --exec command leaves behind may run after its exit status 0. */
+#define REAPER_LEFTOVER_GRACE_MS 2000u
+
 /* Messages on the control socket (SOCK_SEQPACKET). From the worker, while a command is running, an
  * int32_t with the signal to send. SIGKILL ends all processes of the command. REAPER_FINISH sends
  * SIGTERM, and if that ends the command's own process, the others in its group may continue. 0
@@ -24,6 +27,7 @@ struct reaper_answer {
     int32_t error;  /* errno if it could not be started, otherwise 0; or REAPER_HEARD or _TSTP */
     int32_t status; /* as from waitpid() */
     int32_t again;  /* it accepts another request (spawn_request.h) on this socket */
+    int32_t killed_leftovers; /* it exited with 0, but not all of its processes ended in time */
 };
 
 /* Runs one command after the other until the end of file. Call this in a fresh single-threaded

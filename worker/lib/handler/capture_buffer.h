@@ -5,7 +5,8 @@
 
 #include "proto/base/buf.h"
 
-#define CAPTURE_REMARKS 8u
+/* The numbers of remarks: one for each warning about reports, and one about killed processes. */
+enum { CAPTURE_WARNINGS = 8, CAPTURE_REMARK_KILLED = CAPTURE_WARNINGS, CAPTURE_REMARKS };
 
 struct capture {
     size_t limit;
