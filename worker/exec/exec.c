@@ -13,6 +13,7 @@
 
 #include "proto/base/os/clock.h"
 #include "proto/base/os/thread.h"
+#include "proto/base/wire_read.h"
 #include "proto/json/json.h"
 #include "worker/exec/capture.h"
 #include "worker/exec/exec_outcome.h"
@@ -88,6 +89,25 @@ static int prepare(struct exec *x)
     return err ? err : buf_append(&x->input, "\n", 1); /* so that `read` in sh succeeds */
 }
 
+/* Returns the value of MUSTER_ARG. It is empty if the args are not one plain value that fits into a
+ * variable. */
+static struct slice plain_arg(const struct exec *x)
+{
+    struct wire_reader args;
+    struct wire_token value;
+
+    args.left.data = muster_run_args(x->run, &args.left.len);
+    if (wire_read(&args, &value))
+        return SLICE_EMPTY;
+    if (value.kind == WIRE_UINT || value.kind == WIRE_INT || value.kind == WIRE_FLOAT)
+        return slice_of(x->input.data, x->input.len - 1); /* the JSON, without its newline */
+    if (value.kind != WIRE_STR && value.kind != WIRE_BIN)
+        return SLICE_EMPTY;
+    bool fits =
+        value.bytes.len <= JOB_ENV_VALUE_MAX && !memchr(value.bytes.data, 0, value.bytes.len);
+    return fits ? value.bytes : SLICE_EMPTY;
+}
+
 static void copy_name(char out[NAME_MAX_BYTES + 1], struct slice name)
 {
     snprintf(out, NAME_MAX_BYTES + 1, "%.*s", SLICE_FMT(name));
@@ -124,7 +144,7 @@ static bool give_checkpoint(struct exec *x, struct job_env *job, int *ret_file)
 {
     struct slice text = buf_slice(&x->checkpoint);
 
-    if (text.len <= JOB_ENV_CHECKPOINT) {
+    if (text.len <= JOB_ENV_VALUE_MAX) {
         memcpy(job->checkpoint, text.len ? text.data : (const uint8_t *)"", text.len);
         job->checkpoint[text.len] = 0;
         return true;
@@ -138,7 +158,7 @@ static bool give_checkpoint(struct exec *x, struct job_env *job, int *ret_file)
 static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
 {
     struct job_env job;
-    struct slice name;
+    struct slice name, arg = plain_arg(x);
 
     memset(&job, 0, JOB_ENV_MIN_BYTES);
     muster_run_id(x->run, job.job_id);
@@ -161,6 +181,7 @@ static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
         snprintf(job.max_attempts, sizeof job.max_attempts, "%u", muster_run_max_attempts(x->run));
     snprintf(job.run_timeout_ms, sizeof job.run_timeout_ms, "%llu",
              (unsigned long long)muster_run_timeout_ms(x->run));
+    snprintf(job.arg, sizeof job.arg, "%.*s", SLICE_FMT(arg));
     copy_meta(x->run, job.meta);
     name.data = (const uint8_t *)muster_run_traceparent(x->run, &name.len);
     snprintf(job.traceparent, sizeof job.traceparent, "%.*s", SLICE_FMT(name));
@@ -443,6 +464,10 @@ void exec_run(muster_run_t *run, void *user)
     if (err) {
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
                         "the args could not be written as JSON", 0);
+    } else if (!plain_arg(&x).len && shell_mentions_variable(x.command->text, "MUSTER_ARG")) {
+        muster_run_park(run, "invalid_args",
+                        "the command uses $MUSTER_ARG, so the args must be a number or a string of "
+                        "1 to 32,768 bytes without NUL; submit the job again with such args");
     } else if ((err = run_command(&x))) {
         could_not_start(&x, err, errno);
     } else {

@@ -26,6 +26,7 @@ static const struct {
     ROW("MUSTER_CHANNEL_SOCKET", socket),
     ROW("MUSTER_EXTRA_PROCESS", extra_process),
     ROW("MUSTER_JOB_ID", job_id),
+    ROW("MUSTER_ARG", arg),
     ROW("MUSTER_KIND", kind),
     ROW("MUSTER_QUEUE", queue),
     ROW("MUSTER_GROUP", group),

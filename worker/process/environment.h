@@ -5,15 +5,14 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <string.h>
 
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
 #include "proto/model/job_batch_names.h"
 
-#define PROC_PATH_BYTES    40  /* /proc/PID/fd/N */
-#define SOCKET_NAME_BYTES  108 /* as in struct sockaddr_un */
-#define JOB_ENV_CHECKPOINT 32768
+#define PROC_PATH_BYTES   40    /* /proc/PID/fd/N */
+#define SOCKET_NAME_BYTES 108   /* as in struct sockaddr_un */
+#define JOB_ENV_VALUE_MAX 32768 /* bytes of a checkpoint or an argument */
 
 /* Variables for a command. Empty ones are left out. */
 struct job_env {
@@ -36,10 +35,12 @@ struct job_env {
     char meta[META_MAX_BYTES + 1]; /* as it was submitted */
     char traceparent[TRACEPARENT_BYTES + 1];
     char control[PROC_PATH_BYTES]; /* where to report progress; filled in by the reaper */
-    /* The checkpoint of an earlier run, as JSON. One that is longer than JOB_ENV_CHECKPOINT is
+    /* The checkpoint of an earlier run, as JSON. One that is longer than JOB_ENV_VALUE_MAX is
      * passed in a file instead. */
     char checkpoint_file[PROC_PATH_BYTES];
-    char checkpoint[JOB_ENV_CHECKPOINT + 1]; /* last, because only the used part is sent */
+    /* These come last, because only their used parts are sent (spawn_request.c). */
+    char checkpoint[JOB_ENV_VALUE_MAX + 1];
+    char arg[JOB_ENV_VALUE_MAX + 1]; /* the args, if they are one plain value */
 };
 
 #define JOB_ENV_MIN_BYTES (offsetof(struct job_env, checkpoint) + 1)
@@ -48,12 +49,6 @@ struct job_env {
 static inline bool job_env_is_long_lived(const struct job_env *job)
 {
     return *job->serve || *job->channel;
-}
-
-/* Returns how many bytes of the struct are in use and have to be sent. */
-static inline size_t job_env_used_bytes(const struct job_env *job)
-{
-    return JOB_ENV_MIN_BYTES + strlen(job->checkpoint);
 }
 
 struct environment {

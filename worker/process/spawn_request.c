@@ -21,9 +21,10 @@ int spawn_request_send(int socket, uint32_t command, const struct job_env *job, 
 {
     union control_buffer control;
     struct iovec parts[] = {{&command, sizeof command},
-                            {(void *)(uintptr_t)job, job_env_used_bytes(job)}};
+                            {(void *)(uintptr_t)job, JOB_ENV_MIN_BYTES + strlen(job->checkpoint)},
+                            {(void *)(uintptr_t)job->arg, strlen(job->arg) + 1}};
     struct msghdr m = {.msg_iov = parts,
-                       .msg_iovlen = 2,
+                       .msg_iovlen = sizeof parts / sizeof *parts,
                        .msg_control = control.bytes,
                        .msg_controllen = (socklen_t)CMSG_SPACE(sizeof(int) * count)};
     struct cmsghdr *c;
@@ -43,6 +44,14 @@ int spawn_request_send(int socket, uint32_t command, const struct job_env *job, 
     return 0;
 }
 
+/* In a message, the argument directly follows the used part of the checkpoint. */
+static void move_arg_into_place(struct job_env *job)
+{
+    const char *sent = (const char *)job + JOB_ENV_MIN_BYTES + strlen(job->checkpoint);
+
+    memmove(job->arg, sent, strlen(sent) + 1);
+}
+
 int spawn_request_receive(int socket, struct spawn_request *ret, int fds[SPAWN_REQUEST_FDS],
                           size_t *ret_count)
 {
@@ -60,6 +69,7 @@ int spawn_request_receive(int socket, struct spawn_request *ret, int fds[SPAWN_R
         return 0;
     if (n < (ssize_t)(offsetof(struct spawn_request, job) + JOB_ENV_MIN_BYTES))
         return -1;
+    move_arg_into_place(&ret->job);
     if (c && c->cmsg_type == SCM_RIGHTS) {
         *ret_count = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
         memcpy(fds, CMSG_DATA(c), sizeof(int) * *ret_count);
