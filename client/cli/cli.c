@@ -12,6 +12,7 @@
 #include "client/lib/question.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/text.h"
+#include "proto/base/wire_read.h"
 #include "proto/conn/transport.h"
 #include "proto/json/json.h"
 
@@ -61,13 +62,18 @@ enum cli_exit cli_exit_of(int error)
     return EXIT_REFUSED;
 }
 
-void cli_put(FILE *out, const char *text, const char *kept)
+static void put_masked(FILE *out, struct slice rest, const char *kept)
 {
-    for (struct slice rest = slice_str(text); rest.len;) {
+    while (rest.len) {
         size_t control = control_char_length(rest);
         (void)fputc(control && !strchr(kept, *rest.data) ? '?' : *rest.data, out);
         slice_skip(&rest, control ? control : 1);
     }
+}
+
+void cli_put(FILE *out, const char *text, const char *kept)
+{
+    put_masked(out, slice_str(text), kept);
 }
 
 /* Prints a line to standard error; as JSON, the text has this key. */
@@ -256,7 +262,7 @@ uint64_t cli_timeout_ms(const struct cli *cli)
 
 uint32_t cli_list_preview(const struct cli *cli)
 {
-    return cli->json ? 0 : CLI_SHORT_PREVIEW;
+    return cli->json ? 0 : CLI_TABLE_PREVIEW;
 }
 
 int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
@@ -336,6 +342,21 @@ void cli_print_json_raw(struct slice value)
 void cli_print_json(struct slice value)
 {
     cli_print_json_raw(value);
+    (void)putchar('\n');
+}
+
+void cli_print_raw_result(const struct cli *cli, struct slice result)
+{
+    struct wire_reader reader = {result};
+    struct wire_token value;
+    if (wire_read(&reader, &value) || value.kind == WIRE_NIL)
+        return;
+    if (value.kind != WIRE_STR)
+        cli_print_json_raw(result);
+    else if (cli->terminal)
+        put_masked(stdout, value.bytes, "\t\n");
+    else
+        (void)fwrite(value.bytes.data, 1, value.bytes.len, stdout);
     (void)putchar('\n');
 }
 

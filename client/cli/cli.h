@@ -94,8 +94,9 @@ uint64_t cli_wait_ms(const struct cli *cli);
 /* The preview for a command that does not print the args, results or checkpoints of jobs. Cutting
  * even smaller values would save nothing. */
 #define CLI_SHORT_PREVIEW 64
-/* Returns the preview for a list of jobs. Only --json prints their values, and it needs them whole.
- */
+/* The preview for a table of jobs, which has room for args that are a long path. */
+#define CLI_TABLE_PREVIEW 256
+/* Returns the preview for a list of jobs. --json needs their values whole. */
 uint32_t cli_list_preview(const struct cli *cli);
 /* Like muster_get(), but with CLI_SHORT_PREVIEW. */
 int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,
@@ -122,6 +123,9 @@ void cli_tell_one(const struct cli *cli, const char *endpoint);
 void cli_print_json(struct slice value);
 /* The same without the end of the line. */
 void cli_print_json_raw(struct slice value);
+/* Prints a result for --raw: a string without quotes or escapes, nothing for null, and any other
+ * value as JSON. Only a terminal gets "?" for control characters. */
+void cli_print_raw_result(const struct cli *cli, struct slice result);
 /* Prints a tree as a line of JSON, and takes the reference to it. */
 void cli_print_tree(FILE *out, json_t *tree);
 

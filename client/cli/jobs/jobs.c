@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/jobs/args_cell.h"
 #include "client/cli/jobs/step_table.h"
 #include "client/cli/term/job_progress.h"
 #include "client/cli/term/table.h"
@@ -29,6 +30,7 @@ static const struct table_column job_columns[] = {
     {"FAILED", "failures", TABLE_NUMBER},
     {"LOST", "losses", TABLE_NUMBER},
     {"CREATED", "created_at", TABLE_TEXT},
+    {"ARGS", "args_text", TABLE_TEXT},
     {"ERROR", "error_text", TABLE_TEXT},
     {0},
 };
@@ -243,6 +245,14 @@ void jobs_refuse(struct jobs_out *out, struct slice entry)
     out->status = out->status ? out->status : status;
 }
 
+static void add_to_page(struct jobs_out *out, struct slice entry)
+{
+    json_t *job = msgpack_to_jansson(entry);
+    if (!out->brief)
+        (void)json_object_set_new(job, "args_text", args_cell(entry));
+    (void)json_array_append_new(out->page, job);
+}
+
 void jobs_take(struct jobs_out *out, struct slice entry)
 {
     enum job_state state = field_job_state(entry);
@@ -255,7 +265,7 @@ void jobs_take(struct jobs_out *out, struct slice entry)
     if (out->cli->json)
         cli_print_json_raw(entry);
     else if (!refused)
-        (void)json_array_append_new(out->page, msgpack_to_jansson(entry));
+        add_to_page(out, entry);
     out->count++;
     if (refused)
         jobs_refuse(out, entry);
@@ -282,14 +292,16 @@ static void print_brief(const struct jobs_out *out, const json_t *job)
     (void)putchar('\n');
 }
 
-/* GROUP and WAITS appear if needed; on a narrow terminal, they take the place of CREATED. */
+/* GROUP and WAITS appear if needed. On a narrow terminal, minor columns make room for the others.
+ */
 static void choose_columns(struct jobs_out *out)
 {
     static const char *const rare[] = {"group_key", "waits_for", NULL};
     memcpy(out->columns, job_columns, sizeof job_columns);
-    if (table_drop_unused(out->columns, out->page, rare) &&
-        table_width(out->columns, out->page) > table_room(out->cli))
-        table_drop_unused(out->columns, NULL, (const char *[]){"created_at", NULL});
+    (void)table_drop_unused(out->columns, out->page, rare);
+    table_drop_if_wide(out->cli, out->columns, out->page, "created_at");
+    table_drop_if_wide(out->cli, out->columns, out->page, "priority");
+    table_drop_if_wide(out->cli, out->columns, out->page, "losses");
 }
 
 void jobs_flush(struct jobs_out *out)
@@ -309,6 +321,7 @@ void jobs_flush(struct jobs_out *out)
     }
     if (!out->widths[0]) /* the first page decides */
         choose_columns(out);
+    table_squeeze(out->cli, out->columns, out->page, "args_text", ARGS_CELL_WIDTH);
     table_squeeze(out->cli, out->columns, out->page, "group_key", 16);
     if (!out->brief)
         table_print_part(out->cli, out->columns, out->page, out->widths);

@@ -1,0 +1,58 @@
+/* args_cell.c: turns args, or the broker's preview of them, into one line of printable text. */
+#include "client/cli/jobs/args_cell.h"
+
+#include "client/cli/term/table.h"
+#include "client/lib/reply_fields.h"
+#include "proto/base/compare.h"
+#include "proto/base/text/text.h"
+#include "proto/base/text/utf8.h"
+#include "proto/json/json.h"
+
+static void append_escaped(struct buf *out, struct slice text)
+{
+    while (text.len) {
+        size_t printable = control_char_length(text) ? 0 : utf8_sequence(text);
+        if (printable)
+            (void)buf_append(out, text.data, printable);
+        else if (*text.data == '\n')
+            buf_printf(out, "\\n");
+        else if (*text.data == '\t')
+            buf_printf(out, "\\t");
+        else
+            buf_printf(out, "\\x%02x", *text.data);
+        slice_skip(&text, printable ? printable : 1);
+    }
+}
+
+static json_t *make_cell(struct slice text, bool keep_whole)
+{
+    struct buf escaped;
+    json_t *cell = NULL;
+    buf_init(&escaped, SIZE_MAX / 2);
+    append_escaped(&escaped, slice_of(text.data, (size_t)min_u64(text.len, CLI_TABLE_PREVIEW)));
+    if (!buf_append(&escaped, "", 1)) {
+        const char *line = (const char *)escaped.data;
+        cell = keep_whole ? json_string(line) : table_cut(line, ARGS_CELL_WIDTH);
+    }
+    buf_fini(&escaped);
+    return cell;
+}
+
+json_t *args_cell(struct slice job)
+{
+    struct slice cut = field_value(field_value(job, "cut"), "args");
+    struct slice args = cut.len ? field_value(cut, "start") : field_value(job, "args");
+    struct wire_reader reader = {args};
+    struct wire_token value;
+    if (wire_read(&reader, &value) || value.kind == WIRE_NIL)
+        return NULL;
+    /* An older broker ignores the preview, and sends args of any size. */
+    if (value.kind == WIRE_STR || value.kind == WIRE_BIN)
+        return make_cell(value.bytes, !cut.len && args.len <= CLI_TABLE_PREVIEW);
+
+    struct buf json;
+    buf_init(&json, SIZE_MAX / 2);
+    json_t *cell = msgpack_to_json(args, &json) ? NULL : make_cell(buf_slice(&json), false);
+    buf_fini(&json);
+    return cell;
+}
