@@ -16,7 +16,8 @@
 static const char about[] =
     "Runs jobs from a muster broker using local commands.\v"
     "For each job, the worker runs COMMAND with /bin/sh. The command reads the job's args as JSON "
-    "from standard input, and its output is the result. MUSTER_JOB_ID, MUSTER_KIND, MUSTER_QUEUE, "
+    "from standard input, and its output is the result. Args that are one string or number, such "
+    "as a file name, are also in MUSTER_ARG. MUSTER_JOB_ID, MUSTER_KIND, MUSTER_QUEUE, "
     "MUSTER_ATTEMPT, MUSTER_RUN_TIMEOUT_MS and MUSTER_TOKEN are set, as are MUSTER_META, "
     "MUSTER_SCHEDULE and MUSTER_NOMINAL_TIME where they apply. The worker's own MUSTER_TOKEN is "
     "passed as MUSTER_API_TOKEN. Exit status 0 completes the job, 75 runs it again later, and 65 "

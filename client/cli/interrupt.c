@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static char message[400];
+static char message[512];
 
 static void print_message_and_reraise(int number)
 {

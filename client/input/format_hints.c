@@ -53,10 +53,9 @@ static bool has_trailing_commas(struct slice s)
     return any;
 }
 
-/* Whether there are several lines, and none looks like JSON. A single such line may just be a wrong
- * job. */
-static bool is_multiline_non_json(struct slice s)
+bool format_hint_is_plain_text(struct slice begin)
 {
+    struct slice s = skip_blanks(begin);
     size_t lines = 0;
     for (; s.len; lines++) {
         struct slice line = next_nonblank_line(&s);
@@ -69,9 +68,9 @@ static bool is_multiline_non_json(struct slice s)
 const char *format_hint_detect(struct slice begin)
 {
     struct slice text = skip_blanks(begin);
-    return is_json_array(text)           ? "is a JSON array"
-           : is_indented_json(text)      ? "has JSON objects that span several lines"
-           : has_trailing_commas(text)   ? "has a comma after each object"
-           : is_multiline_non_json(text) ? "is CSV or plain text"
-                                         : NULL;
+    return is_json_array(text)               ? "is a JSON array"
+           : is_indented_json(text)          ? "has JSON objects that span several lines"
+           : has_trailing_commas(text)       ? "has a comma after each object"
+           : format_hint_is_plain_text(text) ? "is CSV or plain text"
+                                             : NULL;
 }

@@ -8,5 +8,8 @@
 /* Guesses the format from the beginning of a file. Returns words to print after the file's name,
  * such as "is a JSON array", or NULL if the file may have one job per line. */
 const char *format_hint_detect(struct slice begin);
+/* Whether there are several lines, and none looks like JSON. A single such line may just be a wrong
+ * job. */
+bool format_hint_is_plain_text(struct slice begin);
 
 #endif

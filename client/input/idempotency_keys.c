@@ -34,7 +34,7 @@ int idempotency_keys_make(struct idempotency_keys *k, uint64_t number, struct sl
         return 0;
     }
     /* This hash must be the same in all versions, since the broker remembers the keys. */
-    uint64_t hash = hash_bytes(trim_blanks(line));
+    uint64_t hash = hash_bytes(k->exact ? line : trim_blanks(line));
     uintptr_t nth = (uintptr_t)idmap_get(&k->seen, hash) + 1;
     (void)snprintf(out, KEY_MAX_BYTES + 1, "%s/%016" PRIx64 "/%" PRIuPTR, k->key, hash, nth);
     return idmap_put(&k->seen, hash, (void *)nth);

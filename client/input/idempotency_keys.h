@@ -13,12 +13,13 @@
 struct idempotency_keys {
     const char *key; /* NULL: lines get no keys */
     bool by_content;
+    bool exact;        /* by_content: blanks at the ends of a line are part of its content */
     struct idmap seen; /* by_content: how often each hash occurred */
 };
 
 void idempotency_keys_init(struct idempotency_keys *k, const char *key, bool by_content);
 void idempotency_keys_fini(struct idempotency_keys *k);
-/* Creates the key for a line. Spaces at its ends do not matter. Returns 0 or MUSTER_ENOMEM. */
+/* Creates the key for a line. Returns 0 or MUSTER_ENOMEM. */
 int idempotency_keys_make(struct idempotency_keys *k, uint64_t number, struct slice line,
                           char out[KEY_MAX_BYTES + 1]);
 

@@ -10,8 +10,14 @@
 
 void lines_init(struct lines *l, int fd, size_t line_max)
 {
-    *l = (struct lines){.fd = fd, .line_max = line_max};
+    *l = (struct lines){.fd = fd, .separator = '\n', .line_max = line_max};
     buf_init(&l->buf, line_max + 2 * READ_BYTES);
+}
+
+void lines_split_at_nul(struct lines *l)
+{
+    l->separator = '\0';
+    l->begun = true;
 }
 
 void lines_fini(struct lines *l)
@@ -41,11 +47,11 @@ static int fill(struct lines *l)
     return 0;
 }
 
-/* Returns the end of the current line: its newline, or the end of the data. */
-static uint8_t *find_newline(const struct lines *l, size_t from)
+/* Returns the next separator in the buffer, or NULL. */
+static uint8_t *find_separator(const struct lines *l, size_t from)
 {
     size_t left = l->buf.len - from;
-    return left ? memchr(l->buf.data + from, '\n', left) : NULL;
+    return left ? memchr(l->buf.data + from, l->separator, left) : NULL;
 }
 
 /* Reads enough to recognize the file's encoding, but not beyond the first line, because the rest of
@@ -53,7 +59,7 @@ static uint8_t *find_newline(const struct lines *l, size_t from)
 static int begin(struct lines *l)
 {
     int error = 0;
-    while (!error && !l->end && l->buf.len < ENCODING_CHECK_BYTES && !find_newline(l, 0))
+    while (!error && !l->end && l->buf.len < ENCODING_CHECK_BYTES && !find_separator(l, 0))
         error = fill(l);
     if (error)
         return error;
@@ -77,11 +83,11 @@ int lines_ahead(struct lines *l, struct slice *ret_text)
 static int skip_line(struct lines *l)
 {
     for (;;) {
-        uint8_t *newline = find_newline(l, l->at);
-        size_t next = newline ? (size_t)(newline - l->buf.data) + 1 : l->buf.len;
+        uint8_t *separator = find_separator(l, l->at);
+        size_t next = separator ? (size_t)(separator - l->buf.data) + 1 : l->buf.len;
         l->offset += next - l->at;
         l->at = next;
-        if (newline || l->end)
+        if (separator || l->end)
             return MUSTER_ETOOBIG;
         int error = fill(l);
         if (error)
@@ -91,21 +97,21 @@ static int skip_line(struct lines *l)
 
 int lines_next(struct lines *l, struct slice *ret_line)
 {
-    size_t seen = 0; /* bytes of this line without a newline */
+    size_t seen = 0; /* bytes of this line without a separator */
     int error = l->begun ? 0 : begin(l);
     if (error)
         return error;
     for (;;) {
-        uint8_t *newline = find_newline(l, l->at + seen);
-        size_t len = (newline ? (size_t)(newline - l->buf.data) : l->buf.len) - l->at;
+        uint8_t *separator = find_separator(l, l->at + seen);
+        size_t len = (separator ? (size_t)(separator - l->buf.data) : l->buf.len) - l->at;
         if (len > l->line_max) {
             l->number++;
             return skip_line(l);
         }
-        if (newline || (l->end && len > 0)) {
+        if (separator || (l->end && len > 0)) {
             *ret_line = slice_of(l->buf.data + l->at, len);
-            l->at += len + (newline != NULL);
-            l->offset += len + (newline != NULL);
+            l->at += len + (separator != NULL);
+            l->offset += len + (separator != NULL);
             l->number++;
             return 0;
         }

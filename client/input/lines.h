@@ -7,6 +7,7 @@
 
 struct lines {
     int fd; /* borrowed */
+    char separator;
     struct buf buf;
     size_t at;       /* where the next line begins in buf */
     size_t line_max; /* maximum length; longer lines are skipped */
@@ -17,6 +18,9 @@ struct lines {
 };
 
 void lines_init(struct lines *l, int fd, size_t line_max);
+/* Makes lines end with NUL instead of a newline, and turns off the check of the encoding and the
+ * removal of a byte-order mark. Call this before the first read. */
+void lines_split_at_nul(struct lines *l);
 void lines_fini(struct lines *l);
 /* Returns data that was read but not returned yet, at first the beginning of the file; valid until
  * the next call. Errors as below. */

@@ -1,9 +1,9 @@
 # Real processes, killed and restarted, with the programs of this build.
 
 # `./run test` runs these. They need no server or browser, and take about a minute together.
-set(short_suite broker bulk commands crash_loop duplicates exec first_job handshakes keys monitor
-                readme_uses restart retry schedule_kills schedule_runs scheduler signal up web_jobs
-                workers)
+set(short_suite broker bulk commands crash_loop duplicates exec file_lists first_job handshakes keys
+                monitor readme_uses restart retry schedule_kills schedule_runs scheduler signal up
+                web_jobs workers)
 
 # These take longest. Tests start in the order of their COST, so that short ones end the run and no
 # core is idle.

@@ -144,22 +144,42 @@ static int run_list(struct cli *cli, const void *values, char **args, int count)
 
 /* ---- results ---- */
 
-static int print_result_entry_json(void *printed, struct slice entry)
+struct results_values {
+    bool raw;
+};
+
+static const struct option_row results_rows[] = {
+    {"raw", OPTION_FLAG, NULL, "print only the results, and text without quotes or escapes",
+     offsetof(struct results_values, raw), 0, 0},
+    {0},
+};
+
+struct results_out {
+    const struct cli *cli;
+    bool raw, found;
+};
+
+static int print_result(void *user, struct slice entry)
 {
-    cli_print_json(entry);
-    *(bool *)printed = true;
+    struct results_out *out = user;
+    if (out->raw)
+        cli_print_raw_result(out->cli, field_value(entry, "result"));
+    else
+        cli_print_json(entry);
+    out->found = true;
     return 0;
 }
 
 static int run_results(struct cli *cli, const void *values, char **args, int count)
 {
-    bool printed = false;
-    (void)values;
+    const struct results_values *v = values;
+    struct results_out out = {.cli = cli, .raw = v->raw};
     (void)count;
+    if (v->raw && cli->json)
+        return cli_usage(cli, "batch results", "--raw cannot be combined with --json");
     int status = check_name_and_connect(cli, "batch results", args[0]);
-    status =
-        status ? status : job_batch_fetch_results(cli, args[0], print_result_entry_json, &printed);
-    if (!status && !printed)
+    status = status ? status : job_batch_fetch_results(cli, args[0], print_result, &out);
+    if (!status && !out.found)
         cli_note(cli, "no results; a result is kept only when a member submitted with "
                       "--keep-result completes");
     return status;
@@ -183,6 +203,8 @@ const struct cli_command cmd_batch_list = {
                "job finishes. To list its members, use muster list --batch BATCH.",
 };
 const struct cli_command cmd_batch_results = {
+    .rows = results_rows,
+    .values_size = sizeof(struct results_values),
     .min_args = 1,
     .max_args = 1,
     .run = run_results,

@@ -25,8 +25,14 @@ static const struct option_row rows[] = {
         "with --file, derive each line's key from its place or content (place)", key_by),
     ROW("wait", OPTION_FLAG, NULL,
         "wait for the job and print its result; with --file, wait for all jobs", wait),
+    ROW("raw", OPTION_FLAG, NULL, "with --wait, print a text result without quotes or escapes",
+        raw),
     ROW("file", OPTION_TEXT, "FILE", "file with one job per line, as JSON (- is standard input)",
         file),
+    ROW("lines", OPTION_FLAG, NULL, "with --file, each line is plain text: the args of one job",
+        lines),
+    ROW("null", OPTION_FLAG, NULL, "like --lines, but separated by NUL, as from find -print0",
+        null),
     ROW("ids", OPTION_FLAG, NULL, "with --file, print the job IDs in line order", ids),
     {0},
 };
@@ -66,6 +72,22 @@ static int check_file_values(const struct cli *cli, const struct submit_values *
             "--then needs --file and --batch; to make any other job wait for a batch, use --after");
     if (!v->file && (v->key_by || v->ids))
         return cli_usage(cli, "submit", "--%s needs --file", v->ids ? "ids" : "key-by");
+    return 0;
+}
+
+static int check_text_options(const struct cli *cli, const struct submit_values *v, bool has_kind)
+{
+    if (v->lines && v->null)
+        return cli_usage(cli, "submit", "--lines cannot be combined with --null");
+    if (submit_has_plain_lines(v) && (!v->file || !has_kind))
+        return cli_usage(cli, "submit", "--%s needs a job kind and --file (- is standard input)",
+                         v->null ? "null" : "lines");
+    if (v->raw && v->file)
+        return cli_usage(cli, "submit",
+                         "--raw cannot be combined with --file; submit with --batch NAME "
+                         "--keep-result, then run `muster batch results NAME --raw`");
+    if (v->raw && (!v->wait || cli->json))
+        return cli_usage(cli, "submit", "--raw needs --wait, and cannot be combined with --json");
     return 0;
 }
 
@@ -118,8 +140,8 @@ static int check_values(const struct cli *cli, const struct submit_values *v)
     if (status)
         return status;
     struct job_options options = submit_job(v, NULL).options;
-    if (!v->file &&
-        job_options_check_conflicts(&options, true, why)) /* a line may add what is missing */
+    bool is_final = !v->file || submit_has_plain_lines(v); /* JSON lines may add options */
+    if (is_final && job_options_check_conflicts(&options, true, why))
         return cli_usage(cli, "submit", "%s", why);
     const char *key = v->asked[JOB_OPTION_idempotency_key];
     if (key && strlen(key) > key_room(v))
@@ -151,7 +173,8 @@ static void tell_file(const struct cli *cli, char **args, int count, int status)
 
 static int submit(struct cli *cli, const struct submit_values *v, char **args, int count)
 {
-    int status = check_values(cli, v);
+    int status = check_text_options(cli, v, count > 0);
+    status = status ? status : check_values(cli, v);
     if (status)
         return status;
     if (count > 0 && !name_valid(slice_str(args[0])))
@@ -190,5 +213,7 @@ const struct cli_command cmd_submit = {
         "for --unique. Command-line options apply to lines that do not set them. If some lines\n"
         "are invalid, the command reports them, submits the rest and exits with 1. With\n"
         "--idempotency-key, you can repeat the command to submit only the missing jobs.\n\n"
+        "With --lines or --null, the file is a plain list, such as file names. Each entry becomes\n"
+        "the args of one job, which a worker's command can read from $MUSTER_ARG.\n\n"
         "Set an option to none to use the built-in default instead of the kind's or queue's.",
 };

@@ -9,8 +9,14 @@ struct submit_values {
     const char *asked[JOB_OPTIONS]; /* the job's options as text */
     bool flagged[JOB_OPTIONS];      /* and those that take no value */
     const char *file, *key_by, *then;
-    bool wait, ids;
+    bool wait, ids, raw, lines, null;
 };
+
+/* Whether each line of the file is a job's args, instead of a whole job as JSON. */
+static inline bool submit_has_plain_lines(const struct submit_values *v)
+{
+    return v->lines || v->null;
+}
 
 /* JOB_OPTION() as a struct option_row, for values that begin with struct submit_values. */
 #define SUBMIT_OPTION_ROW(key, flag, KIND, member, place, unsaid, least, most, argument, about)    \

@@ -11,13 +11,14 @@
 #include <unistd.h>
 
 #include "client/cli/interrupt.h"
+#include "client/cli/jobs/job_batch_wait.h"
 #include "client/cli/submit/bulk_timeout.h"
+#include "client/cli/submit/file_format.h"
 #include "client/cli/submit/file_results.h"
 #include "client/cli/submit/line_errors.h"
 #include "client/cli/submit/rerun_hint.h"
 #include "client/cli/submit/submit.h"
 #include "client/cli/term/progress.h"
-#include "client/input/format_hints.h"
 #include "client/input/idempotency_keys.h"
 #include "client/input/lines.h"
 #include "client/input/ndjson.h"
@@ -32,6 +33,9 @@
 #define QUIET_MS         1000 /* without an acknowledgement; then one is told what for */
 #define LAST_ANSWERS_MS  2000 /* after Ctrl-C */
 #define COUNT_MS         1000 /* for counting the rest of a file */
+/* The limit on unacknowledged jobs from a plain list. Such a list is read much faster than it is
+ * stored, and the client's window would hold hundreds of thousands of its small jobs. */
+#define PLAIN_AHEAD_MAX 4096
 
 struct bulk {
     struct cli *cli;
@@ -47,13 +51,14 @@ struct bulk {
     struct line_errors refusals;
     uint64_t sent, submitted, duplicates, answered;
     uint64_t unknown, unknown_first, unknown_last; /* jobs without an answer, and their lines */
-    uint64_t left_from;   /* the first line that was not sent; 0: all were */
-    uint64_t answered_ms; /* when the last answer arrived, or nothing was outstanding */
-    const char *away;     /* a broker that jobs wait for, as reported */
-    bool for_lowest;      /* because of their groups, unique keys or batches */
-    bool batch_ended;     /* a line was refused for that */
-    uint64_t members;     /* with --then: lines of the batch that it waits for */
-    uint64_t then_id;     /* ID of the --then job; 0 if none was submitted */
+    uint64_t left_from;      /* the first line that was not sent; 0: all were */
+    uint64_t answered_ms;    /* when the last answer arrived, or nothing was outstanding */
+    const char *away;        /* a broker that jobs wait for, as reported */
+    bool for_lowest;         /* because of their groups, unique keys or batches */
+    bool batch_ended;        /* a line was refused for that */
+    const char *better_flag; /* --lines or --null, if a refused line calls for it */
+    uint64_t members;        /* with --then: lines of the batch that it waits for */
+    uint64_t then_id;        /* ID of the --then job; 0 if none was submitted */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
@@ -148,6 +153,17 @@ static int check_patience(struct bulk *b)
                      "timed out waiting for the broker to acknowledge the jobs");
 }
 
+/* Waits for outstanding acknowledgements, until Ctrl-C. */
+static int await_acks(struct bulk *b)
+{
+    while (!interrupt_caught() && muster_client_flush(b->cli->client, LOOK_AGAIN_MS, NULL)) {
+        int status = check_patience(b);
+        if (status)
+            return status;
+    }
+    return 0;
+}
+
 /* Waits until there is room, as long as acknowledgements arrive, and until Ctrl-C. Returns 0 or the
  * exit status. */
 static int send_job(struct bulk *b, struct new_job *job, int *ret_error)
@@ -155,18 +171,19 @@ static int send_job(struct bulk *b, struct new_job *job, int *ret_error)
     lock(b);
     if (b->sent == b->answered)
         b->answered_ms = clock_ms(); /* nothing was outstanding, so the time starts now */
+    bool is_ahead = b->sent - b->answered >= PLAIN_AHEAD_MAX && submit_has_plain_lines(b->values);
     b->sent++;
     unlock(b);
+    int status = is_ahead ? await_acks(b) : 0;
     job->nonblocking = true;
-    for (;;) {
+    while (!status) {
         *ret_error = client_submit(b->cli->client, job);
         if (*ret_error != MUSTER_EFULL)
             return 0;
         (void)muster_client_await_room(b->cli->client, LOOK_AGAIN_MS);
-        int status = interrupt_caught() ? EXIT_JOBS : check_patience(b);
-        if (status)
-            return status;
+        status = interrupt_caught() ? EXIT_JOBS : check_patience(b);
     }
+    return status;
 }
 
 static void skip_job(struct bulk *b, uint64_t line, int error, const char *why)
@@ -208,10 +225,11 @@ static int take_line(struct bulk *b, struct slice text)
     uint64_t number = b->lines.number;
     if (number % LINES_PER_LOOK == 0)
         (void)show_progress(b);
-    if (ndjson_is_blank(text))
+    if (!file_format_trim_line(b->values, &text))
         return 0;
-    int error =
-        ndjson_parse(&b->line, (const char *)text.data, text.len, &b->defaults, why, sizeof why);
+    int error = file_format_parse_line(b->values, text, &b->defaults, &b->line, why, sizeof why);
+    if (error && !b->better_flag)
+        b->better_flag = file_format_guess_flag(b->values, text);
     struct new_job *job = &b->line.job;
     if (!error && job->args.len > b->broker.max_payload) {
         error = MUSTER_ETOOBIG;
@@ -231,26 +249,6 @@ static int take_line(struct bulk *b, struct slice text)
     b->members += b->values->then && slice_is(job_option_text(&job->options, JOB_OPTION_batch),
                                               b->values->asked[JOB_OPTION_batch]);
     return take_job(b, keyed);
-}
-
-/* Refuses a file as a whole if it cannot have one job per line. Returns 0 or the exit status. */
-static int check_begin(struct bulk *b, const char *kind)
-{
-    char word[SHELL_WORD_BYTES];
-    const char *file = b->values->file, *name = strcmp(file, "-") == 0 ? "standard input" : file;
-    struct slice begin;
-    int error = lines_ahead(&b->lines, &begin);
-    if (error == MUSTER_EINVAL)
-        return cli_error_code(b->cli, EXIT_JOBS, err_code(error), "%s is %s", name, b->lines.other);
-    /* An error is not reported here, since the next read will report it. */
-    const char *what = error ? NULL : format_hint_detect(begin);
-    if (!what)
-        return 0;
-    return cli_error_code(
-        b->cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
-        "%s %s, but --file needs one job per line; to import rows of data, run the following with "
-        "your other options: muster import %s --kind %s --each",
-        name, what, shell_word_quote(file, word), kind ? kind : "KIND");
 }
 
 /* Reads until the end or Ctrl-C, which looks like the end of a stream. */
@@ -286,17 +284,6 @@ static int read_all(struct bulk *b)
             return status;
         }
     }
-}
-
-/* Waits for outstanding acknowledgements, until Ctrl-C. */
-static int finish(struct bulk *b)
-{
-    while (!interrupt_caught() && muster_client_flush(b->cli->client, LOOK_AGAIN_MS, NULL)) {
-        int status = check_patience(b);
-        if (status)
-            return status;
-    }
-    return 0;
 }
 
 /* When all lines are answered. No job waits for a batch that lacks some, so it stays open. */
@@ -359,7 +346,7 @@ static uint64_t count_left(struct bulk *b)
     int error = b->progress.total ? 0 : MUSTER_EIO;
     while (!error && clock_ms() < until_ms) {
         error = lines_next(&b->lines, &text);
-        count += error ? error == MUSTER_ETOOBIG : !ndjson_is_blank(text);
+        count += error ? error == MUSTER_ETOOBIG : file_format_trim_line(b->values, &text);
         error = error == MUSTER_ETOOBIG ? 0 : error;
     }
     return error == MUSTER_ENOTFOUND ? count : 0;
@@ -374,10 +361,10 @@ static void put_way_on(const struct bulk *b, char *out, size_t out_size)
     if (b->keys.key)
         (void)snprintf(out, out_size, "%s", repeat_with_key);
     else
-        (void)snprintf(out, out_size,
-                       "to resume from that line, run: %stail -n +%" PRIu64 "%s%s | %s",
-                       input ? "... | " : "", b->left_from, input ? "" : " ",
-                       input ? "" : shell_word_quote(b->values->file, word), again);
+        (void)snprintf(
+            out, out_size, "to resume from that line, run: %stail %s-n +%" PRIu64 "%s%s | %s",
+            input ? "... | " : "", b->values->null ? "-z " : "", b->left_from, input ? "" : " ",
+            input ? "" : shell_word_quote(b->values->file, word), again);
 }
 
 static void tell_left(struct bulk *b)
@@ -396,6 +383,8 @@ static void tell_rest(struct bulk *b)
 {
     const char *key = b->keys.by_content ? NULL : b->keys.key;
     line_errors_print_closing_remarks(&b->refusals, key, b->submitted);
+    if (b->better_flag && !b->sent)
+        cli_remark(b->cli, "to submit a plain list, such as file names, add %s", b->better_flag);
     if (b->unknown && !b->keys.key)
         tell_unknown(b);
     else if (b->unknown)
@@ -426,6 +415,10 @@ static void prepare_interrupt(const struct bulk *b)
     interrupt_restore_defaults();
     if (!b->values->wait || !b->progress.shown)
         return;
+    if (b->values->asked[JOB_OPTION_batch]) {
+        job_batch_set_interrupt_message(b->values->asked[JOB_OPTION_batch]);
+        return;
+    }
     interrupt_install_sigint_message(
         "the submitted jobs were not cancelled; %s",
         b->keys.key      ? "rerun the command to keep waiting"
@@ -439,8 +432,11 @@ static void begin(struct bulk *b, int fd, uint64_t size)
     const struct submit_values *v = b->values;
     size_t line_max = (size_t)b->broker.max_payload * JSON_GROWTH + LINE_SLACK_BYTES;
     lines_init(&b->lines, fd, line_max);
+    if (v->null)
+        lines_split_at_nul(&b->lines);
     ndjson_init(&b->line, line_max);
     idempotency_keys_init(&b->keys, v->asked[JOB_OPTION_idempotency_key], submit_by_content(v));
+    b->keys.exact = submit_has_plain_lines(v);
     b->line.gets_key = b->keys.key != NULL;
     line_errors_init(&b->refusals, b->cli, &b->progress);
     file_results_init(&b->results, b->cli, v->ids, v->wait, &b->progress);
@@ -461,9 +457,9 @@ static int submit_lines(struct cli *cli, const struct submit_values *v, const ch
     if (error)
         return cli_reply_error(cli, error, NULL, "");
     begin(b, fd, size);
-    int whole = check_begin(b, kind);
+    int whole = file_format_check(cli, v, kind, &b->lines);
     int status = whole ? whole : read_all(b);
-    status = status ? status : finish(b);
+    status = status ? status : await_acks(b);
     status = status || interrupt_caught() ? status : end_batch(b);
     prepare_interrupt(b);
     if (interrupt_caught())

@@ -29,6 +29,7 @@ struct single {
     struct wait_display waiting;
     pthread_mutex_t lock;
     pthread_cond_t changed;
+    bool raw; /* --raw */
     bool acked, ended;
     struct muster_ack ack;
     char text[1025];
@@ -190,7 +191,9 @@ static int print_job_result_or_error(const struct single *s, const char *state, 
     char id[MUSTER_ID_TEXT_BYTES];
     muster_id_format(s->ack.id, id);
     if (strcmp(state, "completed") == 0) {
-        if (result.len)
+        if (s->raw)
+            cli_print_raw_result(s->cli, result);
+        else if (result.len)
             cli_print_json(result);
         else
             printf("null\n");
@@ -366,7 +369,9 @@ static void set_interrupt_message(uint64_t id)
     char text[MUSTER_ID_TEXT_BYTES];
     muster_id_format(id, text);
     interrupt_install_sigint_message(
-        "job %s was not cancelled; to keep waiting, run: muster wait %s", text, text);
+        "job %s was not cancelled; to keep waiting, run: muster wait %s\n"
+        "muster: to cancel it, run: muster cancel %s",
+        text, text, text);
 }
 
 static int await_and_print_result(struct single *s, const struct new_job *job)
@@ -423,6 +428,7 @@ int submit_single(struct cli *cli, const struct submit_values *v, char **args, i
         return status;
     }
     single_init(&s, cli);
+    s.raw = v->raw;
     struct new_job job = submit_job(v, args[0]);
     job.args = buf_slice(&packed);
     job.on_ack = on_ack;

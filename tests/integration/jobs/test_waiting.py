@@ -125,6 +125,7 @@ class OneJob(Case):
         jobs = [self.submit("typo") for _ in range(2)]
         (self.cluster.folder / "jobs").write_text('{"kind": "typo"}\n' * 2)
         file = ["submit", "--file=jobs", "--wait"]
+        batch_hints = r"run: muster wait --batch b\s+.*run: muster cancel --batch b"
         for words, waits, told in (
                 (["wait", jobs[0]], "no worker",
                  f"job {jobs[0]} was not cancelled; to keep waiting, run: muster wait {jobs[0]}"),
@@ -134,6 +135,8 @@ class OneJob(Case):
                  "; rerun the command to keep waiting"),
                 ([*file, "--ids"], "0 jobs ended",
                  "; to keep waiting, run `muster wait` with the IDs above"),
+                ([*file, "--batch=b"], "0 jobs ended", batch_hints),
+                (["wait", "--batch=b"], "no worker", batch_hints),
                 (file, "0 jobs ended", "with the IDs from `muster list`.*submit the jobs again")):
             with self.subTest(words):
                 terminal = Terminal(self.cluster, *words)

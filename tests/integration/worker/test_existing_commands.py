@@ -1,0 +1,130 @@
+"""Commands that were not written for muster: their argument, their output, and their background
+processes."""
+import json
+import os
+
+from lib.cluster import SMALL_PAYLOAD, Case
+from lib.main import main
+from lib.programs import wait_for
+
+KILLED = "left processes running, which were killed"
+SECRET = """'{"token": "secret"}'"""
+
+
+class CommandCase(Case):
+    settings = SMALL_PAYLOAD
+
+    def run_each(self, commands, *flags):
+        """Runs one attempt of each command, all at once, and returns the jobs."""
+        kinds = {f"k{number}": command for number, command in enumerate(commands)}
+        self.worker = self.cluster.start_worker(kinds=kinds, slots=len(kinds))
+        jobs = [self.submit(kind, "--max-attempts", "1", *flags) for kind in kinds]
+        return [self.wait_state(job, "completed", "parked") for job in jobs]
+
+    def log(self, job):
+        return self.muster("logs", job["id"]).out
+
+
+class Argument(CommandCase):
+    def test_only_a_plain_value_sets_the_variable(self):
+        self.cluster.start_worker(slots=1, environment={"MUSTER_ARG": "inherited"}, kinds={
+            "uses": 'echo "<$MUSTER_ARG>"',
+            "other": "echo $MUSTER_ARGS$MY_MUSTER_ARG; env | grep -c '^MUSTER_AR[G]='; true"})
+        for args in "a b", 7, -1.5, "x" * 32768:
+            job = self.json("submit", "uses", json.dumps(args), "--wait")
+            self.assertEqual(job["result"], f"<{args}>")
+        self.assertEqual(self.json("submit", "other", "1", "--wait")["result"], 1)
+        for args in map(json.dumps, ({}, ["a"], None, True, "", "a\0b", "x" * 32769)):
+            job = self.json("submit", "uses", args, "--wait", status=1)
+            self.assertEqual((job["state"], job["error"]["code"]), ("parked", "invalid_args"))
+            self.assertEqual(self.json("submit", "other", args, "--wait")["result"], 0)
+
+    def test_the_longest_argument_and_checkpoint_arrive_together(self):
+        [job] = self.run_each([
+            '[ "$MUSTER_CHECKPOINT" ] && exec echo "[$MUSTER_CHECKPOINT, \\"$MUSTER_ARG\\"]"; '
+            """printf 'checkpoint "%032766d"\\nagain 0s\\n' 0 >&3; exit 75"""],
+            json.dumps("x" * 32768))
+        self.assertEqual(job["result"], ["0" * 32766, "x" * 32768])
+
+
+class Output(CommandCase):
+    def test_a_failure_logs_text_but_not_json(self):
+        brackets = "[INFO] a\n[1/5] b\n[2026-01-01 12:00:00,123] c\n{name} d\n[FAILED]"
+        nothing = ("", "exit status 1")
+        cases = {
+            "echo err >&2; printf out": ("out\nerr\n", "err"),
+            "echo one; echo two; echo >&2": ("one\ntwo\n\n", "two"),
+            "echo bad; exit 65": ("bad\n", "bad"),
+            f"echo '{brackets}'": (brackets + "\n", "[FAILED]"),
+            f"echo {SECRET}; echo err >&2": ("err\n", "err"),
+            f"echo before; echo {SECRET}; echo after": ("before\nafter\n", "after"),
+            """printf 'a\\n[1,\\n {\\n  "token":\\n   "secret"\\n }\\n]\\nb'""": ("a\nb\n", "b"),
+            f"printf '\\357\\273\\277'; echo {SECRET}; echo {SECRET}": nothing,
+            """printf '{\\n"token": "secret", "unfinished'""": nothing,
+            """echo '"secret"'""": nothing,
+            """echo a; echo '{'; yes '"token": "secret",' | head -n 50000""": nothing,
+        }
+        for command, job in zip(cases, self.run_each(f"{case}; exit 1" for case in cases)):
+            self.assertEqual((self.log(job), job["error"]["message"]), cases[command], command)
+
+    def test_long_streams_share_the_log(self):
+        alone, both = self.run_each(["seq 200000; exit 1", "seq 200000; seq -f e%g 50000 >&2; false"])
+        self.assertEqual(alone["error"]["message"], "200000")
+        self.assertGreater(len(self.log(alone)), 65000)
+        out, err = self.log(both).split("\n200000\n[...] ")
+        self.assertGreater(min(len(out), len(err)), 32000)
+        self.assertTrue(err.endswith("\ne50000\n"))
+
+    def test_printing_prevents_a_stall_and_survives_a_timeout(self):
+        [job] = self.run_each(["while echo working; do sleep 0.05; done"], "--stall", "2s",
+                              "--run-timeout", "3s")
+        self.assertEqual(job["error"]["code"], "timeout")
+        self.assertIn("working\n", self.log(job))
+
+    def test_a_large_result_stays_json_and_out_of_the_log(self):
+        [job] = self.run_each(['echo "[$(seq -s, 30000)]"'], "--batch", "b", "--keep-result")
+        self.assertEqual(self.muster("batch", "results", "b", "--raw").json(),
+                         list(range(1, 30001)))
+        self.assertEqual(self.log(job), "")
+
+    def test_a_follower_sees_each_line_of_standard_error_once(self):
+        self.cluster.start_worker(kinds={
+            "k": "echo out; echo one >&2; until [ -e gate ]; do sleep 0.01; done; echo two >&2; false"})
+        job = self.submit("k", "--max-attempts", "1")
+        follower = self.cluster.start_muster("follower", "logs", job, "--follow")
+        wait_for(follower.out, "the first line")
+        self.cluster.open_gate()
+        self.assertEqual(follower.wait(), 1)
+        self.assertEqual(follower.out(), "one\ntwo\n")
+        self.assertEqual(self.muster("logs", job).out, "out\none\ntwo\n")
+
+
+class Leftovers(CommandCase):
+    def test_a_process_may_finish_after_the_shell(self):
+        [job] = self.run_each(["(while [ -d /proc/$$ ]; do :; done; echo late) &"])
+        self.assertEqual((job["result"], self.log(job)), ("late", ""))
+        self.assertNotIn(KILLED, self.worker.log())
+
+    def test_nothing_waits_after_a_clean_exit_or_a_failure(self):
+        clean, failed = self.run_each(["true | cat", "sleep 1000 & exit 3"], "--run-timeout", "2s")
+        self.assertEqual((clean["state"], failed["error"]["code"]), ("completed", "exit_3"))
+
+    def test_both_logs_report_killed_processes(self):
+        for job in self.run_each(["sleep 1000 &", "setsid sleep 1000 &",
+                                  """sleep 1000 & echo '&>' "\\"&>" \\&>/dev/null"""]):
+            self.assertEqual(job["state"], "completed")
+            self.assertIn(KILLED, self.log(job))
+            self.assertRegex(self.worker.log(), f"job {job['id']}: .*{KILLED}")
+
+    def test_a_misread_redirection_fails(self):
+        [job] = self.run_each(["""echo "it's" '\\'; sleep 1000 &>> log &"""])
+        self.assertIn(KILLED, self.log(job))
+        if os.path.samefile("/bin/sh", "/bin/bash"):
+            self.assertEqual(job["state"], "completed")
+        else:
+            self.assertEqual(job["error"]["code"], "needs_bash")
+            self.assertIn("bash -c", job["error"]["message"])
+
+
+if __name__ == "__main__":
+    main()
