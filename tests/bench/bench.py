@@ -148,8 +148,8 @@ def main():
              "rounds": args.rounds, "payload_bytes": runs.PAYLOAD,
              "references": report.add_ratios(results, args.runs), "results": results}
     table = report.flow_table if args.group and not args.store else report.table
+    report.add_processor_time(results, bench.processor_us)
     if args.language:
-        report.add_processor_time(results, bench.processor_us)
         report.add_details(results, bench.details)
         table = functools.partial(report.library_table, language=args.language)
     print(report.as_json(whole) if args.json else table(whole))

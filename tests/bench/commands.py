@@ -1,15 +1,18 @@
-"""Benchmarks with a process for each job: muster-worker --exec, and for comparison xargs, which
-does nothing but start processes."""
+"""Benchmarks with a process for each job: muster-worker --exec, and for comparison xargs and GNU
+parallel, which do little but start processes."""
 import contextlib
 import json
 import os
 import re
+import resource
+import shlex
 import subprocess
 import time
 
 import servers
 
 START_S = 30
+COMPRESS = "xz -kf --"
 ANYWHERE = "tcp://127.0.0.1:*"
 
 
@@ -73,3 +76,47 @@ def measure_xargs(words, jobs, seconds):
     if done.returncode:
         raise servers.Failed(f"xargs: {done.stderr.decode(errors='replace').strip()}")
     return jobs / (time.monotonic() - begin)
+
+
+def children_processor_s():
+    """Returns the processor time of all descendants that have ended and been waited for."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+@contextlib.contextmanager
+def file_compressor(bench, system, folder):
+    """Yields a command that compresses the files named on its input, and its environment."""
+    at_once = len(os.sched_getaffinity(0))
+    if system == "xargs":
+        yield ["xargs", "-0", "-n1", f"-P{at_once}", *COMPRESS.split()], None
+    elif system == "parallel":
+        yield ([bench.packages.program("parallel", "parallel"), "-0", f"-j{at_once}", COMPRESS],
+               {**os.environ, "PARALLEL_HOME": str(folder), "PARALLEL_SHELL": "/bin/sh"})
+    else:
+        worker = [bench.programs / "muster-worker", f'--exec=compress={COMPRESS} "$MUSTER_ARG"',
+                  f"--slots={at_once}"]
+        with running_broker(bench.programs, folder) as env, running_program(worker, folder, env):
+            yield [str(bench.programs / "muster"), "submit", "compress", "--file=-", "--null",
+                   "--batch=logs", "--max-attempts=1", "--wait"], env
+
+
+def measure_files(bench, run, folder, seconds):
+    """Returns the small files a second that a system compresses. Also records the processor time
+    of all its processes, including the broker and the commands."""
+    files, logs = bench.jobs(run), folder / "logs"
+    logs.mkdir()
+    for number in range(files):
+        (logs / f"{number}.log").write_text(f"GET /orders/{number:06} 200\n" * 45)
+    if run.files == "parallel":
+        bench.packages.program("parallel", "parallel")  # a download must not be measured
+    find = shlex.join(["find", str(logs), "-name", "*.log", "-print0"])
+    before = children_processor_s()
+    with file_compressor(bench, run.files, folder) as (command, env):
+        begin = time.monotonic()
+        servers.call(["sh", "-c", f"{find} | {shlex.join(command)}"], seconds, env)
+        took = time.monotonic() - begin
+    bench.processor_us[run.name].append({run.files: (children_processor_s() - before) * 1e6 / files})
+    if (compressed := len(list(logs.glob("*.xz")))) != files:
+        raise servers.Failed(f"of {files} files, {compressed} were compressed")
+    return files / took

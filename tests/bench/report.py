@@ -65,7 +65,7 @@ def summarize(run, jobs, rates, skipped, failed, remark=None):
 
 def add_ratios(results, chosen=runs.RUNS):
     """Each median over that of the fastest Redis with fsync always, and over the bare limit's; what
-    is encrypted also over muster without. Processes are compared with xargs alone."""
+    is encrypted also over muster without. Processes are compared with their peer alone."""
     add_beside(results, chosen)
     references = {"to_redis_always": best(results, runs.REDIS_ALWAYS),
                   "to_limit": best(results, runs.LIMIT)}
@@ -104,7 +104,7 @@ def add_beside(results, chosen):
 
 
 def add_processor_time(results, processor_us):
-    """The microseconds of each process for a job, and their ratio to those of --older."""
+    """The microseconds of each process for a job, and their ratios to a peer and to --older."""
     def by_process(name):
         rounds = [{**one, "all": sum(one.values())} for one in processor_us[name]]
         return {process: [one[process] for one in rounds] for process in rounds[0]}
@@ -115,6 +115,9 @@ def add_processor_time(results, processor_us):
         ours = by_process(name)
         result["processor_us"] = {process: round(statistics.median(rounds), 1)
                                   for process, rounds in ours.items()}
+        if processor_us.get(result.get("beside")):
+            result["processor_to_beside"] = median_ratio(ours["all"],
+                                                         by_process(result["beside"])["all"])
         if "to_older" in result:
             result["processor_to_older"] = {
                 process: median_ratio(ours[process], rounds)
@@ -260,6 +263,15 @@ def flow_table(report):
                       *(line for result in results for line in troubles(result))])
 
 
+def processor_lines(result):
+    if "processor_us" not in result:
+        return []
+    line = f"{result['name']} uses {result['processor_us']['all']:,.0f} µs of processor time a job"
+    if "processor_to_beside" in result:
+        line += f", {result['processor_to_beside']:.2f} of what {result['beside']} uses"
+    return [line + "."]
+
+
 def table(report):
     references = report["references"]
     rows = [["system", "durable", "jobs/s, median", "min to max", "x redis-always", "of the limit"]]
@@ -276,7 +288,7 @@ def table(report):
         if "to_beside" in result:
             lines.append(f"{result['name']} does {result['to_beside']:.2f} of what "
                          f"{result['beside']} does: the median of the rounds' ratios.")
-        lines += troubles(result)
+        lines += processor_lines(result) + troubles(result)
     return "\n".join(lines).rstrip()
 
 

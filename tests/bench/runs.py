@@ -22,7 +22,7 @@ LIMIT = "limit-500"  # the bare limit with frames as muster's: about 500 jobs
 REDIS_ALWAYS = "redis-always"
 OLDER = "-older"  # the end of the names of runs with the programs of --older
 DEFAULT = "-default"  # the end of the names of runs on Redis at its defaults
-PROCESSES = ("exec-", "xargs-")
+PROCESSES = ("exec-", "xargs-", "files-")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,6 +38,7 @@ class Run:
     bench: tuple = None  # options of `muster bench`
     command: str = ""  # of muster-worker --exec
     xargs: tuple = ()  # the words that xargs executes
+    files: str = ""  # the system that compresses small files
     beside: str = ""  # the run that it is compared with, round by round
     on_postgres: tuple = ()  # a row of on_postgres.QUEUES, and the rest
     on_library: object = None  # an on_library.Load
@@ -91,6 +92,9 @@ RUNS = (
     beanstalkd("beanstalkd-fsync", 6_000, "synced", "-b", "{folder}", "-f", "0"),
     *processes("-sh", 5_000, "true", ("sh", "-c", "true")),
     *processes("-direct", 7_000, "exec /bin/true", ("/bin/true",)),
+    Run("files-muster", 2_000, "synced", "submit --null", files="muster", beside="files-parallel"),
+    Run("files-parallel", 2_000, "none", "parallel -0", files="parallel"),
+    Run("files-xargs", 2_000, "none", "xargs -0 -n1 -P", files="xargs", beside="files-parallel"),
 )
 
 
@@ -351,6 +355,8 @@ class Bench:
             if run.command:
                 return commands.measure_muster(self.programs, folder, run.command, self.jobs(run),
                                                RUN_S)
+            if run.files:
+                return commands.measure_files(self, run, folder, RUN_S)
             if run.xargs:
                 return commands.measure_xargs(run.xargs, self.jobs(run), RUN_S)
             if run.per_frame:

@@ -128,6 +128,14 @@ class Smoke(unittest.TestCase):
             self.assertGreater(rows[name]["to_beside"], 0)
         self.assertEqual(list(self.data.iterdir()), [])
 
+    def test_the_processor_time_for_files_includes_the_commands(self):
+        done = subprocess.run(
+            bench("--only", "files-muster,files-xargs", "--jobs", "200000", "--rounds", "1",
+                  "--json", data=self.data), capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        muster, xargs = (row["processor_us"]["all"] for row in json.loads(done.stdout)["results"])
+        self.assertGreater(muster, xargs / 2)
+
     def test_limits_groups_and_batches(self):
         done = subprocess.run(
             bench("--flow", "--only", "plain-older,limit,groups,ordered,newcomer,rate-1000,"
