@@ -9,7 +9,7 @@ import subprocess
 
 from lib.cluster import Case
 from lib.main import main
-from lib.pages import readme_blocks
+from lib.pages import COMMAND, TOP, matches_page, readme_blocks
 from lib.programs import Program, bin_folder, free_ports, wait_for
 
 
@@ -25,6 +25,8 @@ class Uses(Case):
         folder = self.cluster.folder / host
         (folder / "build").mkdir(parents=True)
         (folder / "build/bin").symlink_to(bin_folder())
+        for page in TOP.glob("*.md"):
+            shutil.copy(page, folder)
         shell = Program(host, ["bash", "--norc", "-e"], self.cluster.folder,
                         {**self.cluster.environment, **environment}, subprocess.PIPE, folder)
         self.cluster.programs.append(shell)
@@ -32,22 +34,27 @@ class Uses(Case):
         return shell
 
     def enter(self, shell, commands, expected):
-        """Types the commands, and waits for new output that matches `expected`."""
+        """Types the commands, and returns the first match of `expected` in the new output."""
         # A broker that listens only on its default address cannot be reached at 127.0.0.2.
         commands = commands.replace("broker.example", "127.0.0.2")
         seen = len(shell.out())
         shell.process.stdin.write(commands.replace(":7671", f":{self.ports[1]}").encode() + b"\n")
         shell.process.stdin.flush()
-        wait_for(lambda: re.search(expected, shell.out()[seen:], re.M | re.S),
-                 lambda: f"{expected} after {commands}\n{shell.out()}")
+        return wait_for(lambda: re.search(expected, shell.out()[seen:], re.M | re.S),
+                        lambda: f"{expected} after {commands}\n{shell.out()}")
 
     def test_submit_feed_and_remote_worker(self):
         frontend, backend, feed = (f"tcp://127.0.0.1:{port}" for port in self.ports)
         here = self.open_terminal("here", {
             "MUSTERD_FRONTEND": frontend, "MUSTERD_BACKEND": backend, "MUSTERD_FEED": feed,
             "MUSTER_BROKER": frontend, "MUSTER_BACKEND": backend})
-        [submit] = readme_blocks("Submit from the command line")
-        self.enter(here, submit, "^6$")
+        start, session = readme_blocks("Submit from the command line")
+        self.enter(here, start, "(?=.*musterd: ready)(?=.*muster-worker: ready)")
+        for command, shown in COMMAND.findall(session):
+            output = self.enter(here, f"{command} 2>&1 || true; echo END", "(.*)^END\n")[1]
+            self.assertTrue(not shown or matches_page(shown, output), f"{command}\n{output}")
+        self.enter(here, "muster wait --batch docs", "5 of 5 completed")
+        self.assertEqual(len(list(self.cluster.folder.glob("here/tour/*.md.gz"))), 5)
 
         [tail] = readme_blocks("Tail the live feed")
         monitor, submit = tail.splitlines()
