@@ -3,6 +3,9 @@
 
 #include <ctype.h>
 
+/* The characters of numbers, true, false, null, NaN and Infinity. */
+#define SCALAR_CHARACTERS "0123456789+-.EINaefilnrstuy"
+
 /* Returns the index of the first unescaped quote at or after `from`, or the length of the text. */
 static size_t find_quote(struct slice text, size_t from)
 {
@@ -76,18 +79,25 @@ static size_t skip_all_of(struct slice text, size_t from, const char *set)
     return from;
 }
 
+/* Whether the text from `first` on reads like the elements of an array, of which the first is a
+ * number or a literal. */
+static bool is_list_of_values(struct slice text, size_t first)
+{
+    if (!is_one_of(text, skip_all_of(text, first, SCALAR_CHARACTERS), ","))
+        return false;
+    size_t end = skip_all_of(text, first, SCALAR_CHARACTERS ", \t\r\n");
+    if (is_one_of(text, end, "]"))
+        return end + 1 == text.len || is_one_of(text, end + 1, "\r\n");
+    return end == text.len || is_one_of(text, end, "{[\"");
+}
+
 bool json_scan_starts_container(struct slice text)
 {
-    static const char number_or_literal[] = "0123456789+-.E"
-                                            "true"
-                                            "false"
-                                            "null";
     size_t start = skip_all_of(text, 0, " \t");
     if (!is_one_of(text, start, "{["))
         return false;
     size_t first = skip_spaces(text, start + 1);
     if (text.data[start] == '{')
         return is_one_of(text, first, "\"");
-    return is_one_of(text, first, "{[\"") ||
-           is_one_of(text, skip_all_of(text, first, number_or_literal), ",");
+    return is_one_of(text, first, "{[\"") || is_list_of_values(text, first);
 }

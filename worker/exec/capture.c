@@ -213,7 +213,7 @@ int capture_result(const struct capture *c, size_t max, struct buf *out, char *w
             why, why_size,
             "as text, with U+FFFD for each byte that is not UTF-8; text in a Windows code page "
             "is converted by iconv -f WINDOWS-1252 -t UTF-8");
-    /* A value can be too large even though its text fits. That text also gets the note of a cut,
+    /* A value can be too large even though its text fits. That text also gets the truncation note,
      * without which `hide` would take it for an ordinary string. */
     cut = cut || out->len > max;
     buf_reset(out);

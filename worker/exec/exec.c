@@ -366,6 +366,17 @@ static void no_file(const struct exec *x, int system_error)
     muster_run_fail(x->run, "cannot_start", text, 0);
 }
 
+static void park_without_arg(muster_run_t *run)
+{
+    char text[200];
+
+    snprintf(text, sizeof text,
+             "the command uses $MUSTER_ARG, so the args must be a number or a string of 1 to %d "
+             "bytes without NUL; submit the job again with such args",
+             JOB_ENV_VALUE_MAX);
+    muster_run_park(run, "invalid_args", text);
+}
+
 static void could_not_start(struct exec *x, int err, int system_error)
 {
     const struct command_host *host = x->command->host;
@@ -382,14 +393,18 @@ static void could_not_start(struct exec *x, int err, int system_error)
 
 #define KILLED_LEFTOVERS "the command exited with 0 but left processes running, which were killed"
 
+/* The worker's log names the kind, because a line from a crontab may contain a password. */
 static void log_killed_leftovers(struct exec *x)
 {
-    char id[MUSTER_RUN_ID_BYTES];
+    const struct command_host *host = x->command->host;
+    char id[MUSTER_RUN_ID_BYTES], line[MESSAGE_MAX_BYTES];
 
     capture_remark(&x->output.log, CAPTURE_REMARK_KILLED,
                    slice_str("muster: " KILLED_LEFTOVERS
                              "; run them in the foreground, or end the command with `wait`\n"));
-    command_log(x->command, true, ", job %s: " KILLED_LEFTOVERS, muster_run_id(x->run, id));
+    snprintf(line, sizeof line, "job %s (%s): " KILLED_LEFTOVERS, muster_run_id(x->run, id),
+             x->command->kind);
+    host->on_log(host->user, true, line);
 }
 
 static void fail_misread_redirection(struct exec *x)
@@ -465,9 +480,7 @@ void exec_run(muster_run_t *run, void *user)
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
                         "the args could not be written as JSON", 0);
     } else if (!plain_arg(&x).len && shell_mentions_variable(x.command->text, "MUSTER_ARG")) {
-        muster_run_park(run, "invalid_args",
-                        "the command uses $MUSTER_ARG, so the args must be a number or a string of "
-                        "1 to 32,768 bytes without NUL; submit the job again with such args");
+        park_without_arg(run);
     } else if ((err = run_command(&x))) {
         could_not_start(&x, err, errno);
     } else {

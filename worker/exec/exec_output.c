@@ -50,8 +50,9 @@ void exec_output_collect_text(const struct exec_output *output, struct capture *
     (void)encoding_check_and_skip_bom(&head);
     if (capture_is_cut(&output->head)) {
         /* The tail may begin in the middle of a value, which would then pass for text. */
-        if (!contains_json(head))
-            add_lines_without_json(capture_kept_output(&output->tail), text);
+        struct slice tail = capture_kept_output(&output->tail), key;
+        if (!contains_json(head) && !json_scan_key(&tail, &key))
+            add_lines_without_json(tail, text);
     } else if (!is_one_json_value(head)) {
         add_lines_without_json(head, text);
     }

@@ -78,7 +78,8 @@ static void end_leftovers(struct reaper *r)
         kill(-r->command, SIGKILL);
 }
 
-/* Notices the end of the command while its process ID cannot be reused yet, and kills its group. */
+/* Notices the end of the command while its process ID cannot be reused yet, and ends its group.
+ * In two cases, it first waits for the remaining processes. */
 static void look_for_end(struct reaper *r)
 {
     siginfo_t info = {0};

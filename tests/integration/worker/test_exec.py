@@ -13,7 +13,7 @@ import subprocess
 import msgpack
 
 from lib import wire
-from lib.cluster import Case
+from lib.cluster import MAX_PAYLOAD, Case
 from lib.main import main
 from lib.pages import matches_page
 from lib.programs import bin_folder, wait_for
@@ -119,8 +119,8 @@ class Contract(Case):
         self.cluster.start_worker(kinds={
             "json": """echo ' [1, {"a": null}] '""", "text": "echo two words", "none": "true",
             "bytes": r"printf '\377ok'", "digits": "echo 12345678901234567890",
-            "long": "head -c 100000 /dev/zero | tr '\\0' x",
-            "cut": r"""printf '["%066000d"]' 1"""})
+            "long": "head -c 5000000 /dev/zero | tr '\\0' x",
+            "cut": r"""printf '["%05000000d"]' 1"""})
         self.assertEqual(self.done("json")["result"], [1, {"a": None}])
         self.assertEqual(self.done("text")["result"], "two words")
         self.assertIn(self.done("none")["result"], (None, ""))
@@ -130,8 +130,8 @@ class Contract(Case):
             job = self.done(kind)
             self.assertEqual(job["state"], "completed")
             text = job["result"]
-            self.assertLessEqual(len(text), 65536 + 100)
-            self.assertGreater(len(text), 60000)
+            self.assertLessEqual(len(text), MAX_PAYLOAD)
+            self.assertGreater(len(text), MAX_PAYLOAD - 100)
             self.assertIn("cut", text[-100:])
 
     def test_what_a_completed_attempt_said(self):

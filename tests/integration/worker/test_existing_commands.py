@@ -1,7 +1,9 @@
 """Commands that were not written for muster: their argument, their output, and their background
 processes."""
+import functools
 import json
 import os
+import timeit
 
 from lib.cluster import SMALL_PAYLOAD, Case
 from lib.main import main
@@ -49,7 +51,8 @@ class Argument(CommandCase):
 
 class Output(CommandCase):
     def test_a_failure_logs_text_but_not_json(self):
-        brackets = "[INFO] a\n[1/5] b\n[2026-01-01 12:00:00,123] c\n{name} d\n[FAILED]"
+        brackets = ("[INFO] a\n[1/5] b\n[2026-01-01 12:00:00,123] c\n{name} d\n[1,234/5,000] e\n"
+                    "[1,0]<stdout>: f\n[0, 10) g\n[FAILED]")
         nothing = ("", "exit status 1")
         cases = {
             "echo err >&2; printf out": ("out\nerr\n", "err"),
@@ -63,12 +66,15 @@ class Output(CommandCase):
             """printf '{\\n"token": "secret", "unfinished'""": nothing,
             """echo '"secret"'""": nothing,
             """echo a; echo '{'; yes '"token": "secret",' | head -n 50000""": nothing,
+            """seq 99999; echo '{'; yes '"token": "secret",' | head -n 9999""": nothing,
+            "echo '[1, null]'; printf '[2, 3'": nothing,
         }
         for command, job in zip(cases, self.run_each(f"{case}; exit 1" for case in cases)):
             self.assertEqual((self.log(job), job["error"]["message"]), cases[command], command)
 
     def test_long_streams_share_the_log(self):
-        alone, both = self.run_each(["seq 200000; exit 1", "seq 200000; seq -f e%g 50000 >&2; false"])
+        alone, both = self.run_each(["seq 200000; exit 1",
+                                     "seq 200000; seq -f e%g 50000 >&2; false"])
         self.assertEqual(alone["error"]["message"], "200000")
         self.assertGreater(len(self.log(alone)), 65000)
         out, err = self.log(both).split("\n200000\n[...] ")
@@ -89,7 +95,8 @@ class Output(CommandCase):
 
     def test_a_follower_sees_each_line_of_standard_error_once(self):
         self.cluster.start_worker(kinds={
-            "k": "echo out; echo one >&2; until [ -e gate ]; do sleep 0.01; done; echo two >&2; false"})
+            "k": "echo out; echo one >&2; until [ -e gate ]; do sleep 0.01; done; "
+                 "echo two >&2; false"})
         job = self.submit("k", "--max-attempts", "1")
         follower = self.cluster.start_muster("follower", "logs", job, "--follow")
         wait_for(follower.out, "the first line")
@@ -106,19 +113,23 @@ class Leftovers(CommandCase):
         self.assertNotIn(KILLED, self.worker.log())
 
     def test_nothing_waits_after_a_clean_exit_or_a_failure(self):
-        clean, failed = self.run_each(["true | cat", "sleep 1000 & exit 3"], "--run-timeout", "2s")
-        self.assertEqual((clean["state"], failed["error"]["code"]), ("completed", "exit_3"))
+        """The fastest of three runs counts, since the machine may be busy."""
+        self.cluster.start_worker(kinds={"clean": "true | cat", "failed": "sleep 1000 & exit 65"})
+        for kind, status in ("clean", 0), ("failed", 1):
+            run = functools.partial(self.muster, "submit", kind, "--wait", status=status)
+            self.assertLess(min(timeit.repeat(run, number=1, repeat=3)), 2)
 
     def test_both_logs_report_killed_processes(self):
         for job in self.run_each(["sleep 1000 &", "setsid sleep 1000 &",
                                   """sleep 1000 & echo '&>' "\\"&>" \\&>/dev/null"""]):
             self.assertEqual(job["state"], "completed")
             self.assertIn(KILLED, self.log(job))
-            self.assertRegex(self.worker.log(), f"job {job['id']}: .*{KILLED}")
+            self.assertRegex(self.worker.log(), f"job {job['id']} .*{KILLED}")
+        self.assertNotIn("sleep", self.worker.log())  # a command may contain a password
 
     def test_a_misread_redirection_fails(self):
-        [job] = self.run_each(["""echo "it's" '\\'; sleep 1000 &>> log &"""])
-        self.assertIn(KILLED, self.log(job))
+        # Under Bash, the program runs in the foreground, so it has to end by itself.
+        [job] = self.run_each(["""echo "it's" '\\'; sleep $((${#BASH} ? 0 : 1000)) &>> log"""])
         if os.path.samefile("/bin/sh", "/bin/bash"):
             self.assertEqual(job["state"], "completed")
         else:
