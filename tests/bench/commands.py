@@ -116,7 +116,8 @@ def measure_files(bench, run, folder, seconds):
         begin = time.monotonic()
         servers.call(["sh", "-c", f"{find} | {shlex.join(command)}"], seconds, env)
         took = time.monotonic() - begin
-    bench.processor_us[run.name].append({run.files: (children_processor_s() - before) * 1e6 / files})
+    spent_s = children_processor_s() - before
+    bench.processor_us[run.name].append({run.files: spent_s * 1e6 / files})
     if (compressed := len(list(logs.glob("*.xz")))) != files:
         raise servers.Failed(f"of {files} files, {compressed} were compressed")
     return files / took

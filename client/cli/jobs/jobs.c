@@ -298,7 +298,7 @@ static void choose_columns(struct jobs_out *out)
 {
     static const char *const rare[] = {"group_key", "waits_for", NULL};
     memcpy(out->columns, job_columns, sizeof job_columns);
-    (void)table_drop_unused(out->columns, out->page, rare);
+    table_drop_unused(out->columns, out->page, rare);
     table_drop_if_wide(out->cli, out->columns, out->page, "created_at");
     table_drop_if_wide(out->cli, out->columns, out->page, "priority");
     table_drop_if_wide(out->cli, out->columns, out->page, "losses");

@@ -6,6 +6,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/submit/rerun_hint.h"
 #include "client/cli/submit/submit.h"
+#include "client/cli/term/table.h"
 #include "client/input/idempotency_keys.h"
 #include "proto/base/limits.h"
 #include "proto/base/text/shell_word.h"
@@ -159,6 +160,19 @@ static bool is_file_of_jobs(const char *word)
     return stat(word, &about) == 0 && S_ISREG(about.st_mode) && !(about.st_mode & 0111);
 }
 
+static void suggest_name_as_args(const struct cli *cli, const char *name)
+{
+    char word[SHELL_WORD_BYTES], again[RERUN_HINT_BYTES];
+    json_t *string = json_string(name); /* NULL if the name is not UTF-8 */
+    char *args = string ? table_json(string) : NULL;
+    if (args) {
+        rerun_hint_with_replaced_word(cli, name, shell_word_quote(args, word), again);
+        cli_remark(cli, "to submit the file's name rather than its lines, run: %s", again);
+    }
+    free(args);
+    json_decref(string);
+}
+
 /* "submit rows.ndjson" submits a job of that kind, which nobody handles. As ARGS, it is refused. */
 static void tell_file(const struct cli *cli, char **args, int count, int status)
 {
@@ -169,6 +183,8 @@ static void tell_file(const struct cli *cli, char **args, int count, int status)
     (void)snprintf(option, sizeof option, "--file %s", shell_word_quote(last, word));
     rerun_hint_with_replaced_word(cli, last, option, again);
     cli_remark(cli, "%s is a file; did you mean: %s", last, again);
+    if (count > 1)
+        suggest_name_as_args(cli, last);
 }
 
 static int submit(struct cli *cli, const struct submit_values *v, char **args, int count)

@@ -28,18 +28,21 @@ void rerun_hint_with_replaced_word(const struct cli *cli, const char *old, const
                                    char out[RERUN_HINT_BYTES])
 {
     struct buf line;
+    bool is_file = false; /* `old` is the value of --file */
     buf_init(&line, RERUN_HINT_BYTES - 1);
     buf_printf(&line, "muster");
     for (int i = 1; i < cli->typed_count; i++) {
         const char *word = cli->typed[i];
-        if (points_into_word(word, old)) /* A prefix such as "--file=" is kept. */
-            buf_printf(&line, " %.*s%s", (int)(old - word), word, instead);
-        else
+        if (!points_into_word(word, old)) {
             append_quoted_word(&line, word);
+            continue;
+        }
+        is_file = old != word || strcmp(cli->typed[i - 1], "--file") == 0;
+        buf_printf(&line, " %.*s%s", (int)(old - word), word, instead); /* keeps "--file=" */
     }
     if (line.error)
-        (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s (plus your other options)",
-                       strcmp(instead, "-") == 0 ? "--file -" : instead);
+        (void)snprintf(out, RERUN_HINT_BYTES, "muster submit %s%s (plus your other options)",
+                       is_file ? "--file " : "", instead);
     else
         (void)snprintf(out, RERUN_HINT_BYTES, "%.*s", (int)line.len, (const char *)line.data);
     buf_fini(&line);

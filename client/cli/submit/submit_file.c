@@ -25,6 +25,7 @@
 #include "client/lib/client.h"
 #include "proto/base/os/clock.h"
 #include "proto/base/text/shell_word.h"
+#include "proto/base/text/words.h"
 #include "proto/json/json.h"
 
 #define LINE_SLACK_BYTES 65536 /* a line may contain more than its args */
@@ -35,7 +36,7 @@
 #define COUNT_MS         1000 /* for counting the rest of a file */
 /* The limit on unacknowledged jobs from a plain list. Such a list is read much faster than it is
  * stored, and the client's window would hold hundreds of thousands of its small jobs. */
-#define PLAIN_AHEAD_MAX 4096
+#define PLAIN_UNACKED_MAX 4096
 
 struct bulk {
     struct cli *cli;
@@ -51,14 +52,14 @@ struct bulk {
     struct line_errors refusals;
     uint64_t sent, submitted, duplicates, answered;
     uint64_t unknown, unknown_first, unknown_last; /* jobs without an answer, and their lines */
-    uint64_t left_from;      /* the first line that was not sent; 0: all were */
-    uint64_t answered_ms;    /* when the last answer arrived, or nothing was outstanding */
-    const char *away;        /* a broker that jobs wait for, as reported */
-    bool for_lowest;         /* because of their groups, unique keys or batches */
-    bool batch_ended;        /* a line was refused for that */
-    const char *better_flag; /* --lines or --null, if a refused line calls for it */
-    uint64_t members;        /* with --then: lines of the batch that it waits for */
-    uint64_t then_id;        /* ID of the --then job; 0 if none was submitted */
+    uint64_t left_from;         /* the first line that was not sent; 0: all were */
+    uint64_t answered_ms;       /* when the last answer arrived, or nothing was outstanding */
+    const char *away;           /* a broker that jobs wait for, as reported */
+    bool for_lowest;            /* because of their groups, unique keys or batches */
+    bool batch_ended;           /* a line was refused for that */
+    const char *suggested_flag; /* --lines or --null, if a refused line calls for it */
+    uint64_t members;           /* with --then: lines of the batch that it waits for */
+    uint64_t then_id;           /* ID of the --then job; 0 if none was submitted */
 };
 
 static struct bulk bulk; /* must outlive the callbacks: the client is closed at the end of main */
@@ -171,7 +172,7 @@ static int send_job(struct bulk *b, struct new_job *job, int *ret_error)
     lock(b);
     if (b->sent == b->answered)
         b->answered_ms = clock_ms(); /* nothing was outstanding, so the time starts now */
-    bool is_ahead = b->sent - b->answered >= PLAIN_AHEAD_MAX && submit_has_plain_lines(b->values);
+    bool is_ahead = b->sent - b->answered >= PLAIN_UNACKED_MAX && submit_has_plain_lines(b->values);
     b->sent++;
     unlock(b);
     int status = is_ahead ? await_acks(b) : 0;
@@ -227,9 +228,14 @@ static int take_line(struct bulk *b, struct slice text)
         (void)show_progress(b);
     if (!file_format_trim_line(b->values, &text))
         return 0;
+    bool is_whole_file = text.len == b->lines.offset;
+    if (b->values->null && is_whole_file && text_contains(text, "\n"))
+        cli_remark(b->cli,
+                   "the input has no NUL byte, so all of it becomes one job; for one job per "
+                   "line, use --lines");
     int error = file_format_parse_line(b->values, text, &b->defaults, &b->line, why, sizeof why);
-    if (error && !b->better_flag)
-        b->better_flag = file_format_guess_flag(b->values, text);
+    if (error && !b->suggested_flag)
+        b->suggested_flag = file_format_guess_flag(b->values, text);
     struct new_job *job = &b->line.job;
     if (!error && job->args.len > b->broker.max_payload) {
         error = MUSTER_ETOOBIG;
@@ -383,8 +389,8 @@ static void tell_rest(struct bulk *b)
 {
     const char *key = b->keys.by_content ? NULL : b->keys.key;
     line_errors_print_closing_remarks(&b->refusals, key, b->submitted);
-    if (b->better_flag && !b->sent)
-        cli_remark(b->cli, "to submit a plain list, such as file names, add %s", b->better_flag);
+    if (b->suggested_flag && !b->sent)
+        cli_remark(b->cli, "to submit a plain list, such as file names, add %s", b->suggested_flag);
     if (b->unknown && !b->keys.key)
         tell_unknown(b);
     else if (b->unknown)

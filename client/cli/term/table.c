@@ -201,28 +201,25 @@ static bool is_used(const json_t *array, const char *key)
     return false;
 }
 
-bool table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys)
+void table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys)
 {
     struct table_column *to = columns;
-    bool stays = false;
     for (; columns->title; columns++) {
         const char *const *key = keys;
         while (*key && strcmp(*key, columns->key) != 0)
             key++;
         if (*key && !is_used(array, columns->key))
             continue;
-        stays = stays || *key;
         *to++ = *columns;
     }
     *to = *columns;
-    return stays;
 }
 
 void table_drop_if_wide(const struct cli *cli, struct table_column *columns, const json_t *array,
                         const char *key)
 {
     if (table_width(columns, array) > table_room(cli))
-        (void)table_drop_unused(columns, NULL, (const char *const[]){key, NULL});
+        table_drop_unused(columns, NULL, (const char *const[]){key, NULL});
 }
 
 int table_width(const struct table_column *columns, const json_t *array)

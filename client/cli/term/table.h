@@ -30,8 +30,8 @@ void table_print(const struct cli *cli, const struct table_column *columns, cons
 void table_print_part(const struct cli *cli, const struct table_column *columns,
                       const json_t *array, int widths[TABLE_COLUMNS_MAX]);
 /* Removes the columns with these keys if they would show only "-", 0 or no. NULL ends the keys.
- * Without an array, all of them go. Returns whether one of them stays. */
-bool table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys);
+ * Without an array, all of them go. */
+void table_drop_unused(struct table_column *columns, const json_t *array, const char *const *keys);
 /* Removes the column with this key if the table is too wide for the terminal. */
 void table_drop_if_wide(const struct cli *cli, struct table_column *columns, const json_t *array,
                         const char *key);

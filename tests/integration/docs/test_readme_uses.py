@@ -25,8 +25,8 @@ class Uses(Case):
         folder = self.cluster.folder / host
         (folder / "build").mkdir(parents=True)
         (folder / "build/bin").symlink_to(bin_folder())
-        for page in TOP.glob("*.md"):
-            shutil.copy(page, folder)
+        for page in "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md":
+            shutil.copy(TOP / page, folder)
         shell = Program(host, ["bash", "--norc", "-e"], self.cluster.folder,
                         {**self.cluster.environment, **environment}, subprocess.PIPE, folder)
         self.cluster.programs.append(shell)

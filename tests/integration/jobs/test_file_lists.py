@@ -76,6 +76,16 @@ class FileLists(Case):
             self.submit_list(content, "--null", "--queue", queue)
             self.assertEqual(self.args(queue), expected)
 
+    def test_null_warns_about_a_list_of_lines(self):
+        self.assertIn("use --lines", self.submit_list(b"one\ntwo\n", "--null").err)
+        self.assertEqual(self.submit_list(b"one\ntwo\n\0", "--null").err, "")
+
+    def test_the_advice_for_a_bare_file_name_submits_the_name(self):
+        (self.cluster.folder / "it's.txt").touch()
+        refusal = self.muster("submit", "work", "it's.txt", status=2).err
+        self.paste(re.search("run: (.*)", refusal)[1])
+        self.assertEqual(self.args(), ["it's.txt"])
+
     def test_other_formats_are_refused_by_name(self):
         for content, flags, hint in (
                 ("one\ntwo\n".encode("utf-16"), ["--lines"], "is UTF-16"),

@@ -89,7 +89,8 @@ class Forms(Files):
                 before = len(self.submitted_args())
                 told = self.muster("submit", "--file", self.write_input_file(text, "my rows"),
                                    status=1)
-                self.assertEqual((told.err.count("\n"), told.out), (1, ""))
+                lines = 1 if text.startswith("{") else 3  # text may be CSV or a plain list
+                self.assertEqual((told.err.count("\n"), told.out), (lines, ""))
                 hint = told.err.partition("other options: muster ")[2].replace("KIND", "work")
                 self.paste(self.format_muster_command(hint.strip() + " --again"))
                 self.assertEqual(self.submitted_args()[before:], rows)
