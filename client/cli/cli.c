@@ -262,7 +262,7 @@ uint64_t cli_timeout_ms(const struct cli *cli)
 
 uint32_t cli_list_preview(const struct cli *cli)
 {
-    return cli->json ? 0 : CLI_TABLE_PREVIEW;
+    return cli->json ? 0 : CLI_SHORT_PREVIEW;
 }
 
 int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,

@@ -94,9 +94,8 @@ uint64_t cli_wait_ms(const struct cli *cli);
 /* The preview for a command that does not print the args, results or checkpoints of jobs. Cutting
  * even smaller values would save nothing. */
 #define CLI_SHORT_PREVIEW 64
-/* The preview for a table of jobs, which has room for args that are a long path. */
-#define CLI_TABLE_PREVIEW 256
-/* Returns the preview for a list of jobs. --json needs their values whole. */
+/* Returns the preview for commands that print the values of jobs only with --json, which needs them
+ * whole. */
 uint32_t cli_list_preview(const struct cli *cli);
 /* Like muster_get(), but with CLI_SHORT_PREVIEW. */
 int cli_get_previews(const struct cli *cli, const uint64_t *ids, size_t count, uint64_t timeout_ms,

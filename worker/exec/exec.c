@@ -35,6 +35,7 @@ struct exec {
     struct reaper_ends reaper;
     int cancel, in, out, err;
     struct buf input, checkpoint; /* as JSON */
+    struct slice arg;             /* the value of MUSTER_ARG; empty if it is unset */
     size_t written;
     struct exec_output output;
     struct report_lines reports;
@@ -158,7 +159,7 @@ static bool give_checkpoint(struct exec *x, struct job_env *job, int *ret_file)
 static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
 {
     struct job_env job;
-    struct slice name, arg = plain_arg(x);
+    struct slice name;
 
     memset(&job, 0, JOB_ENV_MIN_BYTES);
     muster_run_id(x->run, job.job_id);
@@ -181,7 +182,7 @@ static int spawn(struct exec *x, int theirs[LAUNCH_FDS])
         snprintf(job.max_attempts, sizeof job.max_attempts, "%u", muster_run_max_attempts(x->run));
     snprintf(job.run_timeout_ms, sizeof job.run_timeout_ms, "%llu",
              (unsigned long long)muster_run_timeout_ms(x->run));
-    snprintf(job.arg, sizeof job.arg, "%.*s", SLICE_FMT(arg));
+    snprintf(job.arg, sizeof job.arg, "%.*s", SLICE_FMT(x->arg));
     copy_meta(x->run, job.meta);
     name.data = (const uint8_t *)muster_run_traceparent(x->run, &name.len);
     snprintf(job.traceparent, sizeof job.traceparent, "%.*s", SLICE_FMT(name));
@@ -393,7 +394,7 @@ static void could_not_start(struct exec *x, int err, int system_error)
 
 #define KILLED_LEFTOVERS "the command exited with 0 but left processes running, which were killed"
 
-/* The worker's log names the kind, because a line from a crontab may contain a password. */
+/* The worker's log names the kind instead of the command, which may contain a password. */
 static void log_killed_leftovers(struct exec *x)
 {
     const struct command_host *host = x->command->host;
@@ -476,10 +477,11 @@ void exec_run(muster_run_t *run, void *user)
     buf_init(&x.checkpoint, CHECKPOINT_MAX_BYTES * JSON_GROWTH);
     report_lines_init(&x.reports, run, &x.output.log);
     err = prepare(&x);
+    x.arg = err ? SLICE_EMPTY : plain_arg(&x);
     if (err) {
         muster_run_fail(run, err == MUSTER_EPROTO ? "invalid_args" : "no_memory",
                         "the args could not be written as JSON", 0);
-    } else if (!plain_arg(&x).len && shell_mentions_variable(x.command->text, "MUSTER_ARG")) {
+    } else if (!x.arg.len && shell_mentions_variable(x.command->text, "MUSTER_ARG")) {
         park_without_arg(run);
     } else if ((err = run_command(&x))) {
         could_not_start(&x, err, errno);

@@ -29,7 +29,7 @@ static json_t *make_cell(struct slice text, bool keep_whole)
     struct buf escaped;
     json_t *cell = NULL;
     buf_init(&escaped, SIZE_MAX / 2);
-    append_escaped(&escaped, slice_of(text.data, (size_t)min_u64(text.len, CLI_TABLE_PREVIEW)));
+    append_escaped(&escaped, slice_of(text.data, (size_t)min_u64(text.len, ARGS_CELL_PREVIEW)));
     if (!buf_append(&escaped, "", 1)) {
         const char *line = (const char *)escaped.data;
         cell = keep_whole ? json_string(line) : table_cut(line, ARGS_CELL_WIDTH);
@@ -48,7 +48,7 @@ json_t *args_cell(struct slice job)
         return NULL;
     /* An older broker ignores the preview, and sends args of any size. */
     if (value.kind == WIRE_STR || value.kind == WIRE_BIN)
-        return make_cell(value.bytes, !cut.len && args.len <= CLI_TABLE_PREVIEW);
+        return make_cell(value.bytes, !cut.len && args.len <= ARGS_CELL_PREVIEW);
 
     struct buf json;
     buf_init(&json, SIZE_MAX / 2);

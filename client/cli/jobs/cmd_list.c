@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/jobs/args_cell.h"
 #include "client/cli/jobs/jobs.h"
 #include "client/cli/jobs/search_options.h"
 #include "client/cli/jobs/unknown_queue.h"
@@ -98,7 +99,7 @@ static int list(struct cli *cli, const char *command, const struct list_values *
     search.key = v->key;
     search.ended = v->ended;
     search.failing = v->failing;
-    search.preview = cli_list_preview(cli);
+    search.preview = cli->json ? 0 : ARGS_CELL_PREVIEW;
     uint64_t before = v->newest ? UINT64_MAX : 0;
     if (v->before && muster_id_parse(v->before, &before))
         return cli_usage(cli, command, "--before: \"%s\" is not a job ID", v->before);

@@ -8,9 +8,16 @@
 #include "proto/base/text/words.h"
 #include "proto/wire/wire.h"
 
+#define IMPORT_ADVICE "run the following with your other options: muster import %s --kind %s --each"
+
 static bool contains_nul(struct slice text)
 {
     return text.len && memchr(text.data, 0, text.len);
+}
+
+static const char *flag_for_list(struct slice text)
+{
+    return contains_nul(text) ? "--null" : "--lines";
 }
 
 static const char *file_name(const struct submit_values *v)
@@ -44,17 +51,15 @@ static int check_json_lines(const struct cli *cli, const struct submit_values *v
     if (!format_hint_is_plain_text(begin))
         return cli_error_code(
             cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
-            "%s %s, but --file needs one job per line; to import rows of data, run the following "
-            "with your other options: muster import %s --kind %s --each",
+            "%s %s, but --file needs one job per line; to import rows of data, " IMPORT_ADVICE,
             file_name(v), what, file, kind ? kind : "KIND");
-    (void)snprintf(with_flag, sizeof with_flag, "%s %s%s", file,
-                   contains_nul(begin) ? "--null" : "--lines", kind ? "" : " KIND");
+    (void)snprintf(with_flag, sizeof with_flag, "%s %s%s", file, flag_for_list(begin),
+                   kind ? "" : " KIND");
     rerun_hint_with_replaced_word(cli, v->file, with_flag, again);
     return cli_error_code(cli, EXIT_JOBS, err_code(MUSTER_EINVAL),
                           "%s %s, but --file needs one job per line, as JSON\n"
                           "  for a plain list, such as file names, run: %s\n"
-                          "  for CSV with a header, run the following with your other options: "
-                          "muster import %s --kind %s --each",
+                          "  for CSV with a header, " IMPORT_ADVICE,
                           file_name(v), what, again, file, kind ? kind : "KIND");
 }
 
@@ -105,5 +110,5 @@ const char *file_format_guess_flag(const struct submit_values *v, struct slice l
 {
     if (submit_has_plain_lines(v) || text_contains(line, "{"))
         return NULL;
-    return contains_nul(line) ? "--null" : "--lines";
+    return flag_for_list(line);
 }

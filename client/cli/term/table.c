@@ -215,10 +215,19 @@ void table_drop_unused(struct table_column *columns, const json_t *array, const 
     *to = *columns;
 }
 
+/* Returns how far the table extends past the terminal's edge, or 0 or less if it fits. Measuring
+ * formats every cell, so it is skipped when the output has no width limit. */
+static int excess_width(const struct cli *cli, const struct table_column *columns,
+                        const json_t *array)
+{
+    int room = table_room(cli);
+    return room == INT_MAX ? 0 : table_width(columns, array) - room;
+}
+
 void table_drop_if_wide(const struct cli *cli, struct table_column *columns, const json_t *array,
                         const char *key)
 {
-    if (table_width(columns, array) > table_room(cli))
+    if (excess_width(cli, columns, array) > 0)
         table_drop_unused(columns, NULL, (const char *const[]){key, NULL});
 }
 
@@ -244,7 +253,7 @@ const struct table_column *table_fit(const struct cli *cli,
                                      const json_t *array)
 {
     size_t chosen = 0;
-    while (chosen + 1 < count && table_width(layouts[chosen], array) > table_room(cli))
+    while (chosen + 1 < count && excess_width(cli, layouts[chosen], array) > 0)
         chosen++;
     return layouts[chosen];
 }
@@ -277,7 +286,7 @@ static json_t *cut_middle(const char *text, int width)
 static void shorten(const struct cli *cli, const struct table_column *columns, const json_t *array,
                     const char *key, int least, json_t *(*cut)(const char *text, int width))
 {
-    int over = table_width(columns, array) - table_room(cli), widest = 0;
+    int over = excess_width(cli, columns, array), widest = 0;
     size_t index;
     json_t *object;
     json_array_foreach(array, index, object)
