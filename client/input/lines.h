@@ -18,8 +18,8 @@ struct lines {
 };
 
 void lines_init(struct lines *l, int fd, size_t line_max);
-/* Makes lines end with NUL instead of a newline, and turns off the check of the encoding and the
- * removal of a byte-order mark. Call this before the first read. */
+/* Splits the input at NUL bytes instead of newlines. The encoding is not checked, and a byte-order
+ * mark is kept. Call this before the first read. */
 void lines_split_at_nul(struct lines *l);
 void lines_fini(struct lines *l);
 /* Returns data that was read but not returned yet, at first the beginning of the file; valid until

@@ -1,5 +1,5 @@
-/* exec_output.h: what a command has written, and the log that is made of it. A failed attempt has
- * no result, so its standard output goes into the log. */
+/* exec_output.h: a command's captured output. A failed attempt has no result, so its
+ * standard output goes into the log. */
 #ifndef WORKER_EXEC_EXEC_OUTPUT_H
 #define WORKER_EXEC_EXEC_OUTPUT_H
 
@@ -13,11 +13,11 @@ struct exec_output {
     struct capture log;  /* the end of standard error */
 };
 
-/* Adds the standard output to `text`, except for JSON. That may contain secrets, which the `hide`
+/* Adds the standard output to `text`, except for JSON. JSON may contain secrets, which the `hide`
  * setting masks in a result, but not in a log or an error. */
 void exec_output_collect_text(const struct exec_output *output, struct capture *text);
-/* Sets the run's log to the end of `text`, followed by the end of `log`. If there is no room for
- * both, each may use at least half. */
+/* Stores standard output (`text`) and then standard error (`log`) as the run's log. If they do not
+ * both fit, the oldest output is dropped, but each stream is guaranteed half of the space. */
 void exec_output_store_log(muster_run_t *run, const struct capture *text,
                            const struct capture *log);
 

@@ -1,4 +1,4 @@
-/* shell_syntax.h: the little that the worker reads from the text of a command. */
+/* shell_syntax.h: simple checks on the text of a shell command. */
 #ifndef WORKER_EXEC_SHELL_SYNTAX_H
 #define WORKER_EXEC_SHELL_SYNTAX_H
 

@@ -79,7 +79,7 @@ static void end_leftovers(struct reaper *r)
 }
 
 /* Notices the end of the command while its process ID cannot be reused yet, and ends its group.
- * In two cases, it first waits for the remaining processes. */
+ * After REAPER_FINISH or a successful --exec command, it first waits for the other processes. */
 static void look_for_end(struct reaper *r)
 {
     siginfo_t info = {0};

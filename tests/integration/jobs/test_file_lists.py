@@ -61,13 +61,13 @@ class FileLists(Case):
         self.shell("touch late && muster retry --all --batch logs && muster wait --batch logs")
         self.assertTrue((logs / "broken.gz").exists())
 
-    def test_lines_ignores_only_the_mark_line_ends_and_empty_lines(self):
+    def test_lines_strips_the_bom_and_crlf_and_skips_empty_lines(self):
         self.submit_list(b'\xef\xbb\xbfa\r\n\r\n\n b \n \n{"kind": 1}\n7\nc\rd\n\xe9\nlast',
                          "--lines")
         self.assertEqual(self.args(), ["a", " b ", " ", '{"kind": 1}', "7", "c\rd", "6Q==", "last"])
 
     def test_null_changes_no_byte(self):
-        """Not even at the start, where other formats are recognized."""
+        """Leading bytes that look like a BOM, UTF-16 or gzip are kept too."""
         for queue, content, expected in (
                 ("mark", b"\xef\xbb\xbfa\r\n\0\0last", ["\ufeffa\r\n", "", "last"]),
                 ("short", b"a\0b\0", ["a", "b"]),
@@ -134,7 +134,7 @@ class FileLists(Case):
             wait_for(self.args, "the first job")
             self.cluster.broker.kill()
             pipe.write(b"a\n" * 30_000)
-        wait_for(run.log, "the notice that the broker is away")
+        wait_for(run.log, "a warning that the broker is not responding")
         run.signal(signal.SIGINT)
         run.wait()
         self.assertLess(int(re.search(r"from line (\d+) onward", run.log())[1]), 5000)
