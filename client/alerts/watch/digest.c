@@ -47,7 +47,7 @@ static uint64_t group_hash_with_error(const struct message_group *g)
     char text[ERROR_MAX];
     struct slice error = slice_of(g->error.data, min_u64(g->error.len, ERROR_MAX));
     return hash_combine(hash_combine(group_hash_of_names(g, 0), g->code),
-                        slice_of(text, error_normalize(error, text)));
+                        slice_of(text, error_normalize(error, text).len));
 }
 
 /* Frees the place of the rarest group that a message would not show, and returns its index. This is

@@ -151,17 +151,29 @@ static size_t copy_truncated(char *to, struct slice text, size_t max)
     return len;
 }
 
-/* Hashes the error's code and normalized message. The result is never 0, which stands for no
- * group. */
+/* Whether unrelated bugs could have this normalized message, as all of Python's KeyErrors do. The
+ * kind then tells them apart. Otherwise, an outage makes a single group for all kinds. */
+static bool is_ambiguous(const struct failure_info *info, struct normalized_error message)
+{
+    bool nothing_left = message.len <= strlen("#");
+    return nothing_left || message.lost_quoted_word || slice_is(info->code, "process_died");
+}
+
+/* Hashes the error's code, its normalized message and, where needed, the job's kind. The result is
+ * never 0, which stands for no group. */
 static uint64_t compute_group_key(const struct failure_info *info)
 {
-    char text[TEXT_MAX + NAME_MAX_BYTES + 1];
-    struct slice message = info->message;
+    char text[TEXT_MAX + 2 * (NAME_MAX_BYTES + 1)];
+    struct slice message = is_uninformative_error(info) ? SLICE_EMPTY : info->message;
     size_t len = copy_truncated(text, info->code, NAME_MAX_BYTES);
     text[len++] = '\0';
     message.len = message.len < TEXT_MAX ? message.len : TEXT_MAX;
-    len += is_uninformative_error(info) ? copy_truncated(text + len, info->kind, NAME_MAX_BYTES)
-                                        : error_normalize(message, text + len);
+    struct normalized_error normalized = error_normalize(message, text + len);
+    len += normalized.len;
+    if (is_ambiguous(info, normalized)) {
+        text[len++] = '\0';
+        len += copy_truncated(text + len, info->kind, NAME_MAX_BYTES);
+    }
     uint64_t key = hash_bytes(slice_of(text, len));
     return key ? key : 1;
 }

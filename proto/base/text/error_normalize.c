@@ -1,4 +1,4 @@
-/* error_normalize.c: removes numbers, IDs and quoted words from messages.
+/* error_normalize.c: removes numbers, IDs, quoted words and addresses from messages.
  *
  * If it removes too little, one fault becomes two groups; if it removes too much, one fault hides
  * another. So words that merely contain digits ("sha256sum") are kept, and so are status and
@@ -159,27 +159,149 @@ static size_t error_code_length(struct slice s, size_t at)
     return error_number || is_one_of(before, names) ? end - at : 0;
 }
 
-size_t error_normalize(struct slice message, char *out)
+/* ---- addresses: paths, URLs and mail addresses ---- */
+
+/* Returns the position of the first occurrence at or after `at`, or s.len. */
+static size_t find_text(struct slice s, size_t at, const char *text)
 {
+    while (at < s.len && !has_text_at(s, at, text))
+        at++;
+    return at;
+}
+
+static bool contains(struct slice s, const char *text)
+{
+    return find_text(s, 0, text) < s.len;
+}
+
+/* Quotes end an address as spaces do, or JSON without spaces would be a single address. */
+static bool ends_address(struct slice s, size_t at)
+{
+    uint8_t c = s.data[at];
+    bool apostrophe = c == '\'' && at > 0 && at + 1 < s.len && is_word_character(s.data[at - 1]) &&
+                      is_word_character(s.data[at + 1]);
+    return c <= ' ' || c == '"' || (c == '\'' && !apostrophe);
+}
+
+/* Returns the length of the word that starts here if it contains / or @, and otherwise 0. */
+static size_t address_length(struct slice s, size_t at)
+{
+    if (at > 0 && !ends_address(s, at - 1))
+        return 0;
+    size_t end = at;
+    while (end < s.len && !ends_address(s, end))
+        end++;
+    struct slice word = slice_of(s.data + at, end - at);
+    return contains(word, "/") || contains(word, "@") ? word.len : 0;
+}
+
+/* Returns the host of the URL in this word, or an empty slice. */
+static struct slice url_host(struct slice word)
+{
+    size_t begin = find_text(word, 0, "://") + strlen("://");
+    if (begin > word.len)
+        return SLICE_EMPTY;
+    for (size_t i = begin; i < word.len && !strchr("/?#", word.data[i]); i++)
+        if (word.data[i] == '@')
+            begin = i + 1;
+    size_t end = begin;
+    while (end < word.len && (is_word_character(word.data[end]) || strchr(".-_", word.data[end])))
+        end++;
+    return slice_of(word.data + begin, end - begin);
+}
+
+static bool ends_with_error_code(struct slice s)
+{
+    size_t last_word = s.len;
+    while (last_word > 0 && s.data[last_word - 1] != ' ')
+        last_word--;
+    return last_word < s.len && error_code_length(s, last_word) == s.len - last_word;
+}
+
+/* Returns PATH if the message has the form "program: PATH: reason", or else an empty slice. Only
+ * this form shows where a path with spaces ends. */
+static struct slice path_after_program(struct slice s)
+{
+    size_t space = find_text(s, 0, " ");
+    if (space == 0 || space == s.len || s.data[space - 1] != ':')
+        return SLICE_EMPTY;
+    size_t begin = space + 1, end = find_text(s, begin, ": ");
+    struct slice name = slice_of(s.data + begin, end - begin);
+    if (end == s.len || !contains(name, "/") || contains(name, "\n"))
+        return SLICE_EMPTY;
+    /* A failed request keeps its host and status: "sync: GET /users returned 503: try later". */
+    return contains(name, "://") || ends_with_error_code(name) ? SLICE_EMPTY : name;
+}
+
+/* ---- the normalized text ---- */
+
+struct output {
+    char *text;
+    struct normalized_error result;
+};
+
+static void put_char(struct output *out, uint8_t c)
+{
+    out->text[out->result.len++] = (char)c;
+}
+
+static bool begins_word(struct slice s, size_t at)
+{
+    return at == 0 || !is_word_character(s.data[at - 1]);
+}
+
+/* Writes # if an ID or a number starts here, and otherwise the byte. Returns the bytes consumed. */
+static size_t put_number_or_byte(struct output *out, struct slice s, size_t at)
+{
+    size_t len = begins_word(s, at) ? id_length(s, at) : 0;
+    if (!len)
+        len = number_length(s, at);
+    put_char(out, len ? '#' : s.data[at]);
+    return len ? len : 1;
+}
+
+/* Writes # for the word, followed by its host if it is a URL. Returns the bytes consumed. */
+static size_t put_placeholder(struct output *out, struct slice word)
+{
+    struct slice host = url_host(word);
+    put_char(out, '#');
+    for (size_t at = 0; at < host.len;)
+        at += put_number_or_byte(out, host, at);
+    return word.len;
+}
+
+static bool is_json(struct slice s)
+{
+    return has_text_at(s, 0, "{") || (has_text_at(s, 0, "[") && !has_text_at(s, 0, "[Errno "));
+}
+
+/* Normalizes whatever starts here. Returns the bytes consumed. */
+static size_t put_next(struct output *out, struct slice s, size_t at)
+{
+    size_t code = begins_word(s, at) ? error_code_length(s, at) : 0;
     /* In JSON, all words are quoted, so quoted words are kept there. */
-    bool json = message.len && (message.data[0] == '{' || message.data[0] == '[');
-    size_t used = 0;
-    for (size_t at = 0; at < message.len;) {
-        bool begin = at == 0 || !is_word_character(message.data[at - 1]);
-        size_t len = begin ? error_code_length(message, at) : 0;
-        if (len) {
-            memcpy(out + used, message.data + at, len);
-            used += len;
-            at += len;
-            continue;
-        }
-        len = json ? 0 : quoted_word_length(message, at);
-        if (!len && begin)
-            len = id_length(message, at);
-        if (!len)
-            len = number_length(message, at);
-        out[used++] = len ? '#' : (char)message.data[at];
-        at += len ? len : 1;
+    size_t quoted = code || is_json(s) ? 0 : quoted_word_length(s, at);
+    if (quoted) {
+        out->result.lost_quoted_word = true;
+        return put_placeholder(out, slice_of(s.data + at, quoted));
     }
-    return used;
+    size_t address = address_length(s, at);
+    if (address)
+        return put_placeholder(out, slice_of(s.data + at, address));
+    for (size_t i = 0; i < code; i++)
+        put_char(out, s.data[at + i]);
+    return code ? code : put_number_or_byte(out, s, at);
+}
+
+struct normalized_error error_normalize(struct slice message, char *out)
+{
+    struct output output = {.text = out};
+    struct slice path = is_json(message) ? SLICE_EMPTY : path_after_program(message);
+    for (size_t at = 0; at < message.len;) {
+        if (path.len && path.data == message.data + at)
+            at += put_placeholder(&output, path);
+        else
+            at += put_next(&output, message, at);
+    }
+    return output.result;
 }

@@ -2,10 +2,17 @@
 #ifndef PROTO_BASE_TEXT_ERROR_NORMALIZE_H
 #define PROTO_BASE_TEXT_ERROR_NORMALIZE_H
 
+#include <stdbool.h>
+
 #include "proto/base/slice.h"
 
-/* Writes the message with # in place of numbers, IDs and quoted words, which differ from job to
- * job. `out` needs message.len bytes. Returns the length. */
-size_t error_normalize(struct slice message, char *out);
+struct normalized_error {
+    size_t len;
+    bool lost_quoted_word; /* that word may have been all that told two faults apart */
+};
+
+/* Writes the message with # in place of numbers, IDs, quoted words, paths, mail addresses and URLs,
+ * which differ from job to job. A URL keeps its host. `out` needs message.len bytes. */
+struct normalized_error error_normalize(struct slice message, char *out);
 
 #endif

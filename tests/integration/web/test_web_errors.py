@@ -13,6 +13,8 @@ KINDS = {
     "mail.send": 'read -r n; echo "connection refused: 10.0.0.$n:25" >&2; exit 65',
     "mail.list": 'echo "connection refused: 10.0.0.9:25" >&2; exit 65',
     "image.resize": 'echo "vips: not found" >&2; exit 65',
+    "invoice": 'echo "$MUSTER_ARG" >&2; exit 65',
+    "backup": 'echo "$MUSTER_ARG" >&2; exit 65',
     "mute": "exit 65",
     "slow": "echo $MUSTER_JOB_ID is at work >&2; exec sleep 60",
     "slower": "exec sleep 60",
@@ -75,6 +77,33 @@ class Groups(Case):
         self.assertEqual(sorted((one["kinds"][0]["name"], one["code"], one["count"])
                                 for one in told),
                          [("mute", "exit_65", 2), ("slow", "timeout", 2), ("slower", "timeout", 1)])
+
+    def test_each_cause_has_a_group_that_is_retried_alone(self):
+        def park(*messages):
+            return [self.make_parked_jobs(kind, *messages) for kind in ("invoice", "backup")]
+
+        shared = [park("cat: in/a.txt: Is a directory", "cat: 'in/b c.txt': Is a directory"),
+                  park("550 <sales@example.com>: rejected", "550 <info@example.org>: rejected"),
+                  park("503 for https://example.com/lamp", "503 for https://example.com/desk"),
+                  park("503 for https://example.org/lamp")]
+        expected = [*(invoices + backups for invoices, backups in shared),
+                    *park("'customer'", "17"), *park("undefined method `email' for nil")]
+        opened = [self.get(f"/v1/errors?group={one['group']}")["groups"][0]["ids"]
+                  for one in self.get("/v1/errors")["groups"]]
+        self.assertCountEqual(map(set, opened), map(set, expected))
+
+        self.muster("pause", "default")
+        self.post("/v1/jobs/retry", {"ids": opened[-1]})
+        self.assertCountEqual([one["ids"] for one in self.get("/v1/errors")["groups"]], opened[:-1])
+
+    def test_crashes_are_grouped_by_kind(self):
+        for kind in "thumb", "pdf":
+            hello = f'{{"hello":1,"kinds":["{kind}"],"slots":1}}'
+            self.cluster.start_worker(f"--app=echo '{hello}' >&3; grep -q token <&3; kill -9 $$",
+                                      name=kind, slots=1)
+            self.make_parked_jobs(kind, 1, max_attempts=1)
+        self.assertEqual([one["code"] for one in self.get("/v1/errors")["groups"]],
+                         ["process_died"] * 2)
 
     def test_pages(self):
         """Each page says how far the scan has got, and the next page continues from there."""

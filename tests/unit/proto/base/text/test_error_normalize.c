@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -12,7 +13,7 @@
 static void check_normalized(const char *message, const char *folded)
 {
     char out[512];
-    size_t len = error_normalize(slice_str(message), out);
+    size_t len = error_normalize(slice_str(message), out).len;
     if (len != strlen(folded) || memcmp(out, folded, len) != 0)
         fail_msg("\"%s\" became \"%.*s\", not \"%s\"", message, (int)len, out, folded);
 }
@@ -73,8 +74,8 @@ static void test_status_codes_are_kept(void **state)
     (void)state;
     check_normalized("CRM answered 401 for user 503", "CRM answered 401 for user #");
     check_normalized("Request failed with status code 429", "Request failed with status code 429");
-    check_normalized("GET /users/404: 502 Bad Gateway", "GET /users/#: 502 Bad Gateway");
-    check_normalized("HTTP/1.1 500 after 450 ms", "HTTP/# 500 after # ms");
+    check_normalized("GET /users/404: 502 Bad Gateway", "GET # 502 Bad Gateway");
+    check_normalized("HTTP/1.1 500 after 450 ms", "# 500 after # ms");
     check_normalized("550 no mailbox 17", "550 no mailbox #");
     check_normalized("refused (403)", "refused (403)");
     check_normalized("{\"status_code\": 404, \"id\": 404}", "{\"status_code\": 404, \"id\": #}");
@@ -86,6 +87,52 @@ static void test_status_codes_are_kept(void **state)
     check_normalized("code '", "code '");
 }
 
+static void test_addresses_become_placeholders(void **state)
+{
+    (void)state;
+    check_normalized("550 <o'brien@example.com>: rejected", "550 # rejected");
+    check_normalized("cannot read in/photo(1).jpg today", "cannot read # today");
+    check_normalized("404/a.txt is missing", "# is missing");
+    check_normalized("[Errno 2] No such file: 'a.txt'", "[Errno 2] No such file: #");
+    check_normalized("{\"error\":\"gone\",\"path\":\"/a\"}", "{\"error\":\"gone\",\"path\":\"#\"}");
+}
+
+static void test_a_url_keeps_its_host(void **state)
+{
+    (void)state;
+    check_normalized("url: https://example.com/lamp?to=a@b.org", "url: #example.com");
+    check_normalized("url 'https://example.com/lamp'", "url #example.com");
+    check_normalized("redis://ann:secret@db2.lan:6379/0 is down", "#db#.lan is down");
+    check_normalized("http://10.0.0.1/a file:///a ://", "## # #");
+}
+
+static void test_a_path_after_a_program_may_contain_spaces(void **state)
+{
+    (void)state;
+    check_normalized("cat: in/a.txt: Is a directory", "cat: #: Is a directory");
+    check_normalized("cat: 'my in/photo (412).jpg': Is a directory", "cat: #: Is a directory");
+    check_normalized("sh: vips: not found", "sh: vips: not found");
+    check_normalized("cat: cannot open in/a", "cat: cannot open #");
+    check_normalized("sync: GET /a returned 503: later", "sync: GET # returned 503: later");
+    check_normalized("sync: GET http://crm/a failed: later", "sync: GET #crm failed: later");
+}
+
+/* Both buffers have their exact size, so that the sanitizer sees any access beyond them. */
+static void test_no_part_of_a_message_grows(void **state)
+{
+    (void)state;
+    const char *all = "a: b/c 503: 'h://u@h1:8/' o'a@b code 'X' [Errno 2] “/” {\"://\"}";
+    for (const char *begin = all; *begin; begin++) {
+        for (size_t len = 1; len <= strlen(begin); len++) {
+            char *part = malloc(len), *out = malloc(len);
+            memcpy(part, begin, len);
+            assert_true(error_normalize(slice_of(part, len), out).len <= len);
+            free(part);
+            free(out);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -94,6 +141,10 @@ int main(void)
         cmocka_unit_test(test_words_stay_except_for_their_digits),
         cmocka_unit_test(test_quoted_values_become_placeholders),
         cmocka_unit_test(test_status_codes_are_kept),
+        cmocka_unit_test(test_addresses_become_placeholders),
+        cmocka_unit_test(test_a_url_keeps_its_host),
+        cmocka_unit_test(test_a_path_after_a_program_may_contain_spaces),
+        cmocka_unit_test(test_no_part_of_a_message_grows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
